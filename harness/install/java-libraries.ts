@@ -28,6 +28,13 @@ const libraries = {
   ],
   spring: [kafka('kafka-clients'), 'org.springframework.kafka:spring-kafka:4.2.0', 'org.slf4j:slf4j-simple:2.0.17'],
   debezium: ['debezium-embedded', 'debezium-connector-postgres'].map(debezium),
+  // Confluent's converters are not on Maven Central. Apicurio's maps Connect's types to Avro with a fork of the same code.
+  'debezium-avro': [
+    ...['debezium-embedded', 'debezium-connector-postgres'].map(debezium),
+    kafka('connect-json', '4.3.1'),
+    'io.apicurio:apicurio-registry-utils-converter:2.6.13.Final',
+    'org.slf4j:slf4j-simple:1.7.36',
+  ],
   spark: ['spark-sql', 'spark-sql-kafka-0-10'].map(spark),
   'iceberg-spark': ['spark-runtime-4.1_2.13', 'aws-bundle'].map((name) => iceberg(name)),
   'iceberg-catalog': [

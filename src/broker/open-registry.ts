@@ -37,6 +37,8 @@ function registryCluster({ host, controller }: Parts): RegistryNodeServices {
       const isRestoring = controller.topicConfigs(topic)['chronik.restoring']
       return { id: topic.id, isRestoring, leader: host.leaderOf(logIdOf(topic, 0))?.nodeId }
     },
+    schemaContextOf: (name) =>
+      controller.image.topics.get(name)?.configs.get('confluent.schema.validation.context.name'),
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     createTopic: async () => {
       const { image } = controller

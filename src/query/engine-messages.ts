@@ -1,7 +1,8 @@
 // The messages between the runner and the engine process. The runner sends the job. From then on only the engine speaks first, and
 // it waits for the reply to each call.
 
-import type { FramedSchemaId } from '../schemas/records/framing.ts'
+import type { FramedSchemaId, RecordPart } from '../schemas/records/framing.ts'
+import type { RecordSchema } from '../schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '../schemas/schema.ts'
 import type {
   ColumnOverride,
@@ -63,10 +64,12 @@ export interface EngineCalls {
   'list-topics': { args: object; reply: readonly string[] }
   /** Fixes the topic's offset ranges. */
   plan: { args: { readonly topic: string; readonly bounds: ScanBounds }; reply: null }
-  versions: { args: { readonly topic: string }; reply: readonly SchemaWithReferences[] }
+  /** The subject is `<topic>-value`, or one that a reply to `schema` has named. */
+  versions: { args: { readonly topic: string; readonly subject?: string }; reply: readonly SchemaWithReferences[] }
+  unframed: { args: { readonly topic: string }; reply: { readonly [Part in RecordPart]?: RecordSchema } }
   schema: {
     args: { readonly topic: string; readonly id: FramedSchemaId; readonly subject: string }
-    reply: SchemaWithReferences | string
+    reply: RecordSchema | string
   }
   /** Begins a scan of the topic's ranges or of its sample, and returns the scan's number. */
   open: { args: { readonly topic: string; readonly sample: boolean }; reply: number }

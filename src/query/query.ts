@@ -4,6 +4,7 @@ import type { PrimitiveFormat } from '../base/primitive-formats.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { ConfinedProcesses } from '../env/confined-process.ts'
 import type { FramedSchemaId } from '../schemas/records/framing.ts'
+import type { RecordSchema } from '../schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '../schemas/schema.ts'
 import type { Cell, CellKind } from './result.ts'
 
@@ -24,12 +25,17 @@ export interface QueryContext {
   readonly onFetched?: (topic: string, bytes: number) => void | Promise<void>
 }
 
-/** A schema registry, as the caller may see it. Both methods reject if the registry is unavailable. */
+/** A schema registry, as the caller may see it. Its methods reject if the registry is unavailable. */
 export interface SchemaSource {
   /** Resolves to the schema, or to the reason why there is none, which becomes the `_kafka_error` of the records that name it. */
-  byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string>
-  /** Resolves to the subject's versions, oldest first, or to none if the subject does not exist. */
-  versions(subject: string): Promise<readonly SchemaWithReferences[]>
+  byId(schemaId: FramedSchemaId, subject: string): Promise<RecordSchema | string>
+  /**
+   * Resolves to the subject's versions, oldest first, or to none if the subject does not exist. With `mayBeStale`, the newest may be
+   * missing, unless `byId` has returned it.
+   */
+  versions(subject: string, options?: { readonly mayBeStale: boolean }): Promise<readonly SchemaWithReferences[]>
+  /** Resolves to the Protobuf schema that the user gave for a topic's keys or values without a schema id. */
+  unframed?(subject: string): Promise<RecordSchema | undefined>
 }
 
 /** An absent limit does not apply. */

@@ -20,6 +20,8 @@ export interface RegistryNodeServices {
   level(): number
   /** The registry's topic, or undefined until the first write creates it. */
   topic(): RegistryTopic | undefined
+  /** The schema context that a topic's config names, if it is set. */
+  schemaContextOf(topic: string): string | undefined
   /** Resolves to true once this node's metadata holds everything that was committed before the call. */
   caughtUp(): Promise<boolean>
   /** Resolves to the reason why the topic cannot be created, or undefined if it exists or a retry may succeed. */

@@ -5,7 +5,14 @@ import { type RecordCodecs, createRecordCodecs } from '../schemas/records/codecs
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { SchemaRegistry } from './registry.ts'
-import { listLiveVersions, type RegisteredSchema, resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
+import {
+  listLiveVersions,
+  type RegisteredSchema,
+  resolveRecordSchema,
+  resolveRegisteredSchema,
+  type SchemaAddress,
+  type RecordAddress,
+} from './resolve.ts'
 import { RegistryApi } from './rest/api.ts'
 import { SchemaIdValidator } from './validation/validator.ts'
 
@@ -14,7 +21,7 @@ export interface LoadedRegistry {
   readonly api: RegistryApi
   readonly validator: SchemaIdValidator
   readonly codecs: RecordCodecs
-  resolve(address: SchemaAddress, requester: Requester): Promise<RegisteredSchema | undefined>
+  resolve(address: SchemaAddress | RecordAddress, requester: Requester): Promise<RegisteredSchema | undefined>
   versions(subject: string, requester: Requester): Promise<readonly number[]>
 }
 
@@ -25,7 +32,10 @@ export function loadRegistry(options: RegistryOptions, refusedBatches: Counter):
     api: new RegistryApi(registry, options),
     validator: new SchemaIdValidator(registry, options, refusedBatches),
     codecs: createRecordCodecs(options.env),
-    resolve: (address, requester) => resolveRegisteredSchema(registry, address, requester),
+    resolve: (address, requester) =>
+      'schemaId' in address
+        ? resolveRecordSchema({ registry, cluster: options.cluster }, address, requester)
+        : resolveRegisteredSchema(registry, address, requester),
     versions: (subject, requester) => listLiveVersions(registry, subject, requester),
   }
 }

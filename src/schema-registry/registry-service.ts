@@ -9,7 +9,7 @@ import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { RegistryErrorCode } from './errors.ts'
 import type { LoadedRegistry } from './load.ts'
-import type { RegisteredSchema, SchemaAddress } from './resolve.ts'
+import type { RecordAddress, RegisteredSchema, SchemaAddress } from './resolve.ts'
 import type { RegistryHttpRequest, RegistryHttpResponse } from './rest/api.ts'
 import { SCHEMA_REGISTRY_RPC } from './rpc.ts'
 
@@ -82,8 +82,8 @@ export class RegistryService {
     return response
   }
 
-  /** A schema with all its references, for decoding records; undefined if there is none. Throws RegistryError. */
-  async resolve(address: SchemaAddress, requester: Requester): Promise<RegisteredSchema | undefined> {
+  /** A schema with all its references, for decoding records; undefined if there is none. Throws RegistryError, AmbiguousSchemaError. */
+  async resolve(address: SchemaAddress | RecordAddress, requester: Requester): Promise<RegisteredSchema | undefined> {
     return (await this.load()).resolve(address, requester)
   }
 

@@ -1,12 +1,16 @@
 // Fetches a record's schema with all its references, with the ACLs that a deserializer would need.
 
-import type { ReferencedSchema, SchemaWithReferences } from '../schemas/schema.ts'
+import type { FramedSchemaId } from '../schemas/records/framing.ts'
+import type { RecordSchema } from '../schemas/records/record-schema.ts'
+import type { ReferencedSchema } from '../schemas/schema.ts'
 import type { Requester } from '../security/authorizer.ts'
+import { chooseSchema } from './choose-schema.ts'
+import type { RegistryNodeServices } from './cluster.ts'
 import { RegistryError } from './errors.ts'
 import type { SubjectVersion } from './model.ts'
 import type { SchemaRegistry } from './registry.ts'
 import { referencedSubject } from './state/table.ts'
-import { GLOBAL_SCOPE } from './subjects.ts'
+import { DEFAULT_CONTEXT, GLOBAL_SCOPE, qualifySubject } from './subjects.ts'
 
 /** `subject`, such as `orders-value` or `:.context:`, selects the context of an id. */
 export type SchemaAddress =
@@ -14,10 +18,46 @@ export type SchemaAddress =
   | { readonly guid: string }
   | { readonly subject: string; readonly version: number }
 
+/** The schema that a topic's record names. `subject` is `<topic>-key` or `<topic>-value`. */
+export interface RecordAddress {
+  readonly schemaId: FramedSchemaId
+  readonly subject: string
+}
+
 /** A schema, with the subject and version of one registration of it that the caller may read. */
-export interface RegisteredSchema extends SchemaWithReferences {
+export interface RegisteredSchema extends RecordSchema {
   readonly subject: string
   readonly version: number
+}
+
+const ALL = { offset: 0, limit: Number.MAX_SAFE_INTEGER }
+
+/** Returns undefined if there is no such schema. Throws RegistryError, AmbiguousSchemaError. */
+export async function resolveRecordSchema(
+  { registry, cluster }: { readonly registry: SchemaRegistry; readonly cluster: RegistryNodeServices },
+  { schemaId, subject }: RecordAddress,
+  requester: Requester,
+): Promise<RegisteredSchema | undefined> {
+  if ('guid' in schemaId) return resolveRegisteredSchema(registry, schemaId, requester)
+  const versions = new Map<string, number>()
+  const canonical = (scope: string): string => qualifySubject(scope, DEFAULT_CONTEXT)
+  const chosen = await chooseSchema(
+    {
+      schemaOf: (id, scope) => resolveRegisteredSchema(registry, { id, subject: canonical(scope) }, requester),
+      async subjectsOf(id, scope) {
+        const command = { kind: 'versionsOfId', id, scope: canonical(scope), deleted: true, ...ALL } as const
+        const uses = await registry.run(command, requester)
+        for (const use of uses) versions.set(use.subject, use.version)
+        return uses.map((use) => use.subject)
+      },
+      contexts: () => registry.run({ kind: 'contexts', prefix: '', ...ALL }, requester),
+      contextOfTopic: (topic) => Promise.resolve(cluster.schemaContextOf(topic)),
+      isDenial: (error) => error instanceof RegistryError && error.status === 403,
+    },
+    schemaId.id,
+    subject,
+  )
+  return chosen && { ...chosen, version: versions.get(chosen.subject) ?? chosen.version }
 }
 
 /** Returns undefined if there is no such schema. Throws RegistryError. */
@@ -67,8 +107,7 @@ export async function listLiveVersions(
   requester: Requester,
 ): Promise<readonly number[]> {
   try {
-    const all = { offset: 0, limit: Number.MAX_SAFE_INTEGER }
-    return await registry.run({ kind: 'versions', subject, deleted: 'without', ...all }, requester)
+    return await registry.run({ kind: 'versions', subject, deleted: 'without', ...ALL }, requester)
   } catch (error) {
     if (error instanceof RegistryError && error.status === 404) return []
     throw error

@@ -9,6 +9,7 @@ import { configsSuite } from './suites/configs.ts'
 import { consoleSuite } from './suites/console.ts'
 import { consumerProtocolSuite } from './suites/consumer-protocol.ts'
 import { delegationTokensSuite } from './suites/delegation-tokens.ts'
+import { debeziumSuite } from './suites/debezium.ts'
 import { ecosystemSuite } from './suites/ecosystem.ts'
 import { groupsSuite } from './suites/groups.ts'
 import { icebergSuite } from './suites/iceberg.ts'
@@ -68,6 +69,7 @@ export const suites: readonly Suite[] = [
   registrySuite,
   sqlSuite,
   sqlKafkaSuite,
+  debeziumSuite,
   icebergDevSuite,
   icebergSuite,
   s3ClientSuite,

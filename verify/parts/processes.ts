@@ -69,6 +69,7 @@ const CLIENTS: Part = {
     slot(
       380,
       compat('link-metadata mirror'),
+      compat('debezium'),
       ...shares(compat('migration'), 6),
       ...shares(compat('ecosystem'), 3),
       ...shares(compat('installs'), 2),
@@ -77,7 +78,7 @@ const CLIENTS: Part = {
   soak: [
     compat(MAIN_CLIENTS),
     ...CLIENT_SUITES,
-    ...['link-metadata mirror', 'migration', 'ecosystem', 'installs'].map(compat),
+    ...['link-metadata mirror', 'migration', 'ecosystem', 'debezium', 'installs'].map(compat),
   ],
   sample: [compat('kcat confluent kafka-python java acls')],
   runsManual: true,

@@ -5,6 +5,7 @@ import type { DecodedPrimitive } from '../../base/primitive-formats.ts'
 import type { Clock } from '../../env/env.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { LogRecord } from '../../records/read.ts'
+import { AmbiguousSchemaError } from '../../schema-registry/choose-schema.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegisteredSchema } from '../../schema-registry/resolve.ts'
 import {
@@ -56,7 +57,7 @@ export class RecordBrowserDecoder {
       codecs: registry,
       clock: this.#clock,
       parts: RECORD_PARTS.filter((part) => useRegistry && formats[part] === undefined),
-      resolve: (schemaId, subject) => this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, requester)),
+      resolve: (schemaId, subject) => this.#lookUp(schemaId, registry.resolve({ schemaId, subject }, requester)),
     })
   }
 
@@ -112,7 +113,7 @@ export class RecordBrowserDecoder {
         (await raceTimeout(this.#here.timers, found, LOOKUP_MS_MAX)) ?? 'the schema registry did not respond in time'
       )
     } catch (error) {
-      if (error instanceof RegistryError) return error.message
+      if (error instanceof RegistryError || error instanceof AmbiguousSchemaError) return error.message
       throw error
     }
   }

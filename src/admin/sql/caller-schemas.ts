@@ -2,11 +2,13 @@
 // exist, so a topic of plain JSON needs no ACL on a subject.
 
 import type { SchemaSource } from '../../query/query.ts'
+import { AmbiguousSchemaError } from '../../schema-registry/choose-schema.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
-import type { RegisteredSchema, SchemaAddress } from '../../schema-registry/resolve.ts'
+import type { RecordAddress, RegisteredSchema, SchemaAddress } from '../../schema-registry/resolve.ts'
 import { schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
+import type { RecordSchema } from '../../schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '../../schemas/schema.ts'
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
 import type { Requester } from '../../security/authorizer.ts'
@@ -44,10 +46,8 @@ export class CallerSchemas implements SchemaSource {
     return this.#wasDenied
   }
 
-  async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string> {
-    return (
-      (await this.#resolve({ ...schemaId, subject })) ?? `the registry has no schema with ${schemaIdText(schemaId)}`
-    )
+  async byId(schemaId: FramedSchemaId, subject: string): Promise<RecordSchema | string> {
+    return (await this.#resolve({ schemaId, subject })) ?? `the registry has no schema with ${schemaIdText(schemaId)}`
   }
 
   async versions(subject: string): Promise<readonly SchemaWithReferences[]> {
@@ -77,25 +77,26 @@ export class CallerSchemas implements SchemaSource {
     return this.#caller.may(AclOperation.read, AclResource.topic, SUBJECT_RESOURCE_PREFIX + subject)
   }
 
-  /** Resolves to the schema, to the message of a denial, or to undefined if there is no such schema. */
-  async #resolve(address: SchemaAddress): Promise<SchemaWithReferences | string | undefined> {
+  /** Resolves to the schema, to the reason why it can't be used, or to undefined if there is no such schema. */
+  async #resolve(address: SchemaAddress | RecordAddress): Promise<RecordSchema | string | undefined> {
     let schema: RegisteredSchema | undefined
     try {
       schema = await this.#registry.resolve(address, this.#caller.requester)
     } catch (error) {
+      if (error instanceof AmbiguousSchemaError) return error.message
       if (!(error instanceof RegistryError) || error.status !== 403) throw asApiError(error)
       this.#wasDenied = true
       return error.message
     }
     if (schema === undefined) return undefined
-    const { type, text, references, subject } = schema
+    const { type, text, references, subject, warning } = schema
     this.#subjects.add(subject)
     this.#characters += references.reduce((sum, reference) => sum + reference.text.length, text.length)
     if (this.#characters > SCHEMA_CHARACTERS_MAX) {
       const message = `the schemas of the query's topics exceed ${SCHEMA_CHARACTERS_MAX / 2 ** 20} MiB; run it with chronik sql`
       throw new ApiError('QUERY_LIMIT_EXCEEDED', message, { more: { limit: 'memory' } })
     }
-    return { type, text, references }
+    return { type, text, references, subject, warning }
   }
 }
 

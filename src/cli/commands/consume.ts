@@ -22,6 +22,7 @@ import { formatLocalTime } from '../../env/node/dates.ts'
 import type { CliContext } from '../cli-context.ts'
 import { createKeyValueFormatOption } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
+import { addRecordSchemaOptions } from '../schema/schema-options.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { optionAlias, addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
@@ -41,7 +42,7 @@ The record's lock is renewed while the program runs. Put --exec last, followed b
 
 With --decode, keys and values that name a schema of the registry are printed as JSON, and others unchanged. One that cannot
 be decoded is printed unchanged with a warning, and the exit code is 1. --key-format and --value-format read what Kafka's standard
-serializers wrote, such as int64 for LongSerializer.
+serializers wrote, such as int64 for LongSerializer. --schema reads Protobuf that has no schema id. Like --registry, it implies --decode.
 
 --where selects by a field of a decoded or plain JSON value: path=value, path!=value, or for numbers <, <=, >, >=. A path alone tests
 that the field exists, and the path . is the whole value, also if it is plain text. Quote the condition, or the shell takes > for a
@@ -60,6 +61,7 @@ Examples:
   chronik consume orders payments --from -10 --format '%d %t %k %v\\n'
   chronik consume orders --from end --json | jq .value
   chronik consume orders --decode --where 'items[0].sku=A-7'
+  chronik consume orders --schema order.proto --message shop.Order
   chronik consume orders --where 'total>890' --where-key .=order-4711
   chronik consume counts --print-keys --key-format int64 --value-format double
   chronik consume orders --group billing --max 100
@@ -102,9 +104,8 @@ function refuseOptionsAfterExec(args: readonly string[]): void {
 }
 
 export function command(world: () => CliContext = realCliContext): Command {
-  return addHttpOptions(
-    addKafkaConnectionOptions(addTopicOrGroupArgument(new ConsumeCommand('consume'), 'topic', { many: true })),
-  )
+  const consumeCommand = addTopicOrGroupArgument(new ConsumeCommand('consume'), 'topic', { many: true })
+  return addRecordSchemaOptions(addHttpOptions(addKafkaConnectionOptions(consumeCommand)))
     .description('Prints the records of a topic.')
     .option('-r, --regex', 'treat the topics as regular expressions that must match the whole name')
     .option(
@@ -142,7 +143,10 @@ export function command(world: () => CliContext = realCliContext): Command {
     .option('--format <text>', "output template for each record, such as '%k %v\\n'")
     .option('-q, --quiet', 'print no status messages, only errors')
     .addHelpText('after', helpEnd)
-    .action(async (topics: string[], given: ConsumeOptions) => {
+    .action(async (topics: string[], options: ConsumeOptions) => {
+      const { schema, message, keySchema, keyMessage, protoPath, registry } = options
+      const namesSchemas = (schema ?? message ?? keySchema ?? keyMessage ?? protoPath ?? registry) !== undefined
+      const given = namesSchemas ? { ...options, decode: true } : options
       const here = world()
       const plan = consumePlanOf(topics, given, here)
       const { from } = plan

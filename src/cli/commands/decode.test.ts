@@ -1,10 +1,12 @@
 // Records with schemas, end to end against a node in this process: `produce --schema`, `consume --decode` and the record browser.
 
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import type { OperationResponse } from '../../admin/api/operation.ts'
 import type { recordOperations } from '../../admin/api/operations/records.ts'
 import { hostPort } from '../../base/hosts.ts'
+import { temporaryDirectory } from '../../env/node/files/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { createCommandRunner, type CommandRunResult } from '../testing/run-command.ts'
 
@@ -161,6 +163,25 @@ test('references are relative to the context of their schema', async () => {
   assert.equal((await chronik('consume parcels --decode -e')).out, line)
 })
 
+test("the command line and the record browser take the schema of the topic's context, or none", async () => {
+  const pay = JSON.stringify({ type: 'record', name: 'Pay', fields: [{ name: 'fee', type: 'long' }] })
+  await chronik('schema register :.ch:Pay -', pay)
+  await chronik('topic create pay --partitions 1')
+  await chronik('produce pay --schema :.ch:Pay', '{"fee":2}\n')
+  const browsed = async () => {
+    const response = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/pay/records?partition=0&decode=true`)
+    return ((await response.json()) as RecordPage).records[0]!.valueDecoded
+  }
+  const ambiguous = /schema id 1 stands for different schemas in orders-value and :.ch:Pay/
+  assert.match((await chronik('consume pay -e --decode')).said, ambiguous)
+  assert.match((await browsed())?.error ?? '', ambiguous)
+  const registry = `http://${hostPort(node.http!)}/schema-registry/contexts/.ch`
+  assert.equal((await chronik(`consume pay -e --registry ${registry}`)).out, '{"fee":2}\n')
+  await chronik('topic alter pay --config confluent.schema.validation.context.name=.ch')
+  assert.equal((await chronik('consume pay -e --decode')).out, '{"fee":2}\n')
+  assert.partialDeepStrictEqual(await browsed(), { json: '{"fee":2}', subject: ':.ch:Pay', version: 1 })
+})
+
 test('nothing is committed while the registry is unavailable', async () => {
   const failed = await chronik('consume orders --decode -e --group g --http 127.0.0.1:1')
   assert.match(failed.said, /no schema registry is available/)
@@ -186,4 +207,44 @@ test('the registry of another cluster is refused', async (t) => {
     assert.deepEqual([code, out], [1, ''], said)
     assert.ok(said.includes(`belongs to the cluster ${other.clusterId}, but the brokers to ${node.clusterId}`), said)
   }
+})
+
+test('Protobuf without a schema id is read with a .proto file and its imports, or with a subject', async () => {
+  const directory = await temporaryDirectory()
+  after(() => directory.remove())
+  const files = {
+    'order.proto':
+      'syntax = "proto3"; import "item.proto"; message Other { int32 n = 9; } message Order { Item item = 1; }',
+    'item.proto': 'syntax = "proto3"; message Item { string name = 1; }',
+  }
+  for (const [name, text] of Object.entries(files)) writeFileSync(`${directory.path}/${name}`, text)
+  await chronik('schema register bytes -', 'syntax = "proto3"; message Bytes { bytes item = 1; }')
+  await chronik('schema register number - --type avro', '"int"')
+  await chronik('topic create bare --partitions 1')
+  await chronik('produce bare --json', `{"valueBase64":"${Buffer.from('\n\x05\n\x03tea').toString('base64')}"}\n`)
+  const file = `consume bare -e -q --schema ${directory.path}/order.proto`
+  assert.partialDeepStrictEqual(await chronik(`${file} --message bare=Order`), {
+    out: '{"item":{"name":"tea"}}\n',
+    said: '',
+  })
+  assert.match((await chronik(file)).said, /decoded as Other, which lacks some of its fields/)
+  assert.equal((await chronik('consume bare -e -q --schema bytes')).out, '{"item":"CgN0ZWE="}\n')
+  for (const [args, expected] of [
+    [`${file} --message Nothing`, /no message "Nothing"; it has Other, Order/],
+    [`${file} --proto-path ${directory.path}/none`, /the import item.proto cannot be read/],
+    ['consume bare -e --schema number', /only Protobuf/],
+    ['consume bare -e --message Order', /--message needs --schema/],
+  ] as const) {
+    const { code, said } = await chronik(args)
+    assert.match(said, expected)
+    assert.equal(code, 2)
+  }
+})
+
+test('an Avro schema is found, and not registered again, whatever the order of its properties', async () => {
+  const register = (properties: object) =>
+    chronik('schema register price - --type avro --json', JSON.stringify({ type: 'bytes', ...properties }))
+  const first = await register({ logicalType: 'decimal', precision: 9, scale: 2 })
+  assert.equal((await register({ scale: 2, precision: 9, logicalType: 'decimal' })).out, first.out)
+  assert.notEqual((await register({ scale: 2, precision: 8, logicalType: 'decimal' })).out, first.out)
 })

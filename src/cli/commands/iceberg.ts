@@ -12,6 +12,7 @@ import type { IcebergRewriteOptions } from '../iceberg/rewrite.ts'
 import type { IcebergRunOptions } from '../iceberg/run.ts'
 import { icebergStatusAction, type IcebergStatusOptions } from '../iceberg/status.ts'
 import type { TableAccessOptions } from '../iceberg/table-access.ts'
+import { addRecordSchemaOptions } from '../schema/schema-options.ts'
 
 const helpEnd = `
 A topic gets a table when its config chronik.iceberg.mode is raw or schema. The nodes need the config chronik.iceberg.warehouse, and
@@ -57,7 +58,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .description('Keeps topics as Apache Iceberg tables, with one row for each committed record.')
     .addHelpText('after', helpEnd)
   const workingOnTables = (name: string): Command =>
-    addStoreConfigOptions(addHttpOptions(addKafkaConnectionOptions(iceberg.command(name))))
+    addRecordSchemaOptions(addStoreConfigOptions(addHttpOptions(addKafkaConnectionOptions(iceberg.command(name)))))
       .option('--catalog <url>', 'an external Iceberg REST catalog (default: the built-in one)')
       .option(
         '--catalog-config <file>',

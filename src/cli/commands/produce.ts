@@ -21,6 +21,7 @@ import type { CliContext } from '../cli-context.ts'
 import { createKeyValueFormatOption, type FormatOptions, unescapeSeparator } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/processes/signals.ts'
+import { createRegistryOption } from '../schema/schema-options.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import {
@@ -101,6 +102,7 @@ export function command(world: () => CliContext = realCliContext): Command {
     .option('--delimiter <character>', 'with --csv: the field delimiter (default: detected)')
     .option('--header-line <number>', 'with --csv: the line with the column names (default: detected)')
     .option('--last-line <number>', 'with --csv: the last line of the table, or end')
+    .addOption(createRegistryOption())
     .option('--schema <subject>', "encode the values with this subject's schema")
     .option('--schema-version <number>', 'with --schema: the version (default: latest)')
     .option('--message <name>', 'with --schema: the Protobuf message (default: the first)')

@@ -11,7 +11,8 @@ import type { ConsumeStartPosition, TopicPartition } from '../../client/partitio
 import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { type KafkaConnectionOptions, parseTimeOptionMs, timeoutMsOf } from '../connect/cluster-access.ts'
-import type { AdminConnectionOptions } from '../connect/admin-client.ts'
+import type { RecordRegistryOptions } from '../schema/external-registry.ts'
+import type { UnframedOptions } from '../schema/schema-options.ts'
 import type { ConsumeSchemaDecoder } from './decoding.ts'
 import { ConsumeFormatDecoder } from './formats.ts'
 import { WhereFilter, type WhereFilterOptions } from './where.ts'
@@ -23,7 +24,7 @@ import { lineFromRecord, type PrintedRecord } from '../record-text.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 export interface ConsumeOptions
-  extends KafkaConnectionOptions, AdminConnectionOptions, WhereFilterOptions, FormatOptions {
+  extends UnframedOptions, RecordRegistryOptions, KafkaConnectionOptions, WhereFilterOptions, FormatOptions {
   readonly decode?: boolean
   readonly rawKeys?: boolean
   readonly regex?: boolean

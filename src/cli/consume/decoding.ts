@@ -1,13 +1,15 @@
-// `chronik consume --decode`: converts keys and values that carry a schema id to JSON. Undecodable data is left unchanged and reported.
+// `chronik consume --decode`: converts keys and values that have a schema to JSON. Undecodable data is left unchanged and reported.
 
-import { Failure } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
+import { reasonIfAmbiguous } from '../../schema-registry/choose-schema.ts'
 import { type DecodedKeyAndValue, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { ConsumeOptions } from './consume-plan.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { RecordSchemaResolver } from '../schema/record-schema-resolver.ts'
+import { openUnframedSchemas, type UnframedSchemas } from '../schema/unframed-schemas.ts'
 
 const WARNINGS_MAX = 10
 const DISTINCT_WARNINGS_MAX = 1000
@@ -20,7 +22,11 @@ export class ConsumeSchemaDecoder {
   readonly #warned = new Set<string>()
   #failed = 0
 
-  private constructor(world: CliContext, schemas: RecordSchemaResolver, parts: readonly RecordPart[]) {
+  private constructor(
+    world: CliContext,
+    schemas: RecordSchemaResolver,
+    { parts, unframed }: { readonly parts: readonly RecordPart[]; readonly unframed: UnframedSchemas },
+  ) {
     this.#world = world
     this.#schemas = schemas
     this.#parts = parts
@@ -28,7 +34,8 @@ export class ConsumeSchemaDecoder {
       codecs: schemas.codecs,
       clock: world.env.clock,
       parts,
-      resolve: (schemaId, subject) => schemas.byId(schemaId, subject),
+      unframed,
+      resolve: (schemaId, subject) => schemas.byId(schemaId, subject).catch(reasonIfAmbiguous),
     })
   }
 
@@ -36,7 +43,14 @@ export class ConsumeSchemaDecoder {
     const parts: RecordPart[] = []
     if (given.rawKeys !== true && given.keyFormat === undefined) parts.push('key')
     if (given.valueFormat === undefined) parts.push('value')
-    return new ConsumeSchemaDecoder(world, await RecordSchemaResolver.open(world, given), parts)
+    if (given.keySchema !== undefined && !parts.includes('key')) {
+      throw usageError('--key-schema cannot be used with --key-format or --raw-keys')
+    }
+    if (given.schema !== undefined && !parts.includes('value'))
+      throw usageError('--schema cannot be used with --value-format')
+    const schemas = await RecordSchemaResolver.open(world, given)
+    const unframed = await openUnframedSchemas(world, given, { registry: schemas })
+    return new ConsumeSchemaDecoder(world, schemas, { parts, unframed })
   }
 
   /**
@@ -70,8 +84,9 @@ export class ConsumeSchemaDecoder {
     if (part === undefined || ++this.#failed > WARNINGS_MAX) return
     const { schemaId, error } = decoded![part]!
     const hint = part === 'key' ? ' (if the keys have no schema, use --key-format or --raw-keys)' : ''
+    const schema = schemaId === undefined ? 'the given schema' : `schema ${schemaIdText(schemaId)}`
     this.#world.say(
-      `warning: cannot decode the ${part} at ${topic}-${partition} offset ${offset} with schema ${schemaIdText(schemaId)}: ${error}${hint}`,
+      `warning: cannot decode the ${part} at ${topic}-${partition} offset ${offset} with ${schema}: ${error}${hint}`,
     )
     if (this.#failed === WARNINGS_MAX) this.#world.say('further decoding errors are only counted')
   }

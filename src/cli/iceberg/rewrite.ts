@@ -5,6 +5,7 @@ import { Failure, usageError } from '../../base/failure.ts'
 import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE } from '../../base/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { DiskError } from '../../env/disk.ts'
+import type { Logger } from '../../env/env.ts'
 import { hasValueColumns } from '../../iceberg/convert/base-schema.ts'
 import { type RowChange, UnusableTableError } from '../../iceberg/convert/converter.ts'
 import { purgeTable } from '../../iceberg/rewrite/purge.ts'
@@ -115,7 +116,9 @@ async function rewrite(world: IcebergCliContext, job: Job): Promise<RewriteRepor
   const { access, state, clusterId, signal, keys } = job
   const shared = await SharedTable.open({ ...access, state, clusterId, signal })
   const change: RowChange =
-    keys === undefined ? await decodingOf(shared, job) : { kind: 'erase', keys: new Set(keys.keys()) }
+    keys === undefined
+      ? await decodingOf(shared, job, { warn: (text) => world.say(`warning: ${text}`) })
+      : { kind: 'erase', keys: new Set(keys.keys()) }
   const rewriting = new TableRewrite(shared, {
     converter: access.converter,
     change,
@@ -150,8 +153,17 @@ async function rewrite(world: IcebergCliContext, job: Job): Promise<RewriteRepor
 }
 
 /** The subject of a deleted topic may now describe another topic's records. */
-async function decodingOf(shared: SharedTable, { access, state, topic, partitionCount }: Job): Promise<RowChange> {
+async function decodingOf(
+  shared: SharedTable,
+  { access, state, topic, partitionCount }: Job,
+  log: Pick<Logger, 'warn'>,
+): Promise<RowChange> {
   const hadSchemas = await shared.withCurrent(({ schema }) => Promise.resolve(hasValueColumns(schema)))
   const mode = topic?.mode ?? (hadSchemas && partitionCount !== undefined ? 'schema' : 'raw')
-  return { kind: 'decode', topic: state.topic, mode, registry: new CachedSchemas(access.registry) }
+  return {
+    kind: 'decode',
+    topic: state.topic,
+    mode,
+    registry: new CachedSchemas(access.registry, { clock: access.cluster.env.clock, log }),
+  }
 }

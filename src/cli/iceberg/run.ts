@@ -8,6 +8,7 @@ import { IcebergWriter } from '../../iceberg/writer/iceberg-writer.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { IcebergCliContext } from './context.ts'
+import { withLinkedTopics } from './linked-schemas.ts'
 import { type TableAccessOptions, withTableAccess } from './table-access.ts'
 
 export interface IcebergRunOptions extends TableAccessOptions {
@@ -25,7 +26,13 @@ export async function icebergRunAction(world: IcebergCliContext, given: IcebergR
   using stopping = listenForStop(world, given, log)
   await withTableAccess(world, given, 'alter', async (access) => {
     const metrics = new Metrics()
-    const writer = new IcebergWriter({ ...access, log, metrics, name: world.hostName })
+    const writer = new IcebergWriter({
+      ...access,
+      registry: withLinkedTopics(access),
+      log,
+      metrics,
+      name: world.hostName,
+    })
     const listener = await serveMetrics(world, given, metrics)
     try {
       if (stopping.signal.aborted) return

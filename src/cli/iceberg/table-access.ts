@@ -7,17 +7,20 @@ import { DiskError } from '../../env/disk.ts'
 import { RestCatalogClient } from '../../iceberg/catalog/rest/rest-client.ts'
 import type { Converter } from '../../iceberg/convert/converter.ts'
 import type { WriterOptions } from '../../iceberg/writer/writer-types.ts'
+import { AmbiguousSchemaError } from '../../schema-registry/choose-schema.ts'
 import { objectStoreOpener, type BackupStoreOptions } from '../backup/backup-store.ts'
-import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import { type KafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { propertiesIn } from '../connect/command-config.ts'
-import { expectedRegistryClusterId } from '../schema/cluster-registry.ts'
+import { expectedRegistryClusterId, topicContextReader } from '../schema/cluster-registry.ts'
+import { openExternalRegistry, type RecordRegistryOptions } from '../schema/external-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
-import { RegistrySchemas } from '../schema/registry-schemas.ts'
+import { isRegistryDenial, RegistrySchemas } from '../schema/registry-schemas.ts'
+import type { UnframedOptions } from '../schema/schema-options.ts'
+import { openUnframedSchemas } from '../schema/unframed-schemas.ts'
 import type { IcebergCliContext } from './context.ts'
 
 export interface TableAccessOptions
-  extends KafkaConnectionOptions, AdminConnectionOptions, Omit<BackupStoreOptions, 'store'> {
+  extends KafkaConnectionOptions, RecordRegistryOptions, UnframedOptions, Omit<BackupStoreOptions, 'store'> {
   readonly catalog?: string
   readonly catalogConfig?: string
   readonly catalogCa?: string
@@ -28,7 +31,10 @@ export interface TableAccessOptions
 export type TableAccess = Pick<
   WriterOptions,
   'cluster' | 'converter' | 'registry' | 'openWarehouse' | 'externalCatalog'
->
+> & {
+  /** Undefined if `registry` is not the cluster's own. */
+  readonly ownRegistry: RegistryClient | undefined
+}
 
 /**
  * Checks the options and the installation before it connects, so that a usage error is not hidden by a cluster that is down.
@@ -43,10 +49,17 @@ export async function withTableAccess<T>(
   const openWarehouse = await objectStoreOpener(world, given, 'the warehouse')
   const connected = Promise.withResolvers<Cluster>()
   // The id is never cached, because a writer may outlive the cluster at its bootstrap address.
-  const registryClient = await RegistryClient.open(world, given, async () =>
-    expectedRegistryClusterId(await connected.promise, { isAddressGiven: false }),
-  )
-  const registry = new RegistrySchemas(registryClient)
+  const ownClusterId = async () => expectedRegistryClusterId(await connected.promise, { isAddressGiven: false })
+  const externalRegistry = await openExternalRegistry(world, given)
+  const registryClient = externalRegistry ?? (await RegistryClient.open(world, given, ownClusterId))
+  const schemas = new RegistrySchemas(registryClient, topicContextReader(world, given))
+  const skipKeys = keySkipper(world)
+  const registry: TableAccess['registry'] = {
+    byId: (schemaId, subject) => schemas.byId(schemaId, subject).catch((error: unknown) => skipKeys(subject, error)),
+    versions: (subject) => schemas.versions(subject),
+    unframed: await openUnframedSchemas(world, given, { registry: schemas, needsTopic: true }),
+  }
+  const ownRegistry = externalRegistry === undefined ? registryClient : undefined
   const externalCatalog = await openExternalCatalog(world, given)
   if (given.scratchDir === '') throw usageError('--scratch-dir: the path is empty')
   await loadDuckDb()
@@ -56,16 +69,29 @@ export async function withTableAccess<T>(
     try {
       return await withCluster(world, given, async (cluster) => {
         connected.resolve(cluster)
-        await registryClient.refuseOtherCluster()
-        return action({ cluster, converter, registry, openWarehouse, externalCatalog }).catch((error: unknown) => {
-          throw explainDenial(error, needs)
-        })
+        await ownRegistry?.refuseOtherCluster()
+        return action({ cluster, converter, registry, ownRegistry, openWarehouse, externalCatalog }).catch(
+          (error: unknown) => {
+            throw explainDenial(error, needs)
+          },
+        )
       })
     } finally {
       await converter.close()
     }
   } finally {
     await temporary?.remove()
+  }
+}
+
+/** A table needs no ACL on the subject of its keys, and a binary key may only seem to name a schema. Any other error is thrown again. */
+function keySkipper(world: Pick<IcebergCliContext, 'say'>): (subject: string, error: unknown) => string {
+  const told = new Set<string>()
+  return (subject, error) => {
+    if (!subject.endsWith('-key') || !(isRegistryDenial(error) || error instanceof AmbiguousSchemaError)) throw error
+    if (!told.has(subject)) world.say(`warning: keys get no _kafka_key_fields from ${subject}: ${error.message}`)
+    told.add(subject)
+    return error.message
   }
 }
 

@@ -1,9 +1,11 @@
 // Finds the schema registry that belongs to the cluster given by --bootstrap.
 
+import { configsOfTopics } from '../../client/admin/configs.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { callHttp } from '../../env/node/http/http-client.ts'
 import { describeIcebergApi } from '../../protocol/messages/iceberg.ts'
+import { CONTEXT_CONFIG } from '../../schema-registry/choose-schema.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import { commandConfigOf, withCluster } from '../connect/cluster-access.ts'
 import { namedHttpAddresses } from '../connect/http-target.ts'
@@ -42,4 +44,17 @@ export async function registryOfCluster(
   const expected = () => (id ??= cluster === undefined ? withCluster(world, given, idOf) : idOf(cluster))
   const options = cluster && { cluster, probeTimeoutMs: OPTIONAL_PROBE_TIMEOUT_MS }
   return RegistryClient.open({ ...world, workingDirectory: world.absolute('.'), callHttp }, given, expected, options)
+}
+
+/** Returns a function that reads the schema context of a topic. A user who may not describe the topic's configs finds none. */
+export function topicContextReader(
+  world: Parameters<typeof withCluster>[0],
+  given: AdminConnectionOptions,
+): (topic: string) => Promise<string | undefined> {
+  return (topic) =>
+    withCluster(world, given, async (cluster) => {
+      const configs = (await configsOfTopics(cluster, [topic])).get(topic)
+      const entry = Array.isArray(configs) ? configs.find(({ name }) => name === CONTEXT_CONFIG) : undefined
+      return (entry?.source === 'topic' && entry.value) || undefined
+    })
 }

@@ -204,6 +204,11 @@ export class RegistryClient {
     })
   }
 
+  /** Whether the registry's URL selects a context. */
+  get hasContext(): boolean {
+    return /\/contexts\/[^/]+$/.test(this.#endpoint.basePath)
+  }
+
   get timers(): ClientEnv['timers'] {
     return this.#env.timers
   }

@@ -1,10 +1,18 @@
 // Fetches schemas with their references from a registry's REST API.
 
+import { chooseSchema, type SchemaDirectory } from '../../schema-registry/choose-schema.ts'
 import { referencedSubject } from '../../schema-registry/state/table.ts'
 import { schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
+import type { RecordSchema } from '../../schemas/records/record-schema.ts'
 import type { ReferencedSchema, SchemaWithReferences } from '../../schemas/schema.ts'
-import { type RegistryClient, type SchemaJson, urlEncodeSubject } from './registry-client.ts'
+import {
+  NotARegistry,
+  type RegistryClient,
+  RegistryResponseError,
+  type SchemaJson,
+  urlEncodeSubject,
+} from './registry-client.ts'
 
 export interface SubjectSchema extends SchemaWithReferences {
   readonly id: number
@@ -14,39 +22,64 @@ export interface SubjectSchema extends SchemaWithReferences {
 /** The number of versions that are requested at once. */
 const PARALLEL_REQUESTS_MAX = 8
 
+export const isRegistryDenial = (error: unknown): error is RegistryResponseError =>
+  error instanceof RegistryResponseError && error.status === 403
+
 export class RegistrySchemas {
   readonly #registry: RegistryClient
+  readonly #directory: SchemaDirectory<SchemaWithReferences>
 
-  constructor(registry: RegistryClient) {
+  constructor(registry: RegistryClient, contextOfTopic: SchemaDirectory<never>['contextOfTopic']) {
     this.#registry = registry
-  }
-
-  /** Returns the schema, or a message saying why there is none. Throws if the registry is unavailable or denies access. */
-  async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string> {
-    const found = await this.#registry.find<SchemaJson>(
-      'id' in schemaId
-        ? `/schemas/ids/${schemaId.id}?subject=${urlEncodeSubject(subject)}`
-        : `/schemas/guids/${schemaId.guid}`,
-    )
-    if (found === undefined) return `the registry has no schema with ${schemaIdText(schemaId)}`
-    const hasReferences = (found.references ?? []).length > 0
-    return this.#withReferences(found, hasReferences ? await this.#scopeOf(schemaId, subject) : subject)
-  }
-
-  /** Returns a subject in the schema's own context, because the schema's references are relative to that context. */
-  async #scopeOf(schemaId: FramedSchemaId, subject: string): Promise<string> {
-    if ('id' in schemaId) {
-      const query = `subject=${urlEncodeSubject(subject)}&deleted=true&limit=1`
-      const [user] = await this.#registry.get<string[]>(`/schemas/ids/${schemaId.id}/subjects?${query}`)
-      return user ?? subject
+    const subjectsOf = (id: number, scope: string) =>
+      this.#namesAt(`/schemas/ids/${id}/subjects?subject=${urlEncodeSubject(scope)}&deleted=true`)
+    this.#directory = {
+      subjectsOf,
+      contextOfTopic,
+      isDenial: isRegistryDenial,
+      contexts: async () => (registry.hasContext ? [] : this.#namesAt('/contexts')),
+      schemaOf: async (id, scope) => {
+        const found = await registry.find<SchemaJson>(`/schemas/ids/${id}?subject=${urlEncodeSubject(scope)}`)
+        // References are relative to the schema's own context.
+        return found && this.#withReferences(found, async () => (await subjectsOf(id, scope))[0] ?? scope)
+      },
     }
-    const [use] = await this.#registry.get<{ context: string }[]>(`/schemas/guids/${schemaId.guid}/ids`)
-    return use === undefined ? subject : `:${use.context}:${subject}`
+  }
+
+  /**
+   * Returns the schema of a record, or a message saying why there is none. Throws AmbiguousSchemaError, and `Failure` if the registry
+   * is unavailable or denies access.
+   */
+  async byId(schemaId: FramedSchemaId, subject: string): Promise<RecordSchema | string> {
+    const found = await ('id' in schemaId
+      ? chooseSchema(this.#directory, schemaId.id, subject)
+      : this.#byGuid(schemaId.guid, subject))
+    return found ?? `the registry has no schema with ${schemaIdText(schemaId)}`
+  }
+
+  async #byGuid(guid: string, subject: string): Promise<SchemaWithReferences | undefined> {
+    const found = await this.#registry.find<SchemaJson>(`/schemas/guids/${guid}`)
+    const scopeOf = async (): Promise<string> => {
+      const [use] = await this.#registry.get<{ context: string }[]>(`/schemas/guids/${guid}/ids`)
+      return use === undefined ? subject : `:${use.context}:${subject}`
+    }
+    return found && this.#withReferences(found, scopeOf)
+  }
+
+  /** Returns none if the registry lacks the route, as several vendors' do, or does not let the user call it. */
+  async #namesAt(path: string): Promise<string[]> {
+    try {
+      const names = await this.#registry.get<unknown>(path)
+      return Array.isArray(names) ? names.filter((name) => typeof name === 'string') : []
+    } catch (error) {
+      if (error instanceof NotARegistry || error instanceof RegistryResponseError) return []
+      throw error
+    }
   }
 
   async bySubject(subject: string, version: number | 'latest'): Promise<SubjectSchema> {
     const found = await this.#registry.version(subject, version)
-    const source = await this.#withReferences(found, found.subject)
+    const source = await this.#withReferences(found, () => Promise.resolve(found.subject))
     return { ...source, id: found.id, version: found.version }
   }
 
@@ -62,7 +95,7 @@ export class RegistrySchemas {
     return versions
   }
 
-  async #withReferences(root: SchemaJson, rootSubject: string): Promise<SchemaWithReferences> {
+  async #withReferences(root: SchemaJson, subjectOfRoot: () => Promise<string>): Promise<SchemaWithReferences> {
     const references: ReferencedSchema[] = []
     const names = new Set<string>()
     const visit = async (referrer: SchemaJson, referrerSubject: string): Promise<void> => {
@@ -75,7 +108,7 @@ export class RegistrySchemas {
         references.push({ name: reference.name, text: target.schema })
       }
     }
-    await visit(root, rootSubject)
+    if ((root.references ?? []).length > 0) await visit(root, await subjectOfRoot())
     return { type: root.schemaType ?? 'AVRO', text: root.schema, references }
   }
 }

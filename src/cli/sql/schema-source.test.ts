@@ -17,10 +17,11 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
   const stop = new AbortController()
   const network = { calls: [] as string[], down: [] as number[], status: 200, clusterId: 'A' }
   const denials: string[] = []
+  const said: string[] = []
   const callHttp: SqlCliContext['callHttp'] = async ({ host, port }, { path, headers }) => {
-    network.calls.push(
-      `${host}:${port}${path.replace(/\/(schemas|subjects)\/.*/, '')} ${headers?.['authorization'] ?? ''}`.trim(),
-    )
+    const call = `${host}:${port}${path.replace(/\/(schemas|subjects)\/.*/, '')} ${headers?.['authorization'] ?? ''}`
+    // The requests for a schema's subjects and for the contexts follow the one for the schema.
+    if (!/\/(contexts$|subjects\?)/.test(path)) network.calls.push(call.trim())
     if (network.down.includes(port)) throw new NetError('ECONNREFUSED', 'refused')
     if (path.endsWith('/v1/metadata/id')) {
       return { status: 200, body: JSON.stringify({ scope: { clusters: { 'kafka-cluster': network.clusterId } } }) }
@@ -34,6 +35,7 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
     env: { clock: time, timers: time, random: new NodeRandom(), network: { connect: refuse } },
     readFile: async () => Buffer.from(properties),
     callHttp,
+    say: (text: string) => said.push(text),
   }
   const source = await openSchemaSource(
     world as unknown as SqlCliContext,
@@ -42,7 +44,7 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
     (message) => denials.push(message),
     async () => brokersId,
   )
-  return { source, network, denials, time, stop, lookUp: () => source.byId({ id: 1 }, 'orders-value') }
+  return { source, network, denials, said, time, stop, lookUp: () => source.byId({ id: 1 }, 'orders-value') }
 }
 
 test('--registry and --http come before the properties file, and that before the environment', async () => {
@@ -53,9 +55,13 @@ test('--registry and --http come before the properties file, and that before the
     [{}, properties, 'file:8081/sr Basic YTpi'],
     [{}, '', 'variable:2/schema-registry'],
   ] as const) {
-    const { network, lookUp } = await open(given, text, { CHRONIK_CLUSTER_HTTP: 'variable:2' })
+    const { network, said, lookUp } = await open(given, text, { CHRONIK_CLUSTER_HTTP: 'variable:2' })
     assert.deepEqual(await lookUp(), SCHEMA)
     assert.deepEqual(network.calls, [expected])
+    assert.equal(
+      said.some((line) => line.includes('schema.registry.url in file is ignored')),
+      'http' in given,
+    )
   }
 })
 

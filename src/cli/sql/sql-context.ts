@@ -5,9 +5,11 @@ import type { PrimitiveFormat } from '../../base/primitive-formats.ts'
 import type { ConfinedProcesses } from '../../env/confined-process.ts'
 import type { LineEditor, LineEditorOptions } from '../../env/node/line-editor.ts'
 import type { CliContext } from '../cli-context.ts'
-import { addHttpOptions, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
+import { addHttpOptions, type AdminCliContext } from '../connect/admin-client.ts'
 import { addKafkaConnectionOptions, type KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import { createKeyValueFormatOption, type FormatOptions } from '../format-options.ts'
+import type { RecordRegistryOptions } from '../schema/external-registry.ts'
+import { addRecordSchemaOptions, type UnframedOptions } from '../schema/schema-options.ts'
 import type { ResultFormatOptions } from './result-formats.ts'
 
 export interface SqlCliContext extends CliContext, Pick<AdminCliContext, 'workingDirectory' | 'callHttp'> {
@@ -23,18 +25,13 @@ export interface SqlCliContext extends CliContext, Pick<AdminCliContext, 'workin
 }
 
 export interface QueryCommandOptions
-  extends KafkaConnectionOptions, AdminConnectionOptions, FormatOptions, ResultFormatOptions {
-  readonly registry?: string
+  extends KafkaConnectionOptions, RecordRegistryOptions, UnframedOptions, FormatOptions, ResultFormatOptions {
   readonly headerFormat?: PrimitiveFormat
   readonly quiet?: boolean
 }
 
 export function addQueryCommandOptions(command: Command): Command {
-  return addHttpOptions(addKafkaConnectionOptions(command))
-    .option(
-      '--registry <url>',
-      "a Confluent-compatible schema registry (default: schema.registry.url of --command-config, or the cluster's own)",
-    )
+  return addRecordSchemaOptions(addHttpOptions(addKafkaConnectionOptions(command)))
     .addOption(createKeyValueFormatOption('key'))
     .addOption(createKeyValueFormatOption('value'))
     .addOption(createKeyValueFormatOption('header'))

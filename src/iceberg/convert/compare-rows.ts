@@ -62,9 +62,17 @@ export function rowDifference(stored: RowDigest, expected: RowDigest): string | 
     !isOnlyInFields && stored.value !== expected.value && '_kafka_value',
     stored.headers !== expected.headers && '_kafka_headers',
     comparesFields && stored.schemaId !== expected.schemaId && '_kafka_schema_id',
-    stored.fields !== expected.fields && (comparesFields || scalarsConflict(stored, expected)) && "the value's fields",
+    ((comparesFields && stored.fields !== expected.fields && !mayHaveDefaults(stored, expected)) ||
+      scalarsConflict(stored, expected)) &&
+      "the value's fields",
   ].filter((column) => column !== false)
   return columns.length > 0 ? columns.join(', ') : undefined
+}
+
+/** A row keeps its bytes if it has the defaults of later schemas. It then has all of the record's own values, and more. */
+function mayHaveDefaults(stored: RowDigest, expected: RowDigest): boolean {
+  const own = stored.scalars.split(',')
+  return stored.value !== null && expected.scalars.split(',').every((digest, i) => digest === '' || digest === own[i])
 }
 
 function scalarsConflict(stored: RowDigest, expected: RowDigest): boolean {

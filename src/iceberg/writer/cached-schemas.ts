@@ -1,14 +1,28 @@
 // The registry as the writer's conversions see it. The schema of an id never changes, so it is fetched once. That an id does not exist
-// is never remembered, and neither are a subject's versions, because either would turn later records into errors for ever.
+// is never remembered, and a subject's versions only where the caller allows it, because either would turn later records into errors.
 
 import { messageOfError } from '../../base/error-text.ts'
+import type { Clock, Logger } from '../../env/env.ts'
 import type { SchemaSource } from '../../query/query.ts'
 import { type FramedSchemaId, schemaIdText } from '../../schemas/records/framing.ts'
+import type { RecordSchema } from '../../schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '../../schemas/schema.ts'
 
 const CHARACTERS_MAX = 16 * 1024 * 1024
 /** Charged for each entry, so that tiny schemas are bounded in number. */
 const ENTRY_CHARACTERS = 1024
+const STALE_VERSIONS_MS = 10_000
+
+interface WriterEnv {
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly log: Pick<Logger, 'warn'>
+}
+
+interface CachedVersions {
+  readonly versions: readonly SchemaWithReferences[]
+  readonly characters: number
+  readonly atMs: number
+}
 
 /** The registry is unreachable or has refused a request. That says nothing about the record, so its table waits. */
 export class SchemaLookUpError extends Error {
@@ -23,28 +37,62 @@ export class SchemaLookUpError extends Error {
   }
 }
 
+/** The schema of a linked topic's record is not in this cluster's registry. */
+export class SchemaOfLinkError extends Error {
+  override readonly name = 'SchemaOfLinkError'
+  /** True if the link may still copy it. */
+  readonly mayPass: boolean
+  constructor(message: string, { mayPass }: { readonly mayPass: boolean }) {
+    super(message)
+    this.mayPass = mayPass
+  }
+}
+
 export class CachedSchemas implements SchemaSource {
   readonly #registry: SchemaSource
+  readonly #env: WriterEnv
   /** Oldest first. The key includes the subject, which selects the registry's context. */
-  readonly #schemas = new Map<string, SchemaWithReferences>()
+  readonly #schemas = new Map<string, RecordSchema>()
+  readonly #versions = new Map<string, CachedVersions>()
   #characters = 0
 
-  constructor(registry: SchemaSource) {
+  constructor(registry: SchemaSource, env: WriterEnv) {
     this.#registry = registry
+    this.#env = env
   }
 
-  async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string> {
+  async byId(schemaId: FramedSchemaId, subject: string): Promise<RecordSchema | string> {
     const key = `${schemaIdText(schemaId)} ${subject}`
     const found = this.#schemas.get(key) ?? (await ask(subject, schemaId, () => this.#registry.byId(schemaId, subject)))
-    if (typeof found !== 'string' && !this.#schemas.has(key)) this.#remember(key, found)
+    if (typeof found === 'string' || this.#schemas.has(key)) return found
+    this.#remember(key, found)
+    this.#versions.delete(found.subject ?? subject)
+    if (found.warning !== undefined && subject.endsWith('-value')) {
+      this.#env.log.warn(
+        `records of ${subject.slice(0, -'-value'.length)} are ${found.warning}. Their rows keep the bytes in _kafka_value`,
+      )
+    }
     return found
   }
 
-  versions(subject: string): Promise<readonly SchemaWithReferences[]> {
-    return ask(subject, undefined, () => this.#registry.versions(subject))
+  async versions(subject: string, { mayBeStale } = { mayBeStale: false }): Promise<readonly SchemaWithReferences[]> {
+    const nowMs = this.#env.clock.monotonicMs()
+    for (const [other, { atMs }] of this.#versions) if (nowMs - atMs >= STALE_VERSIONS_MS) this.#versions.delete(other)
+    const known = mayBeStale ? this.#versions.get(subject) : undefined
+    if (known !== undefined) return known.versions
+    const versions = await ask(subject, undefined, () => this.#registry.versions(subject))
+    const characters = versions.reduce((sum, version) => sum + charactersOf(version), 0)
+    const others = [...this.#versions.values()].reduce((sum, one) => sum + one.characters, 0)
+    if (mayBeStale && others + characters <= CHARACTERS_MAX)
+      this.#versions.set(subject, { versions, characters, atMs: nowMs })
+    return versions
   }
 
-  #remember(key: string, schema: SchemaWithReferences): void {
+  unframed(subject: string): Promise<RecordSchema | undefined> {
+    return ask(subject, undefined, async () => this.#registry.unframed?.(subject))
+  }
+
+  #remember(key: string, schema: RecordSchema): void {
     this.#schemas.set(key, schema)
     this.#characters += charactersOf(schema)
     for (const [oldKey, old] of this.#schemas) {

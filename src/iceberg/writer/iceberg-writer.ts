@@ -66,7 +66,7 @@ export class IcebergWriter {
       contexts,
       quietLog: this.#quietLog,
       counts: this.#counts,
-      registry: new CachedSchemas(options.registry),
+      registry: new CachedSchemas(options.registry, { clock: env.clock, log }),
       fences: this.#fences,
     }
     this.#tables = new HeldTables(services, this.id, options.externalCatalog?.url ?? null)

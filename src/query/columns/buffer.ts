@@ -65,7 +65,7 @@ export function widthOf(type: ColumnType): number {
   if (type.kind === 'STRUCT') return 0
   if (type.kind === 'BOOLEAN') return 1
   if (['INTEGER', 'FLOAT', 'DATE'].includes(type.kind)) return 4
-  return ['HUGEINT', 'VARCHAR', 'BLOB', 'JSON', 'LIST', 'MAP'].includes(type.kind) ? 16 : 8
+  return ['HUGEINT', 'INTERVAL', 'VARCHAR', 'BLOB', 'JSON', 'LIST', 'MAP'].includes(type.kind) ? 16 : 8
 }
 
 /** The range of the integer that represents a value of the type. */
@@ -197,6 +197,23 @@ export class ColumnBuffer {
     if (this.width === 16) this.view.setBigInt64(row * 16 + 8, value >> 64n, true)
     this.valid[row] = 1
     return true
+  }
+
+  /** Returns false if the column has no infinities. */
+  trySetInfinity(row: number, sign: 1 | -1): boolean {
+    const { kind } = this.type
+    if (kind === 'DATE') this.view.setInt32(row * 4, sign * (2 ** 31 - 1), true)
+    else if (kind.startsWith('TIMESTAMP')) this.view.setBigInt64(row * 8, BigInt(sign) * (2n ** 63n - 1n), true)
+    else return false
+    this.valid[row] = 1
+    return true
+  }
+
+  setInterval(row: number, value: { months: number; days: number; microseconds: bigint }): void {
+    this.view.setInt32(row * 16, value.months, true)
+    this.view.setInt32(row * 16 + 4, value.days, true)
+    this.view.setBigInt64(row * 16 + 8, value.microseconds, true)
+    this.valid[row] = 1
   }
 
   setFloat(row: number, value: number): void {

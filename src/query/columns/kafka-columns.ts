@@ -24,6 +24,8 @@ export const KAFKA_COLUMNS = [
   column('_kafka_error', TEXT),
   column('_kafka_key_bytes', { kind: 'BLOB' }),
   column('_kafka_value_bytes', { kind: 'BLOB' }),
+  column('_kafka_schema', TEXT),
+  column('_kafka_schema_id', { kind: 'INTEGER' }),
 ] as const
 
 export type KafkaColumnName = (typeof KAFKA_COLUMNS)[number]['name']

@@ -68,6 +68,13 @@ export function stringAsJsonMessage(buffer: ColumnBuffer, position: RecordPositi
   )
 }
 
+export function decimalAsTextMessage(path: string): string {
+  return (
+    `The decimal ${quoteExcerpt(path)} has values of more than 38 digits, so it is text, and compares and sorts as text. ` +
+    `Use CAST(… AS DOUBLE), or give ${columnOption(path, 'DOUBLE')}. To end this warning, give ${columnOption(path, 'VARCHAR')}`
+  )
+}
+
 /** Returns a message for each set of fields that differ only in case, if one of them, or a struct around them, is in `used`. */
 export function sameNameMessages(fields: readonly Column[], used: readonly Column[], prefix = ''): string[] {
   const groups = groupIgnoringCase(fields)

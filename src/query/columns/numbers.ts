@@ -1,6 +1,6 @@
 // Exact arithmetic on the text of numbers, and the narrowest column type that holds a set of numbers without changing any.
 
-import { DECIMAL_DIGITS_MAX, type ScalarColumnType } from './types.ts'
+import { DECIMAL_DIGITS_MAX, type DecimalType, type ScalarColumnType, TEXT_TYPE } from './types.ts'
 
 /** The value is `digits` times ten to the power of `exponent`. `digits` has no leading or trailing zeros, and is empty for zero. */
 interface DecimalParts {
@@ -61,16 +61,39 @@ export function isPrintedDouble(text: string): boolean {
   return printed.digits === digits && printed.exponent === exponent
 }
 
-/** Returns the value of big-endian two's complement bytes, as Avro and Confluent's Protobuf type store a decimal's digits. */
-export function twosComplement(bytes: Uint8Array, start: number, end: number): number | bigint {
-  if (start === end) return 0
-  if (end - start > 6) {
-    const hex = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('hex')
-    return BigInt.asIntN(8 * (end - start), BigInt(`0x${hex}`))
+/** A declared scale beyond this would leave too few digits before the point, so it is kept only as far as values use it. */
+const OPEN_SCALE_MAX = 18
+
+/** Collects the digits of a decimal whose schema gives no DECIMAL type. */
+export class DecimalDigits {
+  #whole = 0
+  /** The decimal places with and without trailing zeros. */
+  #statedScale = 0
+  #usedScale = 0
+
+  addScale(scale: number): void {
+    this.#statedScale = Math.max(this.#statedScale, scale)
   }
-  let value = (bytes[start]! << 24) >> 24
-  for (let at = start + 1; at < end; at++) value = value * 256 + bytes[at]!
-  return value
+
+  add(text: string): void {
+    const { digits, exponent } = partsOf(text)
+    this.#whole = Math.max(this.#whole, digits.length + exponent)
+    this.#usedScale = Math.max(this.#usedScale, -exponent)
+    this.addScale(/\.(\d+)$/.exec(text)?.[1]!.length ?? 0)
+  }
+
+  addAll(other: DecimalDigits): void {
+    this.#whole = Math.max(this.#whole, other.#whole)
+    this.#usedScale = Math.max(this.#usedScale, other.#usedScale)
+    this.addScale(other.#statedScale)
+  }
+
+  /** Returns the widest DECIMAL that holds these values and those of `declared`, or else VARCHAR. */
+  type(declared: DecimalType): ScalarColumnType {
+    const room = DECIMAL_DIGITS_MAX - Math.max(this.#whole, declared.precision - declared.scale)
+    const scale = Math.max(this.#usedScale, declared.scale, Math.min(this.#statedScale, OPEN_SCALE_MAX, room))
+    return scale > room ? TEXT_TYPE : { kind: 'DECIMAL', precision: DECIMAL_DIGITS_MAX, scale }
+  }
 }
 
 /** The groups are the significant digits before and after the point. */

@@ -1,10 +1,11 @@
 // Collects what schemas and sampled records say about a field, and derives the one column type that holds all of it.
 
-import { NumberRange } from './numbers.ts'
+import { DecimalDigits, NumberRange } from './numbers.ts'
 import {
   type Column,
   COLUMN_LIMITS,
   type ColumnType,
+  type FieldTraits,
   type ProtoFieldId,
   type ScalarColumnType,
   UNKNOWN_TYPE,
@@ -28,6 +29,8 @@ export class Shape {
   readonly #isNamed: ((name: string) => boolean) | undefined
   #element: Shape | undefined
   #protoField: ProtoFieldId | undefined
+  #traits: FieldTraits | undefined
+  #openDecimal: DecimalDigits | undefined
 
   /** Without a parent, the shape is that of a record's whole value. Its fields that `isNamed` accepts do not count against the limit. */
   constructor(parent?: Shape, isNamed?: (name: string) => boolean) {
@@ -42,6 +45,31 @@ export class Shape {
 
   addNumber(text: string): void {
     this.#numbers.addNumber(text)
+  }
+
+  /** For a decimal that is too wide for a DECIMAL, or whose values each have their own scale, which is then given as 0. */
+  addOpenDecimal(scale: number): void {
+    this.#numbers.addType({ kind: 'DECIMAL', precision: 1, scale: 0 })
+    this.#openDecimal ??= new DecimalDigits()
+    this.#openDecimal.addScale(scale)
+    this.addTraits({ isOpenDecimal: true })
+  }
+
+  addDecimalDigits(sampled: DecimalDigits): void {
+    this.#openDecimal?.addAll(sampled)
+  }
+
+  addTraits(traits: FieldTraits): void {
+    this.#traits = { ...this.#traits, ...traits }
+  }
+
+  existingField(name: string): Shape | undefined {
+    return this.#fields.get(name)
+  }
+
+  /** Returns the shape of the values in this one's lists and maps, or else this one. */
+  innermost(): Shape {
+    return this.#element?.innermost() ?? this
   }
 
   addStruct(): void {
@@ -74,19 +102,26 @@ export class Shape {
       source: name,
       type: shape.type(),
       ...(shape.#protoField && { protoField: shape.#protoField }),
+      ...shape.#allTraits(),
     }))
     return withDistinctNames(fields, this.#depth === 0)
   }
 
   /** A field of mixed types is JSON. */
   type(): ColumnType {
-    const number = this.#numbers.type()
+    let number = this.#numbers.type()
+    if (number?.kind === 'DECIMAL') number = this.#openDecimal?.type(number) ?? number
     const [kind, other] = this.#kinds
     if (kind === undefined) return number ?? UNKNOWN_TYPE
     if (other !== undefined || number !== undefined) return { kind: 'JSON' }
     if (kind === 'STRUCT') return this.#fields.size > 0 ? { kind, fields: this.columns() } : { kind: 'JSON' }
     if (kind === 'LIST' || kind === 'MAP') return { kind, element: this.#element?.type() ?? { kind: 'JSON' } }
     return { kind }
+  }
+
+  #allTraits(): Pick<Column, 'traits'> {
+    const [own, inner] = [this.#traits, this.innermost().#traits]
+    return (own ?? inner) === undefined ? {} : { traits: { ...own, ...inner } }
   }
 
   #child(hasRoom: boolean): Shape | undefined {

@@ -4,13 +4,14 @@ import { assert } from '../../base/assert.ts'
 import { decodePrimitive } from '../../base/primitive-formats.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { InvalidRecordError } from '../../schemas/records/codec.ts'
-import { frameOf } from '../../schemas/records/framing.ts'
 import { QueryError } from '../result.ts'
 import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
 import { isJson, JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { jsonObjectReader } from './json/read.ts'
 import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
+import { givesKeyFields, KEY_FIELDS_COLUMN, KeyFieldsWriter } from './key-fields.ts'
 import {
+  decimalAsTextMessage,
   misfitMessage,
   numberAsJsonMessage,
   type RecordPosition,
@@ -19,9 +20,10 @@ import {
   stringAsJsonMessage,
   unknownFieldMessage,
 } from './messages.ts'
+import { decimalsLeftAsText } from './open-decimals.ts'
 import type { OverrideUsage } from './override-usage.ts'
 import { RawText, type FormattedPart } from './raw-text.ts'
-import type { RecordSchemas } from './record-schemas.ts'
+import type { RecordSchemas, SchemaPayload } from './record-schemas.ts'
 import type { Column } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
 
@@ -71,7 +73,8 @@ export class TopicScan {
   readonly #fields: FieldBuffers
   readonly #kafka: Readonly<Partial<Record<KafkaColumnName, ColumnBuffer>>>
   readonly #seeksFields: boolean
-  readonly #readers = new Map<ValueFormat, RowReader>()
+  readonly #keyFields: KeyFieldsWriter | undefined
+  readonly #readers = new WeakMap<ValueFormat, RowReader>()
   readonly #cursor = new JsonCursor()
   readonly #readJsonObject: (cursor: JsonCursor, row: number) => void
   readonly #warnOfRecord = (reason: string): void =>
@@ -109,6 +112,7 @@ export class TopicScan {
     for (const buffer of this.#distinctBuffers) buffer.reserve(CHUNK_ROWS_MAX)
     const used = fields.filter((field) => buffers.has(field))
     for (const message of sameNameMessages(fields, used)) options.warn(message, () => message)
+    for (const path of decimalsLeftAsText(used)) options.warn(`decimal ${path}`, () => decimalAsTextMessage(path))
     this.#seeksFields =
       needs?.seeksFields ?? (fields.length > 0 ? fields : KAFKA_COLUMNS).every((column) => buffers.has(column))
     // A field without a column also matters if a column in use was probably meant to hold it:
@@ -122,6 +126,8 @@ export class TopicScan {
       },
     }
     this.#kafka = Object.fromEntries(KAFKA_COLUMNS.map((column) => [column.name, buffers.get(column)]))
+    const keyFields = buffers.get(projection.find((column) => column?.name === KEY_FIELDS_COLUMN))
+    this.#keyFields = keyFields && new KeyFieldsWriter(keyFields)
     this.#readJsonObject = jsonObjectReader(this.#fields)
     this.#noteOverrides()
   }
@@ -174,19 +180,29 @@ export class TopicScan {
     if (value !== null) kafka._kafka_value_bytes?.setBytes(row, value, 0, value.length)
     if (key !== null) kafka._kafka_key_bytes?.setBytes(row, key, 0, key.length)
     if (key !== null && kafka._kafka_key !== undefined) this.#setKey(kafka._kafka_key, row, record, key)
+    if (this.#keyFields !== undefined) this.#setKeyFields(this.#keyFields, row, record)
     if (kafka._kafka_headers !== undefined) this.#setHeaders(kafka._kafka_headers, row, record.headers)
   }
 
   /** A binary key, such as a big-endian long, can look like a schema id. So a key that does not decode is shown as it is. */
   #setKey(buffer: ColumnBuffer, row: number, record: LogRecord, key: Uint8Array): void {
-    const frame = this.#options.rawText.formats.key === undefined ? frameOf(record, 'key') : undefined
-    const format = frame && this.#options.keySchemas.get(frame.schemaId)
+    const { rawText, keySchemas } = this.#options
+    const { format, payload, isEnvelope } =
+      (rawText.formats.key === undefined ? keySchemas.of(record) : undefined) ?? {}
     try {
-      if (typeof format === 'object') return format.setText(buffer, row, frame!.payload)
+      if (typeof format === 'object' && isEnvelope !== true) {
+        format.setText(buffer, row, payload!)
+        return format.warning === undefined ? undefined : this.#warnOfRecord(format.warning)
+      }
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
     }
     this.#setRawText('key', buffer, row, key)
+  }
+
+  #setKeyFields(writer: KeyFieldsWriter, row: number, record: LogRecord): void {
+    const { format, payload } = this.#options.keySchemas.of(record) ?? {}
+    if (givesKeyFields(format)) writer.write(row, format, payload!)
   }
 
   #setRawText(part: FormattedPart, buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {
@@ -212,14 +228,18 @@ export class TopicScan {
       if (text !== undefined) this.#setRawText('value', text, row, value)
       return decodePrimitive(value, given).error
     }
-    const frame = given === undefined ? frameOf(record, 'value') : undefined
-    const format = frame && this.#options.valueSchemas.get(frame.schemaId)
+    const found = given === undefined ? this.#options.valueSchemas.of(record) : undefined
+    // A search needs no more of an envelope than its text.
+    const isText = found?.isEnvelope === true && this.#options.fields.length === 0 && !this.#kafka._kafka_schema
+    const format = isText ? undefined : found?.format
     let reason = typeof format === 'string' ? format : undefined
     try {
       if (format === undefined) reason = this.#readPlain(row, value)
       else if (typeof format === 'object') {
-        this.#readFramed(row, format, frame!.payload)
-        if (text !== undefined && !this.#trySetDecodedText(text, row, format, frame!.payload))
+        const { payload, isEnvelope } = found!
+        this.#readFramed(row, format, payload)
+        this.#setSchema(row, format, found!)
+        if (text !== undefined && (isEnvelope === true || !this.#trySetDecodedText(text, row, format, payload)))
           this.#setRawText('value', text, row, value)
         return undefined
       }
@@ -232,6 +252,14 @@ export class TopicScan {
     // The record is reported as undecodable, and not as binary too.
     else if (text !== undefined) UNCOUNTED.set('value', text, row, value, this.#position)
     return reason
+  }
+
+  #setSchema(row: number, format: ValueFormat, { payload, schemaId }: SchemaPayload): void {
+    const { _kafka_schema: names, _kafka_schema_id: ids } = this.#kafka
+    const name = names && format.nameOf(payload)
+    if (name !== undefined) names!.setText(row, name)
+    if (ids !== undefined && schemaId !== undefined && 'id' in schemaId) ids.trySetInteger(row, schemaId.id)
+    if (format.warning !== undefined) this.#warnOfRecord(format.warning)
   }
 
   /** A valid payload may have no JSON, such as Protobuf with a time after the year 9999. Its fields stand all the same. */

@@ -1,25 +1,25 @@
 // A topic as a table: derives its columns from its schemas, a sample of its records and the user's overrides, and starts scans.
 
 import type { LogRecord } from '../../records/read.ts'
-import { InvalidRecordError } from '../../schemas/records/codec.ts'
-import { frameOf } from '../../schemas/records/framing.ts'
 import type { SchemaWithReferences } from '../../schemas/schema.ts'
 import type { ColumnOverride, RecordFormats } from '../query.ts'
 import { JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { inferJsonFields } from './json/infer.ts'
+import type { LogicalFields } from './json/read.ts'
 import { KAFKA_COLUMNS } from './kafka-columns.ts'
+import { KEY_FIELDS_COLUMN, KeySample } from './key-fields.ts'
 import { OverrideUsage } from './override-usage.ts'
 import { type DeclaredColumn, parseOverrides, withOverride, withUnknownAsJson } from './overrides.ts'
 import { RawText } from './raw-text.ts'
-import { formatOf, RecordSchemas, type SchemaLookUp } from './record-schemas.ts'
+import { formatOf, RecordSchemas, type SchemaLookUps } from './record-schemas.ts'
+import { SchemaSample } from './schema-sample.ts'
 import { Shape } from './shape.ts'
 import { type ScanNeeds, TopicScan } from './topic-scan.ts'
 import { type Column, COLUMN_LIMITS, UNKNOWN_TYPE } from './types.ts'
-import type { ValueFormat } from './value-format.ts'
 
 export type { TopicScan }
 
-export interface TopicTableOptions {
+export interface TopicTableOptions extends SchemaLookUps {
   readonly topic: string
   /** The versions of the subject `<topic>-value`, oldest first. */
   readonly versions: readonly SchemaWithReferences[]
@@ -27,11 +27,12 @@ export interface TopicTableOptions {
   readonly sample: Iterable<LogRecord>
   /** Those for other topics are ignored. */
   readonly overrides: readonly ColumnOverride[]
-  readonly schemaById: SchemaLookUp
   readonly formats?: RecordFormats
   /** Whether the statement has this name. Such a field is a column even beyond the limit on columns. */
   readonly isNamed?: (name: string) => boolean
 }
+
+const isOfKey = ({ name }: DeclaredColumn): boolean => name.startsWith(`${KEY_FIELDS_COLUMN}.`)
 
 const WARNINGS_MAX = 10
 const REASON_CHARACTERS_MAX = 500
@@ -48,8 +49,8 @@ export class TopicTable {
   readonly #formats: RecordFormats
   readonly #root: Shape
   readonly #jsonPaths = new Set<string>()
-  readonly #sampledFormats = new Set<ValueFormat>()
-  readonly #sampledMessages = new Set<string>()
+  readonly #valueSample = new SchemaSample()
+  readonly #keySample: KeySample
   #fields: readonly Column[] = []
   readonly #keySchemas: RecordSchemas
   readonly #valueSchemas: RecordSchemas
@@ -62,14 +63,18 @@ export class TopicTable {
   #undecodableInSample: { count: number; readonly firstReason: string } | undefined
 
   /** Throws QueryError if an override is invalid. */
-  constructor({ topic, versions, sample, overrides, schemaById, formats = {}, isNamed }: TopicTableOptions) {
+  constructor({ topic, versions, sample, overrides, formats = {}, isNamed, ...lookUps }: TopicTableOptions) {
     this.#declared = parseOverrides(overrides).filter((one) => (one.topic ?? topic) === topic)
     this.#topic = topic
     this.#versions = versions
     this.#formats = formats
     this.#root = new Shape(undefined, isNamed)
-    this.#keySchemas = new RecordSchemas(`${topic}-key`, schemaById)
-    this.#valueSchemas = new RecordSchemas(`${topic}-value`, schemaById)
+    this.#keySchemas = new RecordSchemas(topic, 'key', lookUps)
+    this.#keySample = new KeySample(this.#keySchemas)
+    this.#valueSchemas = new RecordSchemas(topic, 'value', {
+      ...lookUps,
+      versionsOf: (subject) => (subject === `${topic}-value` ? versions : (lookUps.versionsOf?.(subject) ?? [])),
+    })
     // Schemas determine the order of the columns, but which Protobuf messages they contribute is known only after the sample.
     this.#describeVersions(({ type }) => type !== 'PROTOBUF')
     for (const record of sample) this.learn(record)
@@ -84,28 +89,23 @@ export class TopicTable {
   /** Adds the record to the sample. `isWanted` selects the top-level fields of JSON. The columns change only in `adoptColumns`. */
   learn(record: LogRecord, isWanted?: (name: string) => boolean): void {
     this.#sampledRecords++
-    const frame = this.#formats.value === undefined ? frameOf(record, 'value') : undefined
-    if (frame === undefined) {
+    if (this.#formats.key === undefined) this.#keySample.add(record)
+    const found = this.#formats.value === undefined ? this.#valueSchemas.of(record) : undefined
+    if (found === undefined) {
       if (record.value !== null) this.#inferFromJson(record.value, isWanted)
       return
     }
-    const format = this.#valueSchemas.get(frame.schemaId)
+    const { format, payload } = found
     if (typeof format === 'string') return this.#noteUndecodable(`name a schema that cannot be read: ${format}`)
-    this.#sampledFormats.add(format)
-    if (format.isJson) this.#inferFromJson(frame.payload, isWanted)
-    try {
-      if (format.messageOf !== undefined) this.#sampledMessages.add(format.messageOf(frame.payload))
-    } catch (error) {
-      // The scan reports the record as undecodable.
-      if (!(error instanceof InvalidRecordError)) throw error
-    }
+    this.#valueSample.add(format, payload)
+    if (format.isJson) this.#inferFromJson(payload, isWanted, format.logical)
   }
 
   /** Whether `adoptColumns` would change a column. */
   hasLearned(): boolean {
     const textOf = (fields: readonly Column[]): string =>
       JSON.stringify(fields, (_, value: unknown) => (value === UNKNOWN_TYPE ? 'unknown' : value))
-    return textOf(this.#learnedFields()) !== textOf(this.#fields)
+    return textOf([...this.#learnedFields(), ...KAFKA_COLUMNS, ...this.#learnedKeyFields()]) !== textOf(this.columns)
   }
 
   /**
@@ -115,7 +115,7 @@ export class TopicTable {
   adoptColumns(jsonPaths: Iterable<string> = []): void {
     for (const path of jsonPaths) this.#jsonPaths.add(path)
     this.#fields = this.#learnedFields()
-    this.columns = [...this.#fields, ...KAFKA_COLUMNS]
+    this.columns = [...this.#fields, ...KAFKA_COLUMNS, ...this.#learnedKeyFields()]
     this.forgetScans()
   }
 
@@ -161,21 +161,27 @@ export class TopicTable {
 
   #learnedFields(): readonly Column[] {
     this.#describeVersions(({ type }) => type === 'PROTOBUF')
-    for (const format of this.#sampledFormats) format.describe(this.#root, this.#sampledMessages)
-    return withUnknownAsJson(this.#declared.reduce(withOverride, this.#root.columns()), this.#jsonPaths)
+    this.#valueSample.describe(this.#root)
+    const declared = this.#declared.filter((one) => !isOfKey(one))
+    return withUnknownAsJson(declared.reduce(withOverride, this.#root.columns()), this.#jsonPaths)
+  }
+
+  #learnedKeyFields(): readonly Column[] {
+    const column = this.#keySample.column()
+    return column === undefined ? [] : this.#declared.filter(isOfKey).reduce(withOverride, [column])
   }
 
   #describeVersions(isWanted: (schema: SchemaWithReferences) => boolean): void {
-    for (const format of this.#versions.filter(isWanted).map(formatOf)) {
-      if (typeof format !== 'string') format.describe(this.#root, this.#sampledMessages)
+    for (const format of this.#versions.filter(isWanted).map((version) => formatOf(version))) {
+      if (typeof format !== 'string') format.describe(this.#root, this.#valueSample.messages)
       else this.#warningsOfSchemas.add(`A version of ${this.#topic}-value adds no columns, because ${format}.`)
     }
   }
 
-  #inferFromJson(bytes: Uint8Array, isWanted: ((name: string) => boolean) | undefined): void {
+  #inferFromJson(bytes: Uint8Array, isWanted: ((name: string) => boolean) | undefined, logical?: LogicalFields): void {
     if (this.#cursor.start(bytes).peek() === OPEN_BRACE) this.hasJson = true
     else this.#hasText = true
-    const error = inferJsonFields(bytes, this.#root, isWanted)
+    const error = inferJsonFields(bytes, this.#root, isWanted, logical)
     if (error !== undefined) this.#noteUndecodable(`do not parse: ${error}`)
   }
 

@@ -37,7 +37,8 @@ export const SCALAR_KINDS = [
   'TIMESTAMPTZ',
   'TIMESTAMP_NS',
 ] as const
-export type ScalarColumnKind = (typeof SCALAR_KINDS)[number]
+/** Only a schema can make a column an INTERVAL. */
+export type ScalarColumnKind = (typeof SCALAR_KINDS)[number] | 'INTERVAL'
 
 export interface DecimalType {
   readonly kind: 'DECIMAL'
@@ -47,6 +48,8 @@ export interface DecimalType {
 
 /** The type of a field of which nothing is known, as when the sample has only nulls. It holds only strings. */
 export const UNKNOWN_TYPE = { kind: 'VARCHAR' } as const
+
+export const TEXT_TYPE = { kind: 'VARCHAR' } as const
 
 export type ScalarColumnType = { readonly kind: ScalarColumnKind } | DecimalType
 
@@ -62,6 +65,23 @@ export interface ProtoFieldId {
   readonly number: number
 }
 
+/** What a schema says about a field beyond its column type. In a list or map, the types are those of the innermost values. */
+export interface FieldTraits {
+  /** The field's names in earlier versions of its schema, and in later ones, oldest first. */
+  readonly aliases?: readonly string[]
+  readonly laterNames?: readonly string[]
+  /** True if only a later version has the field, so that its value is the default. */
+  readonly isDefaulted?: boolean
+  /** True for a decimal whose type the sample chooses. */
+  readonly isOpenDecimal?: boolean
+  /** The type in an Iceberg table, if it is not the column's. */
+  readonly tableType?: ColumnType
+  /** The type in Iceberg tables that were written before the field's logical type was understood. Such a column keeps it. */
+  readonly formerTableType?: ColumnType
+  /** What the integers of `formerTableType` count, as the name of an Avro logical type. */
+  readonly unit?: string
+}
+
 /** A column, or a field of a struct. */
 export interface Column {
   readonly name: string
@@ -70,6 +90,7 @@ export interface Column {
   readonly type: ColumnType
   /** For a field of a Protobuf message. */
   readonly protoField?: ProtoFieldId
+  readonly traits?: FieldTraits
   /** True if the user chose the type. Values are then converted to it where possible. */
   readonly isDeclared?: boolean
   /** The name in the override that chose the type. */
@@ -80,6 +101,10 @@ export interface Column {
 
 export const isIntegerKind = (kind: ColumnType['kind']): boolean =>
   kind === 'INTEGER' || kind === 'BIGINT' || kind === 'UBIGINT' || kind === 'HUGEINT'
+
+/** Replaces the type, or that of the values in its lists and maps. */
+export const withInnermostType = (type: ColumnType, replace: (inner: ColumnType) => ColumnType): ColumnType =>
+  'element' in type ? { ...type, element: withInnermostType(type.element, replace) } : replace(type)
 
 /** Returns the type as SQL, for messages. Field names are not quoted. */
 export function typeText(type: ColumnType): string {

@@ -1,10 +1,19 @@
 // The interface through which a table uses a registry schema, whatever its format.
 
+import type { AvroEvolution } from '../../schemas/avro/evolution.ts'
 import type { ColumnBuffer, FieldBuffers } from './buffer.ts'
+import type { LogicalFields } from './json/read.ts'
 import type { Shape } from './shape.ts'
 
 /** Copies a payload's fields to a row of the buffers, and checks the rest of it. Throws InvalidRecordError or MisfitError. */
 export type RowReader = (payload: Uint8Array, row: number) => void
+
+export interface ValueFormatOptions {
+  /** What the later versions of the schema's subject say about its records. */
+  readonly evolution?: AvroEvolution
+  /** A key that is a single Avro value has one field, `key`. */
+  readonly isKey?: boolean
+}
 
 /** A payload is what follows the schema id. */
 export interface ValueFormat {
@@ -12,6 +21,12 @@ export interface ValueFormat {
   describe(root: Shape, messages: ReadonlySet<string>): void
   /** For Protobuf, returns the full name of the payload's message. Throws InvalidRecordError. */
   messageOf?(payload: Uint8Array): string
+  /** Returns the full name of a valid payload's Avro type or Protobuf message, or the title of its JSON Schema. */
+  nameOf(payload: Uint8Array): string | undefined
+  /** As in `RecordSchema`. */
+  readonly warning?: string | undefined
+  /** For JSON, the fields whose values say nothing about their type. */
+  readonly logical?: LogicalFields | undefined
   /** True if the payloads are JSON. They may then have fields that the schema does not declare. */
   readonly isJson: boolean
   /** True if a payload is one of several records, and its fields do not tell which. */

@@ -72,6 +72,8 @@ export class TopicSource {
       sample: hasFields ? this.feed({ sample: true }) : [],
       overrides: job.overrides,
       schemaById: (id, subject) => link.call({ kind: 'schema', topic, id, subject }).body,
+      versionsOf: (subject) => (hasFields ? link.call({ kind: 'versions', topic, subject }).body : []),
+      unframed: link.call({ kind: 'unframed', topic }).body,
       formats: job.formats,
       isNamed: this.#isNamed,
     })

@@ -34,6 +34,8 @@ export class QuerySession {
   readonly #plans = new Map<string, TopicPlan>()
   readonly #scans = new Map<number, OpenScan>()
   readonly #scanCounts = new Map<string, number>()
+  /** The subjects of the schemas that records have named. */
+  readonly #subjects = new Set<string>()
   #nextScan = 0
   #offsetsDone = 0
 
@@ -57,11 +59,21 @@ export class QuerySession {
         return { reply: null }
       case 'versions':
         this.#topics.authorized(call.topic)
-        return { reply: (await schemas?.versions(`${call.topic}-value`)) ?? [] }
-      case 'schema':
+        assert(call.subject === undefined || this.#subjects.has(call.subject), 'a record has named the subject')
+        return { reply: (await schemas?.versions(call.subject ?? `${call.topic}-value`)) ?? [] }
+      case 'unframed': {
+        this.#topics.authorized(call.topic)
+        const key = await schemas?.unframed?.(`${call.topic}-key`)
+        const value = await schemas?.unframed?.(`${call.topic}-value`)
+        return { reply: { ...(key && { key }), ...(value && { value }) } }
+      }
+      case 'schema': {
         this.#topics.authorized(call.topic)
         assert([`${call.topic}-key`, `${call.topic}-value`].includes(call.subject), "the subject is another topic's")
-        return { reply: (await schemas?.byId(call.id, call.subject)) ?? 'no schema registry is configured' }
+        const reply = (await schemas?.byId(call.id, call.subject)) ?? 'no schema registry is configured'
+        if (typeof reply !== 'string' && reply.subject !== undefined) this.#subjects.add(reply.subject)
+        return { reply }
+      }
       case 'open':
         return { reply: this.#open(call.topic, call.sample) }
       case 'restart':

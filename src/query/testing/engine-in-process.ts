@@ -63,6 +63,7 @@ export async function askEngine(
     if (call === undefined) return { body: { ...JOB, sql, ...options } }
     if (call.kind === 'list-topics') return { body: Object.keys(topics) }
     if (call.kind === 'versions') return { body: topics[call.topic]!.schemas ?? [] }
+    if (call.kind === 'unframed') return { body: {} }
     if (call.kind === 'schema')
       return { body: ('id' in call.id && topics[call.topic]!.schemas?.[call.id.id - 1]) || 'no such schema' }
     if (call.kind === 'open') {

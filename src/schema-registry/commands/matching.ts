@@ -106,7 +106,11 @@ async function search(
 function maySpellSameSchema({ schema, ignoresSpelling }: Search, one: SubjectVersion): boolean {
   if (one.schemaType !== schema.schemaType) return false
   if (schema.references.length > 0 || one.references.length === 0) {
-    return ignoresSpelling && isSameJson(sortedByName(one.references), sortedByName(schema.references))
+    // The properties of an Avro type have no order, and serializers differ in it. Their order does not change the text's length.
+    const mayDifferInOrder = schema.schemaType === 'AVRO' && schema.schema.length === one.schema.length
+    return (
+      (ignoresSpelling || mayDifferInOrder) && isSameJson(sortedByName(one.references), sortedByName(schema.references))
+    )
   }
   // A schema without references may still match one that has them: generated Avro classes inline them, and Protobuf's built-in
   // imports need none.

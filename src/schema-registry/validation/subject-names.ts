@@ -1,5 +1,6 @@
 // Whether a schema id is registered under the subject that a topic's subject name strategy asks for.
 
+import { tryParseJson } from '../../base/try-parse.ts'
 import type { SchemaIdValidationRequest } from '../commands/commands.ts'
 import type { SchemaContent } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
@@ -36,7 +37,7 @@ export function schemaIdProblem(
 /** An Avro schema's full name, a JSON Schema's title, or the full names of all messages of a Protobuf schema. */
 export function recordNamesOf({ schemaType, schema }: SchemaContent): readonly string[] {
   if (schemaType === 'PROTOBUF') return messageNamesOf(schema)
-  const parsed = JSON.parse(schema) as Readonly<Record<string, unknown>> | string | boolean
+  const parsed = (tryParseJson(schema) ?? false) as Readonly<Record<string, unknown>> | string | boolean
   if (typeof parsed !== 'object') return typeof parsed === 'string' ? [parsed] : []
   const { title, name, namespace } = parsed
   if (schemaType === 'JSON') return typeof title === 'string' ? [title] : []

@@ -5,7 +5,7 @@ import { InvalidRecordError, RECORD_DEPTH_MAX } from '../records/codec.ts'
 /** The limit on the JSON output size. A small input can produce a huge output, because nulls take no bytes and field names are repeated. */
 const OUTPUT_CHARACTERS = { base: 256 * 1024, perByte: 200, max: 32 * 1024 * 1024 }
 
-/** Malformed data at the cursor. The decoder adds the field's path while the error passes through it. */
+/** Malformed data at the cursor. The reader adds the field's path while the error passes through it. */
 export class AvroDataError extends InvalidRecordError {
   path = ''
 }
@@ -71,11 +71,11 @@ export class AvroCursor {
     return value
   }
 
-  /** Reads an index into `items`, and returns that item. */
-  choose<T>(items: readonly T[], what: 'enum' | 'union'): T {
-    const item = items[this.count()]
-    if (item === undefined) throw new AvroDataError(`invalid ${what} index`)
-    return item
+  /** Reads an index into `count` symbols or branches. */
+  index(count: number, what: 'enum' | 'union'): number {
+    const index = this.count()
+    if (index < 0 || index >= count) throw new AvroDataError(`invalid ${what} index`)
+    return index
   }
 
   /** Returns 0 or 1. */
@@ -130,7 +130,7 @@ export class AvroCursor {
     this.#depth--
   }
 
-  /** Counts characters of output. A reader that prints nothing counts one for each member, which bounds its work. */
+  /** Counts characters of output. The reader counts one for each member, which bounds its work even if nothing is printed. */
   spend(characters: number): void {
     this.#characters += characters
     if (this.#characters > this.#charactersMax) {

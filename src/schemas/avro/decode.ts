@@ -1,27 +1,36 @@
-// Decodes Avro's binary encoding to JSON text. Each type is compiled once into a closure, so the schema is not interpreted per record.
+// Prints Avro values as JSON text: a sink for the reader of `read.ts`.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
-import { InvalidRecordError, type JsonKind } from '../records/codec.ts'
-import { AvroCursor, AvroDataError } from './cursor.ts'
-import type { UnwrappedUnionBranches } from './json-kinds.ts'
-import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
-import { type AvroCollection, type AvroRecord, type AvroType, avroTypeName, type AvroUnion } from './types.ts'
+import { decimalTextOfBytes } from '../decimals.ts'
+import type { JsonKind } from '../records/codec.ts'
+import { AvroCursor } from './cursor.ts'
+import { avroJsonKinds, type UnwrappedUnionBranches } from './json-kinds.ts'
+import { bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
+import { AvroReader, type AvroSink, readWholeAvro, type RecordSink } from './read.ts'
+import { type AvroRecord, type AvroType, avroTypeName } from './types.ts'
 
 /** Consumes one value, and returns it as JSON. */
 export type AvroPrinter = (cursor: AvroCursor) => string
 
-const KIND_BY_FIRST_CHAR: Readonly<Record<string, JsonKind>> = {
-  n: 'null',
-  t: 'boolean',
-  f: 'boolean',
-  '"': 'string',
-  '[': 'array',
-  '{': 'object',
+interface Output {
+  json: string
+  readonly cursor: AvroCursor
 }
+
+/** The text around a value: a field's key, and the wrapper that names a union's branch. */
+interface Frame {
+  readonly before: string
+  readonly after: string
+}
+
+const KIND_BY_FIRST_CHAR: Readonly<Record<string, JsonKind>> = { n: 'null', t: 'boolean', f: 'boolean', '"': 'string' }
+const NO_FRAME: Frame = { before: '', after: '' }
 
 export class AvroDecoder {
   readonly #bare: UnwrappedUnionBranches
-  readonly #printers = new Map<AvroType, AvroPrinter>()
+  readonly #reader = new AvroReader<Output>()
+  readonly #fieldSinks = new Map<AvroRecord, readonly AvroSink<Output>[]>()
+  readonly #unframed = this.#sink(() => NO_FRAME)
   readonly #cursor = new AvroCursor()
 
   constructor(bare: UnwrappedUnionBranches) {
@@ -30,131 +39,125 @@ export class AvroDecoder {
 
   /** Throws InvalidRecordError. */
   decode(type: AvroType, payload: Uint8Array): string {
-    try {
-      const json = this.printerOf(type)(this.#cursor.start(payload))
-      this.#cursor.finish()
-      return json
-    } catch (error) {
-      throw error instanceof AvroDataError ? new InvalidRecordError(error.message, error.path) : error
-    }
+    const output = { json: '', cursor: this.#cursor.start(payload) }
+    readWholeAvro(this.#reader.of(type, this.#unframed), output.cursor, output)
+    return output.json
   }
 
   printerOf(type: AvroType): AvroPrinter {
-    return getOrInsert(this.#printers, type, () => {
-      if (type.kind === 'union') return this.#union(type)
-      if (type.kind === 'record') return this.#record(type)
-      if ('element' in type) return this.#collection(type)
-      const print = scalarPrinter(type)
-      return (cursor) => counted(cursor, print(cursor))
-    })
-  }
-
-  #record({ fields }: AvroRecord): AvroPrinter {
-    if (fields.length === 0) return (cursor) => counted(cursor, '{}')
-    const keys = fields.map(({ name }, i) => `${i > 0 ? ',' : '{'}${JSON.stringify(name)}:`)
-    const characters = keys.join('').length + 1
-    // Compile the fields on first use, because a record may contain itself.
-    let printers: AvroPrinter[] | undefined
+    const read = this.#reader.of(type, this.#unframed)
     return (cursor) => {
-      printers ??= fields.map((field) => this.printerOf(field.type))
-      cursor.descend()
-      cursor.spend(characters)
-      let json = ''
-      let i = 0
-      try {
-        for (; i < printers.length; i++) json += keys[i]! + printers[i]!(cursor)
-      } catch (error) {
-        throw within(`.${fields[i]!.name}`, error)
-      }
-      cursor.ascend()
-      return `${json}}`
+      const output = { json: '', cursor }
+      read(cursor, output)
+      return output.json
     }
   }
 
-  #union(union: AvroUnion): AvroPrinter {
-    const printers = union.branches.map((branch): AvroPrinter => {
-      const print = this.printerOf(branch)
-      const opening = `{${JSON.stringify(avroTypeName(branch))}:`
-      // Reading the first character of a concatenated string would copy all of it.
-      const fixedKind =
-        branch.kind === 'array' ? 'array' : branch.kind === 'record' || branch.kind === 'map' ? 'object' : undefined
-      return (cursor) => {
-        const json = print(cursor)
-        if (this.#bare.of(union, fixedKind ?? KIND_BY_FIRST_CHAR[json[0]!] ?? 'number') === branch) return json
-        cursor.spend(opening.length + 1)
-        return `${opening}${json}}`
-      }
-    })
-    return (cursor) => cursor.choose(printers, 'union')(cursor)
-  }
-
-  #collection({ kind, element }: AvroCollection): AvroPrinter {
-    const print = this.printerOf(element)
-    return (cursor) => {
-      const items: string[] = []
-      for (let count = cursor.block(); count > 0; count = cursor.block()) {
-        cursor.descend()
-        for (; count > 0; count--) {
-          const key = kind === 'map' ? `${JSON.stringify(cursor.string())}:` : ''
-          cursor.spend(key.length + 1)
-          try {
-            items.push(key + print(cursor))
-          } catch (error) {
-            throw within(`[${items.length}]`, error)
-          }
+  /** `frameOf` takes the kind of the printed value, because a time or NaN may be a string or a number. */
+  #sink(frameOf: (kind: JsonKind) => Frame): AvroSink<Output> {
+    const scalar = (type: AvroType) => scalarWriter(avroJsonKinds(type)[0]!, frameOf)
+    const sink: AvroSink<Output> = {
+      instead: (type) => {
+        if (!isVariableScaleDecimal(type)) return undefined
+        const [write, asRecord] = [scalar(type), this.#reader.usual(type, sink)]
+        return (cursor, output) => {
+          const start = cursor.at
+          const scale = cursor.int()
+          const text = decimalTextOfBytes(cursor.bytes.subarray(cursor.advance(cursor.count()), cursor.at), scale)
+          if (text !== undefined) return write(output, `"${text}"`)
+          cursor.at = start
+          asRecord(cursor, output)
         }
-        cursor.ascend()
-      }
-      cursor.spend(items.length > 0 ? 1 : 2)
-      return kind === 'map' ? `{${items.join()}}` : `[${items.join()}]`
+      },
+      null(type) {
+        const write = scalar(type)
+        return (output) => write(output, 'null')
+      },
+      number(type) {
+        const [write, print] = [scalar(type), avroNumberPrinter(type)]
+        return (output, value) => write(output, print(value))
+      },
+      bytes(type) {
+        const [write, print] = [scalar(type), avroBytesPrinter(type)]
+        return (output, bytes, start, end) => write(output, print(bytes, start, end))
+      },
+      branch: (union, branch) =>
+        this.#sink((kind) => {
+          if (this.#bare.of(union, kind) === branch) return frameOf(kind)
+          const { before, after } = frameOf('object')
+          return { before: `${before}{${JSON.stringify(avroTypeName(branch))}:`, after: `}${after}` }
+        }),
+      record: (type) => this.#record(type, frameOf('object')),
+      collection: ({ kind }) => {
+        const { before, after } = frameOf(kind === 'map' ? 'object' : 'array')
+        const [opening, closing] = kind === 'map' ? [`${before}{`, `}${after}`] : [`${before}[`, `]${after}`]
+        return {
+          open: (output) => append(output, opening, 0),
+          item: (output, index, key) =>
+            append(output, (index > 0 ? ',' : '') + (kind === 'map' ? `${JSON.stringify(key)}:` : ''), 1),
+          element: this.#unframed,
+          close: (output) => append(output, closing, 0),
+        }
+      },
+    }
+    return sink
+  }
+
+  #record(type: AvroRecord, { before, after }: Frame): RecordSink<Output> {
+    const sinks = getOrInsert(this.#fieldSinks, type, () =>
+      type.fields.map(({ name }, i) => {
+        const frame = { before: `${i > 0 ? ',' : ''}${JSON.stringify(name)}:`, after: '' }
+        return this.#sink(() => frame)
+      }),
+    )
+    const [opening, closing] = [`${before}{`, `}${after}`]
+    return {
+      open: (output) => append(output, opening, type.fields.length),
+      field: (_, i) => sinks[i],
+      close: (output) => append(output, closing, 0),
     }
   }
 }
 
-function scalarPrinter(type: AvroType): AvroPrinter {
-  switch (type.kind) {
-    case 'boolean':
-      return (cursor) => (cursor.boolean() === 1 ? 'true' : 'false')
-    case 'int':
-    case 'long': {
-      const logical = integerLogicalType(type)
-      return (cursor) => {
-        const value = type.kind === 'int' ? cursor.int() : cursor.long()
-        const text = logical?.print(BigInt(value))
-        return text === undefined ? String(value) : `"${text}"`
-      }
-    }
-    case 'float':
-      return (cursor) => printFloat(shortestFloat(cursor.float()))
-    case 'double':
-      return (cursor) => printFloat(cursor.double())
-    case 'string':
-      return (cursor) => JSON.stringify(cursor.string())
-    case 'bytes':
-    case 'fixed': {
-      const logical = bytesLogicalType(type)
-      return (cursor) => {
-        const raw = cursor.bytes.subarray(cursor.advance(type.kind === 'fixed' ? type.size : cursor.count()), cursor.at)
-        return JSON.stringify(logical?.print(raw) ?? raw.toString('latin1'))
-      }
-    }
-    case 'enum': {
-      const symbols = type.symbols.map((symbol) => JSON.stringify(symbol))
-      return (cursor) => cursor.choose(symbols, 'enum')
-    }
-    default:
-      return () => 'null'
+/** `counted` is how many of the output's characters the reader counts itself: one for each member. */
+function append(output: Output, text: string, counted: number): Output {
+  output.cursor.spend(text.length - counted)
+  output.json += text
+  return output
+}
+
+function scalarWriter(usualKind: JsonKind, frameOf: (kind: JsonKind) => Frame): (output: Output, json: string) => void {
+  const usual = frameOf(usualKind)
+  const mayVary = frameOf('string').before !== frameOf('number').before
+  return (output, json) => {
+    const kind = mayVary ? (KIND_BY_FIRST_CHAR[json[0]!] ?? 'number') : usualKind
+    const { before, after } = kind === usualKind ? usual : frameOf(kind)
+    append(output, before + json + after, 0)
   }
 }
 
-function counted(cursor: AvroCursor, json: string): string {
-  cursor.spend(json.length)
-  return json
+/** Returns a function that prints what `AvroSink.number` receives. */
+export function avroNumberPrinter(type: AvroType): (value: number | bigint) => string {
+  if (type.kind === 'boolean') return (value) => (value === 1 ? 'true' : 'false')
+  if (type.kind === 'float') return (value) => printFloat(shortestFloat(value as number))
+  if (type.kind === 'double') return (value) => printFloat(value as number)
+  if (type.kind === 'enum') {
+    const symbols = type.symbols.map((symbol) => JSON.stringify(symbol))
+    return (index) => symbols[index as number]!
+  }
+  const logical = integerLogicalType(type)
+  return (value) => {
+    const text = logical?.print(BigInt(value))
+    return text === undefined ? String(value) : `"${text}"`
+  }
 }
 
-function within(step: string, error: unknown): unknown {
-  if (error instanceof AvroDataError) error.path = step + error.path
-  return error
+/** Returns a function that prints what `AvroSink.bytes` receives. */
+export function avroBytesPrinter(type: AvroType): (bytes: Buffer, start: number, end: number) => string {
+  if (type.kind === 'string') return (bytes, start, end) => JSON.stringify(bytes.toString('utf8', start, end))
+  const logical = bytesLogicalType(type)
+  return (bytes, start, end) =>
+    JSON.stringify(logical?.print(bytes.subarray(start, end)) ?? bytes.toString('latin1', start, end))
 }
 
 /** Returns the shortest decimal that round-trips as a float: 0.1 rather than 0.10000000149011612. */

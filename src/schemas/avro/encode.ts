@@ -1,12 +1,20 @@
 // Encodes JSON in Avro's binary encoding. It accepts what `decode.ts` prints, and also unions that are always wrapped or never wrapped.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { parseDecimal, twosComplementBytes } from '../decimals.ts'
 import { quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
 import { jsonIntegerAsBigInt, type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { jsonKindOf, InvalidRecordError } from '../records/codec.ts'
-import { avroJsonKinds, type UnwrappedUnionBranches } from './json-kinds.ts'
-import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
-import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamedType } from './types.ts'
+import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
+import { bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
+import {
+  type AvroField,
+  type AvroRecord,
+  type AvroType,
+  avroTypeName,
+  type AvroUnion,
+  isAvroNamedType,
+} from './types.ts'
 
 /**
  * A function that writes one encoded value. Protobuf's `BinaryWriter` is used because its sint64, float and double encodings match
@@ -20,9 +28,16 @@ interface Place {
   readonly isDefault: boolean
 }
 
-export function encodeAvro(type: AvroType, value: ExactJson, bare: UnwrappedUnionBranches): Uint8Array {
+export const encodeAvro = (type: AvroType, value: ExactJson, bare: UnwrappedUnionBranches): Uint8Array =>
+  written(new AvroEncoder(bare).plan(type, value, { path: '', isDefault: false }))
+
+export function encodeAvroDefault({ name, type, default: value = null }: AvroField): Uint8Array {
+  return written(new AvroEncoder(new UnwrappedUnionBranches()).plan(type, value, { path: name, isDefault: true }))
+}
+
+function written(write: Write): Uint8Array {
   const writer = new BinaryWriter()
-  new AvroEncoder(bare).plan(type, value, { path: '', isDefault: false })(writer)
+  write(writer)
   return writer.finish()
 }
 
@@ -51,7 +66,8 @@ class AvroEncoder {
       case 'union':
         return this.#union(type, value, place)
       case 'record':
-        return value instanceof ExactJsonObject ? this.#record(type, value, place) : undefined
+        if (value instanceof ExactJsonObject) return this.#record(type, value, place)
+        return isVariableScaleDecimal(type) ? variableScaleDecimal(value) : undefined
       case 'array':
         if (!Array.isArray(value)) return undefined
         return block(value.map((item, i) => this.plan(type.element, item, at(`[${i}]`))))
@@ -163,9 +179,15 @@ function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | u
   }
 }
 
+function variableScaleDecimal(value: ExactJson): Write | undefined {
+  const decimal = parseDecimal(value instanceof ExactJsonNumber ? value.text : typeof value === 'string' ? value : '')
+  return decimal && sequence([(writer) => writer.sint32(decimal.scale), sized(twosComplementBytes(decimal.unscaled)!)])
+}
+
 function expectation(type: AvroType): string {
   const logical = integerLogicalType(type) ?? bytesLogicalType(type)
   if (logical !== undefined) return logical.expected
+  if (isVariableScaleDecimal(type)) return 'a decimal such as 12.34'
   if (type.kind === 'union') return type.branches.map(avroTypeName).join(' or ')
   if (type.kind === 'enum') return `one of ${type.symbols.slice(0, 20).join(', ')}`
   if (type.kind === 'fixed') return `a string of ${type.size} characters up to U+00FF`

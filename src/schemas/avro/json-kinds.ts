@@ -2,7 +2,7 @@
 // Avro's JSON encoding: `{"long": 1}`.
 
 import type { JsonKind } from '../records/codec.ts'
-import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
+import { avroDecimalDigits, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
 import type { AvroType, AvroUnion } from './types.ts'
 
 /** The kinds of JSON value that the type accepts, beginning with the kind that it is printed as. */
@@ -20,13 +20,12 @@ export function avroJsonKinds(type: AvroType): JsonKind[] {
       return ['number']
     case 'bytes':
     case 'fixed':
-      return type.properties.get('logicalType') === 'decimal' && bytesLogicalType(type)
-        ? ['string', 'number']
-        : ['string']
+      return avroDecimalDigits(type) === undefined ? ['string'] : ['string', 'number']
     case 'string':
     case 'enum':
       return ['string']
     case 'record':
+      return isVariableScaleDecimal(type) ? ['string', 'number', 'object'] : ['object']
     case 'map':
       return ['object']
     case 'union':

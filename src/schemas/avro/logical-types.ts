@@ -1,7 +1,9 @@
 // Converts Avro's logical types to and from text. As the specification requires, a logical type is ignored if it is unknown or does
-// not fit its underlying type.
+// not fit its underlying type. Without one, the type that Kafka Connect names in `connect.name` applies.
 
-import { jsonIntegerAsBigInt } from '../exact-json.ts'
+import { CONNECT_DECIMAL, CONNECT_INTEGER_TIMES, VARIABLE_SCALE_DECIMAL } from '../connect-types.ts'
+import { DECIMAL_SIZE_MAX, decimalTextOfBytes, parseDecimal, twosComplementBytes } from '../decimals.ts'
+import { ExactJsonObject, jsonIntegerAsBigInt } from '../exact-json.ts'
 import {
   parseIsoDate,
   parseIsoTime,
@@ -21,12 +23,26 @@ export interface AvroLogicalType<Raw> {
 }
 
 const DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 }
-/** The precision is limited because printing a decimal takes superlinear time. */
-const PRECISION_MAX = 1000n
+
+export interface AvroDecimal {
+  readonly precision: number
+  readonly scale: number
+}
+
+export const avroConnectName = (type: AvroType): unknown =>
+  type.kind === 'union' ? undefined : type.properties.get('connect.name')
+
+export const hasAvroLogicalType = (type: AvroType): boolean =>
+  type.kind !== 'union' && type.properties.has('logicalType')
 
 export function avroLogicalName(type: AvroType): string {
   const name = type.kind === 'union' ? undefined : type.properties.get('logicalType')
-  return typeof name === 'string' ? name : ''
+  return typeof name === 'string' ? name : (CONNECT_INTEGER_TIMES.get(avroConnectName(type)) ?? '')
+}
+
+export function isVariableScaleDecimal(type: AvroType): boolean {
+  if (type.kind !== 'record' || type.fullName !== VARIABLE_SCALE_DECIMAL) return false
+  return type.fields.map((field) => `${field.name} ${field.type.kind}`).join() === 'scale int,value bytes'
 }
 
 export function integerLogicalType(type: AvroType): AvroLogicalType<bigint> | undefined {
@@ -64,13 +80,30 @@ export function bytesLogicalType(type: AvroType): AvroLogicalType<Buffer> | unde
 }
 
 /** Returns undefined unless the type is a valid decimal. */
-export function avroDecimalDigits(type: AvroType): { readonly precision: number; readonly scale: number } | undefined {
-  if ((type.kind !== 'bytes' && type.kind !== 'fixed') || avroLogicalName(type) !== 'decimal') return undefined
-  if (type.kind === 'fixed' && type.size > PRECISION_MAX) return undefined
-  const precision = jsonIntegerAsBigInt(type.properties.get('precision'), 32) ?? 0n
-  const scale = jsonIntegerAsBigInt(type.properties.get('scale'), 32) ?? 0n
-  if (precision < 1n || precision > PRECISION_MAX || scale < 0n || scale > precision) return undefined
-  return { precision: Number(precision), scale: Number(scale) }
+export function avroDecimalDigits(type: AvroType): AvroDecimal | undefined {
+  if (type.kind !== 'bytes' && type.kind !== 'fixed') return undefined
+  if (type.kind === 'fixed' && type.size > DECIMAL_SIZE_MAX) return undefined
+  const property = (name: string): number => Number(jsonIntegerAsBigInt(type.properties.get(name), 32) ?? 0n)
+  let digits: AvroDecimal = { precision: property('precision'), scale: property('scale') }
+  if (avroLogicalName(type) !== 'decimal') {
+    if (avroConnectName(type) !== CONNECT_DECIMAL) return undefined
+    const precision = connectParameter(type, CONNECT_PRECISION) ?? DECIMAL_SIZE_MAX
+    digits = { precision, scale: connectParameter(type, 'scale') ?? -1 }
+  }
+  const { precision, scale } = digits
+  return precision < 1 || precision > DECIMAL_SIZE_MAX || scale < 0 || scale > precision ? undefined : digits
+}
+
+const CONNECT_PRECISION = 'connect.decimal.precision'
+
+/** A decimal of Kafka Connect need not have a precision. Its converters then write 64, because Avro requires one. */
+export const lacksConnectPrecision = (type: AvroType): boolean =>
+  avroConnectName(type) === CONNECT_DECIMAL && connectParameter(type, CONNECT_PRECISION) === undefined
+
+function connectParameter(type: AvroType, name: string): number | undefined {
+  const parameters = type.kind === 'union' ? undefined : type.properties.get('connect.parameters')
+  const text = parameters instanceof ExactJsonObject ? parameters.get(name) : undefined
+  return typeof text === 'string' && /^-?\d{1,9}$/.test(text) ? Number(text) : undefined
 }
 
 const UUID: AvroLogicalType<Buffer> = {
@@ -97,29 +130,11 @@ const DURATION: AvroLogicalType<Buffer> = {
 function decimal(precision: number, scale: number, size: number | undefined): AvroLogicalType<Buffer> {
   return {
     expected: `a decimal with up to ${precision - scale} digits before the point and ${scale} after it`,
-    print(raw) {
-      if (raw.length > PRECISION_MAX) return undefined
-      const unscaled = BigInt.asIntN(8 * raw.length, BigInt(`0x0${raw.toString('hex')}`))
-      const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')
-      const point = digits.length - scale
-      return `${unscaled < 0n ? '-' : ''}${digits.slice(0, point)}${scale > 0 ? '.' : ''}${digits.slice(point)}`
-    },
+    print: (raw) => decimalTextOfBytes(raw, scale),
     parse(text) {
-      const [, sign, whole, fraction = ''] = /^(-?)(\d{1,1000})(?:\.(\d+))?$/.exec(text) ?? []
-      if (whole === undefined || /[1-9]/.test(fraction.slice(scale))) return undefined
-      const magnitude = BigInt(whole + fraction.slice(0, scale).padEnd(scale, '0'))
-      if (String(magnitude).length > precision) return undefined
-      const unscaled = sign === '-' ? -magnitude : magnitude
-      let length = 1
-      while (BigInt.asIntN(8 * length, unscaled) !== unscaled) length += 1
-      if (length > (size ?? length)) return undefined
-      length = size ?? length
-      return Buffer.from(
-        BigInt.asUintN(8 * length, unscaled)
-          .toString(16)
-          .padStart(2 * length, '0'),
-        'hex',
-      )
+      const unscaled = parseDecimal(text, scale)?.unscaled
+      if (unscaled === undefined || String(unscaled).replace('-', '').length > precision) return undefined
+      return twosComplementBytes(unscaled, size)
     },
   }
 }

@@ -15,22 +15,24 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonNumber, ExactJsonObject } from '../exact-json.ts'
 import { type JsonKind, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
-import type { SchemaWithReferences } from '../schema.ts'
+import type { RecordSchema } from '../records/record-schema.ts'
 import type { ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
 import { messagesInIndexOrder } from './message-indexes.ts'
-import { messageAt, readProtobufMessage, RecordMessages } from './record-messages.ts'
+import { messageNamed, readProtobufMessage, RecordMessages } from './record-messages.ts'
 
-export function protobufCodec(source: SchemaWithReferences): RecordCodec {
+export function protobufCodec(source: RecordSchema): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
   const { registry } = schema
-  const messages = new RecordMessages(schema)
+  const messages = new RecordMessages(schema, source.unframed)
   return {
     decode: (payload) =>
       wrapProtobufErrors(() => {
-        const { type, bodyStart, warning } = messages.of(payload)
-        const json = protobufAsJson(schema, type, payload.subarray(bodyStart))
-        const decoded = { json, message: type.typeName }
+        const { type, bodyStart, warning: ambiguity } = messages.of(payload)
+        const message = readProtobufMessage(type, payload.subarray(bodyStart))
+        const decoded = { json: toJsonString(type, message, protobufJsonOptions(schema)), message: type.typeName }
+        const isSuspect = source.unframed !== undefined && message.$unknown !== undefined
+        const warning = isSuspect ? unknownFieldsWarning(type) : ambiguity
         return warning === undefined ? decoded : { ...decoded, warning }
       }),
     encode(value, name) {
@@ -64,26 +66,9 @@ export function protobufJsonOptions({ registry }: ProtoSchema): Partial<JsonWrit
   return { registry, useProtoFieldName: true, alwaysEmitImplicit: true }
 }
 
-export function protobufAsJson(schema: ProtoSchema, type: DescMessage, body: Uint8Array): string {
-  return wrapProtobufErrors(() => toJsonString(type, readProtobufMessage(type, body), protobufJsonOptions(schema)))
-}
-
-/** Looks up a message by `name`, which may omit the package. Defaults to the first message. */
-function messageNamed(schema: ProtoSchema, name: string | undefined): DescMessage {
-  const { file, registry } = schema
-  const candidates =
-    name === undefined
-      ? [messageAt(schema, [0])]
-      : [name, `${file.proto.package}.${name}`].map((each) => registry.getMessage(each))
-  const type = candidates.find((each) => each?.file.proto === file.proto)
-  if (type !== undefined) return type
-  const known = file.proto.messageType.map((message) => message.name).join(', ')
-  throw new InvalidSchemaError(
-    name === undefined
-      ? 'the schema has no message'
-      : `the schema has no message ${quoteExcerpt(name)}; it has ${known}`,
-  )
-}
+/** Without a schema id, unknown fields are the only sign that the user has named the wrong message. */
+export const unknownFieldsWarning = ({ typeName }: DescMessage): string =>
+  `decoded as ${typeName}, which lacks some of its fields`
 
 /** Returns the JSON kinds that a field accepts. Null is always included, because an empty CSV cell is null and leaves the field unset. */
 function kindsOf(field: DescField): JsonKind[] {

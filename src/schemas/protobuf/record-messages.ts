@@ -3,7 +3,9 @@
 import { type DescMessage, fromBinary, type Message } from '@bufbuild/protobuf'
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
+import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { InvalidRecordError, RECORD_DEPTH_MAX } from '../records/codec.ts'
+import type { RecordSchema } from '../records/record-schema.ts'
 import { packageScopeName } from './file.ts'
 import type { ProtoSchema } from './load.ts'
 import { messagesInIndexOrder, placeholderMessagesOf } from './message-indexes.ts'
@@ -23,9 +25,12 @@ export class RecordMessages {
   readonly #schema: ProtoSchema
   /** The types that valid indexes select: in the stored text, and as protoc counts if that differs. */
   readonly #candidates = new Map<string, readonly [DescMessage, DescMessage | undefined]>()
+  readonly #unframed: RecordMessage | undefined
 
-  constructor(schema: ProtoSchema) {
+  /** Throws InvalidSchemaError if the schema lacks the message that `unframed` names. */
+  constructor(schema: ProtoSchema, unframed?: RecordSchema['unframed']) {
     this.#schema = schema
+    this.#unframed = unframed && { type: messageNamed(schema, unframed.message), bodyStart: 0 }
   }
 
   /**
@@ -34,6 +39,7 @@ export class RecordMessages {
    * the result includes a warning. Throws InvalidRecordError.
    */
   of(payload: Uint8Array): RecordMessage {
+    if (this.#unframed !== undefined) return this.#unframed
     const { indexes, bodyStart } = payload[0] === 0 ? FIRST_MESSAGE : readIndexes(payload)
     const [type, other] = this.#candidates.get(indexes) ?? this.#resolve(indexes)
     if (other === undefined) return { type, bodyStart }
@@ -98,6 +104,23 @@ export function messageAt(schema: ProtoSchema, indexes: readonly number[]): Desc
     resolveMessageIndexes(schema, indexes, asStored) ??
     resolveMessageIndexes(schema, indexes, (siblings) => asStored(siblings).filter((one) => !isMapEntry(one))) ??
     resolveMessageIndexes(schema, indexes, (siblings) => siblings)
+  )
+}
+
+/** Looks up a message by `name`, which may omit the package. Defaults to the first message. */
+export function messageNamed(schema: ProtoSchema, name: string | undefined): DescMessage {
+  const { file, registry } = schema
+  const candidates =
+    name === undefined
+      ? [messageAt(schema, [0])]
+      : [name, `${file.proto.package}.${name}`].map((each) => registry.getMessage(each))
+  const type = candidates.find((each) => each?.file.proto === file.proto)
+  if (type !== undefined) return type
+  const known = file.proto.messageType.map((message) => message.name).join(', ')
+  throw new InvalidSchemaError(
+    name === undefined
+      ? 'the schema has no message'
+      : `the schema has no message ${quoteExcerpt(name)}; it has ${known}`,
   )
 }
 

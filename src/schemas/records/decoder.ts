@@ -3,16 +3,17 @@
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
-import type { SchemaWithReferences } from '../schema.ts'
 import { schemaTextLength } from '../worker.ts'
 import type { RecordCodecs } from './codecs.ts'
 import { type FramedSchemaId, frameOf, type RecordPart, schemaIdText, type UndecodedRecord } from './framing.ts'
+import type { RecordSchema } from './record-schema.ts'
 
 export { isSchemaIdHeader, type RecordPart, schemaIdText, type UndecodedRecord } from './framing.ts'
 
 /** A key or value decoded with its schema. It has either `json` or `error`. */
-export interface DecodedKeyOrValue<Schema extends SchemaWithReferences = SchemaWithReferences> {
-  readonly schemaId: FramedSchemaId
+export interface DecodedKeyOrValue<Schema extends RecordSchema = RecordSchema> {
+  /** Undefined for Protobuf without a schema id. */
+  readonly schemaId: FramedSchemaId | undefined
   readonly schema?: Schema
   readonly json?: string
   /** For Protobuf, the full name of the message. */
@@ -22,8 +23,8 @@ export interface DecodedKeyOrValue<Schema extends SchemaWithReferences = SchemaW
   readonly error?: string
 }
 
-/** The decoded key and value of a record. A part without a schema id is absent. */
-export type DecodedKeyAndValue<Schema extends SchemaWithReferences = SchemaWithReferences> = {
+/** The decoded key and value of a record. A part without a schema is absent. */
+export type DecodedKeyAndValue<Schema extends RecordSchema = RecordSchema> = {
   [Part in RecordPart]?: DecodedKeyOrValue<Schema>
 }
 
@@ -36,11 +37,13 @@ export interface RecordDecoderOptions<Schema> {
    * determines the schema context to search.
    */
   readonly resolve: (schemaId: FramedSchemaId, subject: string) => Promise<Schema | string>
+  /** Looks up the schema for a topic's keys or values that have no schema id. */
+  readonly unframed?: (subject: string) => Promise<Schema | undefined>
 }
 
-/** The payloads that share one schema id, in record order. */
+/** The payloads that share one schema id, or have none, in record order. */
 interface Group {
-  readonly schemaId: FramedSchemaId
+  readonly schemaId: FramedSchemaId | undefined
   readonly part: RecordPart
   readonly indexes: number[]
   readonly payloads: Uint8Array[]
@@ -54,9 +57,10 @@ const JOB_BYTES_MAX = 1024 * 1024
 /** A `decode` call stops after producing this many characters of JSON. */
 const CALL_CHARACTERS_MAX = 16 * 1024 * 1024
 
-export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithReferences> {
+export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
   readonly #options: RecordDecoderOptions<Schema>
   readonly #schemas = new Map<string, { found: Schema | string; untilMs: number }>()
+  readonly #unframed = new Map<string, Schema | undefined>()
   #cachedCharacters = 0
 
   constructor(options: RecordDecoderOptions<Schema>) {
@@ -75,7 +79,8 @@ export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithRefer
     const results = records.map((): DecodedKeyAndValue<Schema> => ({}))
     let end = records.length
     let characters = 0
-    for (const group of this.#groupsOf(records)) {
+    await this.#loadUnframed(topic)
+    for (const group of this.#groupsOf(topic, records)) {
       const { indexes, payloads, part, schemaId } = group
       for (let at = 0; at < indexes.length && indexes[at]! < end;) {
         const isOver = characters >= CALL_CHARACTERS_MAX || this.#options.clock.monotonicMs() >= untilMs
@@ -83,7 +88,8 @@ export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithRefer
           end = indexes[at]!
           break
         }
-        const schema = await this.#schema(schemaId, `${topic}-${part}`)
+        const subject = `${topic}-${part}`
+        const schema = schemaId === undefined ? this.#unframed.get(subject)! : await this.#schema(schemaId, subject)
         for (const decoded of await this.#run(schemaId, schema, jobAt(payloads, at))) {
           results[indexes[at++]!]![part] = decoded
           characters += decoded.json?.length ?? 0
@@ -103,14 +109,22 @@ export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithRefer
     return result
   }
 
-  #groupsOf(records: readonly UndecodedRecord[]): Iterable<Group> {
+  async #loadUnframed(topic: string): Promise<void> {
+    const { parts, unframed } = this.#options
+    for (const subject of parts.map((part) => `${topic}-${part}`)) {
+      if (unframed !== undefined && !this.#unframed.has(subject)) this.#unframed.set(subject, await unframed(subject))
+    }
+  }
+
+  #groupsOf(topic: string, records: readonly UndecodedRecord[]): Iterable<Group> {
     const groups = new Map<string, Group>()
     for (const [index, record] of records.entries()) {
       for (const part of this.#options.parts) {
         const frame = frameOf(record, part)
-        if (frame === undefined) continue
-        const { schemaId, payload } = frame
-        const name = `${part} ${schemaIdText(schemaId)}`
+        const payload = frame?.payload ?? record[part]
+        if (payload === null || (frame ?? this.#unframed.get(`${topic}-${part}`)) === undefined) continue
+        const schemaId = frame?.schemaId
+        const name = `${part} ${schemaId === undefined ? '' : schemaIdText(schemaId)}`
         const group = getOrInsert(groups, name, () => ({ schemaId, part, indexes: [], payloads: [] }))
         group.indexes.push(index)
         group.payloads.push(payload)
@@ -121,15 +135,16 @@ export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithRefer
 
   /** Decodes as many of the payloads as one worker job allows, and at least one. */
   async #run(
-    schemaId: FramedSchemaId,
+    schemaId: FramedSchemaId | undefined,
     schema: Schema | string,
     payloads: readonly Uint8Array[],
   ): Promise<DecodedKeyOrValue<Schema>[]> {
     if (typeof schema === 'string') return payloads.map(() => ({ schemaId, error: schema }))
     const job = await this.#options.codecs.decode(schema, payloads)
     if (!job.ok) return payloads.map(() => ({ schemaId, schema, error: job.problem.message }))
+    const doubt = schema.warning === undefined ? {} : { warning: schema.warning }
     return job.value.map((one) =>
-      one.ok ? { schemaId, schema, ...one.value } : { schemaId, schema, error: one.error },
+      one.ok ? { schemaId, schema, ...doubt, ...one.value } : { schemaId, schema, error: one.error },
     )
   }
 

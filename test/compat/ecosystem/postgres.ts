@@ -12,7 +12,8 @@ const NOBODY = 65534
 
 export interface Postgres {
   readonly port: string
-  sql(statements: string): Promise<unknown>
+  /** Resolves to the last result's rows, one per line. */
+  sql(statements: string): Promise<string>
   stop(): Promise<void>
 }
 
@@ -26,7 +27,7 @@ export async function startPostgres(context: SuiteContext): Promise<Postgres> {
   if (isRoot) chownSync(cwd, NOBODY, NOBODY)
   const options = isRoot ? { cwd, uid: NOBODY, gid: NOBODY } : { cwd }
   const start = (name: string, args: string[]) => context.start(binary(name), args, options)
-  const init = start('initdb', ['-D', '.', '-U', 'postgres', '-A', 'trust', '--no-sync'])
+  const init = start('initdb', ['-D', '.', '-U', 'postgres', '-A', 'trust', '-E', 'UTF8', '--no-sync'])
   await init.says(/Success/)
   const port = String(await context.freePorts(1))
   const address = ['-h', '127.0.0.1', '-p', port]
@@ -34,7 +35,8 @@ export async function startPostgres(context: SuiteContext): Promise<Postgres> {
   await server.says(/ready to accept/)
   return {
     port,
-    sql: (statements) => runOrThrow(binary('psql'), [...address, '-U', 'postgres', '-c', statements]),
+    sql: async (statements) =>
+      (await runOrThrow(binary('psql'), [...address, '-U', 'postgres', '-At', '-c', statements])).stdout.toString(),
     async stop() {
       await server.stop('SIGQUIT')
       rmSync(cwd, { recursive: true, force: true })

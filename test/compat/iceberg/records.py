@@ -3,6 +3,7 @@
 import json
 import struct
 from dataclasses import dataclass, field
+from decimal import Decimal
 from pathlib import Path
 
 import grpc_tools.protoc
@@ -119,7 +120,7 @@ def columns_of(message, names):
     if name == "google.protobuf.Timestamp":
         return Cell(f"instant:{message.ToMicroseconds()}")
     if name == "google.protobuf.Duration":
-        return message.ToJsonString()
+        return Decimal(message.ToNanoseconds()).scaleb(-9)
     if name == "google.protobuf.Struct":
         return Cell(f"json:{json.dumps(dict(message.items()))}")
     if name.startswith("google.protobuf."):

@@ -1,6 +1,7 @@
 // Chooses a new column's name, which every engine must be able to tell from its siblings and from its own columns.
 
 import type { Column } from '../../../query/columns/types.ts'
+import { isRecordSource } from './column-origin.ts'
 
 /** Iceberg's and Spark's metadata columns. Spark refuses every query on a table that has one of these names. */
 const RESERVED_AT_TOP_LEVEL: ReadonlySet<string> = new Set([
@@ -34,6 +35,7 @@ export interface NameContext {
 
 /** Dots are replaced like all punctuation, because Iceberg cannot tell a column `a.b` from the field `b` of a struct `a`. */
 export function newColumnName(field: Column, { taken, siblings, predecessors, isTopLevel }: NameContext): string {
+  if (isRecordSource(field.source) && !taken.some((name) => foldCase(name) === field.name)) return field.name
   const plain = field.source.replace(/[^\p{L}\p{M}\p{N}_]/gu, '_')
   const base = predecessors > 0 ? `${plain}_v${predecessors + 1}` : plain
   // Of names that differ only in case, SQL has left one unchanged. That one wins here too.

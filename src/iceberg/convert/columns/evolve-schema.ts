@@ -6,12 +6,15 @@ import type { IcebergField, IcebergSchema, IcebergType } from '../../table/schem
 import { newColumnName } from './column-names.ts'
 import { originText } from './column-origin.ts'
 import { encodingOf, icebergPrimitiveOf, widerPrimitive } from './iceberg-types.ts'
-import { ColumnClaims } from './match-fields.ts'
+import { type Claim, ColumnClaims } from './match-fields.ts'
 
 /** Counts the `_kafka_` columns, and the fields of structs at any depth. */
 export const TABLE_COLUMNS_MAX = 1000
 /** Limits the names of fields and Protobuf messages, because every version of the table's schema repeats them. */
 export const SOURCE_NAME_CHARACTERS_MAX = 255
+const OTHER_NAMES_MAX = 16
+
+const isShortName = (name: string): boolean => name.length <= SOURCE_NAME_CHARACTERS_MAX
 
 /** Returns `schema` itself if it needs no change. A field beyond a limit gets no column. */
 export function evolveSchema(schema: IcebergSchema, source: readonly Column[]): IcebergSchema {
@@ -31,34 +34,44 @@ class Evolution {
   }
 
   struct(before: readonly IcebergField[], siblings: readonly Column[], isTopLevel: boolean): IcebergField[] {
-    const claims = new ColumnClaims(before)
+    const claims = new ColumnClaims(before, siblings)
     const columns = [...before]
     for (const field of siblings) {
-      const index = claims.claim(field)
-      const column = columns[index]
-      if (column !== undefined) columns[index] = { ...column, type: this.#widen(column.type, field.type) }
+      const claim = claims.claim(field)
+      if (claim !== undefined) columns[claim.index] = this.#follow(columns[claim.index]!, claim, field)
       else if (this.#hasRoomFor(field)) {
         const taken = columns.map(({ name }) => name)
-        const name = newColumnName(field, {
-          taken,
-          siblings,
-          predecessors: claims.countNamed(field.source),
-          isTopLevel,
-        })
-        columns.push(this.#add(name, field))
+        // A field that has since been renamed starts under its latest name.
+        const source = field.traits?.laterNames?.filter(isShortName).at(-1) ?? field.source
+        const named = source === field.source ? field : { ...field, source }
+        const name = newColumnName(named, { taken, siblings, predecessors: claims.countNamed(source), isTopLevel })
+        columns.push(this.#add(name, named, source === field.source ? [] : [field.source]))
       }
     }
     return columns
+  }
+
+  /** Widens the column, and notes a new name of its field, or the unit that it turns out to hold. */
+  #follow(column: IcebergField, { origin, type }: Claim, field: Column): IcebergField {
+    const { source, otherNames = [] } = origin
+    const isNewName = field.protoField === undefined && ![source, ...otherNames].includes(field.source)
+    const hasRoom = otherNames.length < OTHER_NAMES_MAX && isShortName(field.source)
+    const unit = type === field.type ? undefined : field.traits?.unit
+    const names = isNewName && hasRoom ? [...otherNames, field.source] : otherNames
+    const widened = { ...column, type: this.#widen(column.type, type) }
+    if (names === otherNames && unit === origin.unit) return widened
+    this.hasChanged = true
+    return { ...widened, doc: originText({ ...origin, otherNames: names, ...(unit && { unit }) }, column.doc) }
   }
 
   #hasRoomFor(field: Column): boolean {
     return this.#columnCount + fewestColumnsOf(field) <= TABLE_COLUMNS_MAX
   }
 
-  #add(name: string, { source, protoField, type }: Column): IcebergField {
+  #add(name: string, { source, protoField, type }: Column, otherNames: readonly string[]): IcebergField {
     this.hasChanged = true
     this.#columnCount++
-    const doc = originText({ source, protoField, encoding: encodingOf(type) })
+    const doc = originText({ source, protoField, encoding: encodingOf(type), otherNames })
     return { id: ++this.lastColumnId, name, required: false, type: this.#create(type), doc }
   }
 

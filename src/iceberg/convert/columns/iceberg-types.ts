@@ -28,6 +28,7 @@ const PRIMITIVES: Readonly<Record<ScalarColumnKind, IcebergPrimitive>> = {
   TIMESTAMP: 'timestamp',
   TIMESTAMPTZ: 'timestamptz',
   TIMESTAMP_NS: 'long',
+  INTERVAL: 'string',
 }
 
 const ENCODING_OF_KIND: Readonly<Partial<Record<ColumnType['kind'], Encoding>>> = {

@@ -2,34 +2,66 @@
 // widened, so a schema's fields keep their columns for ever.
 
 import { widthOf } from '../../../query/columns/buffer.ts'
-import { type Column, type ColumnType, UNKNOWN_TYPE } from '../../../query/columns/types.ts'
+import { type Column, type ColumnType, withInnermostType } from '../../../query/columns/types.ts'
 import type { IcebergField, IcebergType } from '../../table/schema.ts'
 import { type ColumnOrigin, parseOrigin } from './column-origin.ts'
 import { encodingOf, icebergPrimitiveOf, storedTypeOf, widerPrimitive } from './iceberg-types.ts'
+import type { TableField } from './table-fields.ts'
+
+/** A field's column, which may need widening. */
+export interface Claim {
+  readonly index: number
+  readonly origin: ColumnOrigin
+  /** The type in which the column takes the field's values: the field's own, or the one that it had in older tables. */
+  readonly type: ColumnType
+}
+
+const namesOfField = ({ source, traits }: Column): string[] => [
+  ...(traits?.aliases ?? []),
+  source,
+  ...(traits?.laterNames ?? []),
+]
 
 /** The columns of one struct. Each goes to at most one field of the source. */
 export class ColumnClaims {
   readonly #columns: readonly IcebergField[]
   readonly #origins: readonly (ColumnOrigin | undefined)[]
+  readonly #siblings: ReadonlySet<string>
   readonly #claimed = new Set<number>()
 
-  constructor(columns: readonly IcebergField[]) {
+  /** `siblings` are all fields of the source's struct. */
+  constructor(columns: readonly IcebergField[], siblings: readonly Column[]) {
     this.#columns = columns
     this.#origins = columns.map(({ doc }) => parseOrigin(doc))
+    this.#siblings = new Set(siblings.map(({ source }) => source))
   }
 
-  /** Returns the index of the field's column, which may need widening, or -1. */
-  claim(field: Column): number {
-    const index = this.#origins.findIndex(
-      (origin, i) =>
-        origin !== undefined &&
-        isSameField(origin, field) &&
-        !this.#claimed.has(i) &&
-        origin.encoding === encodingOf(field.type) &&
-        canBecome(this.#columns[i]!.type, field.type),
-    )
-    this.#claimed.add(index)
-    return index
+  /** A column of the field's own name comes before one of its other names. */
+  claim(field: TableField): Claim | undefined {
+    const names = namesOfField(field)
+    const isRenamed = ({ source, otherNames = [], protoField }: ColumnOrigin): boolean =>
+      protoField === undefined &&
+      !this.#siblings.has(source) &&
+      (names.includes(source) || otherNames.some((name) => names.includes(name)))
+    const claim = this.#find(field, (origin) => isSameField(origin, field)) ?? this.#find(field, isRenamed)
+    if (claim !== undefined) this.#claimed.add(claim.index)
+    return claim
+  }
+
+  #find(field: TableField, isOfField: (origin: ColumnOrigin) => boolean): Claim | undefined {
+    const { formerTableType, unit } = field.traits ?? {}
+    const former = formerTableType && withInnermostType(field.type, () => formerTableType)
+    let unlabelled: Claim | undefined
+    for (const [index, origin] of this.#origins.entries()) {
+      if (origin === undefined || !isOfField(origin) || this.#claimed.has(index)) continue
+      const takes = (type: ColumnType): boolean =>
+        origin.encoding === encodingOf(type) && canBecome(this.#columns[index]!.type, type)
+      if (origin.unit === undefined && takes(field.type)) return { index, origin, type: field.type }
+      if (former === undefined || !takes(former)) continue
+      if (origin.unit === unit) return { index, origin, type: former }
+      if (origin.unit === undefined) unlabelled ??= { index, origin, type: former }
+    }
+    return unlabelled !== undefined && field.hasKeptItsUnit?.() === true ? unlabelled : undefined
   }
 
   countNamed(source: string): number {
@@ -73,10 +105,11 @@ export interface FieldBinding {
 export function bindFields(columns: readonly IcebergField[], source: readonly Column[]): FieldBinding {
   let isComplete = true
   const bindStruct = (inner: readonly IcebergField[], fields: readonly Column[]): Column[] => {
-    const claims = new ColumnClaims(inner)
+    const claims = new ColumnClaims(inner, fields)
     return fields.flatMap((field) => {
-      const column = inner[claims.claim(field)]
-      const type = column && bindType(column.type, field.type)
+      const claim = claims.claim(field)
+      const column = claim && inner[claim.index]
+      const type = column && bindType(column.type, claim.type)
       if (type === undefined) isComplete = false
       return type === undefined ? [] : [{ name: column!.name, source: field.source, type }]
     })
@@ -85,7 +118,8 @@ export function bindFields(columns: readonly IcebergField[], source: readonly Co
     if (typeof column === 'string') {
       if (type.kind === 'STRUCT' || 'element' in type) return undefined
       if (widerPrimitive(column, icebergPrimitiveOf(type)) !== column) return undefined
-      return encodingOf(type) === undefined ? storedTypeOf(column) : type
+      // A reader may tell types of text apart by their identity.
+      return encodingOf(type) === undefined && type.kind !== 'VARCHAR' ? storedTypeOf(column) : type
     }
     if (column.type === 'struct') {
       return type.kind === 'STRUCT' ? { kind: 'STRUCT', fields: bindStruct(column.fields, type.fields) } : undefined
@@ -100,14 +134,4 @@ export function bindFields(columns: readonly IcebergField[], source: readonly Co
   }
   const fields = bindStruct(columns, source)
   return { fields, isComplete }
-}
-
-/** A property for which a JSON Schema states no type may hold anything. SQL would learn its type from a sample. */
-export function withUntypedAsJson(fields: readonly Column[]): Column[] {
-  const convert = (type: ColumnType): ColumnType => {
-    if (type === UNKNOWN_TYPE) return { kind: 'JSON' }
-    if (type.kind === 'STRUCT') return { ...type, fields: withUntypedAsJson(type.fields) }
-    return 'element' in type ? { ...type, element: convert(type.element) } : type
-  }
-  return fields.map((field) => ({ ...field, type: convert(field.type) }))
 }

@@ -367,6 +367,30 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     assert.deepEqual(await select(file, 'decode(_kafka_value)'), records)
   })
 
+  test("fills later defaults, the key's fields and the record's name, which older rows lack and still equal the log", async () => {
+    const registry = new Registry()
+    const version = (...more: object[]) => [
+      { type: 'record', name: 'Order', fields: [{ name: 'n', type: 'int' }, ...more] },
+    ]
+    const first = registry.add('AVRO', version()[0])
+    const key = frameWithSchemaId(2, Buffer.of(14))
+    const records = [{ key, value: frameWithSchemaId(first, Buffer.of(2)) }, { key }]
+    const older = await convert(registry, records)
+    registry.add('AVRO', avroRecord('Key', { id: 'int' }))
+    const union = registry.add('AVRO', version({ name: 'currency', type: 'string', default: 'EUR' }))
+    records.push({ key: Buffer.of(1), value: frameWithSchemaId(union, Buffer.of(0, 4, 0)) })
+    const { schema, file } = await convert(registry, records, { schema: older.schema })
+    const columns = 'n, currency, _kafka_key_fields.id, _kafka_schema, _kafka_value IS NOT NULL'
+    assert.deepEqual(await select(file, columns), [
+      '1 | EUR | 7 | Order | true',
+      'NULL | NULL | 7 | NULL | false',
+      '2 |  | NULL | Order | true',
+    ])
+    const stored = (await collect(converter.readRows({ schema, files: [older.file.body, file.body] }))).flat()
+    const expected = (await collect(expectedRows(converter, registry.request(testBatch(records), { schema })))).flat()
+    assert.deepEqual(new Set(stored.map((row) => rowDifference(row, expected[row.offset]!))), new Set([undefined]))
+  })
+
   test('finds the rows that differ from the log, and only those', async () => {
     const registry = new Registry()
     const items = (properties: object) => ({ properties: { l: { type: 'array', items: { properties } } } })

@@ -3,6 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
 import { quoteIdentifier } from '../../../query/sql-text.ts'
 import type { IcebergField, IcebergType } from '../../table/schema.ts'
+import { isRecordSource, parseOrigin } from '../columns/column-origin.ts'
 import type { WrittenFields } from '../columns/written-fields.ts'
 import type { RowDigest } from '../converter.ts'
 import { dayOfMicroseconds } from '../rows/days.ts'
@@ -62,13 +63,16 @@ export class DigestTable {
       `md5_number_lower(${alias('value')})`,
       alias('schema_id'),
       `${alias('error')} IS NOT NULL`,
-      digestOf(valueFields),
+      // Older rows lack the key's fields and the schema's name, so those are only among the scalars.
+      digestOf(valueFields.filter(({ doc }) => !isRecordSource(parseOrigin(doc)?.source))),
       `concat_ws(',', ${["''", ...scalars.map((digest) => `coalesce((${digest})::VARCHAR, '')`)].join()})`,
     ].join()
   }
 
   async add(path: string): Promise<void> {
     await checkFieldIds(this.#connection, [path], { fields: this.#fields, isExhaustive: false })
+    // DuckDB 2.0 fails internally if it reads only some fields of a struct that the file lacks.
+    await this.#connection.run("SET disabled_optimizers = 'unused_columns'")
     const into = this.#isEmpty ? 'CREATE TABLE digests AS' : 'INSERT INTO digests'
     await this.#connection.run(`${into} SELECT ${this.#select} FROM ${parquetSource([path], this.#fields)}`)
     this.#isEmpty = false

@@ -43,6 +43,11 @@ export class CheckedBuffer extends ColumnBuffer {
     this.#state.onMisfit(this, value)
   }
 
+  /** Iceberg has no infinite times. */
+  override trySetInfinity(): boolean {
+    return false
+  }
+
   override addElement(row: number): number {
     this.#state.bytes += this.#paddingBytes
     return super.addElement(row)

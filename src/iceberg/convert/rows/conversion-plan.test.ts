@@ -79,7 +79,13 @@ test('Protobuf fields are matched by number within a message, and by name betwee
   const second = registry.add('PROTOBUF', 'syntax = "proto3"; message A { int64 key = 1; string note = 5; }')
   const empty = (id: number, ...indexes: number[]): Uint8Array => frameWithSchemaId(id, Buffer.from(indexes))
   const schema = await evolve(registry, [empty(first, 0), empty(first, 2, 2), empty(second, 0)])
-  assert.deepEqual(fieldTexts(valueFields(schema)), ['id long', 'note string', 'why string', 'note_v2 string'])
+  assert.deepEqual(fieldTexts(valueFields(schema)), [
+    'id long',
+    'note string',
+    'why string',
+    '_kafka_schema string',
+    'note_v2 string',
+  ])
 })
 
 test('the text that maps a field to its column never changes', () => {
@@ -246,4 +252,63 @@ test('a record with too many headers keeps them in their encoding', async () => 
     row!.record.headers.map(({ value }) => Buffer.from(value!)),
     [Buffer.alloc(200_002, Buffer.of(0, 1))],
   )
+})
+
+const debezium = (name: string) => ({ type: 'long', 'connect.name': `io.debezium.time.${name}` })
+
+/** Returns the names of the columns that the record's fields go to, and the table's schema afterwards. */
+async function targets(registry: TestRegistry, record: TestRecord, schema: IcebergSchema) {
+  const plan = await planConversion(registry.request(testBatch([record]), { schema }))
+  const names = plan.days[0]!.sets[0]!.binding.fields.map(({ name, type }) => `${name} ${type.kind}`)
+  return { names, schema: JSON.parse(JSON.stringify(plan.schema)) as IcebergSchema }
+}
+
+test('a column of an older table keeps its type and its unit, and a new table has the declared type', async () => {
+  const old = new Registry()
+  const table = await evolve(old, [old.avro({ seen: 'long', paid: 'string' })({ seen: 1, paid: '' })])
+  const registry = new Registry()
+  const paid = { type: 'string', 'connect.name': 'io.debezium.time.ZonedTimestamp' }
+  const [millis, micros] = ['Timestamp', 'MicroTimestamp'].map((name) =>
+    registry.avro({ seen: debezium(name), paid })({ seen: 1, paid: '2026-03-02T10:00:00Z' }),
+  ) as [Uint8Array, Uint8Array]
+  assert.deepEqual(await columnsAfter(registry, [millis, micros]), ['seen timestamp', 'paid timestamptz'])
+  // The writer may never see the first version, whose rows the older one wrote.
+  for (const records of [
+    [millis, micros],
+    [micros, millis],
+  ]) {
+    const schema = await evolve(registry, records, table)
+    assert.deepEqual((await targets(registry, micros, schema)).names, ['seen_v2 TIMESTAMP', 'paid VARCHAR'])
+    const isFirst = records[0] === millis
+    assert.equal((await targets(registry, millis, schema)).names[0], isFirst ? 'seen BIGINT' : 'seen_v2 TIMESTAMP')
+    assert.equal(valueFields(schema)[0]!.doc, isFirst ? 'Field "seen". Counts local-timestamp-millis' : 'Field "seen"')
+  }
+})
+
+test('a field that an alias renames keeps its column, also once the alias is gone', async () => {
+  const registry = new TestRegistry()
+  const version = (...fields: object[]): Uint8Array => {
+    const id = registry.add('AVRO', {
+      type: 'record',
+      name: 'Row',
+      fields: fields.map((one) => ({ ...one, type: 'int' })),
+    })
+    return frameWithSchemaId(id, Buffer.alloc(fields.length))
+  }
+  const first = version({ name: 'amount' })
+  const { schema: start } = await targets(registry, first, BASE_SCHEMA)
+  const remarked = {
+    ...start,
+    fields: start.fields.map((one) => (one.doc ? { ...one, doc: `${one.doc}. Cents` } : one)),
+  }
+  const schema = await evolve(
+    registry,
+    [version({ name: 'total', aliases: ['amount'] }), version({ name: 'total' })],
+    remarked,
+  )
+  assert.deepEqual(
+    valueFields(schema).map(({ name, doc }) => [name, doc]),
+    [['amount', 'Field "amount". Also named "total". Cents']],
+  )
+  assert.deepEqual(await columnsAfter(registry, [first]), ['total int'])
 })

@@ -2,15 +2,19 @@
 
 import { assert } from '../../../base/assert.ts'
 import { getOrInsert } from '../../../base/get-or-insert.ts'
+import { givesKeyFields, UNKNOWN_KEY_IDS_MAX } from '../../../query/columns/key-fields.ts'
+import type { Column } from '../../../query/columns/types.ts'
 import * as header from '../../../records/batch-header.ts'
-import { frameOf } from '../../../schemas/records/framing.ts'
+import { type FramedSchemaId, frameOf } from '../../../schemas/records/framing.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
 import { evolveSchema } from '../columns/evolve-schema.ts'
 import { bindFields, type FieldBinding } from '../columns/match-fields.ts'
+import { withoutDefaulted } from '../columns/table-fields.ts'
 import { type WrittenFields, writtenFields } from '../columns/written-fields.ts'
 import type { Conversion, ConvertRequest } from '../converter.ts'
 import { openBatch, recordsFrom, type RowRecord, unreadableBatchRecord } from './batch-records.ts'
 import { dayOf } from './days.ts'
+import { keyFieldsOf, SCHEMA_NAME_FIELD } from './record-columns.ts'
 import { type SourceSchema, SourceSchemas } from './source-schemas.ts'
 
 /** The decompressed batches of one conversion. It may be exceeded by the last batch. */
@@ -18,18 +22,25 @@ export const PLAN_BYTES_MAX = 24 * 1024 * 1024
 /** The records and headers of one conversion. Each takes a few hundred bytes of heap, however small it is in its batch. */
 const PARTS_MAX = 100_000
 
+type Sources = Pick<RowSet, 'source' | 'keySource'>
+
 export interface PlannedRow {
   readonly partition: number
   readonly record: RowRecord
   /** What follows the schema id, if the value is to be decoded. */
   readonly payload: Uint8Array | undefined
   readonly error: string | undefined
+  /** The same for the key. */
+  readonly keyPayload?: Uint8Array | undefined
 }
 
-/** The rows of one day that have one schema, or none. */
+/** The rows of one day whose values have one schema, or none, and so have their keys. */
 export interface RowSet {
   readonly source: SourceSchema | undefined
+  readonly keySource: SourceSchema | undefined
   readonly binding: FieldBinding
+  /** Which of `_kafka_key_fields` and `_kafka_schema` the rows fill. */
+  readonly recordColumns: readonly Column[]
   readonly keepsValues: boolean
   readonly rows: readonly PlannedRow[]
 }
@@ -43,31 +54,48 @@ export async function planConversion(request: ConvertRequest, bytesMax = PLAN_BY
   assert(request.filesMax >= 1, 'a conversion may write a file')
   const prefix = new Prefix(request, bytesMax)
   const rest = await prefix.take()
-  const sources = new Set([...prefix.days.values()].flatMap((bySource) => [...bySource.keys()]))
-  const schema = request.isForComparison === true ? request.schema : evolved(request.schema, sources)
+  const all = new Set([...prefix.days.values()].flatMap((bySources) => [...bySources.keys()]))
+  const isForComparison = request.isForComparison === true
+  const schema = isForComparison ? request.schema : evolved(request.schema, [...all])
   const fields = writtenFields(schema)
-  const bindings = new Map([...sources].map((source) => [source, bindFields(fields.value, source?.fields ?? [])]))
-  const days = [...prefix.days].map(([day, bySource]) => ({
+  const bound = new Map([...all].map((sources) => [sources, bind(sources, fields, isForComparison)]))
+  const days = [...prefix.days].map(([day, bySources]) => ({
     day,
-    sets: [...bySource].map(([source, rows]): RowSet => {
-      const binding = bindings.get(source)!
-      const keepsValues = request.isForComparison === true || (source?.needsBytes ?? true) || !binding.isComplete
-      return { source, binding, keepsValues, rows }
-    }),
+    sets: [...bySources].map(([sources, rows]): RowSet => ({ ...bound.get(sources)!, rows })),
   }))
   return { schema, rest, fields, days }
 }
 
+/** A stored row has the defaults that were known when it was written, so a row to compare it with has none. */
+function bind(
+  { source, keySource }: Sources,
+  { value }: WrittenFields,
+  isForComparison: boolean,
+): Omit<RowSet, 'rows'> {
+  const declared = source?.fields ?? []
+  const binding = bindFields(value, isForComparison ? withoutDefaulted(declared) : declared)
+  const wanted = [...(keySource ? [keyFieldsOf(keySource)] : []), ...(source ? [SCHEMA_NAME_FIELD] : [])]
+  const keepsValues = isForComparison || (source?.needsBytes ?? true) || !binding.isComplete
+  return { source, keySource, binding, recordColumns: bindFields(value, wanted).fields, keepsValues }
+}
+
 /** Older schemas come first, so that they get the names without a suffix. */
-function evolved(schema: IcebergSchema, sources: ReadonlySet<SourceSchema | undefined>): IcebergSchema {
-  return [...sources]
-    .filter((source) => source !== undefined)
-    .toSorted((a, b) => (a.id ?? 0) - (b.id ?? 0))
-    .reduce((current, { fields }) => evolveSchema(current, fields), schema)
+function evolved(schema: IcebergSchema, all: readonly Sources[]): IcebergSchema {
+  const ordered = (part: keyof Sources): SourceSchema[] =>
+    [...new Set(all.flatMap((sources) => sources[part] ?? []))].toSorted((a, b) => (a.id ?? 0) - (b.id ?? 0))
+  const values = ordered('source')
+  return [
+    ...values.map(({ fields }) => fields),
+    ...ordered('keySource').map((source) => [keyFieldsOf(source)]),
+    values.some(({ isOneOfSeveral }) => isOneOfSeveral) ? [SCHEMA_NAME_FIELD] : [],
+  ].reduce((current: IcebergSchema, fields) => evolveSchema(current, fields), schema)
 }
 
 class Prefix {
-  readonly days = new Map<number | null, Map<SourceSchema | undefined, PlannedRow[]>>()
+  readonly days = new Map<number | null, Map<Sources, PlannedRow[]>>()
+  /** One object for each pair, by the value's schema and then the key's. */
+  readonly #pairs = new Map<SourceSchema | undefined, Map<SourceSchema | undefined, Sources>>()
+  readonly #keySchemas: SourceSchemas
   readonly #request: ConvertRequest
   readonly #schemas: SourceSchemas
   #bytesLeft: number
@@ -75,7 +103,8 @@ class Prefix {
 
   constructor(request: ConvertRequest, bytesMax: number) {
     this.#request = request
-    this.#schemas = new SourceSchemas(request.topic, request.registry)
+    this.#schemas = new SourceSchemas(request.topic, 'value', request.registry)
+    this.#keySchemas = new SourceSchemas(request.topic, 'key', request.registry)
     this.#bytesLeft = bytesMax
   }
 
@@ -100,32 +129,43 @@ class Prefix {
     const plain = openBatch(batch)
     const isUnreadable = typeof plain === 'string'
     this.#bytesLeft -= (isUnreadable ? batch : plain).length
-    const schemas = this.#schemas
+    const [schemas, keySchemas] = [this.#schemas, this.#keySchemas]
     for (const record of isUnreadable ? [unreadableBatchRecord(batch, from, plain)] : recordsFrom(plain, from)) {
       const day = dayOf(record)
       const hasFile = this.days.has(day) || this.days.size < this.#request.filesMax
       if (!hasFile || this.#partsLeft <= 0) return record.offset
-      if (this.#request.mode === 'raw' || record.value === null || record.fault !== undefined) {
-        this.#add(day, undefined, { partition, record, payload: undefined, error: record.fault })
+      if (this.#request.mode === 'raw' || record.fault !== undefined) {
+        this.#add(day, undefined, undefined, { partition, record, payload: undefined, error: record.fault })
         continue
       }
-      const frame = frameOf(record, 'value')
-      if (!schemas.has(frame?.schemaId)) {
-        if (schemas.isFull) return record.offset
-        await schemas.lookUp(frame?.schemaId)
+      const [frame, keyFrame] = [frameOf(record, 'value'), frameOf(record, 'key')]
+      if (schemas.isFull || keySchemas.isFull) return record.offset
+      if (record.value !== null && !schemas.has(frame?.schemaId)) await schemas.lookUp(frame?.schemaId)
+      if (record.key !== null && !keySchemas.has(keyFrame?.schemaId) && keySchemas.unknownIds < UNKNOWN_KEY_IDS_MAX) {
+        await keySchemas.lookUp(keyFrame?.schemaId)
       }
-      const payload = frame?.payload ?? record.value
-      const source = schemas.of(frame?.schemaId, payload)
-      if (typeof source === 'string')
-        this.#add(day, undefined, { partition, record, payload: undefined, error: source })
-      else this.#add(day, source, { partition, record, payload, error: undefined })
+      const keyPayload = keyFrame?.payload ?? record.key ?? undefined
+      const keySource = keyPayload && this.#keySourceOf(keyFrame?.schemaId, keyPayload)
+      const payload = frame?.payload ?? record.value ?? undefined
+      const source = payload && schemas.of(frame?.schemaId, payload)
+      if (typeof source === 'string') {
+        this.#add(day, undefined, keySource, { partition, record, payload: undefined, error: source, keyPayload })
+      } else this.#add(day, source, keySource, { partition, record, payload, error: undefined, keyPayload })
     }
     return undefined
   }
 
-  #add(day: number | null, source: SourceSchema | undefined, row: PlannedRow): void {
+  /** A key without a usable schema is no error. */
+  #keySourceOf(schemaId: FramedSchemaId | undefined, payload: Uint8Array): SourceSchema | undefined {
+    const source = this.#keySchemas.has(schemaId) ? this.#keySchemas.of(schemaId, payload) : undefined
+    return typeof source === 'object' && givesKeyFields(source.format) && source.fields.length > 0 ? source : undefined
+  }
+
+  #add(day: number | null, source: Sources['source'], keySource: Sources['source'], row: PlannedRow): void {
     this.#partsLeft -= 1 + row.record.headers.length
-    const bySource = getOrInsert(this.days, day, () => new Map<SourceSchema | undefined, PlannedRow[]>())
-    getOrInsert(bySource, source, () => []).push(row)
+    const byKey = getOrInsert(this.#pairs, source, () => new Map<SourceSchema | undefined, Sources>())
+    const sources = getOrInsert(byKey, keySource, () => ({ source, keySource }))
+    const bySources = getOrInsert(this.days, day, () => new Map<Sources, PlannedRow[]>())
+    getOrInsert(bySources, sources, () => []).push(row)
   }
 }

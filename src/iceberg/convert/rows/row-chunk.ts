@@ -10,6 +10,7 @@ import { storedTypeOf } from '../columns/iceberg-types.ts'
 import type { RowRecord } from './batch-records.ts'
 import { CheckedBuffer, type CheckedState, withoutSkipped } from './checked-buffer.ts'
 import type { PlannedRow, RowSet } from './conversion-plan.ts'
+import { RecordColumns } from './record-columns.ts'
 
 /** The capacity of a DuckDB vector. */
 const CHUNK_ROWS_MAX = 2048
@@ -36,6 +37,7 @@ export class RowChunk {
   readonly #newReader: () => RowReader | undefined
   /** The first misfit of each field of the current row, by path. */
   readonly #misfits = new Map<string, string>()
+  readonly #recordColumns: RecordColumns
   #keepsValue = false
 
   /** The paths of fields that have no column are added to `omittedFields`. */
@@ -61,7 +63,8 @@ export class RowChunk {
     }
     const kafka = BASE_SCHEMA.fields.map(({ name, type }) => create({ name, type: storedTypeOf(type) }))
     const fields = set.binding.fields.map(create)
-    this.buffers = new Map([...kafka, ...fields])
+    this.#recordColumns = new RecordColumns(set, Math.min(CHUNK_ROWS_MAX, set.rows.length))
+    this.buffers = new Map([...kafka, ...fields, ...this.#recordColumns.buffers])
     this.#kafka = Object.fromEntries(
       kafka.map(([name, buffer]) => [name.replace('_kafka_', ''), buffer]),
     ) as KafkaBuffers
@@ -73,17 +76,20 @@ export class RowChunk {
   }
 
   get isFull(): boolean {
-    return this.rowCount >= CHUNK_ROWS_MAX || this.#state.bytes >= CHUNK_BYTES_MAX
+    return this.rowCount >= CHUNK_ROWS_MAX || this.#state.bytes + this.#recordColumns.bytes >= CHUNK_BYTES_MAX
   }
 
   /** Adds a row, and returns its `_kafka_error`. */
-  append({ partition, record, payload, error: known }: PlannedRow): string | undefined {
+  append(planned: PlannedRow): string | undefined {
+    const { partition, record, payload, error: known } = planned
     const row = this.rowCount++
     const kafka = this.#kafka
     const { key, value } = record
     this.#keepsValue = this.#set.keepsValues
     this.#state.bytesBeforeRow = this.#state.bytes
     let error = payload === undefined ? known : this.#decode(payload, row)
+    const keyMisfit = this.#recordColumns.setKey(row, planned)
+    if (keyMisfit !== undefined) error = [error ?? [], misfitText(keyMisfit.buffer, keyMisfit.value)].flat().join('; ')
     // The limit on a row's lists is for its fields. The number of headers has its own.
     this.#state.bytesBeforeRow = Infinity
     const keepsValue = this.#keepsValue || error !== undefined
@@ -102,6 +108,7 @@ export class RowChunk {
 
   reset(): void {
     for (const buffer of this.buffers.values()) buffer.reset(this.rowCount)
+    this.#recordColumns.reset()
     this.rowCount = 0
     this.#state.bytes = 0
   }
@@ -117,6 +124,7 @@ export class RowChunk {
     } finally {
       if (this.#state.skipped.size > 0) this.#state.skipped.clear()
     }
+    this.#recordColumns.setSchemaName(row, payload)
     const id = this.#set.source?.id
     if (id !== undefined) this.#kafka.schema_id.trySetInteger(row, id)
     return this.#misfits.size === 0 ? undefined : [...this.#misfits.values()].join('; ')

@@ -1,17 +1,19 @@
-// Finds the schema of each value of one conversion, and the fields that the schema declares.
+// Finds the schema of each key or value of one conversion, and the fields that the schema declares.
 
 import { getOrInsert } from '../../../base/get-or-insert.ts'
-import { formatOf } from '../../../query/columns/record-schemas.ts'
+import { envelopeFormats, formatOf } from '../../../query/columns/record-schemas.ts'
 import { Shape } from '../../../query/columns/shape.ts'
 import { type Column, COLUMN_LIMITS } from '../../../query/columns/types.ts'
 import { NO_FIELDS, type ValueFormat } from '../../../query/columns/value-format.ts'
 import type { SchemaSource } from '../../../query/query.ts'
+import { AvroVersions } from '../../../schemas/avro/evolution.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '../../../schemas/errors.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
-import type { FramedSchemaId } from '../../../schemas/records/framing.ts'
+import type { FramedSchemaId, RecordPart } from '../../../schemas/records/framing.ts'
+import { type RecordSchema, versionsAfter } from '../../../schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '../../../schemas/schema.ts'
 import { schemaTextLength } from '../../../schemas/worker.ts'
-import { withUntypedAsJson } from '../columns/match-fields.ts'
+import { tableFieldsOf, withoutDefaulted } from '../columns/table-fields.ts'
 
 /** A conversion ends before a value that would need more. So no record is undecodable because of what came before it. */
 const LOOK_UPS_MAX = COLUMN_LIMITS.schemasMax
@@ -26,6 +28,8 @@ export interface SourceSchema {
   readonly fields: readonly Column[]
   /** True if the id and the fields never determine the value. */
   readonly needsBytes: boolean
+  /** True if the topic is made for several types of records, so that rows should name theirs. */
+  readonly isOneOfSeveral: boolean
 }
 
 /** A value's schema as the record names it. Undefined for a value that names none. */
@@ -34,25 +38,45 @@ type Named = FramedSchemaId | undefined
 interface Found {
   readonly format: ValueFormat
   readonly check: (payload: Uint8Array, row: number) => void
+  /** The versions of its subject that precede it. Undefined for the schema of an envelope. */
+  readonly earlier: readonly SchemaWithReferences[] | undefined
+  /** Whether its subject is named after the record. */
+  readonly hasOtherSubject?: boolean
   /** By Protobuf message. */
   readonly described: Map<string | undefined, SourceSchema | string>
 }
 
 const keyOf = (named: Named): number | string => (named === undefined ? '' : 'id' in named ? named.id : named.guid)
 
+function foundOf(format: ValueFormat, earlier: Found['earlier']): Found {
+  return { format, earlier, check: format.reader(NO_FIELDS, () => {}), described: new Map() }
+}
+
 export class SourceSchemas {
   readonly #subject: string
+  readonly #part: RecordPart
   readonly #registry: SchemaSource
   readonly #found = new Map<number | string, Found | string>()
+  readonly #envelopes = envelopeFormats()
+  readonly #ofEnvelopes = new Map<ValueFormat, Found>()
+  readonly #versions = new Map<string, Promise<readonly SchemaWithReferences[]>>()
+  readonly #avroVersions = new AvroVersions()
   #characters = 0
+  #unknownIds = 0
 
-  constructor(topic: string, registry: SchemaSource) {
-    this.#subject = `${topic}-value`
+  constructor(topic: string, part: RecordPart, registry: SchemaSource) {
+    this.#subject = `${topic}-${part}`
+    this.#part = part
     this.#registry = registry
   }
 
   get isFull(): boolean {
-    return this.#found.size >= LOOK_UPS_MAX || this.#characters >= SCHEMA_CHARACTERS_MAX
+    return this.#found.size + this.#ofEnvelopes.size >= LOOK_UPS_MAX || this.#characters >= SCHEMA_CHARACTERS_MAX
+  }
+
+  /** The number of ids that have no usable schema. */
+  get unknownIds(): number {
+    return this.#unknownIds
   }
 
   has(named: Named): boolean {
@@ -61,13 +85,10 @@ export class SourceSchemas {
 
   /** Rejects if the registry does. */
   async lookUp(named: Named): Promise<void> {
-    const schema = await (named === undefined ? this.#latestJsonSchema() : this.#registry.byId(named, this.#subject))
-    if (typeof schema !== 'string') this.#characters += schemaTextLength(schema)
-    const format = typeof schema === 'string' ? schema : formatOf(schema)
-    this.#found.set(
-      keyOf(named),
-      typeof format === 'string' ? format : { format, check: format.reader(NO_FIELDS, () => {}), described: new Map() },
-    )
+    const schema = await (named === undefined ? this.#unnamedSchema() : this.#registry.byId(named, this.#subject))
+    const found = typeof schema === 'string' ? schema : await this.#load(schema)
+    if (typeof found === 'string' && named !== undefined) this.#unknownIds++
+    this.#found.set(keyOf(named), found)
   }
 
   /**
@@ -75,7 +96,8 @@ export class SourceSchemas {
    * is valid for it, so bytes that only look like a schema id add no columns.
    */
   of(named: Named, payload: Uint8Array): SourceSchema | string {
-    const found = this.#found.get(keyOf(named))!
+    const known = this.#found.get(keyOf(named))!
+    const found = typeof known === 'string' && named === undefined ? (this.#ofEnvelope(payload) ?? known) : known
     if (typeof found === 'string') return found
     try {
       const message = found.format.messageOf?.(payload)
@@ -83,7 +105,7 @@ export class SourceSchemas {
         found.described.get(message) ??
         getOrInsert(found.described, message, () => {
           found.check(payload, 0)
-          return describe(found.format, named, message)
+          return describe(found, named, message)
         })
       )
     } catch (error) {
@@ -92,30 +114,80 @@ export class SourceSchemas {
     }
   }
 
-  async #latestJsonSchema(): Promise<SchemaWithReferences | string> {
-    const versions = await this.#registry.versions(this.#subject)
+  #ofEnvelope(payload: Uint8Array): Found | undefined {
+    const format = this.#envelopes.of(payload)
+    return format && getOrInsert(this.#ofEnvelopes, format, () => foundOf(format, undefined))
+  }
+
+  async #load(schema: RecordSchema): Promise<Found | string> {
+    this.#characters += schemaTextLength(schema)
+    const { subject = this.#subject } = schema
+    // Protobuf has no units, aliases or later defaults.
+    const hasHistory = this.#part === 'value' && schema.type !== 'PROTOBUF'
+    const versions = hasHistory ? await this.#versionsOf(subject, true) : []
+    const later = versionsAfter(schema, versions)
+    const format = formatOf(schema, { evolution: this.#avroVersions.evolution(later), isKey: this.#part === 'key' })
+    const earlier = later.length === versions.length ? versions : versions.slice(0, -later.length - 1)
+    return typeof format === 'string'
+      ? format
+      : { ...foundOf(format, earlier), hasOtherSubject: !subject.endsWith(`-${this.#part}`) }
+  }
+
+  #versionsOf(subject: string, mayBeStale: boolean): Promise<readonly SchemaWithReferences[]> {
+    if (!mayBeStale) this.#versions.delete(subject)
+    return getOrInsert(this.#versions, subject, () => this.#registry.versions(subject, { mayBeStale }))
+  }
+
+  async #unnamedSchema(): Promise<RecordSchema | string> {
     const missing = `the value names no schema, and the subject ${this.#subject} has no JSON Schema`
-    return versions.findLast(({ type }) => type === 'JSON') ?? missing
+    const given = await this.#registry.unframed?.(this.#subject)
+    if (given !== undefined || this.#part === 'key') return given ?? missing
+    return (await this.#versionsOf(this.#subject, false)).findLast(({ type }) => type === 'JSON') ?? missing
   }
 }
 
-function describe(format: ValueFormat, named: Named, message: string | undefined): SourceSchema | string {
-  const shape = new Shape()
-  try {
-    format.describe(shape, new Set(message === undefined ? [] : [message]))
-  } catch (error) {
-    if (!(error instanceof InvalidSchemaError || error instanceof SchemaTooComplexError)) throw error
-    return `the schema cannot be used: ${error.message}`
-  }
+function describe(
+  { format, earlier, hasOtherSubject }: Found,
+  named: Named,
+  message: string | undefined,
+): SourceSchema | string {
+  const shape = shapeOf(format, message)
+  if (typeof shape === 'string') return shape
+  let earlierFields: Column[][] | undefined
+  const fields = tableFieldsOf(shape.columns(), {
+    isJson: format.isJson,
+    earlier: earlier && (() => (earlierFields ??= earlier.map(columnsOf))),
+  })
   const id = named !== undefined && 'id' in named ? named.id : undefined
-  const fields = format.isJson ? withUntypedAsJson(shape.columns()) : shape.columns()
-  const isAmbiguous = id === undefined || format.hasRootUnion || message !== firstMessageOf(format)
+  const isOneOfSchema = format.hasRootUnion || message !== firstMessageOf(format)
+  // The kept bytes tell a default from a value that was written.
+  const isInDoubt = format.warning !== undefined || withoutDefaulted(fields) !== fields
+  const isAmbiguous = id === undefined || isOneOfSchema
   return {
     format,
     id,
     fields,
-    needsBytes: format.isJson || isAmbiguous || shape.hasOmittedFields || fields.length === 0,
+    isOneOfSeveral: isOneOfSchema || hasOtherSubject === true,
+    needsBytes: format.isJson || isAmbiguous || isInDoubt || shape.hasOmittedFields || fields.length === 0,
   }
+}
+
+function shapeOf(format: ValueFormat, message: string | undefined): Shape | string {
+  const shape = new Shape()
+  try {
+    format.describe(shape, new Set(message === undefined ? [] : [message]))
+    return shape
+  } catch (error) {
+    if (!(error instanceof InvalidSchemaError || error instanceof SchemaTooComplexError)) throw error
+    return `the schema cannot be used: ${error.message}`
+  }
+}
+
+/** A version that cannot be used has written no rows with fields. */
+function columnsOf(schema: SchemaWithReferences): Column[] {
+  const format = formatOf(schema)
+  const shape = typeof format === 'string' ? format : shapeOf(format, undefined)
+  return typeof shape === 'string' ? [] : shape.columns()
 }
 
 function firstMessageOf(format: ValueFormat): string | undefined {

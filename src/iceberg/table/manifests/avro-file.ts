@@ -4,10 +4,11 @@
 import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib'
 import { assert } from '../../../base/assert.ts'
 import { messageOfError } from '../../../base/error-text.ts'
-import { getOrInsert } from '../../../base/get-or-insert.ts'
 import { decompress } from '../../../records/codecs.ts'
 import { AvroCursor } from '../../../schemas/avro/cursor.ts'
 import { parseAvro } from '../../../schemas/avro/parse.ts'
+import { plainAvroReader } from '../../../schemas/avro/plain-values.ts'
+import type { AvroRead } from '../../../schemas/avro/read.ts'
 import type { AvroField, AvroType } from '../../../schemas/avro/types.ts'
 import { jsonIntegerAsBigInt } from '../../../schemas/exact-json.ts'
 import { IcebergTableError } from '../table-error.ts'
@@ -132,7 +133,7 @@ class AvroOutput {
 export class AvroFileReader {
   readonly #namesById = new Map<bigint | undefined, string>()
   /** Nearly all files of a table have the same schema, so the last one is kept. */
-  #last: { readonly text: string; readonly root: AvroType; readonly names: Map<AvroField, string> } | undefined
+  #last: { readonly text: string; readonly read: AvroRead<unknown[]> } | undefined
 
   /** Fields take the names that their ids have in `schema`. */
   constructor(schema: AvroFileSchema) {
@@ -166,13 +167,7 @@ export class AvroFileReader {
       while (count-- > 0) header.set(file.string(), file.string())
     }
     const text = header.get('avro.schema') ?? ''
-    if (this.#last?.text !== text) {
-      this.#last = {
-        text,
-        root: parseAvro({ type: 'AVRO', text, references: [] }, { lenient: true }).root,
-        names: new Map(),
-      }
-    }
+    if (this.#last?.text !== text) this.#last = { text, read: this.#compile(text) }
     const sync = take(file, SYNC_BYTES)
     const records: unknown[] = []
     let bytesLeft = FILE_BYTES_MAX
@@ -181,64 +176,20 @@ export class AvroFileReader {
       const plain = decompressBlock(header.get('avro.codec') ?? 'null', take(file, file.count()), bytesLeft)
       bytesLeft -= plain.length
       const block = new AvroCursor().start(plain)
-      for (let i = 0; i < count; i++) records.push(this.#value(this.#last.root, block))
+      block.spend(Math.max(0, count))
+      for (let i = 0; i < count; i++) this.#last.read(block, records)
       block.finish()
       if (!sync.equals(take(file, SYNC_BYTES))) throw new Error('a sync marker is wrong')
     }
     return records
   }
 
-  #value(type: AvroType, cursor: AvroCursor): unknown {
-    cursor.spend(1)
-    switch (type.kind) {
-      case 'null':
-        return null
-      case 'boolean':
-        return cursor.boolean() === 1
-      case 'int':
-        return cursor.int()
-      case 'long':
-        return BigInt(cursor.long())
-      case 'float':
-        return cursor.float()
-      case 'double':
-        return cursor.double()
-      case 'string':
-        return cursor.string()
-      case 'bytes':
-        return new Uint8Array(take(cursor, cursor.count()))
-      case 'fixed':
-        return new Uint8Array(take(cursor, type.size))
-      case 'enum':
-        return cursor.choose(type.symbols, 'enum')
-      case 'union':
-        return this.#value(cursor.choose(type.branches, 'union'), cursor)
-      case 'record':
-        return this.#record(type.fields, cursor)
-      case 'array':
-      case 'map': {
-        const items: unknown[] = []
-        const next = () => this.#value(type.element, cursor)
-        for (let count = cursor.block(); count > 0; count = cursor.block()) {
-          while (count-- > 0) items.push(type.kind === 'map' ? { key: cursor.string(), value: next() } : next())
-        }
-        return items
-      }
-    }
-  }
-
-  #record(fields: readonly AvroField[], cursor: AvroCursor): unknown {
-    const record: Record<string, unknown> = {}
-    cursor.descend()
-    for (const field of fields) {
-      const name = getOrInsert(this.#last!.names, field, () => {
-        const id = fieldIdOf(field)
-        return this.#namesById.get(id) ?? `field ${id}`
-      })
-      record[name] = this.#value(field.type, cursor)
-    }
-    cursor.ascend()
-    return record
+  #compile(text: string): AvroRead<unknown[]> {
+    const { root } = parseAvro({ type: 'AVRO', text, references: [] }, { lenient: true })
+    return plainAvroReader(root, (field) => {
+      const id = fieldIdOf(field)
+      return this.#namesById.get(id) ?? `field ${id}`
+    })
   }
 }
 

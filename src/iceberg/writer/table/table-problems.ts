@@ -6,10 +6,11 @@ import type { IcebergProblem, IcebergTableRecord } from '../../../base/iceberg-t
 import { ClientError, KafkaError, RequestError } from '../../../client/client-error.ts'
 import { DiskError } from '../../../env/disk.ts'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
+import { AmbiguousSchemaError, CONTEXT_CONFIG } from '../../../schema-registry/choose-schema.ts'
 import { UnusableTableError } from '../../convert/converter.ts'
 import { UNSUPPORTED_SETTINGS_REMEDY } from '../../table/owner-settings.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
-import { SchemaLookUpError } from '../cached-schemas.ts'
+import { SchemaLookUpError, SchemaOfLinkError } from '../cached-schemas.ts'
 import type { PartitionCursor } from '../reading/partition-cursor.ts'
 import type { PartitionStandstill } from './round-schedule.ts'
 
@@ -75,6 +76,14 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     return blocked('warehouse', false, remedy)
   }
   if (error instanceof SchemaLookUpError) {
+    if (error.cause instanceof SchemaOfLinkError) {
+      const remedy =
+        'Run the link with --from-registry, and check "chronik link status". Or give the writer the source\'s --registry.'
+      return blocked('registry', error.cause.mayPass, remedy)
+    }
+    if (error.cause instanceof AmbiguousSchemaError) {
+      return blocked('registry', false, `Run "chronik topic alter ${table.topic} --config ${CONTEXT_CONFIG}=CONTEXT".`)
+    }
     const grant = `chronik acl add --user WRITER --allow read --topic /subjects/${error.subject}`
     const other = error.schemaId === undefined ? '' : ' If the schema belongs to another subject, grant that one.'
     return blocked(

@@ -1,39 +1,47 @@
 // Columns from an Avro schema.
 
 import { avroCodec } from '../../../schemas/avro/codec.ts'
-import { AvroCursor, AvroDataError } from '../../../schemas/avro/cursor.ts'
+import { AvroCursor } from '../../../schemas/avro/cursor.ts'
+import { AvroEvolution } from '../../../schemas/avro/evolution.ts'
 import { parseAvro } from '../../../schemas/avro/parse.ts'
+import { readWholeAvro } from '../../../schemas/avro/read.ts'
+import { type AvroType, avroTypeName } from '../../../schemas/avro/types.ts'
+import { ExactJsonObject } from '../../../schemas/exact-json.ts'
 import type { RecordCodec } from '../../../schemas/records/codec.ts'
 import type { SchemaWithReferences } from '../../../schemas/schema.ts'
-import type { ValueFormat } from '../value-format.ts'
+import type { ValueFormatOptions, ValueFormat } from '../value-format.ts'
 import { describeAvroRoot } from './describe.ts'
-import { AvroReaders } from './read.ts'
+import { AvroColumnSinks } from './sink.ts'
 
-export function avroColumns(source: SchemaWithReferences): ValueFormat {
-  const { root } = parseAvro(source, { lenient: true })
-  const readers = new AvroReaders()
+export function avroColumns(
+  source: SchemaWithReferences,
+  { evolution = new AvroEvolution(), isKey }: ValueFormatOptions,
+): ValueFormat {
+  const declared = parseAvro(source, { lenient: true }).root
+  const root = isKey === true ? asRecord(declared) : declared
+  const names = (declared.kind === 'union' ? declared.branches : [declared]).map(avroTypeName)
   let codec: RecordCodec | undefined
-  const asJson = (payload: Uint8Array): string => (codec ??= avroCodec(source)).decode(payload).json
   return {
     isJson: false,
     hasRootUnion: root.kind === 'union',
-    describe: (shape) => describeAvroRoot(root, shape),
-    reader(fields) {
+    nameOf: (payload) => names[declared.kind === 'union' ? new AvroCursor().start(payload).count() : 0],
+    describe: (shape) => describeAvroRoot(root, shape, evolution),
+    reader(fields, warn) {
       // A value of the schema "bytes" has no encoding, so every payload is valid.
       if (root.kind === 'bytes') return () => {}
       const cursor = new AvroCursor()
-      const read = readers.root(root, fields)
-      return (payload, row) => {
-        try {
-          read(cursor.start(payload), row)
-          cursor.finish()
-        } catch (error) {
-          // The codec throws the same error with the field's path.
-          if (error instanceof AvroDataError) asJson(payload)
-          throw error
-        }
-      }
+      const read = new AvroColumnSinks(evolution, warn).root(root, fields)
+      return (payload, row) => readWholeAvro(read, cursor.start(payload), row)
     },
-    setText: (buffer, row, payload) => buffer.setText(row, asJson(payload)),
+    setText: (buffer, row, payload) => buffer.setText(row, (codec ??= avroCodec(source)).decode(payload).json),
   }
+}
+
+/** A key is often a bare string or number. A record with that one field has the same encoding. */
+function asRecord(type: AvroType): AvroType {
+  const isRecord = ({ kind }: AvroType): boolean => kind === 'record'
+  if (isRecord(type) || type.kind === 'bytes' || (type.kind === 'union' && type.branches.some(isRecord))) return type
+  const common = { doc: undefined, aliases: [], properties: new ExactJsonObject() }
+  const fields = [{ ...common, name: 'key', type, default: undefined, order: 'ascending' }]
+  return { ...common, kind: 'record', name: '', namespace: '', fullName: '', isError: false, fields }
 }

@@ -113,7 +113,7 @@ test('logical types become dates, times and exact decimals', async () => {
     [decimal(9, 0), Buffer.from('0080', 'hex'), 'DECIMAL(9,0)', '128'],
     [decimal(18, 3), Buffer.from('0de0b6b3a763ffff', 'hex'), 'DECIMAL(18,3)', '999999999999999.999'],
     [decimal(38, 1), Buffer.from('ff0000000000000000', 'hex'), 'DECIMAL(38,1)', '-1844674407370955161.6'],
-    [decimal(40, 1), Buffer.of(15), 'VARCHAR', '1.5'],
+    [decimal(40, 1), Buffer.of(15), 'DECIMAL(38,1)', '1.5'],
     [
       { ...logical('fixed', 'uuid'), name: 'U', size: 16 },
       Buffer.alloc(16, 0xab),
@@ -222,4 +222,74 @@ test('damaged records have the same errors whichever columns are read, and no fi
   for (const [error, a, l, m] of rows) assert.equal(error !== null, a === null && l === null && m === null)
   assert.ok(errors.includes('field l[0].b: invalid boolean'))
   assert.match(errors.at(-1)!, /expands to more than/)
+})
+
+test('older records get the defaults and the new names of later versions, but only of their own record', async () => {
+  const order = (fields: object[]) => ({ type: 'record', name: 'Order', fields })
+  const line = (fields: object[]) => ({
+    name: 'lines',
+    type: { type: 'array', items: { type: 'record', name: 'Line', fields } },
+  })
+  const v1 = order([
+    { name: 'amount', type: 'int' },
+    { name: 'gone', type: 'int', default: 1 },
+    line([{ name: 'n', type: 'int' }]),
+  ])
+  const lines = line([
+    { name: 'count', type: 'int', aliases: ['n'] },
+    { name: 'tax', type: decimal(4, 2), default: 'ÿ' },
+  ])
+  const v2 = order([
+    { name: 'total', type: 'long', aliases: ['amount'] },
+    { name: 'currency', type: 'string', default: 'EUR' },
+    lines,
+  ])
+  const v3 = order([{ name: 'due', type: 'long', aliases: ['total'] }, { name: 'currency', type: 'string' }, lines])
+  const other = recordOf({ amount: 'int' }, 'Refund')
+  const records = [
+    encode(1, v1, { amount: 10, gone: 5, lines: [{ n: 2 }] }),
+    encode(3, v3, { due: 20n, currency: 'USD', lines: [] }),
+    encode(4, other, { amount: 7 }),
+  ]
+  const table = new TestTable(records, { schemas: avro(v1, v2, v3, other), versions: 3 })
+  assert.deepEqual(
+    await table.rows(
+      'SELECT due, currency, gone, lines[1].count, lines[1].tax, _kafka_schema, _kafka_schema_id FROM t',
+    ),
+    [
+      ['10', 'EUR', '5', '2', '-0.01', 'Order', '1'],
+      ['20', 'USD', null, null, null, 'Order', '3'],
+      [null, null, null, null, null, 'Refund', '4'],
+    ],
+  )
+  assert.deepEqual(await table.column('coalesce(due, total, amount)'), ['10', '20', '7'])
+  assert.deepEqual(table.table.warnings(), [])
+  assert.deepEqual(await table.column('total'), ['10', null, null])
+  assert.match(
+    table.table.warnings().join(),
+    /offset 1 was written after the field "total" was renamed.*"due" has the values/,
+  )
+})
+
+test('a wide decimal is a number if the sample fits 38 digits, and otherwise text with a warning', async () => {
+  const schema = recordOf({ d: decimal(78, 0), s: recordOf({ d: ['null', decimal(76, 38)] }, 'S') })
+  const bytes = (value: bigint) => Buffer.from(value.toString(16).padStart(64, '0'), 'hex')
+  const row = (value: bigint) => encode(1, schema, { d: bytes(value), s: { d: bytes(15n * 10n ** 37n) } })
+  const small = new TestTable([row(9n), row(100n)], { schemas: avro(schema) })
+  assert.deepEqual(await small.rows('SELECT max(d), sum(s.d) FROM t'), [['100', '3.000000000000000000']])
+  const records = [row(9n), row(10n ** 40n)]
+  const large = new TestTable(records, { schemas: avro(schema) })
+  assert.deepEqual(await large.column('d'), ['9', String(10n ** 40n)])
+  assert.match(large.table.warnings().join(), /"d" has values of more than 38 digits/)
+  await assert.rejects(new TestTable(records, { schemas: avro(schema), sample: 1 }).column('d'), /--column d=VARCHAR$/)
+})
+
+test('keys with a schema have fields, and a key that only looks like one has none', async () => {
+  const key = recordOf({ id: 'int' }, 'Key')
+  const keys = [encode(1, key, { id: 7 }), encode(2, 'string', 'a'), Buffer.from('0000000001ffffff', 'hex')]
+  const records = keys.map((one) => ({ key: one }))
+  const table = new TestTable(records, { schemas: avro(key, '"string"'), versions: 0 })
+  assert.deepEqual(await table.column('_kafka_key_fields'), ["{'id': 7, 'key': NULL}", "{'id': NULL, 'key': a}", null])
+  const binary = new TestTable(records.slice(2), { schemas: avro(key), versions: 0 })
+  assert.equal(binary.table.columns.at(-1)!.name, '_kafka_schema_id')
 })

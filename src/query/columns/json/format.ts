@@ -5,11 +5,12 @@ import { readArrayKeyword, readObjectKeyword } from '../../../schemas/json-schem
 import { alternativesOf, type JsonSchemaGraph, loadJsonSchema } from '../../../schemas/json-schema/load.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import type { SchemaWithReferences } from '../../../schemas/schema.ts'
-import type { Shape } from '../shape.ts'
+import { logicalValueOf } from '../connect/logical-values.ts'
+import { Shape } from '../shape.ts'
 import type { ScalarColumnKind } from '../types.ts'
 import type { ValueFormat } from '../value-format.ts'
 import { isJson, JsonCursor, OPEN_BRACE } from './cursor.ts'
-import { jsonObjectReader } from './read.ts'
+import { jsonObjectReader, type LogicalFields } from './read.ts'
 import { setSearchableText } from './text.ts'
 
 const SCALARS: ReadonlyMap<ExactJson | undefined, ScalarColumnKind> = new Map([
@@ -21,16 +22,18 @@ const SCALARS: ReadonlyMap<ExactJson | undefined, ScalarColumnKind> = new Map([
 
 export function jsonSchemaColumns(source: SchemaWithReferences): ValueFormat {
   const graph = loadJsonSchema(source, true)
+  const schemas = alternativesOf(graph, [graph.root])
+  const logical = describeProperties(graph, schemas, new Shape(), [schemas])
+  const title = graph.root instanceof ExactJsonObject ? graph.root.get('title') : undefined
   return {
     isJson: true,
+    logical,
+    nameOf: () => (typeof title === 'string' ? title : undefined),
     hasRootUnion: false,
-    describe(root) {
-      const schemas = alternativesOf(graph, [graph.root])
-      describeProperties(graph, schemas, root, [schemas])
-    },
+    describe: (root) => void describeProperties(graph, schemas, root, [schemas]),
     reader(fields) {
       const cursor = new JsonCursor()
-      const read = jsonObjectReader(fields)
+      const read = jsonObjectReader(fields, false, logical)
       return (payload, row) => {
         if (cursor.start(payload).peek() === OPEN_BRACE) read(cursor, row)
         else cursor.skipValue()
@@ -47,10 +50,26 @@ export function jsonSchemaColumns(source: SchemaWithReferences): ValueFormat {
 /** The schemas of each enclosing value. */
 type Ancestors = readonly (readonly ExactJsonObject[])[]
 
-function describe(graph: JsonSchemaGraph, declared: readonly ExactJson[], shape: Shape, ancestors: Ancestors): void {
+/** Like `describeProperties`, it returns the places that have a logical type, if any. */
+function describe(
+  graph: JsonSchemaGraph,
+  declared: readonly ExactJson[],
+  shape: Shape,
+  ancestors: Ancestors,
+): LogicalFields | undefined {
   const schemas = alternativesOf(graph, declared)
   const isRecursive = ancestors.some((outer) => schemas.some((one) => hasChildren(one) && outer.includes(one)))
-  if (isRecursive) return shape.addScalar({ kind: 'JSON' })
+  if (isRecursive) {
+    shape.addScalar({ kind: 'JSON' })
+    return undefined
+  }
+  // Confluent's converter writes an optional value as one of null and its type.
+  const [only, ...others] = schemas.filter((schema) => (schema.get('type') ?? 'null') !== 'null')
+  const value = only !== undefined && others.length === 0 ? logicalValueOf(only) : undefined
+  if (value !== undefined) {
+    value.describe(shape)
+    return { reader: value.reader }
+  }
   const inner = [...ancestors, schemas]
   const types = new Set(schemas.flatMap((schema) => [schema.get('type')].flat()))
   for (const type of types) {
@@ -61,11 +80,12 @@ function describe(graph: JsonSchemaGraph, declared: readonly ExactJson[], shape:
     for (const value of [...readArrayKeyword(schema, 'enum'), schema.get('const') ?? null]) describeValue(value, shape)
   }
   if (types.has('object')) shape.addStruct()
-  describeProperties(graph, schemas, shape, inner)
-  if (!types.has('array')) return
+  const ofProperties = describeProperties(graph, schemas, shape, inner)
+  if (!types.has('array')) return ofProperties
   const items = schemas.flatMap((schema) => [schema.get('items') ?? true, schema.get('prefixItems') ?? true].flat())
   const element = shape.element('LIST')
-  if (element !== undefined) describe(graph, items, element, inner)
+  const ofElement = element && describe(graph, items, element, inner)
+  return ofElement === undefined ? ofProperties : { ...ofProperties, element: ofElement }
 }
 
 function describeProperties(
@@ -73,17 +93,20 @@ function describeProperties(
   schemas: readonly ExactJsonObject[],
   shape: Shape,
   ancestors: Ancestors,
-): void {
+): LogicalFields | undefined {
+  const fields = new Map<string, LogicalFields>()
   const properties = schemas.flatMap((schema) => [...readObjectKeyword(schema, 'properties')])
   for (const [name, entries] of Map.groupBy(properties, ([key]) => key)) {
     const field = shape.field(name)
     const declared = entries.map(([, schema]) => schema)
-    if (field !== undefined) describe(graph, declared, field, ancestors)
+    const logical = field && describe(graph, declared, field, ancestors)
+    if (logical !== undefined) fields.set(name, logical)
   }
   // A nested object whose keys are data has no fixed fields, whatever the sample shows.
   const isMap = (schema: ExactJsonObject): boolean =>
     schema.has('patternProperties') || schema.get('additionalProperties') instanceof ExactJsonObject
   if (properties.length === 0 && schemas.some(isMap)) shape.addScalar({ kind: 'JSON' })
+  return fields.size === 0 ? undefined : { fields }
 }
 
 function describeValue(value: ExactJson, shape: Shape): void {

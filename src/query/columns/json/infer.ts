@@ -12,6 +12,7 @@ import {
   QUOTE,
   startsNumber,
 } from './cursor.ts'
+import type { LogicalFields } from './read.ts'
 
 /**
  * Adds the fields of a JSON object to the shape. Any other input adds nothing. Returns the error if it only begins like an object.
@@ -21,6 +22,7 @@ export function inferJsonFields(
   bytes: Uint8Array,
   root: Shape,
   isWanted?: (name: string) => boolean,
+  logical?: LogicalFields,
 ): string | undefined {
   const cursor = new JsonCursor().start(bytes)
   if (cursor.peek() !== OPEN_BRACE) return undefined
@@ -31,22 +33,29 @@ export function inferJsonFields(
     if (error instanceof InvalidRecordError) return error.message
     throw error
   }
-  infer(cursor.start(bytes), root, isWanted)
+  infer(cursor.start(bytes), root, logical, isWanted)
   return undefined
 }
 
-function infer(cursor: JsonCursor, shape: Shape | undefined, isWanted?: (name: string) => boolean): void {
+function infer(
+  cursor: JsonCursor,
+  shape: Shape | undefined,
+  logical: LogicalFields | undefined,
+  isWanted?: (name: string) => boolean,
+): void {
   const first = cursor.peek()
-  if (shape === undefined || first === LETTER_N) return cursor.skipValue()
+  if (shape === undefined || first === LETTER_N || logical?.reader !== undefined) return cursor.skipValue()
   if (first === OPEN_BRACE) {
     for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
       const key = cursor.key()
-      infer(cursor, isWanted?.(key) === false ? undefined : shape.field(key))
+      infer(cursor, isWanted?.(key) === false ? undefined : shape.field(key), logical?.fields?.get(key))
     }
     shape.addStruct()
   } else if (first === OPEN_BRACKET) {
     const element = shape.element('LIST')
-    for (let more = cursor.enter(CLOSE_BRACKET); more; more = cursor.next(CLOSE_BRACKET)) infer(cursor, element)
+    for (let more = cursor.enter(CLOSE_BRACKET); more; more = cursor.next(CLOSE_BRACKET)) {
+      infer(cursor, element, logical?.element)
+    }
   } else {
     const start = cursor.at
     cursor.skipValue()

@@ -18,12 +18,20 @@ import {
 import { setSearchableText } from './text.ts'
 
 /** Reads the value at the cursor into a row that is NULL. */
-type Read = (cursor: JsonCursor, row: number) => void
+export type JsonRead = (cursor: JsonCursor, row: number) => void
+
+/** The places in a document that have a logical type, such as a decimal in base64. */
+export interface LogicalFields {
+  /** Replaces the plain reader of this place. */
+  readonly reader?: (buffer: ColumnBuffer, plain: JsonRead) => JsonRead
+  readonly fields?: ReadonlyMap<string, LogicalFields>
+  readonly element?: LogicalFields | undefined
+}
 
 interface Member {
   readonly quotedName: Uint8Array
   readonly buffer: ColumnBuffer | null
-  readonly read: Read | undefined
+  readonly read: JsonRead | undefined
   /** The member that followed this one in the previous object. Producers rarely change the order, so it is tried first. */
   next: Member | undefined
 }
@@ -31,10 +39,10 @@ interface Member {
 const POWERS_OF_TEN: readonly number[] = Array.from({ length: 16 }, (_, i) => Number(`1e${i}`))
 
 /** Returns a reader of the object at the cursor. */
-export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false): Read {
+export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false, logical?: LogicalFields): JsonRead {
   const members = new Map<string, Member>()
   for (const [name, buffer] of fields.byName) {
-    const read = buffer === null ? undefined : readerOf(buffer, isFromSchema)
+    const read = buffer === null ? undefined : readerOf(buffer, isFromSchema, logical?.fields?.get(name))
     members.set(name, { quotedName: Buffer.from(JSON.stringify(name)), buffer, read, next: undefined })
   }
   const start: Member = { quotedName: Buffer.alloc(0), buffer: null, read: undefined, next: undefined }
@@ -69,11 +77,12 @@ export function codecJsonWriter(buffer: ColumnBuffer): (row: number, json: strin
   return (row, json) => read(cursor.start(Buffer.from(json)), row)
 }
 
-function readerOf(buffer: ColumnBuffer, isFromSchema: boolean): Read {
+function readerOf(buffer: ColumnBuffer, isFromSchema: boolean, logical?: LogicalFields): JsonRead {
+  if (logical?.reader !== undefined) return logical.reader(buffer, readerOf(buffer, isFromSchema))
   const { type } = buffer
-  const other: Read = (cursor, row) => readOther(cursor, buffer, row, isFromSchema)
+  const other: JsonRead = (cursor, row) => readOther(cursor, buffer, row, isFromSchema)
   if (type.kind === 'STRUCT') {
-    const read = jsonObjectReader(buffer.fields(), isFromSchema)
+    const read = jsonObjectReader(buffer.fields(), isFromSchema, logical)
     return (cursor, row) => {
       if (cursor.peek() !== OPEN_BRACE) return other(cursor, row)
       buffer.valid[row] = 1
@@ -81,7 +90,7 @@ function readerOf(buffer: ColumnBuffer, isFromSchema: boolean): Read {
     }
   }
   if (type.kind === 'LIST' || type.kind === 'MAP') {
-    const read = readerOf(buffer.children.at(-1)!, isFromSchema)
+    const read = readerOf(buffer.children.at(-1)!, isFromSchema, logical?.element)
     const isList = type.kind === 'LIST'
     const [open, close] = isList ? [OPEN_BRACKET, CLOSE_BRACKET] : [OPEN_BRACE, CLOSE_BRACE]
     return (cursor, row) => {
@@ -95,7 +104,7 @@ function readerOf(buffer: ColumnBuffer, isFromSchema: boolean): Read {
   return scalarReader(buffer, other)
 }
 
-function scalarReader(buffer: ColumnBuffer, other: Read): Read {
+function scalarReader(buffer: ColumnBuffer, other: JsonRead): JsonRead {
   const { type } = buffer
   if (type.kind === 'VARCHAR' || type.kind === 'BLOB') {
     return (cursor, row) => {

@@ -1,11 +1,15 @@
 // Maps Protobuf fields to column types.
 
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import type { Shape } from '../shape.ts'
-import type { ScalarColumnKind } from '../types.ts'
+import { Shape } from '../shape.ts'
+import { type ScalarColumnKind, TEXT_TYPE } from '../types.ts'
 
 export const PROTO_TIMESTAMP = 'google.protobuf.Timestamp'
+export const PROTO_DURATION = 'google.protobuf.Duration'
 export const CONFLUENT_DECIMAL = 'confluent.type.Decimal'
+export const GOOGLE_DATE = 'google.type.Date'
+export const GOOGLE_TIME = 'google.type.TimeOfDay'
+export const GOOGLE_DECIMAL = 'google.type.Decimal'
 
 const SCALARS: Readonly<Record<ScalarType, ScalarColumnKind>> = {
   [ScalarType.BOOL]: 'BOOLEAN',
@@ -25,17 +29,27 @@ const SCALARS: Readonly<Record<ScalarType, ScalarColumnKind>> = {
   [ScalarType.BYTES]: 'BLOB',
 }
 
-/** The messages that stand for one value. Each decimal has its own scale, so no DECIMAL type holds all of them. */
-const VALUE_MESSAGES: ReadonlyMap<string, ScalarColumnKind> = new Map([
+/** The messages that stand for one value. */
+const VALUE_MESSAGES: ReadonlyMap<string, ScalarColumnKind | 'DECIMAL'> = new Map([
   [PROTO_TIMESTAMP, 'TIMESTAMPTZ'],
-  [CONFLUENT_DECIMAL, 'VARCHAR'],
-  ['google.protobuf.Duration', 'VARCHAR'],
+  [CONFLUENT_DECIMAL, 'DECIMAL'],
+  [PROTO_DURATION, 'INTERVAL'],
   ['google.protobuf.FieldMask', 'VARCHAR'],
   ['google.protobuf.Any', 'JSON'],
   ['google.protobuf.Struct', 'JSON'],
   ['google.protobuf.Value', 'JSON'],
   ['google.protobuf.ListValue', 'JSON'],
 ])
+
+/** These stand for one value as the type of a field. As a record's whole value, and in older Iceberg tables, they are structs. */
+const VALUE_STRUCTS: ReadonlyMap<string, ScalarColumnKind | 'DECIMAL'> = new Map([
+  [GOOGLE_DATE, 'DATE'],
+  [GOOGLE_TIME, 'TIME'],
+  [GOOGLE_DECIMAL, 'DECIMAL'],
+])
+
+/** Iceberg has no intervals. A Duration has up to 12 digits of seconds. */
+const DURATION_SECONDS = { kind: 'DECIMAL', precision: 21, scale: 9 } as const
 
 /** Returns the one field of a wrapper such as `google.protobuf.Int64Value`. */
 export function wrappedFieldOf(message: DescMessage): DescField | undefined {
@@ -66,7 +80,17 @@ function describeValue(field: DescField, shape: Shape, ancestors: readonly DescM
   if (message === undefined) return shape.addScalar({ kind: scalar === undefined ? 'VARCHAR' : SCALARS[scalar] })
   const wrapped = wrappedFieldOf(message)
   if (wrapped !== undefined) return describeValue(wrapped, shape, ancestors)
-  const kind = ancestors.includes(message) ? 'JSON' : VALUE_MESSAGES.get(message.typeName)
-  if (kind === undefined) describeMessageFields(message, shape, ancestors)
-  else shape.addScalar({ kind })
+  const { typeName } = message
+  const kind = ancestors.includes(message) ? 'JSON' : (VALUE_MESSAGES.get(typeName) ?? VALUE_STRUCTS.get(typeName))
+  if (kind === undefined) return describeMessageFields(message, shape, ancestors)
+  if (kind === 'DECIMAL') {
+    shape.addOpenDecimal(0)
+    shape.addTraits({ tableType: TEXT_TYPE })
+  } else shape.addScalar({ kind })
+  if (kind === 'INTERVAL') shape.addTraits({ tableType: DURATION_SECONDS, formerTableType: TEXT_TYPE })
+  if (kind !== 'JSON' && VALUE_STRUCTS.has(typeName)) {
+    const struct = new Shape()
+    describeMessageFields(message, struct, ancestors)
+    shape.addTraits({ formerTableType: { kind: 'STRUCT', fields: struct.columns() } })
+  }
 }

@@ -1,9 +1,10 @@
 // Columns from a Protobuf schema.
 
 import type { DescMessage } from '@bufbuild/protobuf'
+import { unknownFieldsWarning } from '../../../schemas/protobuf/codec.ts'
 import { loadProtobuf } from '../../../schemas/protobuf/load.ts'
 import { messageAt, RecordMessages } from '../../../schemas/protobuf/record-messages.ts'
-import type { SchemaWithReferences } from '../../../schemas/schema.ts'
+import type { RecordSchema } from '../../../schemas/records/record-schema.ts'
 import { NO_FIELDS, type ValueFormat } from '../value-format.ts'
 import { ProtoCursor } from './cursor.ts'
 import { describeMessageFields, isStructMessage } from './describe.ts'
@@ -11,14 +12,16 @@ import { printProtobuf } from './print.ts'
 import { ProtoReaders } from './read.ts'
 import type { ProtoRead } from './scalars.ts'
 
-export function protobufColumns(source: SchemaWithReferences): ValueFormat {
+export function protobufColumns(source: RecordSchema): ValueFormat {
   const schema = loadProtobuf(source, { lenient: true })
-  const messages = new RecordMessages(schema)
+  const messages = new RecordMessages(schema, source.unframed)
   const readers = new ProtoReaders(schema)
+  const messageOf = (payload: Uint8Array): string => messages.of(payload).type.typeName
   return {
     isJson: false,
     hasRootUnion: false,
-    messageOf: (payload) => messages.of(payload).type.typeName,
+    messageOf,
+    nameOf: messageOf,
     describe(root, sampled) {
       const named = [...sampled].flatMap((name) => schema.registry.getMessage(name) ?? [])
       for (const type of named.length > 0 ? named : [messageAt(schema, [0])]) {
@@ -35,7 +38,9 @@ export function protobufColumns(source: SchemaWithReferences): ValueFormat {
         if (read === undefined)
           byType.set(type, (read = readers.message(type, isStructMessage(type) ? fields : NO_FIELDS)))
         read(cursor.start(payload, bodyStart), row)
-        if (cursor.hasUnknownFields) fields.onUndeclaredData?.()
+        if (!cursor.hasUnknownFields) return
+        fields.onUndeclaredData?.()
+        if (source.unframed !== undefined) warn(unknownFieldsWarning(type))
       }
     },
     setText(buffer, row, payload) {

@@ -108,9 +108,16 @@ test('well-known types are single values, and recursion is JSON', async () => {
   }
   const records = [framed(1, encoder(text)(value)), framed(1)]
   const table = new TestTable(records, { schemas: proto(text) })
-  assert.deepEqual(Object.values(table.types()), ['TIMESTAMPTZ', 'BIGINT', 'JSON', 'VARCHAR', 'VARCHAR', 'JSON[]'])
+  assert.deepEqual(Object.values(table.types()), [
+    'TIMESTAMPTZ',
+    'BIGINT',
+    'JSON',
+    'INTERVAL',
+    'DECIMAL(38,2)',
+    'JSON[]',
+  ])
   assert.deepEqual(await table.rows('SELECT ts, n, s, d, price, children[1] FROM t'), [
-    ['2023-11-14 22:13:20.123456+00', '0', '{"a":true}', '1.500s', '-0.05', '{"n":"7","children":[]}'],
+    ['2023-11-14 22:13:20.123456+00', '0', '{"a":true}', '00:00:01.5', '-0.05', '{"n":"7","children":[]}'],
     [null, null, null, null, null, null],
   ])
   const columns = { ts: 'TIMESTAMP_NS', price: 'DECIMAL(9,3)', children: 'JSON' }
@@ -202,4 +209,34 @@ test('an Any of an unknown type, or a time without a JSON form, leaves the recor
   )
   assert.deepEqual([JSON.parse(first![2]!), JSON.parse(first![3]!)], [printed, { id: '7', a: printed }])
   assert.match(table.table.warnings().join(), /^The record in .* offset 1 has no JSON form/)
+})
+
+test("Google's dates, times and decimals are single values, and durations compare as such", async () => {
+  const imports = ['type/date', 'type/timeofday', 'type/decimal', 'protobuf/duration'].map(
+    (file) => `import "google/${file}.proto";`,
+  )
+  const fields =
+    'google.type.Date day = 1; google.type.TimeOfDay at = 2; google.type.Decimal n = 3; google.protobuf.Duration d = 4;'
+  const text = proto3(`${imports.join('')} message M { ${fields} }`)
+  const encode = encoder(
+    proto3(`message M { Four day = 1; Four at = 2; Text n = 3; Four d = 4; }
+      message Four { int32 a = 1; int32 b = 2; int32 c = 3; int32 d = 4; } message Text { string value = 1; }`),
+  )
+  const records = [
+    { day: { a: 2026, b: 3, c: 2 }, at: { a: 23, c: 1, d: 1000 }, n: { value: '+09.50' }, d: { a: 9 } },
+    { day: {}, at: {}, n: { value: '1e2' }, d: { a: 10, b: 5e8 } },
+    { day: { b: 3, c: 2 }, n: {}, d: { a: -1, b: -5e8 } },
+  ].map((value) => framed(1, encode(value)))
+  const table = new TestTable(records, { schemas: proto(text) })
+  assert.deepEqual(await table.rows('SELECT "at", n, d FROM t ORDER BY d'), [
+    [null, '0.00', '-00:00:01.5'],
+    ['23:00:01.000001', '9.50', '00:00:09'],
+    ['00:00:00', '100.00', '00:00:10.5'],
+  ])
+  await assert.rejects(table.column('day'), /0000-03-02 .* offset 2.* --column day=JSON$/)
+  const seconds = new TestTable(records.slice(0, 2), { schemas: proto(text), columns: { d: 'DOUBLE' } })
+  assert.deepEqual(await seconds.rows('SELECT day, d FROM t'), [
+    ['2026-03-02', '9.0'],
+    [null, '10.5'],
+  ])
 })

@@ -10,10 +10,10 @@ import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'
 import { codecJsonWriter } from '../json/read.ts'
 import { NO_FIELDS } from '../value-format.ts'
 import { ProtoCursor, WIRE } from './cursor.ts'
-import { CONFLUENT_DECIMAL, isStructMessage, PROTO_TIMESTAMP, wrappedFieldOf } from './describe.ts'
+import { isStructMessage, wrappedFieldOf } from './describe.ts'
 import { printProtobuf } from './print.ts'
 import { protoEnumReader, type ProtoRead, protoScalarReader, readMapKey, scalarSkipper, wireTypeOf } from './scalars.ts'
-import { confluentDecimalReader, protoTimestampReader } from './value-messages.ts'
+import { valueMessageReader } from './value-messages.ts'
 
 /** Consumes the value that follows the tag. */
 type ReadField = (cursor: ProtoCursor, row: number, tag: number) => void
@@ -141,13 +141,7 @@ export class ProtoReaders {
       }
     }
     const skip = this.#skip(type)
-    let read: ProtoRead
-    if (type.typeName === PROTO_TIMESTAMP && kind.startsWith('TIMESTAMP')) read = protoTimestampReader(buffer)
-    else if (type.typeName === CONFLUENT_DECIMAL && kind !== 'JSON') read = confluentDecimalReader(buffer)
-    else {
-      const write = mergingWriter(buffer, (body) => printProtobuf(this.#schema, type, body))
-      read = (cursor, row) => write(row, cursor.bytes.subarray(cursor.at, cursor.end))
-    }
+    const read = valueMessageReader(type.typeName, buffer) ?? this.#messageAsJson(type, buffer)
     // Check the message first, so that a record is undecodable or not whichever columns are read.
     return (cursor, row) => {
       const start = cursor.at
@@ -155,6 +149,11 @@ export class ProtoReaders {
       cursor.at = start
       read(cursor, row)
     }
+  }
+
+  #messageAsJson(type: DescMessage, buffer: ColumnBuffer): ProtoRead {
+    const write = mergingWriter(buffer, (body) => printProtobuf(this.#schema, type, body))
+    return (cursor, row) => write(row, cursor.bytes.subarray(cursor.at, cursor.end))
   }
 
   /** Collects a repeated field or map, and lets the library print it as the only field of its message. */

@@ -56,7 +56,11 @@ export class TestTable {
 
   /** The types of the value's fields, by column name. */
   types(): Record<string, string> {
-    return Object.fromEntries(this.table.columns.slice(0, -9).map(({ name, type }) => [name, typeText(type)]))
+    return Object.fromEntries(
+      this.table.columns
+        .filter(({ name, source }) => name !== source || !name.startsWith('_kafka_'))
+        .map(({ name, type }) => [name, typeText(type)]),
+    )
   }
 
   /** Returns each row's cells as DuckDB's text. */
