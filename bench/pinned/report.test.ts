@@ -29,21 +29,19 @@ test('the summary has medians and ranges, marks a loss, and names doubtful figur
   assert.match(table, /time limit in: produce, LZ4 \(default Kafka\)\./)
 })
 
-test('saving a workload replaces its rows in both pages, and keeps the other workloads and the text', (t) => {
+test('saving a workload replaces its rows in the page, and keeps the other workloads and the text', (t) => {
   const root = mkdtempSync(path.join(tmpdir(), 'pinned-'))
   t.after(() => rmSync(root, { recursive: true }))
-  const pages = ['README.md', 'docs/reference/benchmarks.md']
+  const page = 'docs/reference/benchmarks.md'
   mkdirSync(path.join(root, 'docs/reference/benchmarks'), { recursive: true })
-  for (const page of pages) cpSync(path.join(ROOT, page), path.join(root, page))
+  cpSync(path.join(ROOT, page), path.join(root, page))
   const result = (rate: number) => resultOf(systemRounds('chronik', [rate]), systemRounds('kafka', [100]))
   publishResults(root, { 'produce-lz4': result(111), 'produce-gzip': result(222) })
   publishResults(root, { 'produce-lz4': result(333) })
-  for (const page of pages) {
-    const [before = '', saved = ''] = [ROOT, root].map((directory) => readFileSync(path.join(directory, page), 'utf8'))
-    assert.deepEqual(saved.match(/\d+(?= \| 100 \| \d\.\d\d \|)/g), ['333', '222'])
-    const outsideMarkers = (text: string) => text.replace(/<!-- begin.*<!-- end -->/s, '')
-    assert.equal(outsideMarkers(saved), outsideMarkers(before))
-  }
+  const [before = '', saved = ''] = [ROOT, root].map((directory) => readFileSync(path.join(directory, page), 'utf8'))
+  assert.deepEqual(saved.match(/\d+(?= \| 100 \| \d\.\d\d \|)/g), ['333', '222'])
+  const outsideMarkers = (text: string) => text.replace(/<!-- begin.*<!-- end -->/s, '')
+  assert.equal(outsideMarkers(saved), outsideMarkers(before))
 })
 
 test('a broker is warm once its rate has stopped rising and its compiler is idle', () => {

@@ -1,4 +1,4 @@
-// Stores the results of the pinned workloads, and writes their tables between the markers in the README and the benchmarks page.
+// Stores the results of the pinned workloads, and writes their tables between the markers in the benchmarks page.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -114,7 +114,6 @@ export function publishResults(root: string, added: PinnedResults): void {
   const results = { ...stored, ...added }
   if (Object.keys(results).length === 0) throw new Error('there are no stored results: run with --save first')
   writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
-  replaceBetweenMarkers(path.join(root, 'README.md'), [LEGEND, summaryTable(results)])
   replaceBetweenMarkers(path.join(root, 'docs/reference/benchmarks.md'), [
     provenance(results),
     LEGEND,

@@ -17,8 +17,10 @@ const root = path.resolve(import.meta.dirname, '../../..')
 const PAGES: Readonly<Record<string, string>> = {
   'docs/operations/security.md':
     'mkdir bucket etc && openssl rand -hex 32 > etc/secret && openssl rand -hex 16 > prometheus-password',
-  'README.md': 'chronik topic delete orders --yes',
-  'docs/guides/command-line.md': `echo '[{"id":"1"}]' > orders.json
+  'README.md': '',
+  'docs/guides/command-line.md': `chronik topic delete orders --yes && chronik topic create orders --partitions 4
+    echo first | chronik produce orders && chronik consume orders --until-end --group billing
+    echo '[{"id":"1"}]' > orders.json
     printf 'Prices of January;;\\n\\nArticle;Price\\nM5;1,50\\nM6;2,10\\n' > prices.csv
     printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh
     echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc
@@ -36,7 +38,7 @@ const PAGES: Readonly<Record<string, string>> = {
 /** Command prefixes that are skipped, with the reason. */
 const SKIPPED: Readonly<Record<string, string>> = {
   'chronik chaos leader-kill': 'starts a cluster of its own',
-  'chronik dev kill 2': 'needs the cluster of npm start, on fixed ports',
+  'npx chronik dev': 'starts a cluster of its own, on fixed ports',
   'chronik schema import --from': 'needs another registry',
   'chronik cluster drain 2': 'needs several nodes',
   'chronik backup --bootstrap node1:9092 --store s3://': 'needs an S3 server',
@@ -45,7 +47,6 @@ const SKIPPED: Readonly<Record<string, string>> = {
 /** Replaces the manual's addresses and paths with those of the test. */
 const substitutions = (port: number): readonly [RegExp, string][] => [
   [/(node\d|new1|10\.0\.0\.\d):9092/g, `127.0.0.1:${port}`],
-  [/node\d:6092/g, `https://127.0.0.1:${port + 1}`],
   [/127\.0\.0\.1:9099/g, `127.0.0.1:${port + 2}`],
   [/\/etc\/chronik\/chronik\.toml/g, 'secure/node-1/chronik.toml'],
   [/\/etc\/chronik\/secret/g, 'etc/secret'],
