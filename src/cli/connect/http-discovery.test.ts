@@ -12,6 +12,7 @@ import { DescribeClusterHandler } from '../../broker/handlers/describe-cluster.t
 import { BrokerConnection } from '../../client/connection.ts'
 import { Cluster } from '../../client/cluster.ts'
 import { NetError } from '../../env/network.ts'
+import { readSecretFile } from '../../env/node/files/secret-file.ts'
 import { callHttp } from '../../env/node/http/http-client.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
@@ -19,8 +20,8 @@ import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
 import type { ChronikOptions } from '../../server/options.ts'
 import { commands } from '../commands.ts'
-import { realAdminCliContext } from '../real-admin-context.ts'
 import { createCommandRunner } from '../testing/run-command.ts'
+import type { AdminCliContext } from './admin-client.ts'
 import type { HttpTarget } from './http-route.ts'
 import { resolveHttpTarget } from './http-target.ts'
 
@@ -90,6 +91,17 @@ function shell(node: Chronik, leadsTo: Readonly<Record<string, Chronik>> = { [ho
     calls.every((one) => one.path === IDENTITY_PATH && one.authorization === undefined)
   return { run, calls, sentOnlyProbes, bootstrap }
 }
+
+const quietContext = (): AdminCliContext => ({
+  env: nodeEnv(),
+  environment: {},
+  workingDirectory: '/',
+  callHttp,
+  readSecret: readSecretFile,
+  readFile: () => assert.fail('no file is read'),
+  output: { isClosed: false, write: () => assert.fail('nothing is printed') },
+  say: (text) => assert.fail(text),
+})
 
 function privateFile(t: TestContext, text: string): string {
   const path = join(temporaryFolder('discovery', t), 'file')
@@ -194,7 +206,7 @@ test('a token in the environment does not go to another machine that --bootstrap
   t.after(() => cluster.close())
   const authorizationAt = async (bootstrap: string): Promise<string | undefined> => {
     const environment = { CHRONIK_BOOTSTRAP: 'own.invalid:1', CHRONIK_HTTP_TOKEN_FILE: privateFile(t, 'token') }
-    const target = await resolveHttpTarget({ ...realAdminCliContext(), environment }, { bootstrap }, { cluster })
+    const target = await resolveHttpTarget({ ...quietContext(), environment }, { bootstrap }, { cluster })
     return (await target.locate()).entry.headers?.['authorization']
   }
   assert.equal(await authorizationAt('own.invalid:1'), 'Bearer token')
@@ -217,7 +229,7 @@ test('a node with stale metadata still leads to the status, and older nodes and 
 
 test('the default addresses stand in for default bootstrap servers that are down, but never for nodes that were found', async (t) => {
   const node = await start(t)
-  const real = realAdminCliContext()
+  const real = quietContext()
   let isUp = false
   // The default bootstrap address leads to this test's node, or nowhere.
   const connect: typeof real.env.network.connect = (_, how) =>
