@@ -117,6 +117,7 @@ function fitnessOf({ isFull, isSuspect }: Fit, say: (status: Uint8Array) => void
     isFull: () => isFull,
     isSuspect: () => isSuspect,
     flush: () => Promise.resolve(),
+    syncs: () => 0,
     onChanged: () => undefined,
     onHandOver: () => undefined,
   })
