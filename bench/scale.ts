@@ -26,7 +26,6 @@ const { values: options } = parseProgramArguments(import.meta.filename, {
   },
 })
 
-const STEP_MS_MAX = 300_000
 /** The cluster is quiet once every node has used less than this share of a core for `QUIET_MS`. */
 const QUIET_CORES = 0.1
 const QUIET_MS = 2_000
@@ -36,6 +35,7 @@ const IDLE_SECONDS = 30
 const CONNECTIONS = 10_000
 
 const partitions = Number(options.partitions)
+const STEP_MS_MAX = Math.max(300_000, 8 * partitions)
 const steps = new Set(options.steps.split(','))
 const directory = options.keep ?? mkdtempSync(path.join(tmpdir(), 'chronik-scale-'))
 // The writer's and the nodes' own connections count towards `max.connections` too.
@@ -44,6 +44,7 @@ const cluster = new ClusterProcesses({
   directory,
   nodes: 3,
   portBase: Number(options.port),
+  startMsMax: STEP_MS_MAX,
   settings: [...settings, ...options.set].flatMap((one) => ['--set', one]),
   ...(options.checkout === undefined ? {} : { checkout: options.checkout }),
   onCrash: (id, how) => assert.fail(`node ${id} exited (${how})\n${cluster.tail(id)}`),

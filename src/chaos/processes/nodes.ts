@@ -31,6 +31,7 @@ export interface ClusterProcessesOptions {
   readonly program?: readonly [program: string, ...args: string[]]
   readonly checkout?: string
   readonly sharesProcessGroup?: boolean
+  readonly startMsMax?: number
 }
 
 /** Proxies between clients and nodes, listening on each node's `tapPort`. */
@@ -227,6 +228,7 @@ export class ClusterProcesses {
       nodeId: id,
       checkout: this.#options.checkout,
       sharesProcessGroup: this.#options.sharesProcessGroup,
+      startMsMax: this.#options.startMsMax,
       httpPort: this.httpPort(id),
       onCrash: (how) => this.#options.onCrash?.(id, how),
       ...(program === undefined ? {} : { program: sickDisks ? withSickDisk(program) : program }),

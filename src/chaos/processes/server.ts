@@ -49,6 +49,8 @@ export interface ServerOptions {
   readonly hasEcho?: boolean
   /** Whether the server stays in this process's group, so that a signal to the group reaches it. */
   readonly sharesProcessGroup?: boolean | undefined
+  /** How long the server may take to respond after its start. Default: a minute. */
+  readonly startMsMax?: number | undefined
   /** Called if the server exits by itself after it has started. `how` is its exit code or signal. */
   readonly onCrash?: (how: string) => void
 }
@@ -114,7 +116,7 @@ export abstract class ProcessServer {
       if (this.child === child) this.child = undefined
       if (hasStarted && !this.#isExitExpected) this.options.onCrash?.(String(code ?? signal))
     })
-    await waitForKafkaPort(this.port, 60_000, () => {
+    await waitForKafkaPort(this.port, this.options.startMsMax ?? 60_000, () => {
       if (spawnError !== undefined) throw spawnError
       if (child.exitCode !== null || child.signalCode !== null) {
         throw new Error(`the server exited during startup (${child.exitCode ?? child.signalCode})\n${this.tail()}`)
