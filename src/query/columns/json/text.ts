@@ -11,12 +11,15 @@ const HEX_DIGITS = Buffer.from('0123456789ABCDEF')
 const CONTROL_BYTES_CHECKED = 32
 
 export function isBinary(bytes: Uint8Array): boolean {
+  let bits = 0
   for (let at = Math.min(bytes.length, CONTROL_BYTES_CHECKED) - 1; at >= 0; at--) {
     const byte = bytes[at]!
+    bits |= byte
     // Text may have tabs, line breaks and the escape sequences of colours.
     if (byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d && byte !== 0x1b) return true
   }
-  return !isUtf8(bytes)
+  // Most keys are short ASCII, for which the native call would cost more than the rest.
+  return (bits >= 0x80 || bytes.length > CONTROL_BYTES_CHECKED) && !isUtf8(bytes)
 }
 
 /** Like `setSearchableText`, but writes a byte that is not UTF-8 as `\xNN`. With U+FFFD, different bytes would be equal. */
