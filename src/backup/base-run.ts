@@ -23,6 +23,7 @@ import {
   metadataFromSnapshotParts,
   type MetadataSource,
   PendingClusterState,
+  readBootIds,
 } from './cluster-state.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
 import { keyChangeWarning, readNewestOffsets } from './earlier-runs.ts'
@@ -39,6 +40,8 @@ const IDLE_MS = 60_000
 /** Limit on the fetched data buffered while the previous chunk uploads, not counting one fetch in flight per broker. */
 const CHUNK_BYTES = 32 * 1024 * 1024
 const METADATA_POLL_MS = 2_000
+/** The boot ids are read less often, because the cluster status visits every partition. */
+const BOOT_IDS_POLL_MS = 10_000
 /** The safety margin subtracted from `upToMs`, because a deposed leader may wrongly report "no new records" for this long. */
 const STALE_MS = 2_000
 const LOG_INTERVAL_MS = 60_000
@@ -163,7 +166,10 @@ export class BackupBaseRun {
     }
     const warning = tail && (await keyChangeWarning(new PointInTimeBackupView(store, tail), sealer))
     if (warning !== undefined) env.log.warn(warning)
-    return new BackupBaseRun(options, writer, first)
+    const bootIds = await readBootIds(metadata)
+    const run = new BackupBaseRun(options, writer, first)
+    run.#parts.takeBootIds(bootIds)
+    return run
   }
 
   /** Every record acknowledged before this wall-clock time is in the store. -1 until the first copy is complete. */
@@ -323,6 +329,7 @@ export class BackupBaseRun {
 
   async #followMetadata(): Promise<void> {
     const { env, metadata, sealer } = this.#options
+    let bootIdsMs = env.clock.monotonicMs()
     while (!this.#isEnding) {
       const askedMs = env.clock.monotonicMs()
       try {
@@ -336,6 +343,10 @@ export class BackupBaseRun {
         this.#releaseOffsets()
         // Wake the writer, which may have been waiting only for this metadata read.
         this.#due.wake()
+        if (askedMs - bootIdsMs >= BOOT_IDS_POLL_MS) {
+          bootIdsMs = askedMs
+          this.#parts.takeBootIds(await readBootIds(metadata))
+        }
       } catch (error) {
         // Stop if the metadata format is too new, because the backup would otherwise miss new topics while reporting no lag.
         if (error instanceof MetadataTooNewError) return this.#failure.reject(error)

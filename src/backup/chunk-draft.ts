@@ -23,7 +23,7 @@ interface DraftPiece {
 
 export type ClusterStateLocations = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets'>
 export type ClusterStateUpdate = { readonly [Part in keyof ClusterStateLocations]?: Uint8Array } & Partial<
-  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics'>
+  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics' | 'bootIds'>
 >
 
 export interface SealedChunk {
@@ -100,6 +100,7 @@ export class ChunkDraft {
       topics,
       hasShareGroups: state.parts.hasShareGroups ?? false,
       deletedTopics: state.parts.deletedTopics ?? [],
+      bootIds: state.parts.bootIds ?? [],
     }
     const encodedIndex = encodeChunkIndex(index)
     body.add(encodedIndex)

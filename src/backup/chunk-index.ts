@@ -82,6 +82,8 @@ export const chunkIndex = defineVersionedRecord({
     }),
     /** Ids of topics that the cluster reported as deleted since the chunk before. Versions before 0.3.0 skip the tag. */
     field('deletedTopics', array(uuid), { tag: 1 }),
+    /** The running processes of the nodes (`restarts.ts`). Empty if they are unchanged, or if the writer does not record them. */
+    field('bootIds', array(struct([field('nodeId', int32), field('bootId', string)])), { tag: 2 }),
   ],
 })
 

@@ -16,6 +16,7 @@ import { SEAL_SALT_AND_NONCE_BYTES, type SecretSealer } from '../security/sealed
 import { offsetsOfGroup, type OffsetsOfGroup } from './chunk-index.ts'
 import type { ClusterStateUpdate } from './chunk-draft.ts'
 import { decodeBackupPart, corruptBackupError } from './object-footer.ts'
+import type { BootIds } from './restarts.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
 export interface BackedUpClusterMetadata {
@@ -36,6 +37,13 @@ export interface MetadataSource {
     readonly after: number | undefined
     readonly secrets: boolean
   }): Promise<BackedUpClusterMetadata | undefined>
+  /** Returns the cluster's nodes, as its status lists them. */
+  nodes(): Promise<readonly { readonly nodeId: number; readonly up: boolean; readonly bootId: string | null }[]>
+}
+
+export async function readBootIds(source: Pick<MetadataSource, 'nodes'>): Promise<BootIds> {
+  const running = (await source.nodes()).flatMap(({ nodeId, up, bootId }) => (up && bootId !== null ? [{ nodeId, bootId }] : []))
+  return running.toSorted((a, b) => a.nodeId - b.nodeId)
 }
 
 /** The encryption context of the secrets. It names the cluster, so another cluster's secrets are rejected. */
@@ -105,6 +113,10 @@ export class PendingClusterState {
     const list = defaults === null ? null : Array.from(defaults, ([name, value]) => ({ name, value }))
     const text = new TextEncoder().encode(JSON.stringify(list))
     if (this.#isNew('topicDefaults', text)) this.#parts.topicDefaults = list
+  }
+
+  takeBootIds(bootIds: BootIds): void {
+    if (this.#isNew('bootIds', new TextEncoder().encode(JSON.stringify(bootIds)))) this.#parts.bootIds = bootIds
   }
 
   /** Returns the parts that need to be written, and clears them. */

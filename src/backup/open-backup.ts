@@ -189,8 +189,11 @@ export class PointInTimeBackupView {
     }
   }
 
-  /** Returns where the records of each partition of these topics are stored, keyed by `fetchPositionKey`. Unused partitions are omitted. */
-  async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionRecordRanges>> {
+  /**
+   * Returns where the records of each partition of these topics are stored, keyed by `fetchPositionKey`. Unused partitions are
+   * omitted, and so are pieces below the log start offset, unless `withTrimmed` is set.
+   */
+  async pieces(topicIds: ReadonlySet<string> | 'all', { withTrimmed = false } = {}): Promise<ReadonlyMap<string, PartitionRecordRanges>> {
     const found = new Map<string, PieceCollector>()
     let previousMs = -1
     for await (const { object, index } of this.chunks()) {
@@ -203,7 +206,7 @@ export class PointInTimeBackupView {
       }
       previousMs = index.writtenMs
     }
-    return new Map(Array.from(found, ([key, gathered]) => [key, gathered.result()]))
+    return new Map(Array.from(found, ([key, gathered]) => [key, gathered.result(withTrimmed)]))
   }
 
   #nameOf(word: string): string {
@@ -247,13 +250,13 @@ class PieceCollector {
     this.#logStart = logStart
   }
 
-  result(): PartitionRecordRanges {
+  result(withTrimmed: boolean): PartitionRecordRanges {
     return {
       topicId: this.#topicId,
       partition: this.#partition,
       logStart: this.#logStart,
       next: this.#next,
-      pieces: this.#pieces.filter(({ to }) => to > this.#logStart),
+      pieces: this.#pieces.filter(({ to }) => withTrimmed || to > this.#logStart),
       beforeLosses: this.#beforeLosses,
     }
   }

@@ -5,12 +5,16 @@ import { test } from 'node:test'
 import { asNodeId, asOffset, type LeaderEpoch } from '../base/brand.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
+import { ATTRIBUTES_FIELD_POS, putInt16, setBatchOffsetAndEpoch, TRANSACTIONAL_BIT } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { fillerBatch } from '../records/filler.ts'
 import { filterBatch } from '../records/filter.ts'
+import { buildMarker } from '../records/markers.ts'
+import { setProducer } from '../records/rewrite.ts'
 import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
+import { COMPARED_KEYS } from './partition-copy.ts'
 import { Pruner } from './pruner.ts'
 import { MemoryStore } from './testing/memory-store.ts'
 import { openWriter, testRecordRange, TOPIC_ID, writeChunk } from './testing/written-backup.ts'
@@ -25,6 +29,9 @@ interface Base {
   readonly deletedTopics?: readonly string[]
   readonly isCompacted?: boolean
   readonly retentionMs?: number
+  readonly retentionBytes?: number
+  /** The node's boot id at each piece. The last one also holds for the later chunks. */
+  readonly boots?: readonly string[]
   readonly upToMs?: number
   readonly secrets?: Uint8Array
   /** The damage applied to the base's first chunk. */
@@ -57,11 +64,16 @@ async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
     const writer = await openWriter(store, { folder, clusterId })
     const { hasOther = false, deletedTopics = [] } = base
     const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
-    for (const piece of pieces) await writeChunk(writer, [piece], { upToMs: -1 })
+    for (const [at, piece] of pieces.entries()) {
+      const bootId = (base.boots ?? ['first'])[at]
+      const parts = bootId === undefined ? {} : { bootIds: [{ nodeId: 1, bootId }] }
+      await writeChunk(writer, [piece], { upToMs: -1, parts })
+    }
     const others = hasOther ? [{ ...testRecordRange(0, 3), topicId: OTHER_ID }] : []
     const topicDefaults = [
       { name: 'cleanup.policy', value: base.isCompacted === true ? 'compact' : 'delete' },
       { name: 'retention.ms', value: String(base.retentionMs ?? -1) },
+      { name: 'retention.bytes', value: String(base.retentionBytes ?? -1) },
     ]
     const parts = { metadata, deletedTopics, topicDefaults, ...(secrets && { secrets }) }
     await writeChunk(writer, others, { upToMs, parts })
@@ -131,6 +143,85 @@ test('records that the cluster is known to have lost stay until they expire', as
   }
   assert.deepEqual((await pruned([withLoss, { ...trimmed, retentionMs: 1 }])).left, [1])
   assert.deepEqual((await pruned([withLoss, LATER])).left, [1])
+})
+
+const RESTARTED = { boots: ['second'] }
+
+test('after a restart, records below the new log start offset need retention as their explanation', async () => {
+  const trimmed = { pieces: [testRecordRange(20, 25, { logStart: 20 })] }
+  for (const boots of [['second'], []]) {
+    const { left, reasons } = await pruned([OLD, { ...trimmed, boots }])
+    assert.deepEqual(left, [0, 1])
+    assert.match(reasons, /orders-0 below offset 9 .* rollback/)
+  }
+  for (const [retention, left] of [
+    [{ retentionMs: 1 }, [1]],
+    [{ retentionBytes: 10 }, [1]],
+    [{ retentionMs: 2 ** 50, retentionBytes: 10_000 }, [0, 1]],
+  ] as const) {
+    assert.deepEqual((await pruned([OLD, { ...trimmed, ...RESTARTED, ...retention }])).left, left)
+  }
+  const trimmedLater = { pieces: [...LATER.pieces, testRecordRange(12, 14, { logStart: 12 })], ...RESTARTED }
+  assert.deepEqual((await pruned([OLD, trimmedLater, { ...trimmed, ...RESTARTED }], 2)).left, [1, 2])
+})
+
+/** One batch for each entry: `key=value`, `key=` for a tombstone, `-` for a compacted offset, or `abort` for the batch before it. */
+function compacted(log: string, more: Partial<Base> = {}): Base {
+  const entries = log.split(' ')
+  const pieces = entries.map((entry, at) => {
+    const [key = '', value] = entry.split('=')
+    const producer = { producerId: 7, producerEpoch: 0 }
+    let batches = buildBatch([{ key: Buffer.from(key), value: value ? Buffer.from(value) : null, timestampMs: 1 }]).slice()
+    if (entry === '-') batches = fillerBatch(asOffset(at), asOffset(at), 3 as LeaderEpoch)
+    if (entry === 'abort') batches = buildMarker({ ...producer, committed: false, coordinatorEpoch: 0 }, 1)
+    if (entries[at + 1] === 'abort') {
+      putInt16(batches, ATTRIBUTES_FIELD_POS, TRANSACTIONAL_BIT)
+      setProducer(batches, 0, { ...producer, baseSequence: 0 })
+    }
+    setBatchOffsetAndEpoch(batches, 0, asOffset(at), 3 as LeaderEpoch)
+    return { ...testRecordRange(at, at + 1), batches }
+  })
+  return { isCompacted: true, pieces, ...more }
+}
+
+test('after a restart, every key that compaction seems to have removed needs a later record', async () => {
+  for (const [old, newer, left] of [
+    ['a=1 b=1 c=1', 'a=1 - - c=2 b=', [1]],
+    ['a=1 b=1 b=', 'a=1 - - c=1', [1]],
+    ['a=1 b=1 abort', 'a=1 - - c=1', [1]],
+    ['a=1 b=1 c=1', 'a=1 - - d=1', [0, 1]],
+    ['a=1 b=1 c=1', 'a=1 - - c=2', [0, 1]],
+    ['a=1 b=1 c=1', 'a=1 b=2 - c=2', [0, 1]],
+    ['a=1 b=1 c=1', 'a=1 c=0 - b=2', [0, 1]],
+  ] as const) {
+    assert.deepEqual((await pruned([compacted(old), compacted(newer, RESTARTED)])).left, left, `${old}, then ${newer}`)
+  }
+})
+
+test('a rollback is found where the old base went on after it without noticing', async () => {
+  const boots = ['first', 'first', 'second']
+  for (const [old, newer, left] of [
+    ['a=1 b=1 c=1', 'a=1 b=2 c=1', [0, 1]],
+    ['a=1 b=1 c=1', 'a=1 - c=1', [0, 1]],
+    ['a=1 b=1 b= c=1', 'a=1 - - c=1', [1]],
+  ] as const) {
+    assert.deepEqual((await pruned([compacted(old, { boots }), compacted(newer, RESTARTED)])).left, left, newer)
+  }
+})
+
+test('a comparison by key gives up beyond its limit of keys', async (t) => {
+  t.mock.property(COMPARED_KEYS, 'max', 10)
+  const baseOf = (count: number, from: number): FetchedRecordRange => {
+    const keys = Array.from({ length: count }, (_, i) => ({ key: Buffer.from(`${i}`), value: null, timestampMs: 1 }))
+    const batches = buildBatch(keys).slice()
+    setBatchOffsetAndEpoch(batches, 0, asOffset(from), 3 as LeaderEpoch)
+    return { ...testRecordRange(0, 0), from, to: from + count, batches }
+  }
+  for (const count of [COMPARED_KEYS.max, COMPARED_KEYS.max + 1]) {
+    const filler = { ...baseOf(count, 0), batches: fillerBatch(asOffset(0), asOffset(count - 1), 3 as LeaderEpoch) }
+    const { left } = await pruned([{ pieces: [baseOf(count, 0)] }, { pieces: [filler], ...RESTARTED }])
+    assert.deepEqual(left, count > COMPARED_KEYS.max ? [0, 1] : [1])
+  }
 })
 
 const NO_REPLACEMENT: Readonly<Record<string, readonly [Base, Base, RegExp]>> = {

@@ -1,9 +1,10 @@
 // Deletes old bases (full backup copies) for `--keep`. A base is deleted only if `keep` newer bases are complete, have just been
-// verified, and each make it redundant (`base-contents.ts`).
+// verified and show no loss, and one of them provably continues it (`base-contents.ts`).
 
 import { assert } from '../base/assert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { BackupBaseContents } from './base-contents.ts'
+import { BadBatchError } from '../records/read.ts'
+import { BackupBaseContents, type Objection } from './base-contents.ts'
 import { deleteBackupBase, backupBaseIdOf, listBackupBases } from './bases.ts'
 import { openChainTail } from './chain.ts'
 import { isDamagedBackupError } from './object-footer.ts'
@@ -85,34 +86,38 @@ export class Pruner {
     if (old === 'empty') return undefined
     if (!(old instanceof BackupBaseContents)) return `this copy can't be compared with the newer copies: ${old.damage}`
     let replacing = 0
+    let isProven = false
     let reason: string | undefined
     for (const one of newer) {
       const objection = await this.#objection(old, one)
-      if (objection === undefined && ++replacing === this.#options.keep) return undefined
-      reason ??= objection
+      // One proof is enough: the copy that gives it is deleted only on a proof of its own.
+      isProven ||= objection === undefined
+      if (objection === undefined || objection.isDoubt === true) replacing += 1
+      if (isProven && replacing >= this.#options.keep) return undefined
+      reason ??= objection?.reason
     }
     assert(reason !== undefined, 'a base is judged only against at least `keep` newer ones')
     return reason
   }
 
-  async #objection(old: BackupBaseContents, newer: BackupBaseContents): Promise<string | undefined> {
+  async #objection(old: BackupBaseContents, newer: BackupBaseContents): Promise<Objection | undefined> {
     const { backup } = newer
     assert(backup.upToMs >= 0 && backup.copy > old.backup.copy, 'only a complete, newer base counts')
     // Compare first, because that costs a few requests while verifying a base reads all its bytes.
-    let damage: string | undefined
+    let objection: Objection | undefined
     try {
-      const objection = await old.whyNotReplacedBy(newer, this.#deletedTopics)
-      if (objection !== undefined) return objection
+      objection = await old.whyNotReplacedBy(newer, this.#deletedTopics)
+      if (objection !== undefined && objection.isDoubt !== true) return objection
     } catch (error) {
-      if (!isDamagedBackupError(error)) throw error
-      damage = `this copy can't be compared with the newer copies: ${error.message}`
+      if (!isDamagedBackupError(error) && !(error instanceof BadBatchError)) throw error
+      objection = { reason: `this copy can't be compared with the newer copies: ${error.message}` }
     }
     if (!this.#problems.has(newer)) {
       const { problems } = await verifyBackup(this.#reading, backup, {})
       this.#problems.set(newer, problems[0] ?? null)
     }
     const problem = this.#problems.get(newer) ?? null
-    return problem === null ? damage : `the newer copy ${backup.copy} is damaged: ${problem}`
+    return problem === null ? objection : { reason: `the newer copy ${backup.copy} is damaged: ${problem}` }
   }
 
   async #open(folder: string): Promise<OpenedBase> {

@@ -135,6 +135,7 @@ function metadataOf(world: BackupCliContext, client: AdminClient): MetadataSourc
       const secret = secrets === undefined ? undefined : bytesOf(secrets)
       return { clusterId, offset, open: bytesOf(metadata), secret, deletedTopics }
     },
+    nodes: async () => (await client.status({ once: true })).nodes,
   }
 }
 

@@ -138,7 +138,11 @@ export function metadataSourceOf(cluster: {
     }
     return Promise.reject(new Error('no node knows a controller'))
   }
-  return { read }
+  const nodes: MetadataSource['nodes'] = () => {
+    const [id] = cluster.up
+    return id === undefined ? Promise.reject(new Error('no node is up')) : Promise.resolve(cluster.node(id).admin.view().nodes)
+  }
+  return { read, nodes }
 }
 
 /** The value of every record in a backup, by `fetchPositionKey` and offset. */

@@ -52,7 +52,7 @@ test("a new copy's first upload that lands late does not hide what the next run 
   // With fetches that fill early, and metadata that is slower than the group offsets, everything is read before the first chunk is due.
   const source = metadataSourceOf(cluster)
   const { timers } = cluster.simulation.host('slow').boot()
-  const metadata: typeof source = { read: (asked) => sleepFor(timers, 300).then(() => source.read(asked)) }
+  const metadata: typeof source = { ...source, read: (asked) => sleepFor(timers, 300).then(() => source.read(asked)) }
   const put = t.mock.method(world.store, 'put', () => Promise.reject(new Error('killed')))
   const producing = world.produce('orders', 1, () => world.acknowledged.length >= 150, 80_000)
   await assert.rejects(cluster.settle(world.backup({ isNewBase: true, metadata }).once(), 60_000), /killed/)
@@ -338,7 +338,7 @@ test('metadata of a later version ends the backup, which would miss new topics',
     const copied = await source.read(wanted)
     return copied && wanted.after !== undefined ? { ...copied, open: later } : copied
   }
-  const ended = assert.rejects(world.backup({ metadata: { read } }).continuously(), /a later one/)
+  const ended = assert.rejects(world.backup({ metadata: { ...metadataSourceOf(cluster), read } }).continuously(), /a later one/)
   await cluster.pass(1000)
   await cluster.create('orders')
   await cluster.settle(ended, 10_000)

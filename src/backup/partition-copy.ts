@@ -1,0 +1,146 @@
+// One partition in one backup copy, read in order to compare it with another copy. The methods throw ObjectStoreError.
+
+import { binarySearchBoundary } from '../base/binary-search.ts'
+import type { ObjectStore } from '../objects/object-store.ts'
+import {
+  baseOffsetAt,
+  batchBytesAt,
+  batchPositionsIn,
+  crcAt,
+  isControlAt,
+  isTransactionalAt,
+  leaderEpochAt,
+  nextOffsetAt,
+  producerIdAt,
+} from '../records/batch-header.ts'
+import { isFillerAt } from '../records/filler.ts'
+import { isCompactedAt } from '../records/filter.ts'
+import { markerAt } from '../records/markers.ts'
+import { recordsWithoutHeaders } from '../records/read.ts'
+import { sha256Base64Url } from '../security/sha256.ts'
+import { readRangeWithCrc, type StoredRecordRange } from './open-backup.ts'
+
+/** The most keys that one comparison holds in memory. */
+export const COMPARED_KEYS = { max: 500_000 }
+
+export interface StoredBatch {
+  readonly bytes: Uint8Array
+  readonly baseOffset: number
+  readonly next: number
+  /** Compaction preserves the leader epoch of every offset, even in a filler. */
+  readonly leaderEpoch: number
+  readonly isFiller: boolean
+  /** True if compaction has changed the batch. */
+  readonly isRewritten: boolean
+}
+
+export const isSameBatch = (a: StoredBatch, b: StoredBatch): boolean =>
+  a.baseOffset === b.baseOffset && crcAt(a.bytes, 0) === crcAt(b.bytes, 0) && !a.isFiller
+
+export class PartitionCopy {
+  readonly #store: Pick<ObjectStore, 'get'>
+  /** In offset order. */
+  readonly pieces: readonly StoredRecordRange[]
+  #lastRead: { readonly piece: StoredRecordRange; readonly batches: readonly StoredBatch[] } | undefined
+
+  constructor(store: Pick<ObjectStore, 'get'>, pieces: readonly StoredRecordRange[]) {
+    this.#store = store
+    this.pieces = pieces
+  }
+
+  async batchesOf(piece: StoredRecordRange): Promise<readonly StoredBatch[]> {
+    if (this.#lastRead?.piece === piece) return this.#lastRead.batches
+    const bytes = await readRangeWithCrc(this.#store, piece)
+    const batches = Array.from(batchPositionsIn(bytes), (at) => ({
+      bytes: bytes.subarray(at, at + batchBytesAt(bytes, at)),
+      baseOffset: baseOffsetAt(bytes, at),
+      next: nextOffsetAt(bytes, at),
+      leaderEpoch: leaderEpochAt(bytes, at),
+      isFiller: isFillerAt(bytes, at),
+      isRewritten: isCompactedAt(bytes, at),
+    })).filter(({ baseOffset }) => baseOffset < piece.to)
+    this.#lastRead = { piece, batches }
+    return batches
+  }
+
+  /** The batch that holds the offset, or else the next one of the same piece. */
+  async batchAt(offset: number, piece = this.#pieceAt(offset)): Promise<StoredBatch | undefined> {
+    return piece && (await this.batchesOf(piece)).find(({ next }) => next > offset)
+  }
+
+  async *batchesFrom(offset: number): AsyncGenerator<StoredBatch> {
+    for (const piece of this.pieces) {
+      if (piece.to > offset) yield* (await this.batchesOf(piece)).filter(({ next }) => next > offset)
+    }
+  }
+
+  /** Yields the batches that begin below `end`, newest first. */
+  async *batchesBefore(end: number): AsyncGenerator<StoredBatch> {
+    for (const piece of this.pieces.toReversed()) {
+      if (piece.from < end) yield* (await this.batchesOf(piece)).filter(({ baseOffset }) => baseOffset < end).reverse()
+    }
+  }
+
+  #pieceAt(offset: number): StoredRecordRange | undefined {
+    const piece = this.pieces[binarySearchBoundary(this.pieces.length, (i) => this.pieces[i]!.to <= offset)]
+    return piece !== undefined && piece.from <= offset ? piece : undefined
+  }
+}
+
+interface KeyedRecord {
+  readonly offset: number
+  readonly timestampMs: number
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+}
+
+const digestOf = (bytes: Uint8Array | null): string =>
+  bytes === null ? '' : sha256Base64Url(bytes)
+
+const contentOf = ({ timestampMs, value }: KeyedRecord): string => `${timestampMs} ${digestOf(value)}`
+
+const dataRecordsOf = ({ bytes, isFiller }: StoredBatch): KeyedRecord[] =>
+  isFiller || isControlAt(bytes, 0) ? [] : [...recordsWithoutHeaders(bytes, 0)]
+
+/**
+ * Whether compaction explains why `newer` lacks the last records that `old` has from `start` to `end`: each key has the same record or
+ * a later one in `newer`, or a later one in `old`. A batch that both have unchanged vouches for those before it.
+ */
+export async function isExplainedByCompaction(
+  old: PartitionCopy,
+  newer: PartitionCopy,
+  { start, end }: { readonly start: number; readonly end: number },
+): Promise<boolean> {
+  const seen = new Set<string>()
+  const unexplained = new Map<string, { readonly offset: number; readonly content: string }>()
+  const abortedProducers = new Set<number>()
+  let from = end
+  for await (const batch of old.batchesBefore(end)) {
+    const twin = await newer.batchAt(batch.next - 1)
+    if (batch.next <= start || (twin !== undefined && isSameBatch(batch, twin))) break
+    from = batch.baseOffset
+    const [producerId, marker] = [producerIdAt(batch.bytes, 0), markerAt(batch.bytes, 0)]
+    if (marker?.committed === true) abortedProducers.delete(producerId)
+    else if (marker !== undefined) abortedProducers.add(producerId)
+    if (isTransactionalAt(batch.bytes, 0) && abortedProducers.has(producerId)) continue
+    for (const record of dataRecordsOf(batch).reverse()) {
+      const key = digestOf(record.key)
+      if (record.offset < start || seen.has(key)) continue
+      seen.add(key)
+      if (record.value !== null) unexplained.set(key, { offset: record.offset, content: contentOf(record) })
+    }
+    if (seen.size > COMPARED_KEYS.max) return false
+  }
+  for (const batches of [newer.batchesFrom(from), old.batchesFrom(end)]) {
+    for await (const batch of batches) {
+      if (unexplained.size === 0) return true
+      for (const record of dataRecordsOf(batch)) {
+        const key = digestOf(record.key)
+        const wanted = unexplained.get(key)
+        if (wanted === undefined || record.offset < wanted.offset) continue
+        if (record.offset > wanted.offset || contentOf(record) === wanted.content) unexplained.delete(key)
+      }
+    }
+  }
+  return unexplained.size === 0
+}
