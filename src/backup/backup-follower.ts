@@ -22,6 +22,8 @@ const LIMITS = {
 
 /** A partition that has not been fetched for this long is reported as a problem. */
 const STALE_MS = 60_000
+/** A partition whose fetches fail for this long no longer holds the others back. Longer than an election takes. */
+const FAILING_MS = 15_000
 
 interface FollowedTopic {
   readonly name: string
@@ -43,6 +45,8 @@ export class BackupFollower {
   readonly #clock: Clock
   /** When each partition was added, on the monotonic clock. */
   readonly #addedMs = new WeakMap<FollowedPartition, number>()
+  /** The partitions that have failed, and have not caught up since. A partition that is merely slow is never stale. */
+  readonly #stale = new WeakSet<FollowedPartition>()
   /** When the cluster last denied access to each topic, on the monotonic clock. */
   readonly #deniedMs = new Map<string, number>()
 
@@ -80,15 +84,22 @@ export class BackupFollower {
 
   /**
    * Replaces the set of followed topics. A new partition starts at its entry in `positions`, or else at its log start offset.
-   * `sinceMs` (monotonic) is the initial `upToMs` of new partitions.
+   * `sinceMs` (monotonic) is the initial `upToMs` of new partitions, except for those in `staleSinceMs`, which is keyed by `fetchPositionKey`.
    */
-  follow(topics: Iterable<FollowedTopic>, positions: BackupPositions, sinceMs: number): void {
+  follow(
+    topics: Iterable<FollowedTopic>,
+    positions: BackupPositions,
+    sinceMs: number,
+    staleSinceMs?: ReadonlyMap<string, number>,
+  ): void {
     const unwanted = new Map(this.#follower.partitions)
     for (const { name: topic, id: topicId, partitions } of topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const of = { topic, topicId, partition }
         if (unwanted.delete(fetchPositionKey(of))) continue
-        const added = new FollowedPartition(of, positions.of(topicId, partition), sinceMs)
+        const staleMs = staleSinceMs?.get(fetchPositionKey(of))
+        const added = new FollowedPartition(of, positions.of(topicId, partition), staleMs ?? sinceMs)
+        if (staleMs !== undefined) this.#stale.add(added)
         this.#addedMs.set(added, this.#clock.monotonicMs())
         this.#follower.add(added)
       }
@@ -113,6 +124,21 @@ export class BackupFollower {
       if (this.#persistentProblemOf(partition) === undefined) upToMs = Math.min(upToMs, partition.upToMs)
     }
     return upToMs
+  }
+
+  /** Returns the stale partitions, and the `upToMs` of all others. */
+  progress(): { readonly stale: readonly FollowedPartition[]; readonly currentMs: number } {
+    const recentMs = this.#clock.monotonicMs() - FAILING_MS
+    const stale: FollowedPartition[] = []
+    let currentMs = Infinity
+    for (const partition of this.#follower.partitions.values()) {
+      if (partition.failingMs >= FAILING_MS || this.#persistentProblemOf(partition) !== undefined)
+        this.#stale.add(partition)
+      else if (partition.upToMs >= recentMs) this.#stale.delete(partition)
+      if (this.#stale.has(partition)) stale.push(partition)
+      else currentMs = Math.min(currentMs, partition.upToMs)
+    }
+    return { stale, currentMs }
   }
 
   /** One problem for each partition that is not being read. */

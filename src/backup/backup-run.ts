@@ -4,7 +4,7 @@
 import { messageOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { registerBackupCounters } from './backup-counts.ts'
-import type { BackupProblem } from './backup-problems.ts'
+import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { type BackupBaseOptions, BackupBaseRun } from './base-run.ts'
 import { backupBaseStatus, listBackupBases } from './bases.ts'
 import { baseStartMsOf, newBaseFolder } from './names.ts'
@@ -95,9 +95,32 @@ export class BackupRun {
     this.#bases = [base]
     // Opening the base has already started its readers, so they must be stopped.
     if (this.#isEnding) return base.end()
-    await base.run(startedMs)
+    const older = bases.filter((folder) => folder !== latest)
+    const runs = await Promise.allSettled([base.run(startedMs), this.#updateWhileHeldBack(base, older, startedMs)])
+    for (const run of runs) if (run.status === 'rejected') throw run.reason
     // Delete old copies even if this run started no new one, because an earlier run may have been interrupted before deleting them.
     if (!this.#isEnding) await this.#deleteOld()
+  }
+
+  /** A restore uses the newest complete copy, so that one gets the new records too while `next` can't become complete. */
+  async #updateWhileHeldBack(next: BackupBaseRun, older: readonly string[], untilMs: number): Promise<void> {
+    if (older.length === 0 || !(await next.untilHeldBack())) return
+    const complete = await this.#retrier.persist(() => this.#newestComplete(older))
+    if (complete === undefined) return
+    const { base } = await this.#open(complete, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
+    this.#bases = [next, base]
+    if (this.#isEnding) return base.end()
+    await base.run(untilMs).catch((error: unknown) => {
+      // `next` reads the same cluster, and reports what it lacks in the end.
+      if (!(error instanceof BackupIncomplete)) throw error
+    })
+  }
+
+  async #newestComplete(bases: readonly string[]): Promise<string | undefined> {
+    for (const folder of bases.toReversed()) {
+      if ((await backupBaseStatus(this.#options.store, folder)) === 'complete') return folder
+    }
+    return undefined
   }
 
   /** Returns the base that a one-shot run appends to, or undefined if a new one is due. */
@@ -153,16 +176,14 @@ export class BackupRun {
   /** Returns the base to continue, and its incomplete successor if there is one. */
   async #basesToResume(bases: readonly string[]): Promise<{ readonly current?: string; readonly next?: string }> {
     const { store, isNewBase } = this.#options
-    const [newest, ...older] = bases.toReversed()
+    const newest = bases.at(-1)
     if (newest === undefined) return {}
     const condition = await backupBaseStatus(store, newest)
     // Do not resume a damaged copy if a new one was requested, because that is how an operator recovers from the damage.
     if (condition === 'damaged' && isNewBase) return {}
     if (condition !== 'begun') return { current: newest }
-    for (const current of older) {
-      if ((await backupBaseStatus(store, current)) === 'complete') return { current, next: newest }
-    }
-    return { current: newest }
+    const current = await this.#newestComplete(bases.slice(0, -1))
+    return current === undefined ? { current: newest } : { current, next: newest }
   }
 
   /** Opens the base in `folder`, or creates a new base if `folder` is undefined. */

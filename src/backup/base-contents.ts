@@ -63,7 +63,10 @@ export class BackupBaseContents {
    * Returns why `newer` does not replace this base, or undefined if it does. `deletedTopics` holds the ids of topics that the cluster
    * reported as deleted. Throws ObjectStoreError.
    */
-  async whyNotReplacedBy(newer: BackupBaseContents, deletedTopics: ReadonlySet<string>): Promise<Objection | undefined> {
+  async whyNotReplacedBy(
+    newer: BackupBaseContents,
+    deletedTopics: ReadonlySet<string>,
+  ): Promise<Objection | undefined> {
     const { clusterId, hasSecrets } = this.backup
     if (newer.backup.clusterId !== clusterId) return { reason: `it is a copy of another cluster, ${clusterId}` }
     const other = `the newer copy ${newer.backup.copy}`
@@ -79,7 +82,9 @@ export class BackupBaseContents {
     const lost = [...absent].filter((id) => !deletedTopics.has(id))
     if (lost.length > 0) {
       const topics = await this.#topicsText(lost)
-      return { reason: `this copy has records of ${topics}, which ${other} lacks and the cluster did not report as deleted` }
+      return {
+        reason: `this copy has records of ${topics}, which ${other} lacks and the cluster did not report as deleted`,
+      }
     }
     let doubt: Objection | undefined
     for (const own of surviving) {
@@ -169,7 +174,10 @@ export class BackupBaseContents {
     return retentionBytes >= 0 && liveOf(partition).reduce((sum, { bytes }) => sum + bytes, 0) >= retentionBytes
   }
 
-  #configOf({ topicId }: PartitionRecordRanges, name: 'cleanup.policy' | `retention.${'ms' | 'bytes'}`): string | undefined {
+  #configOf(
+    { topicId }: PartitionRecordRanges,
+    name: 'cleanup.policy' | `retention.${'ms' | 'bytes'}`,
+  ): string | undefined {
     return this.#topics.get(topicId)?.configs.get(name) ?? this.backup.topicDefaults?.get(name)
   }
 }

@@ -4,6 +4,7 @@ import { messageOfError } from '../base/error-text.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import { isTopicIncludedInBackup } from '../controller/internal-topics.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
@@ -13,22 +14,22 @@ import type { BackupCounters } from './backup-counts.ts'
 import { BackupFollower } from './backup-follower.ts'
 import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
-import { openChainTail } from './chain.ts'
+import { type ChainTail, openChainTail } from './chain.ts'
 import { ChunkChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
 import {
   type BackedUpClusterMetadata,
-  type EncodedOffsets,
   MetadataTooNewError,
   metadataFromSnapshotParts,
   type MetadataSource,
   PendingClusterState,
   readBootIds,
 } from './cluster-state.ts'
+import { type Coverage, recordsUpToMsOf, shapeOf, stalePartitionsOf, toStaleTopics } from './coverage.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
-import { keyChangeWarning, readNewestOffsets } from './earlier-runs.ts'
+import { keyChangeWarning, readEarlierOffsets } from './earlier-runs.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
-import { PendingGroupOffsets } from './pending-group-offsets.ts'
+import { OffsetsGate } from './offsets-gate.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'
@@ -70,9 +71,7 @@ export class BackupBaseRun {
   readonly #offsets: GroupOffsetsPoller
   readonly #retrier: StoreRetrier
   readonly #parts: PendingClusterState
-  readonly #heldOffsets = new PendingGroupOffsets()
-  /** The groups that each reading of the offsets skipped. */
-  readonly #skippedBy = new WeakMap<EncodedOffsets, readonly BackupProblem[]>()
+  readonly #gate: OffsetsGate
   /** Rate-limits warnings about transient failures, which repeat while the failure lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
@@ -87,23 +86,28 @@ export class BackupBaseRun {
   #topicsUpToMs: number
   /** Topic ids by topic name. */
   #topicIds: ReadonlyMap<string, string> = new Map()
-  /** True once this run has added group offsets that it read itself to the backup. */
-  #hasOwnOffsets = false
-  /** True once such offsets are in the store. Those of an earlier run may lack groups that it was not authorized to read. */
+  /** True once offsets that this run read are in the store. Those of an earlier run may lack groups that it was not authorized to read. */
   #hasStoredOwnOffsets = false
-  /** The groups skipped by the offsets last added to the backup. A later reading that has them may still be held back. */
-  #skippedGroups: readonly BackupProblem[] = []
+  /** The coverage in the last chunk. */
+  #storedCoverage: Coverage | null
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
   #hasDefaults: boolean
   #isEnding = false
 
-  private constructor(options: BackupBaseOptions, writer: ChunkChainWriter, first: BackedUpClusterMetadata) {
+  private constructor(
+    options: BackupBaseOptions,
+    writer: ChunkChainWriter,
+    first: BackedUpClusterMetadata,
+    tail: ChainTail | undefined,
+  ) {
     const { env, cluster, counts } = options
     this.#options = options
     this.#writer = writer
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
     this.#parts = new PendingClusterState(options.sealer, env.random)
+    this.#storedCoverage = tail?.head.index.coverage ?? null
+    this.#gate = new OffsetsGate(this.#parts, this.#storedCoverage)
     this.#retrier = new StoreRetrier(env, () => counts.storeFailures.add())
     this.#metadataOffset = first.offset
     this.#failure.promise.catch(() => undefined)
@@ -135,17 +139,17 @@ export class BackupBaseRun {
       quietLog: this.#quietLog,
       timeoutMs: options.fetchTimeoutMs ?? Infinity,
       topicIds: () => this.#topicIds,
-      readStored: () =>
-        writer.state.offsets === null ? readNewestOffsets(options.store, options.name) : writer.readOffsets(),
-      take: (offsets, skipped) => {
-        this.#skippedBy.set(offsets, skipped)
-        this.#heldOffsets.hold(offsets, clock.monotonicMs())
-      },
+      readStored: () => readEarlierOffsets(options.store, options.name, tail),
+      take: (reading) => this.#gate.hold(reading, clock.monotonicMs()),
       failed: (error) => this.#failure.reject(error),
     })
-    const sinceMs = clock.monotonicMs() - (clock.nowMs() - writer.upToMs) + STALE_MS
-    this.#topicsUpToMs = writer.upToMs < 0 ? -Infinity : Math.min(sinceMs, clock.monotonicMs())
-    this.#takeMetadata(first, this.#topicsUpToMs)
+    const sinceMsOf = (upToMs: number): number =>
+      upToMs < 0 ? -Infinity : clock.monotonicMs() - Math.max(0, clock.nowMs() - upToMs - STALE_MS)
+    const stale = stalePartitionsOf(this.#storedCoverage).map(
+      (one) => [fetchPositionKey(one), sinceMsOf(one.upToMs)] as const,
+    )
+    this.#topicsUpToMs = sinceMsOf(tail === undefined ? -1 : recordsUpToMsOf(tail.head.index))
+    this.#takeMetadata(first, this.#topicsUpToMs, new Map(stale))
   }
 
   /** Opens the new or existing base in `folder`. Throws ObjectStoreError, or ClientError if the backup belongs to another cluster. */
@@ -166,9 +170,8 @@ export class BackupBaseRun {
     }
     const warning = tail && (await keyChangeWarning(new PointInTimeBackupView(store, tail), sealer))
     if (warning !== undefined) env.log.warn(warning)
-    const bootIds = await readBootIds(metadata)
-    const run = new BackupBaseRun(options, writer, first)
-    run.#parts.takeBootIds(bootIds)
+    const run = new BackupBaseRun(options, writer, first, tail)
+    await run.#readBootIds()
     return run
   }
 
@@ -187,7 +190,7 @@ export class BackupBaseRun {
     const failure = this.#metadataFailure
     const text = `new topics and configs are not backed up, because the metadata can't be read: ${failure}`
     const metadata = failure === undefined ? [] : [{ text, isLasting: false }]
-    const groups = new Map([...this.#offsets.problems, ...this.#skippedGroups].map((one) => [one.text, one]))
+    const groups = new Map([...this.#offsets.problems, ...this.#gate.skipped].map((one) => [one.text, one]))
     return [...metadata, ...groups.values(), ...this.#follower.problems]
   }
 
@@ -221,6 +224,13 @@ export class BackupBaseRun {
     while (!isThere()) await this.#written.until(isThere, INTERVAL_MS, this.#options.env)
   }
 
+  /** Waits until a stale partition or unreadable offsets keep this copy from becoming complete. Returns false if the run ends first. */
+  async untilHeldBack(): Promise<boolean> {
+    const isHeldBack = (): boolean => this.#writer.upToMs < 0 && (this.#storedCoverage?.recordsUpToMs ?? -1) >= 0
+    await this.#written.until(() => this.#isEnding || isHeldBack())
+    return isHeldBack()
+  }
+
   /** Makes `run` return once the data already fetched has been written. */
   end(): void {
     this.#retrier.setDeadline(SHUTDOWN_GRACE_MS)
@@ -239,7 +249,7 @@ export class BackupBaseRun {
     const { clock } = this.#options.env
     let writtenMs = clock.monotonicMs()
     const isOver = (): boolean =>
-      this.#isEnding || (this.#hasOwnOffsets && this.#readUpToMs >= untilMs) || this.#isBlocked(untilMs)
+      this.#isEnding || (this.#gate.hasOwnSafe && this.#readUpToMs >= untilMs) || this.#isBlocked(untilMs)
     let lasting: readonly BackupProblem[] = []
     for (let isLast = false; !isLast;) {
       const isFull = (): boolean => this.#draft.bytes >= CHUNK_BYTES
@@ -247,10 +257,12 @@ export class BackupBaseRun {
       this.#releaseOffsets()
       isLast = isOver()
       if (isLast && !this.#isEnding) lasting = this.problems.filter(({ isLasting }) => isLasting)
-      const isNews = !this.#draft.isEmpty || !this.#parts.isEmpty
+      const coverage = this.#coverage()
+      const isReshaped = !this.#writer.isEmpty && shapeOf(coverage) !== shapeOf(this.#storedCoverage)
+      const isNews = !this.#draft.isEmpty || !this.#parts.isEmpty || isReshaped
       if (!isNews && !isLast && clock.monotonicMs() - writtenMs < IDLE_MS) continue
       writtenMs = clock.monotonicMs()
-      await this.#writeChunk()
+      await this.#writeChunk(coverage)
     }
     if (lasting.length > 0) throw new BackupIncomplete(lasting)
   }
@@ -262,13 +274,13 @@ export class BackupBaseRun {
     const { upToMs, readableUpToMs } = this.#follower
     const wantedMs = clock.monotonicMs() - (clock.nowMs() - untilMs) + STALE_MS
     if (Math.min(readableUpToMs, this.#topicsUpToMs) < wantedMs) return false
-    return this.#offsets.isRefused || upToMs < wantedMs
+    return this.#offsets.isRefused || (upToMs < wantedMs && this.#gate.hasOwnLatest)
   }
 
-  async #writeChunk(): Promise<void> {
+  async #writeChunk(coverage: Coverage): Promise<void> {
     const { counts } = this.#options
     const upToMs = this.#takenUpToMs
-    const hasOwnOffsets = this.#hasOwnOffsets
+    const hasOwnOffsets = this.#gate.hasOwnSafe
     const draft = this.#draft
     this.#draft = new ChunkDraft()
     this.#bufferSpace.wake()
@@ -276,9 +288,11 @@ export class BackupBaseRun {
     const writtenBefore = this.#writer.written
     // The first chunk alone never completes a copy. If this process is killed and that upload lands late, a complete copy would hide
     // the older one, which the next process has continued meanwhile.
-    const isSplit = this.#writer.isEmpty && upToMs >= 0
-    await this.#writer.write(draft, this.#parts.drain(), { upToMs: isSplit ? -1 : upToMs, persist })
-    if (isSplit) await this.#writer.write(new ChunkDraft(), {}, { upToMs, persist })
+    const isSplit = this.#writer.isEmpty && Math.max(upToMs, coverage.recordsUpToMs) >= 0
+    const whole = { upToMs, coverage, persist }
+    await this.#writer.write(draft, this.#parts.drain(), isSplit ? { upToMs: -1, persist } : whole)
+    if (isSplit) await this.#writer.write(new ChunkDraft(), {}, whole)
+    this.#storedCoverage = coverage
     this.#hasStoredOwnOffsets = hasOwnOffsets
     this.#written.wake()
     counts.chunks.add(this.#writer.written - writtenBefore)
@@ -295,27 +309,43 @@ export class BackupBaseRun {
    * earlier runs, which is wrong if the clock was set back.
    */
   get #readUpToMs(): number {
-    const { clock } = this.#options.env
-    const upToMs = this.#followedUpToMs
-    const hasOffsets = this.#hasOwnOffsets || this.#writer.state.offsets !== null
-    if (upToMs === -Infinity || !hasOffsets || !this.#hasDefaults) return -1
-    return Math.floor(clock.nowMs() - (clock.monotonicMs() - upToMs))
+    const hasOffsets = this.#gate.hasOwnSafe || this.#writer.state.offsets !== null
+    return hasOffsets && this.#hasDefaults ? this.#wallMsOf(this.#followedUpTo(this.#follower.upToMs)) : -1
   }
 
-  /** Every record acknowledged before this monotonic time is in the pending chunk or in the store. */
-  get #followedUpToMs(): number {
-    return Math.min(this.#follower.upToMs, this.#topicsUpToMs) - STALE_MS
+  /** Every record acknowledged before the returned monotonic time is buffered or in the store, for partitions read up to `fetchedMs`. */
+  #followedUpTo(fetchedMs: number): number {
+    return Math.min(fetchedMs, this.#topicsUpToMs) - STALE_MS
+  }
+
+  #wallMsOf(monotonicMs: number): number {
+    const { clock } = this.#options.env
+    return monotonicMs === -Infinity ? -1 : Math.floor(clock.nowMs() - (clock.monotonicMs() - monotonicMs))
+  }
+
+  /** What the backup covers once the buffered data is written. */
+  #coverage(): Coverage {
+    const { stale, currentMs } = this.#follower.progress()
+    const upToMsOf = (fetchedMs: number): number => this.#wallMsOf(this.#followedUpTo(fetchedMs))
+    const { offsets, latestOffsets } = this.#writer.state
+    const hasOffsets = this.#gate.hasOwnLatest || (latestOffsets ?? offsets) !== null
+    const isRestorable = this.#hasDefaults && (hasOffsets || this.#offsets.isFailing)
+    const wasRestorable = (this.#storedCoverage?.recordsUpToMs ?? -1) >= 0
+    return {
+      recordsUpToMs: isRestorable || wasRestorable ? upToMsOf(currentMs) : -1,
+      staleTopics: toStaleTopics(
+        stale.map(({ topicId, partition, upToMs }) => ({ topicId, partition, upToMs: upToMsOf(upToMs) })),
+      ),
+      ...this.#gate.ages,
+    }
   }
 
   #releaseOffsets(): void {
-    const offsets = this.#heldOffsets.release(this.#followedUpToMs)
-    if (offsets === undefined) return
-    this.#parts.takeOffsets(offsets)
-    this.#skippedGroups = this.#skippedBy.get(offsets)!
-    this.#hasOwnOffsets = true
+    const { currentMs } = this.#follower.progress()
+    this.#gate.release({ allMs: this.#followedUpTo(this.#follower.upToMs), currentMs: this.#followedUpTo(currentMs) })
   }
 
-  #takeMetadata(copied: BackedUpClusterMetadata, sinceMs: number): void {
+  #takeMetadata(copied: BackedUpClusterMetadata, sinceMs: number, staleSinceMs?: ReadonlyMap<string, number>): void {
     const topics = [...metadataFromSnapshotParts([copied.open]).topics.values()]
     this.#metadataOffset = copied.offset
     this.#parts.takeMetadata(copied)
@@ -324,7 +354,17 @@ export class BackupBaseRun {
       .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.length }))
     this.#topicIds = new Map(followed.map(({ name, id }) => [name, id]))
     this.#writer.positions.keepOnly(new Set(followed.map(({ id }) => id)))
-    this.#follower.follow(followed, this.#writer.positions, sinceMs)
+    this.#follower.follow(followed, this.#writer.positions, sinceMs, staleSinceMs)
+  }
+
+  async #readBootIds(): Promise<void> {
+    try {
+      this.#parts.takeBootIds(await readBootIds(this.#options.metadata))
+    } catch (error) {
+      this.#quietLog.warn('failed to read the cluster status, without which --keep may keep old copies', {
+        reason: messageOfError(error),
+      })
+    }
   }
 
   async #followMetadata(): Promise<void> {
@@ -345,7 +385,7 @@ export class BackupBaseRun {
         this.#due.wake()
         if (askedMs - bootIdsMs >= BOOT_IDS_POLL_MS) {
           bootIdsMs = askedMs
-          this.#parts.takeBootIds(await readBootIds(metadata))
+          await this.#readBootIds()
         }
       } catch (error) {
         // Stop if the metadata format is too new, because the backup would otherwise miss new topics while reporting no lag.

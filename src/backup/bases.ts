@@ -4,6 +4,7 @@
 import type { ObjectStore } from '../objects/object-store.ts'
 import { allChunks, openChainTail } from './chain.ts'
 import { type ChunkIndex, chunkIndex } from './chunk-index.ts'
+import { recordsUpToMsOf } from './coverage.ts'
 import { listAllObjects, listFolders } from './lists.ts'
 import { backupsFolder, chunkFolder, backupFolderOf } from './names.ts'
 import { decodeBackupPart, isDamagedBackupError, readIndex } from './object-footer.ts'
@@ -47,10 +48,10 @@ export interface BackupBaseInfo {
   readonly copy: string
   /** Null if the base is still empty or is damaged. */
   readonly clusterId: string | null
-  /** The base can restore the cluster as of any time from `fromMs` to `toMs`. Both are null if it is incomplete. */
+  /** The base can restore the cluster as of any time from `fromMs` to `toMs`. Both are null if it can't be restored. */
   readonly fromMs: number | null
   readonly toMs: number | null
-  /** Every record acknowledged before this time is in the base. */
+  /** Every record acknowledged before this time is in the base. Null if it is incomplete or partial. */
   readonly upToMs: number | null
   /** True if the base's index is unreadable. Only `chronik backup verify` finds damaged records. */
   readonly isDamaged: boolean
@@ -94,9 +95,10 @@ async function timesOf(
   const never = { fromMs: null, toMs: null, upToMs: null, isDamaged: false }
   if (tail === undefined) return { clusterId: null, ...never }
   const { clusterId, writtenMs: toMs, upToMs } = tail.head.index
-  if (upToMs < 0) return { clusterId, ...never }
+  if (recordsUpToMsOf(tail.head.index) < 0) return { clusterId, ...never }
   for await (const { index } of allChunks(store, tail)) {
-    if (index.upToMs >= 0) return { clusterId, fromMs: index.writtenMs, toMs, upToMs, isDamaged: false }
+    if (recordsUpToMsOf(index) < 0) continue
+    return { clusterId, fromMs: index.writtenMs, toMs, upToMs: upToMs < 0 ? null : upToMs, isDamaged: false }
   }
   throw new Error('internal error: the last chunk of the backup was not found among its chunks')
 }

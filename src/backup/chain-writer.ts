@@ -11,18 +11,10 @@ import {
   type ClusterStateUpdate,
   type ClusterStateLocations,
 } from './chunk-draft.ts'
-import {
-  type ChunkIndex,
-  encodeChunkIndex,
-  backupIndexPage,
-  type EncodableBackupIndexPage,
-  type OffsetsOfGroup,
-} from './chunk-index.ts'
-import { decodeBackupOffsets } from './cluster-state.ts'
+import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type EncodableBackupIndexPage } from './chunk-index.ts'
 import { listChunkIds } from './lists.ts'
 import { chunkFolder, newChunkId, indexPageFolder, parseChunkId, type ParsedChunkId } from './names.ts'
-import { encodeBackupTrailer, isDamagedBackupError } from './object-footer.ts'
-import { readRangeWithCrc } from './open-backup.ts'
+import { encodeBackupTrailer } from './object-footer.ts'
 import { BackupPositions } from './positions.ts'
 
 /** A page is written after this many chunks or index bytes, which bounds the chunks a reader must open one by one. */
@@ -45,6 +37,7 @@ interface WrittenChunk {
 
 interface WriteOptions {
   readonly upToMs: number
+  readonly coverage?: ChunkIndex['coverage']
   readonly persist: RetryStoreAction
 }
 
@@ -91,8 +84,8 @@ export class ChunkChainWriter {
     this.#previous = word
     this.#witness = word
     this.#resumed = tail && { number: this.#number, atMs: options.env.clock.nowMs() }
-    const { metadata = null, secrets = null, offsets = null } = index ?? {}
-    this.#state = { metadata, secrets: options.leavesOutSecrets === true ? null : secrets, offsets }
+    const { metadata = null, secrets = null, offsets = null, latestOffsets = null } = index ?? {}
+    this.#state = { metadata, secrets: options.leavesOutSecrets === true ? null : secrets, offsets, latestOffsets }
     this.#topicDefaults = index?.topicDefaults ?? null
     this.#earlierPages = pagesUpTo(tail?.page)
     this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({ ...chunk, index: encodeChunkIndex(chunk.index) }))
@@ -130,20 +123,6 @@ export class ChunkChainWriter {
     return this.#topicDefaults !== null
   }
 
-  /** Reads the latest group offsets back from the store. Returns none if they are damaged. Throws ObjectStoreError. */
-  async readOffsets(): Promise<OffsetsOfGroup[]> {
-    const { store, folder } = this.#options
-    const { offsets } = this.#state
-    if (offsets === null) return []
-    const object = `${chunkFolder(folder)}${offsets.chunk}`
-    try {
-      return [...decodeBackupOffsets(await readRangeWithCrc(store, { ...offsets, object }), object)]
-    } catch (error) {
-      if (isDamagedBackupError(error)) return []
-      throw error
-    }
-  }
-
   /** Appends `draft` as a chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */
   async write(draft: ChunkDraft, parts: ClusterStateUpdate, how: WriteOptions): Promise<ChunkIndex> {
     this.#isWriting = true
@@ -164,12 +143,12 @@ export class ChunkChainWriter {
   async #write(
     draft: ChunkDraft,
     parts: ClusterStateUpdate,
-    { upToMs, persist, writtenMs }: WriteOptions & { readonly writtenMs: number },
+    { upToMs, coverage = null, persist, writtenMs }: WriteOptions & { readonly writtenMs: number },
   ): Promise<ChunkIndex> {
     const { store, env, folder, clusterId } = this.#options
     const word = newChunkId(this.#number, writtenMs, env.random)
     const { topicDefaults = this.#topicDefaults } = parts
-    const facts = { clusterId, previous: this.#previous, writtenMs, upToMs, topicDefaults }
+    const facts = { clusterId, previous: this.#previous, writtenMs, upToMs, coverage, topicDefaults }
     const sealed = draft.seal(word, { before: this.#state, parts }, facts)
     const { index, body, encodedIndex } = sealed
     await persist(() => store.put(`${chunkFolder(folder)}${word}`, body))

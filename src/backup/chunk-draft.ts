@@ -21,8 +21,9 @@ interface DraftPiece {
   readonly batches: Uint8Array[]
 }
 
-export type ClusterStateLocations = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets'>
-export type ClusterStateUpdate = { readonly [Part in keyof ClusterStateLocations]?: Uint8Array } & Partial<
+export type ClusterStateLocations = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets' | 'latestOffsets'>
+/** Null removes a part. */
+export type ClusterStateUpdate = { readonly [Part in keyof ClusterStateLocations]?: Uint8Array | null } & Partial<
   Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics' | 'bootIds'>
 >
 
@@ -75,7 +76,7 @@ export class ChunkDraft {
   seal(
     word: string,
     state: { readonly before: ClusterStateLocations; readonly parts: ClusterStateUpdate },
-    facts: Pick<ChunkIndex, 'clusterId' | 'previous' | 'writtenMs' | 'upToMs' | 'topicDefaults'>,
+    facts: Pick<ChunkIndex, 'clusterId' | 'previous' | 'writtenMs' | 'upToMs' | 'topicDefaults' | 'coverage'>,
   ): SealedChunk {
     const body = new ConcatenatedObjectBody()
     const topics = Array.from(this.#topics, ([topicId, partitions]) => ({
@@ -89,11 +90,17 @@ export class ChunkDraft {
     const placed = (part: keyof ClusterStateLocations): ChunkByteRange | null => {
       const content = state.parts[part]
       if (content === undefined) return state.before[part]
+      if (content === null) return null
       const at = body.bytes
       body.add(content)
       return { chunk: word, at, bytes: content.length, crc: crc32c(content) }
     }
-    const parts = { metadata: placed('metadata'), secrets: placed('secrets'), offsets: placed('offsets') }
+    const parts = {
+      metadata: placed('metadata'),
+      secrets: placed('secrets'),
+      offsets: placed('offsets'),
+      latestOffsets: placed('latestOffsets'),
+    }
     const index = {
       ...facts,
       ...parts,

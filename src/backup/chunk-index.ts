@@ -57,6 +57,34 @@ const piece = struct([
   field('isTransactional', bool, { since: 1, default: false }),
 ])
 
+/** See `coverage.ts`. */
+const coverage = struct([
+  /** Like `upToMs`, for the partitions that are not in `staleTopics`. -1 until the copy can be restored. */
+  field('recordsUpToMs', int64),
+  field(
+    'staleTopics',
+    array(
+      struct([
+        field('topicId', uuid),
+        field('partitions', array(struct([field('partition', int32), field('upToMs', int64)]))),
+      ]),
+    ),
+  ),
+  /** When the index's `offsets` were read. */
+  field('safeOffsetsMs', int64),
+  /** Describes the index's `latestOffsets`, or its `offsets` if those are the latest. */
+  field(
+    'latestOffsets',
+    struct([
+      field('readMs', int64),
+      /** When all coordinators last listed their groups. */
+      field('listedMs', int64),
+      /** The groups that keep the offsets of an earlier reading. */
+      field('staleGroups', array(struct([field('group', string), field('readMs', int64)]))),
+    ]),
+  ),
+])
+
 export const chunkIndex = defineVersionedRecord({
   name: 'ChunkIndex',
   versions: [0, 1],
@@ -84,6 +112,10 @@ export const chunkIndex = defineVersionedRecord({
     field('deletedTopics', array(uuid), { tag: 1 }),
     /** The running processes of the nodes (`restarts.ts`). Empty if they are unchanged, or if the writer does not record them. */
     field('bootIds', array(struct([field('nodeId', int32), field('bootId', string)])), { tag: 2 }),
+    /** Null if the writer does not record it. Versions that skip this tag and the next one restore `offsets` from a complete copy. */
+    field('coverage', nullable(coverage), { tag: 3, default: null }),
+    /** Offsets that may be ahead of the records of the stale partitions. Null if `offsets` are the latest. */
+    field('latestOffsets', nullable(place), { tag: 4, default: null }),
   ],
 })
 

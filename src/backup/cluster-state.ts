@@ -42,7 +42,9 @@ export interface MetadataSource {
 }
 
 export async function readBootIds(source: Pick<MetadataSource, 'nodes'>): Promise<BootIds> {
-  const running = (await source.nodes()).flatMap(({ nodeId, up, bootId }) => (up && bootId !== null ? [{ nodeId, bootId }] : []))
+  const running = (await source.nodes()).flatMap(({ nodeId, up, bootId }) =>
+    up && bootId !== null ? [{ nodeId, bootId }] : [],
+  )
   return running.toSorted((a, b) => a.nodeId - b.nodeId)
 }
 
@@ -108,6 +110,11 @@ export class PendingClusterState {
     this.#parts.hasShareGroups = hasShareGroups
   }
 
+  /** Null means that the offsets given to `takeOffsets` are the latest. */
+  takeLatestOffsets(bytes: Uint8Array | null): void {
+    if (this.#isNew('latestOffsets', bytes)) this.#parts.latestOffsets = bytes
+  }
+
   /** Null means that the defaults are unknown. */
   takeTopicDefaults(defaults: TopicDefaults | null): void {
     const list = defaults === null ? null : Array.from(defaults, ([name, value]) => ({ name, value }))
@@ -126,8 +133,8 @@ export class PendingClusterState {
     return parts
   }
 
-  #isNew(part: string, content: Uint8Array): boolean {
-    const print = `${content.length} ${crc32c(content)}`
+  #isNew(part: string, content: Uint8Array | null): boolean {
+    const print = content === null ? 'none' : `${content.length} ${crc32c(content)}`
     if (this.#written.get(part) === print) return false
     this.#written.set(part, print)
     return true

@@ -2,19 +2,34 @@
 
 import type { ObjectStore } from '../objects/object-store.ts'
 import { type SecretSealer, WrongKey } from '../security/sealed.ts'
+import type { ChainTail } from './chain.ts'
 import type { OffsetsOfGroup } from './chunk-index.ts'
+import { type OffsetsAge, UNKNOWN_OFFSETS_AGE } from './coverage.ts'
 import { isDamagedBackupError } from './object-footer.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
 
-/** Returns the group offsets of the newest complete copy, or none if it is damaged. Throws ObjectStoreError. */
-export async function readNewestOffsets(store: ObjectStore, backup: string): Promise<OffsetsOfGroup[]> {
+export interface EarlierOffsets {
+  readonly groups: readonly OffsetsOfGroup[]
+  readonly age: OffsetsAge
+}
+
+/**
+ * Returns the latest group offsets of the copy `own`, or of the copy that a restore would use if `own` has none. Returns none if they
+ * are damaged. Throws ObjectStoreError.
+ */
+export async function readEarlierOffsets(
+  store: ObjectStore,
+  backup: string,
+  own: ChainTail | undefined,
+): Promise<EarlierOffsets> {
   try {
-    const newest = await PointInTimeBackupView.open(store, { backup })
+    const hasOwn = own !== undefined && (own.head.index.latestOffsets ?? own.head.index.offsets) !== null
+    const view = hasOwn ? new PointInTimeBackupView(store, own) : await PointInTimeBackupView.open(store, { backup })
     const groups: OffsetsOfGroup[] = []
-    for await (const group of newest?.committedOffsets() ?? []) groups.push(group)
-    return groups
+    for await (const group of view?.committedOffsets() ?? []) groups.push(group)
+    return { groups, age: view?.offsetsAge ?? UNKNOWN_OFFSETS_AGE }
   } catch (error) {
-    if (isDamagedBackupError(error)) return []
+    if (isDamagedBackupError(error)) return { groups: [], age: UNKNOWN_OFFSETS_AGE }
     throw error
   }
 }

@@ -21,6 +21,8 @@ import type { FetchedRecordRange } from './chunk-draft.ts'
 import { encodeOffsets, PendingClusterState } from './cluster-state.ts'
 import { indexFromObjectTail } from './object-footer.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
+import { readBootHistory } from './restarts.ts'
+import { listStaleItems } from './stale-items.ts'
 import { MemoryStore } from './testing/memory-store.ts'
 import { collectAsync, openWriter, testRecordRange, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
@@ -100,13 +102,33 @@ async function write(store: ObjectStore): Promise<void> {
   await writeChunk(next, [], { parts: parts.drain(), upToMs: 7 })
 }
 
+const BOOT_IDS = [{ nodeId: 1, bootId: 'a process' }]
+
+/** A partial copy: one partition was never read, and one group is stale. */
+async function writePartial(store: ObjectStore): Promise<void> {
+  const parts = {
+    metadata: encodeMetadataSnapshot(RECORDS.reduce(applyRecord, EMPTY_METADATA), 'open'),
+    offsets: null,
+    latestOffsets: encodeOffsets(GROUPS, new Map()).bytes,
+    bootIds: BOOT_IDS,
+  }
+  const coverage = {
+    recordsUpToMs: 90_000,
+    staleTopics: [{ topicId: TOPIC_ID, partitions: [{ partition: 1, upToMs: -1 }] }],
+    safeOffsetsMs: -1,
+    latestOffsets: { readMs: 89_000, listedMs: 20_000, staleGroups: [{ group: 'billing', readMs: 10_000 }] },
+  }
+  const writer = await openWriter(store, { clusterId: CLUSTER_ID, pageChunks: 1 })
+  await writeChunk(writer, [testRecordRange(0, 4)], { parts, coverage, upToMs: -1 })
+}
+
 const wanted = process.env['CHRONIK_WRITE_FIXTURE'] ?? ''
 if (wanted.startsWith('backup-')) {
   test(`write the fixture ${wanted}`, () => {
     const directory = fixtureOf(wanted)
     assert.ok(!existsSync(directory), `${directory} is there, and fixtures never change`)
     mkdirSync(directory, { recursive: true })
-    return write(new DirectoryStore(directory, nodeEnv()))
+    return (wanted.endsWith('-partial') ? writePartial : write)(new DirectoryStore(directory, nodeEnv()))
   })
 }
 
@@ -168,5 +190,26 @@ test('the fixture backup-v1-deleted-topics is read, and earlier ones report no d
     const store = new DirectoryStore(fixtureOf(name), nodeEnv())
     const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
     assert.deepEqual([...(await backup.deletedTopics())], ids)
+  }
+})
+
+test('the fixture backup-v1-partial is read, with what is stale in it', async () => {
+  const written = new MemoryStore()
+  await writePartial(written)
+  for (const store of [new DirectoryStore(fixtureOf('backup-v1-partial'), nodeEnv()), written]) {
+    const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
+    assert.deepEqual([backup.upToMs, backup.recordsUpToMs, backup.areOffsetsAhead], [-1, 90_000, true])
+    assert.deepEqual((await verifyBackup(store, backup, {})).problems, [])
+    assert.deepEqual((await readBootHistory(backup)).last, BOOT_IDS)
+    assert.deepEqual(await collectAsync(backup.committedOffsets()), GROUPS)
+    const topic = { kind: 'topic', name: 'orders', partitions: [1], upToMs: null, behindMs: null }
+    assert.deepEqual(await listStaleItems(backup), [
+      topic,
+      { kind: 'coordinator', upToMs: 20_000, behindMs: 70_000 },
+      { kind: 'group', name: 'billing', upToMs: 10_000, behindMs: 80_000 },
+    ])
+    const safe = backup.withSafeOffsets()
+    assert.deepEqual(await collectAsync(safe.committedOffsets()), [])
+    assert.deepEqual(await listStaleItems(safe), [topic, { kind: 'offsets', upToMs: null, behindMs: null }])
   }
 })

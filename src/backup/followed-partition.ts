@@ -48,6 +48,8 @@ export class FollowedPartition implements FollowedPartitionId {
   #upToMs: number
   /** Since when every fetch has failed. */
   #failingSinceMs: number | undefined
+  /** The time from the first to the last of the fetches that have failed in a row. */
+  failingMs = 0
   /** Why the partition cannot be read, set once retrying is not expected to help. The next successful fetch clears it. */
   waitingFor: string | undefined
   /** What was wrong with the last fetched batches. The next successful fetch clears it. */
@@ -76,7 +78,8 @@ export class FollowedPartition implements FollowedPartitionId {
 
   /** Records a failed fetch. Returns how long all fetches have been failing. */
   failed(nowMs: number): number {
-    return nowMs - (this.#failingSinceMs ??= nowMs)
+    this.failingMs = nowMs - (this.#failingSinceMs ??= nowMs)
+    return this.failingMs
   }
 
   place(leaderEpoch: number): SessionFetchPosition {
@@ -158,6 +161,7 @@ export class FollowedPartition implements FollowedPartitionId {
 
   #clearFailure(): void {
     this.#failingSinceMs = undefined
+    this.failingMs = 0
     this.waitingFor = undefined
     this.corruption = undefined
   }

@@ -6,8 +6,9 @@ import type { Cluster } from '../client/cluster.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { BackupProblem } from './backup-problems.ts'
-import type { OffsetsOfGroup } from './chunk-index.ts'
-import { type EncodedOffsets, encodeOffsets } from './cluster-state.ts'
+import { decodeBackupOffsets, type EncodedOffsets, encodeOffsets } from './cluster-state.ts'
+import type { OffsetsAge } from './coverage.ts'
+import type { EarlierOffsets } from './earlier-runs.ts'
 import { Condition } from '../env/condition.ts'
 
 const OFFSETS_MS = 5_000
@@ -16,10 +17,16 @@ const OFFSETS_BYTES_PER_S = 50_000
 const RETRY_MS = 500
 /** How long reads may fail before that is reported as a problem. Longer than an election takes. */
 const FAILING_MS = 10_000
-/** How long a group's retriable error may delay the other groups, before the backup goes on without it. */
+/** How long a retriable error of a group or a coordinator may delay the other groups, before the backup goes on without it. */
 const GROUP_RETRY_MS_MAX = 30_000
 
 const isDenied = ({ error }: KafkaError): boolean => error === 'GROUP_AUTHORIZATION_FAILED'
+
+export interface OffsetsReading extends EncodedOffsets {
+  readonly age: OffsetsAge
+  /** Names the groups that could not be read. */
+  readonly skipped: readonly BackupProblem[]
+}
 
 export interface GroupOffsetsPollerOptions {
   readonly cluster: Cluster
@@ -29,9 +36,8 @@ export interface GroupOffsetsPollerOptions {
   /** Returns the topic ids by topic name. */
   topicIds(): ReadonlyMap<string, string>
   /** Reads the newest offsets that the backup has, in the previous copy if this one has none yet. Throws ObjectStoreError. */
-  readStored(): Promise<readonly OffsetsOfGroup[]>
-  /** `skipped` names the groups that could not be read. */
-  take(offsets: EncodedOffsets, skipped: readonly BackupProblem[]): void
+  readStored(): Promise<EarlierOffsets>
+  take(reading: OffsetsReading): void
   /** Called with an unexpected error, which indicates a bug. */
   failed(error: unknown): void
 }
@@ -39,11 +45,10 @@ export interface GroupOffsetsPollerOptions {
 export class GroupOffsetsPoller {
   readonly #options: GroupOffsetsPollerOptions
   readonly #closing = new Condition()
-  /** One problem for each group that the last completed read skipped. */
-  #skipped: readonly BackupProblem[] = []
+  #last: OffsetsReading | undefined
   /** Since when each group has been failing for another reason than a missing ACL, on the monotonic clock. */
   #groupsFailingSinceMs: ReadonlyMap<string, number> = new Map()
-  /** Set while every read fails. `sinceMs` is monotonic. */
+  /** Set while every read fails, for all groups or for those of one coordinator. `sinceMs` is monotonic. */
   #failure: (BackupProblem & { readonly sinceMs: number }) | undefined
   #isClosed = false
 
@@ -64,9 +69,14 @@ export class GroupOffsetsPoller {
     return this.#failure?.isLasting === true
   }
 
+  /** True if reads have been failing for longer than an election explains. */
+  get isFailing(): boolean {
+    return this.isRefused || this.failingMs >= FAILING_MS
+  }
+
   get problems(): readonly BackupProblem[] {
-    const isTold = this.isRefused || this.failingMs >= FAILING_MS
-    return this.#failure !== undefined && isTold ? [this.#failure, ...this.#skipped] : this.#skipped
+    const skipped = this.#last?.skipped ?? []
+    return this.#failure !== undefined && this.isFailing ? [this.#failure, ...skipped] : skipped
   }
 
   async run(): Promise<void> {
@@ -85,27 +95,48 @@ export class GroupOffsetsPoller {
   /** Reads all offsets once. Returns the delay before the next read in ms, as `#failed` does. */
   async #read(): Promise<number> {
     const topicIds = this.#options.topicIds()
+    const { cluster } = this.#options
+    const readMs = cluster.env.clock.nowMs()
     const unread = new Map<string, KafkaError>()
+    const unlisted: unknown[] = []
     const onFailure = (group: string | null, error: unknown): void => {
-      if (group === null || !(error instanceof KafkaError)) throw error
-      unread.set(group, error)
+      if (group === null) unlisted.push(error)
+      else if (error instanceof KafkaError) unread.set(group, error)
+      else throw error
     }
-    const groups = await fetchAllGroupOffsets(this.#options.cluster, { onFailure })
-    for (const { group } of groups) unread.delete(group)
+    const groups = await fetchAllGroupOffsets(cluster, { onFailure })
+    const isListed = unlisted.length === 0
+    const mayGoOn = groups.length > 0 && isTransient(unlisted[0]) && this.failingMs >= GROUP_RETRY_MS_MAX
+    if (!isListed && !mayGoOn) throw unlisted[0]
+    const read = new Set(groups.map(({ group }) => group))
+    for (const group of read) unread.delete(group)
     this.#throwIfWorthRetrying(unread)
     // Each write replaces all offsets, so a group that was left out would be missing from a restore.
-    const stored = unread.size === 0 ? [] : await this.#options.readStored()
-    const retained = stored.filter(({ group }) => unread.has(group))
-    const offsets = encodeOffsets(groups, topicIds, retained)
-    this.#skipped = Array.from(unread, ([group, error]) => ({
+    const earlier = isListed && unread.size === 0 ? undefined : await this.#earlier()
+    const retained = earlier?.groups.filter(({ group }) => (isListed ? unread.has(group) : !read.has(group))) ?? []
+    const stale = new Set([...unread.keys(), ...retained.map(({ group }) => group)])
+    const sinceMs = new Map(earlier?.age.staleGroups.map((one) => [one.group, one.readMs]))
+    const age = {
+      readMs,
+      listedMs: isListed ? readMs : earlier!.age.listedMs,
+      staleGroups: Array.from(stale, (group) => ({ group, readMs: sinceMs.get(group) ?? earlier!.age.readMs })),
+    }
+    const skipped = Array.from(unread, ([group, error]) => ({
       text: isDenied(error)
         ? `the backup is not authorized to read the offsets of group ${group}: give its user the Describe ACL on all groups`
         : `the backup can't read the ${error.message}`,
       isLasting: true,
     }))
-    this.#failure = undefined
-    this.#options.take(offsets, this.#skipped)
-    return Math.max(OFFSETS_MS, (offsets.bytes.length / OFFSETS_BYTES_PER_S) * 1000)
+    this.#last = { ...encodeOffsets(groups, topicIds, retained), age, skipped }
+    if (isListed) this.#failure = undefined
+    else this.#failed(unlisted[0])
+    this.#options.take(this.#last)
+    return Math.max(OFFSETS_MS, (this.#last.bytes.length / OFFSETS_BYTES_PER_S) * 1000)
+  }
+
+  async #earlier(): Promise<EarlierOffsets> {
+    if (this.#last === undefined) return this.#options.readStored()
+    return { groups: [...decodeBackupOffsets(this.#last.bytes, 'the last offsets')], age: this.#last.age }
   }
 
   /** Records which groups are failing, and throws an error that may still pass, such as that of a coordinator change. */

@@ -10,6 +10,7 @@ import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './chain.ts'
 import type { OffsetsOfGroup, ChunkRecordRange, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
+import { type OffsetsAge, recordsUpToMsOf, type Staleness, stalenessOf } from './coverage.ts'
 import { chunkFolder } from './names.ts'
 import { corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
@@ -63,23 +64,36 @@ export interface BackupSelector {
 export class PointInTimeBackupView {
   readonly #store: StoreReader
   readonly #tail: ChainTail
+  readonly #usesSafeOffsets: boolean
 
-  constructor(store: StoreReader, tail: ChainTail) {
+  constructor(store: StoreReader, tail: ChainTail, { usesSafeOffsets = false } = {}) {
+    this.#usesSafeOffsets = usesSafeOffsets
     this.#store = store
     this.#tail = tail
   }
 
-  /** Opens the newest base that was complete at `atMs`. Returns undefined if there is none. Throws ObjectStoreError. */
+  /**
+   * Opens the newest base that was complete at `atMs`, or else the newest partial one, which lacks only what could not be read. Returns
+   * undefined if there is neither. Throws ObjectStoreError.
+   */
   static async open(
     store: StoreReader,
     { backup, atMs, copy }: BackupSelector,
   ): Promise<PointInTimeBackupView | undefined> {
+    let partial: ChainTail | undefined
     for (const folder of (await listBackupBases(store, backup)).toReversed()) {
       if (copy !== undefined && backupBaseIdOf(folder) !== copy) continue
       const tail = await openChainTail(store, folder, atMs)
-      if (tail !== undefined && tail.head.index.upToMs >= 0) return new PointInTimeBackupView(store, tail)
+      if (tail === undefined) continue
+      if (tail.head.index.upToMs >= 0) return new PointInTimeBackupView(store, tail)
+      if (recordsUpToMsOf(tail.head.index) >= 0) partial ??= tail
     }
-    return undefined
+    return partial && new PointInTimeBackupView(store, partial)
+  }
+
+  /** The same view with the last group offsets that no partition's records are behind, instead of the latest ones. */
+  withSafeOffsets(): PointInTimeBackupView {
+    return new PointInTimeBackupView(this.#store, this.#tail, { usesSafeOffsets: true })
   }
 
   /** The id of the opened base. */
@@ -101,9 +115,28 @@ export class PointInTimeBackupView {
     return this.#tail.head.index.writtenMs
   }
 
-  /** Every record acknowledged before this time is in this view. */
+  /** Every record acknowledged before this time is in this view. -1 if the copy is partial. */
   get upToMs(): number {
     return this.#tail.head.index.upToMs
+  }
+
+  /** Like `upToMs`, for the partitions that are not stale. */
+  get recordsUpToMs(): number {
+    return recordsUpToMsOf(this.#tail.head.index)
+  }
+
+  get staleness(): Staleness {
+    return stalenessOf(this.#tail.head.index, this.#usesSafeOffsets)
+  }
+
+  /** The age of the latest offsets. Undefined if it was not recorded. */
+  get offsetsAge(): OffsetsAge | undefined {
+    return this.#tail.head.index.coverage?.latestOffsets
+  }
+
+  /** True if an application may have committed one of these offsets after it wrote output that a stale partition lacks. */
+  get areOffsetsAhead(): boolean {
+    return !this.#usesSafeOffsets && this.#tail.head.index.latestOffsets !== null
   }
 
   /** The brokers' topic defaults, or undefined if they were not recorded. */
@@ -162,13 +195,13 @@ export class PointInTimeBackupView {
     return ids
   }
 
-  /** Yields the recent metadata versions, newest first, each with the last time at which it was current in a complete copy. */
+  /** Yields the recent metadata versions, newest first, each with the last time at which it was current in a restorable copy. */
   async *#recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
     // The metadata versions, keyed by the chunk that stores each. Later chunks refer to that chunk until the metadata changes.
     const versions = new Map<string, { readonly place: ChunkByteRange; readonly lastMs: number }>()
     for await (const { index } of this.chunks()) {
-      const { metadata: place, upToMs, writtenMs: lastMs } = index
-      if (place !== null && upToMs >= 0) versions.set(place.chunk, { place, lastMs })
+      const { metadata: place, writtenMs: lastMs } = index
+      if (place !== null && recordsUpToMsOf(index) >= 0) versions.set(place.chunk, { place, lastMs })
     }
     const newestFirst = [...versions.values()].toReversed().slice(0, METADATA_SEARCHED_MAX)
     for (const { place, lastMs } of newestFirst) {
@@ -177,9 +210,10 @@ export class PointInTimeBackupView {
   }
 
   async *committedOffsets(): AsyncGenerator<OffsetsOfGroup> {
-    const { offsets } = this.#tail.head.index
-    if (offsets === null) throw corruptBackupError(this.#tail.folder)
-    yield* decodeBackupOffsets(await this.#part(offsets), this.#nameOf(offsets.chunk))
+    const { index } = this.#tail.head
+    const offsets = this.areOffsetsAhead ? index.latestOffsets : index.offsets
+    if (offsets === null && index.upToMs >= 0) throw corruptBackupError(this.#tail.folder)
+    if (offsets !== null) yield* decodeBackupOffsets(await this.#part(offsets), this.#nameOf(offsets.chunk))
   }
 
   /** Yields all chunks in write order. */
@@ -193,7 +227,10 @@ export class PointInTimeBackupView {
    * Returns where the records of each partition of these topics are stored, keyed by `fetchPositionKey`. Unused partitions are
    * omitted, and so are pieces below the log start offset, unless `withTrimmed` is set.
    */
-  async pieces(topicIds: ReadonlySet<string> | 'all', { withTrimmed = false } = {}): Promise<ReadonlyMap<string, PartitionRecordRanges>> {
+  async pieces(
+    topicIds: ReadonlySet<string> | 'all',
+    { withTrimmed = false } = {},
+  ): Promise<ReadonlyMap<string, PartitionRecordRanges>> {
     const found = new Map<string, PieceCollector>()
     let previousMs = -1
     for await (const { object, index } of this.chunks()) {

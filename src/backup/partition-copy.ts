@@ -94,8 +94,7 @@ interface KeyedRecord {
   readonly value: Uint8Array | null
 }
 
-const digestOf = (bytes: Uint8Array | null): string =>
-  bytes === null ? '' : sha256Base64Url(bytes)
+const digestOf = (bytes: Uint8Array | null): string => (bytes === null ? '' : sha256Base64Url(bytes))
 
 const contentOf = ({ timestampMs, value }: KeyedRecord): string => `${timestampMs} ${digestOf(value)}`
 

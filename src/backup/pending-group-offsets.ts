@@ -6,17 +6,17 @@ import type { EncodedOffsets } from './cluster-state.ts'
 /** A lagging backup keeps at most this many snapshots of the offsets, spread over its lag. */
 const READINGS_MAX = 8
 
-interface Reading {
-  readonly offsets: EncodedOffsets
+interface Reading<Offsets> {
+  readonly offsets: Offsets
   /** When the last response arrived, on the monotonic clock. */
   readonly readMs: number
 }
 
-export class PendingGroupOffsets {
+export class PendingGroupOffsets<Offsets extends EncodedOffsets = EncodedOffsets> {
   /** Oldest first. The oldest is never dropped, so a backup that always lags still gets offsets. */
-  readonly #readings: Reading[] = []
+  readonly #readings: Reading<Offsets>[] = []
 
-  hold(offsets: EncodedOffsets, readMs: number): void {
+  hold(offsets: Offsets, readMs: number): void {
     const readings = this.#readings
     const last = readings.at(-1)
     if (last !== undefined && Buffer.compare(last.offsets.bytes, offsets.bytes) === 0) return
@@ -31,7 +31,7 @@ export class PendingGroupOffsets {
   }
 
   /** Returns the newest offsets that were read by `upToMs`, and drops them and all older ones. */
-  release(upToMs: number): EncodedOffsets | undefined {
+  release(upToMs: number): Offsets | undefined {
     const count = this.#readings.findLastIndex(({ readMs }) => readMs <= upToMs) + 1
     return this.#readings.splice(0, count).at(-1)?.offsets
   }

@@ -171,7 +171,9 @@ function compacted(log: string, more: Partial<Base> = {}): Base {
   const pieces = entries.map((entry, at) => {
     const [key = '', value] = entry.split('=')
     const producer = { producerId: 7, producerEpoch: 0 }
-    let batches = buildBatch([{ key: Buffer.from(key), value: value ? Buffer.from(value) : null, timestampMs: 1 }]).slice()
+    let batches: Uint8Array = buildBatch([
+      { key: Buffer.from(key), value: value ? Buffer.from(value) : null, timestampMs: 1 },
+    ]).slice()
     if (entry === '-') batches = fillerBatch(asOffset(at), asOffset(at), 3 as LeaderEpoch)
     if (entry === 'abort') batches = buildMarker({ ...producer, committed: false, coordinatorEpoch: 0 }, 1)
     if (entries[at + 1] === 'abort') {

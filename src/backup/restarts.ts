@@ -11,7 +11,9 @@ export type BootIds = ChunkIndex['bootIds']
 /** Whether a majority of `replicas` ran the same process at both times. */
 export function keptRunning(replicas: readonly number[], before: BootIds, after: BootIds): boolean {
   const bootOf = (boots: BootIds, node: number) => boots.find(({ nodeId }) => nodeId === node)?.bootId
-  const same = replicas.filter((node) => bootOf(before, node) !== undefined && bootOf(before, node) === bootOf(after, node))
+  const same = replicas.filter(
+    (node) => bootOf(before, node) !== undefined && bootOf(before, node) === bootOf(after, node),
+  )
   return same.length >= majorityOf(replicas.length)
 }
 

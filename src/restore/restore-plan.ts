@@ -2,6 +2,7 @@
 // would refuse.
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
+import { listStaleItems, type StaleItem } from '../backup/stale-items.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { listUsers } from '../client/admin/users.ts'
 import type { Cluster, ClusterInfo } from '../client/cluster.ts'
@@ -62,6 +63,10 @@ export interface RestorePlan {
   readonly effective: EffectiveConfigs
   readonly bytes: BackupRecordSizes
   readonly warnings: readonly RestorePlanWarning[]
+  /** All stale parts of the backup, because the groups of any topic may write to a stale one. */
+  readonly stale: readonly StaleItem[]
+  /** See `PointInTimeBackupView`. */
+  readonly areOffsetsAhead: boolean
   /** Human-readable descriptions of what will not be restored. */
   readonly leftOut: readonly string[]
 }
@@ -131,7 +136,8 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const bytes = await backupRecordSizes(backup)
   const topics = { missing, begun, configChanges: resumed.changes, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === FeatureLevel.TRANSACTIONS)
-  return { metadata, ...topics, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
+  const staleness = { stale: await listStaleItems(backup), areOffsetsAhead: backup.areOffsetsAhead }
+  return { metadata, ...topics, ...staleness, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
 }
 
 /** True after a restore without the key, for example. If the backed-up cluster itself lacks a user, the user was removed on purpose. */

@@ -11,6 +11,7 @@ import { buildBatch } from '../../records/build.ts'
 import { openChainTail } from '../chain.ts'
 import { ChunkChainWriter, type ChunkChainWriterOptions } from '../chain-writer.ts'
 import { ChunkDraft, type ClusterStateUpdate, type FetchedRecordRange } from '../chunk-draft.ts'
+import type { Coverage } from '../coverage.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 export const TEST_BACKUP_BASE_FOLDER = 'backups/test/01767225600000-000000000000/'
@@ -58,12 +59,16 @@ export function testRecordRange(
 export async function writeChunk(
   writer: ChunkChainWriter,
   pieces: readonly FetchedRecordRange[],
-  { parts = {}, upToMs = 1 }: { readonly parts?: ClusterStateUpdate; readonly upToMs?: number } = {},
+  {
+    parts = {},
+    upToMs = 1,
+    coverage = null,
+  }: { readonly parts?: ClusterStateUpdate; readonly upToMs?: number; readonly coverage?: Coverage | null } = {},
 ): Promise<void> {
   const draft = new ChunkDraft()
   for (const piece of pieces) draft.take(piece)
   const state = writer.state.metadata === null ? emptyState() : {}
-  await writer.write(draft, { ...state, ...parts }, { upToMs, persist: runWithoutRetry })
+  await writer.write(draft, { ...state, ...parts }, { upToMs, coverage, persist: runWithoutRetry })
 }
 
 function emptyState(): ClusterStateUpdate {

@@ -201,7 +201,8 @@ export class DisasterRecoveryDrill {
   /** The time up to which the backup is complete, or undefined if it has no complete copy yet. */
   async #upToMs(): Promise<number | undefined> {
     const store = new DirectoryStore(this.#store, this.#parts.env)
-    return (await PointInTimeBackupView.open(store, { backup: this.#name }))?.upToMs
+    const upToMs = (await PointInTimeBackupView.open(store, { backup: this.#name }))?.upToMs ?? -1
+    return upToMs < 0 ? undefined : upToMs
   }
 
   async close(): Promise<void> {

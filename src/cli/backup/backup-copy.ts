@@ -12,6 +12,7 @@ import type { SelfTestingObjectStore } from '../../objects/self-testing-store.ts
 import type { ObjectStore } from '../../objects/object-store.ts'
 import type { NamedBackupOptions, BackupCliContext } from './backup-options.ts'
 import { parseTimeOptionMs } from '../connect/cluster-access.ts'
+import { plural } from '../terminal/amounts.ts'
 import { suggestedBackupList } from '../terminal/suggestion.ts'
 
 export interface BackupCopyOptions extends NamedBackupOptions {
@@ -31,6 +32,12 @@ export function addBackupCopyOptions(command: Command): Command {
 }
 
 export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
+
+/** Says up to which time the backup has the records. */
+export function reachText({ recordsUpToMs, staleness }: PointInTimeBackupView): string {
+  const stale = staleness.partitions.length
+  return `everything up to ${formatTimeToSecond(recordsUpToMs)}${stale === 0 ? '' : `, except in ${plural(stale, 'stale partition')}`}`
+}
 
 /** Opens the selected backup copy and runs `action` on it. If the copy is damaged, throws a Failure that suggests an older one. */
 export async function withBackupCopy(
@@ -64,7 +71,7 @@ export async function withBackupCopy(
     const advice = [
       older === undefined
         ? 'There is no older complete copy.'
-        : `An older copy has everything up to ${formatTimeToSecond(older.upToMs)}: run the command again with --copy ${older.copy}`,
+        : `An older copy has ${reachText(older)}: run the command again with --copy ${older.copy}`,
     ]
     if (error instanceof MissingChunkError) advice.push(...(await adviceBefore(error, store, given)))
     else if (older === undefined) {
@@ -85,9 +92,7 @@ async function adviceBefore(
   try {
     const before = await PointInTimeBackupView.open(store, { backup: name, atMs, copy })
     if (before === undefined) return []
-    return [
-      `With --at "${formatLocalTime(atMs)}", the backup has everything up to ${formatTimeToSecond(before.upToMs)}.`,
-    ]
+    return [`With --at "${formatLocalTime(atMs)}", the backup has ${reachText(before)}.`]
   } catch (error) {
     if (!isDamagedBackupError(error)) throw error
     return []

@@ -7,6 +7,7 @@ import type { RestorePlanWarning } from '../../restore/plan-warnings.ts'
 import { nameConflictAdvice, type RestorePlan } from '../../restore/restore-plan.ts'
 import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
+import { staleLines } from './staleness-report.ts'
 
 /** The maximum number of topic names listed in one warning. */
 const NAMES_SHOWN = 10
@@ -69,7 +70,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `retention and limits are set as topic configs, because this cluster's defaults differ, for ${namesOf(pinned.map(nameOf))}`,
         ]),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
-    ...warningLines({ warnings: plan.warnings, skipped: restored.skipped }),
+    ...warningLines({ ...plan, skipped: restored.skipped }),
     ...abortedTransactionLines(restored.aborted),
   ])
 }
@@ -89,7 +90,11 @@ export function abortedTransactionLines(aborted: readonly TransactionAbortedByRe
   ]
 }
 
-function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'skipped'>): string[] {
+const OFFSETS_AHEAD =
+  'the group offsets are newer than the stale partitions, so an application that writes to one of those may skip input whose output ' +
+  'is missing (--safe-offsets restores older offsets instead)'
+
+function warningLines({ warnings, skipped, stale, areOffsetsAhead }: RestorePlan): string[] {
   const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
@@ -97,6 +102,8 @@ function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'ski
     ...skipped.map(
       (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
     ),
+    ...staleLines(stale),
+    ...(areOffsetsAhead ? [OFFSETS_AHEAD] : []),
     ...warnings.flatMap(linesOf),
     ...(unknown.length === 0
       ? []

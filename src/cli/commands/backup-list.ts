@@ -33,7 +33,8 @@ export function backupListCommand(world: () => BackupCliContext): Command {
 const HEAD = ['name', 'from', 'to', 'size', 'cluster', 'copy']
 
 function rowOf(facts: BackupBaseInfo): readonly string[] {
-  const { name, fromMs, toMs, bytes, clusterId, copy, isDamaged } = facts
+  const { name, fromMs, toMs, upToMs, bytes, clusterId, copy, isDamaged } = facts
   const from = isDamaged ? 'damaged' : fromMs === null ? 'not complete' : formatTimeToSecond(fromMs)
-  return [name, from, toMs === null ? '' : formatTimeToSecond(toMs), bytesText(bytes), clusterId ?? '', copy]
+  const to = toMs === null ? '' : `${formatTimeToSecond(toMs)}${upToMs === null ? ' (partial)' : ''}`
+  return [name, from, to, bytesText(bytes), clusterId ?? '', copy]
 }

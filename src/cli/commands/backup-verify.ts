@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
+import { listStaleItems } from '../../backup/stale-items.ts'
 import { type BackupVerification, verifyBackup } from '../../backup/verify.ts'
 import { Failure } from '../../base/failure.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -14,6 +15,7 @@ import {
 } from '../backup/backup-copy.ts'
 import { type BackupCliContext, loadBackupEncryptionKey, addBackupNameAndKeyOptions } from '../backup/backup-options.ts'
 import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
+import { staleLines } from '../backup/staleness-report.ts'
 
 interface Given extends BackupCopyOptions {
   readonly json?: boolean
@@ -36,12 +38,14 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
           const onProgress = (bytes: number): void => here.progress?.(`${bytesText(bytes)} read`)
           const verified = await verifyBackup(store, backup, { sealer, onProgress })
           if (here.progress !== undefined) here.progress('')
-          const { copy, clusterId, upToMs } = backup
+          const { copy, clusterId, upToMs, recordsUpToMs } = backup
+          const stale = await listStaleItems(backup)
           await here.output.write(
             given.json === true
-              ? `${JSON.stringify({ name: given.name, copy, clusterId, upToMs, ...verified })}\n`
+              ? `${JSON.stringify({ name: given.name, copy, clusterId, upToMs, recordsUpToMs, stale, ...verified })}\n`
               : textOf(verified, backup),
           )
+          for (const line of staleLines(stale)) here.say(`warning: ${line}`)
           const { length } = verified.problems
           if (verified.isWrongKey && length === 1) {
             throw new Failure(`copy ${copy} is intact, but --key-file is not the key that it was made with`)
@@ -52,12 +56,15 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
     })
 }
 
-function textOf(verified: BackupVerification, { upToMs, clusterId, copy, hasSecrets }: PointInTimeBackupView): string {
+function textOf(
+  verified: BackupVerification,
+  { recordsUpToMs, clusterId, copy, hasSecrets }: PointInTimeBackupView,
+): string {
   const { topics, partitions, recordBytes, chunks, groups, missed, problems } = verified
   const lines = [
     `cluster    ${clusterId}`,
     `copy       ${copy}`,
-    `up to      ${formatTimeToSecond(upToMs)}`,
+    `up to      ${formatTimeToSecond(recordsUpToMs)}`,
     `records    ${bytesText(recordBytes)} in ${plural(partitions, 'partition')}, ${plural(chunks, 'object')}`,
     `topics     ${topics}`,
     `groups     ${groups}`,

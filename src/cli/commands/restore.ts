@@ -18,7 +18,7 @@ import { bytesText, plural } from '../terminal/amounts.ts'
 import {
   DamagedCopy,
   type BackupCopyOptions,
-  formatTimeToSecond,
+  reachText,
   addBackupCopyOptions,
   withBackupCopy,
 } from '../backup/backup-copy.ts'
@@ -43,6 +43,7 @@ interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly rename?: readonly string[]
   readonly replicationFactor?: string
   readonly topicConfig?: readonly string[]
+  readonly safeOffsets?: boolean
   readonly dryRun?: boolean
 }
 
@@ -71,6 +72,10 @@ export function command(world: () => BackupCliContext = realBackupCliContext): C
       'replication factor of all restored topics (default: as in the backup, adjusted to the number of nodes)',
     )
     .option('--topic-config <name=value>', 'set this config on all restored topics; repeatable', collectRepeatedOption)
+    .option(
+      '--safe-offsets',
+      'if partitions are stale in the backup, take the older group offsets, with which no application skips input',
+    )
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
     .addHelpText('after', helpEnd)
     .action((given: Given) => run(world(), given))
@@ -80,7 +85,8 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
   const choice = choiceOf(given)
   const sealer = await loadBackupEncryptionKey(world, given)
   await withBackupStore(world, given, (store) =>
-    withBackupCopy(world, { store, given }, (backup) => {
+    withBackupCopy(world, { store, given }, (opened) => {
+      const backup = given.safeOffsets === true ? opened.withSafeOffsets() : opened
       world.say(introOf(backup))
       return withCluster(world, given, (cluster) => {
         const options = { env: world.storeEnv, cluster, store, backup, sealer, ...choice }
@@ -90,8 +96,8 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
   )
 }
 
-const introOf = ({ copy, clusterId, upToMs }: PointInTimeBackupView): string =>
-  `the backup has everything up to ${formatTimeToSecond(upToMs)} (copy ${copy} of cluster ${clusterId})`
+const introOf = (backup: PointInTimeBackupView): string =>
+  `the backup has ${reachText(backup)} (copy ${backup.copy} of cluster ${backup.clusterId})`
 
 function choiceOf(given: Given): RestoreTopicSelection {
   const { topic: topics, rename = [], topicConfig = [], replicationFactor: factor } = given

@@ -140,7 +140,9 @@ export function metadataSourceOf(cluster: {
   }
   const nodes: MetadataSource['nodes'] = () => {
     const [id] = cluster.up
-    return id === undefined ? Promise.reject(new Error('no node is up')) : Promise.resolve(cluster.node(id).admin.view().nodes)
+    return id === undefined
+      ? Promise.reject(new Error('no node is up'))
+      : Promise.resolve(cluster.node(id).admin.view().nodes)
   }
   return { read, nodes }
 }

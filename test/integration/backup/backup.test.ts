@@ -338,7 +338,10 @@ test('metadata of a later version ends the backup, which would miss new topics',
     const copied = await source.read(wanted)
     return copied && wanted.after !== undefined ? { ...copied, open: later } : copied
   }
-  const ended = assert.rejects(world.backup({ metadata: { ...metadataSourceOf(cluster), read } }).continuously(), /a later one/)
+  const ended = assert.rejects(
+    world.backup({ metadata: { ...metadataSourceOf(cluster), read } }).continuously(),
+    /a later one/,
+  )
   await cluster.pass(1000)
   await cluster.create('orders')
   await cluster.settle(ended, 10_000)
