@@ -7,6 +7,11 @@ export type LinkState = (typeof LINK_STATES)[number]
 
 /** The compacted topic in which links record the ACLs and quotas that they created (decision 0053). */
 export const LINK_LEDGER_TOPIC = '__chronik_link'
+/** The compacted topic in which restores record the users, ACLs and quotas that the cluster has had (decision 0105). */
+export const RESTORE_LEDGER_TOPIC = '__chronik_restore'
+
+export const isLedgerTopic = (name: string | undefined): boolean =>
+  name === LINK_LEDGER_TOPIC || name === RESTORE_LEDGER_TOPIC
 
 export interface LinkStatus {
   readonly topic: string

@@ -28,6 +28,8 @@ export interface RestoreTopicSelection {
   /** New names, by name in the backup. */
   readonly renames?: ReadonlyMap<string, string> | undefined
   readonly replicationFactor?: number | undefined
+  /** Also restores the users, ACLs and quotas that the target has had and no longer has. */
+  readonly restoresRemoved?: boolean | undefined
   /** Set on every restored topic, in place of the backup's values. */
   readonly topicConfigs?: Readonly<Record<string, string>> | undefined
 }

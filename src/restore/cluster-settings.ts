@@ -1,6 +1,7 @@
 // Restores cluster-level settings: users, ACLs, quotas and cluster-wide configs. Existing settings in the target are left unchanged.
 
 import { topicConfigs } from '../base/config/topic-configs.ts'
+import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import { addAcls } from '../client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { alterQuotas, listQuotas } from '../client/admin/quotas.ts'
@@ -8,6 +9,7 @@ import { callController } from '../client/admin/topics.ts'
 import { listUsers } from '../client/admin/users.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { ProduceError } from '../client/producer/produce-batch.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import type { UserImage } from '../controller/metadata/metadata-image.ts'
 import { alterUserScramCredentials } from '../protocol/messages/alter-user-scram-credentials.ts'
@@ -15,6 +17,7 @@ import { initProducerId } from '../protocol/messages/init-producer-id.ts'
 import { formatAclBinding } from '../security/acl-binding.ts'
 import { quotaEntityKey } from '../security/client-quota.ts'
 import { SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
+import { type AccessPlan, aclItem, quotaItem, recordAccess, userItem } from './access-history.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 import { restoredAclsOf } from './restored-acls.ts'
@@ -30,7 +33,7 @@ export interface RestoredSettings {
 
 type Settings = Pick<
   MetadataState,
-  'users' | 'accessRules' | 'features' | 'clientQuotas' | 'brokerConfigs' | 'delegationTokens'
+  'clusterId' | 'users' | 'accessRules' | 'features' | 'clientQuotas' | 'brokerConfigs' | 'delegationTokens'
 >
 
 /** Broker configs that are the defaults of topic configs. */
@@ -60,18 +63,25 @@ export async function restoreConfigs(
  */
 export async function restoreSecuritySettings(
   cluster: Cluster,
-  settings: Settings,
+  { metadata: settings, access }: { readonly metadata: Settings; readonly access: AccessPlan },
   before: RestoredConfigs,
   failures: RestoreFailure[],
 ): Promise<RestoredSettings> {
   const leftOut = [...before.leftOut]
-  const quotas = await restoreQuotas(cluster, settings, { leftOut, failures })
-  const accessRules = await restoreAcls(cluster, settings, leftOut).catch((error: unknown) => {
+  const notes = { leftOut, failures, removed: new Set(access.removed.map(({ key }) => key)) }
+  const quotas = await restoreQuotas(cluster, settings, notes)
+  const accessRules = await restoreAcls(cluster, settings, notes).catch((error: unknown) => {
     failures.push(failureOf('ACLs, and therefore users', error))
     return undefined
   })
   // Restore no users if the ACLs failed, because a missing ACL may be a deny rule.
-  const users = accessRules === undefined ? 0 : await restoreUsers(cluster, settings.users, { leftOut, failures })
+  const users = accessRules === undefined ? 0 : await restoreUsers(cluster, settings.users, notes)
+  await recordAccess(cluster, settings).catch((error: unknown) => {
+    if (!(error instanceof KafkaError || error instanceof ProduceError)) throw error
+    leftOut.push(
+      `the record in ${RESTORE_LEDGER_TOPIC} that keeps another restore from bringing back removed users, ACLs and quotas: ${error.message}`,
+    )
+  })
   if (settings.delegationTokens.size > 0) leftOut.push('delegation tokens')
   return { users, accessRules: accessRules ?? 0, quotas, configs: before.configs, leftOut }
 }
@@ -96,6 +106,8 @@ export async function reserveOldProducerIds(
 interface Notes {
   readonly leftOut: string[]
   readonly failures: RestoreFailure[]
+  /** The keys of the items that stay removed. */
+  readonly removed: ReadonlySet<string>
 }
 
 /** Rethrows the error unless the cluster rejected only this item. */
@@ -107,12 +119,13 @@ function failureOf(what: string, error: unknown): RestoreFailure {
 async function restoreUsers(
   cluster: Cluster,
   users: ReadonlyMap<string, UserImage>,
-  { leftOut, failures }: Notes,
+  { leftOut, failures, removed }: Notes,
 ): Promise<number> {
   if (users.size === 0) return 0
   const there = new Set((await listUsers(cluster)).map(({ name }) => name))
   let count = 0
   await forEachPipelined(users, async ([name, credentials]) => {
+    if (removed.has(userItem(name).key)) return
     if (there.has(name)) {
       leftOut.push(`user ${name}, who already exists`)
       return
@@ -139,8 +152,9 @@ async function restoreUsers(
   return count
 }
 
-async function restoreAcls(cluster: Cluster, settings: Settings, leftOut: string[]): Promise<number> {
-  const { acls: rules, deactivated } = restoredAclsOf(settings)
+async function restoreAcls(cluster: Cluster, settings: Settings, { leftOut, removed }: Notes): Promise<number> {
+  const { acls, deactivated } = restoredAclsOf(settings)
+  const rules = acls.filter((acl) => !removed.has(aclItem(acl).key))
   if (rules.length === 0) return 0
   try {
     await addAcls(cluster, rules)
@@ -161,15 +175,15 @@ async function restoreAcls(cluster: Cluster, settings: Settings, leftOut: string
 async function restoreQuotas(
   cluster: Cluster,
   { clientQuotas }: Settings,
-  { leftOut, failures }: Notes,
+  { leftOut, failures, removed }: Notes,
 ): Promise<number> {
   if (clientQuotas.size === 0) return 0
   const there = new Map((await listQuotas(cluster)).map(({ entity, values }) => [quotaEntityKey(entity), values]))
   let count = 0
   await forEachPipelined(clientQuotas, async ([key, { entity, values }]) => {
     const own = there.get(key)
-    const who = Object.entries(entity).map(([type, name]) => `${type} ${name ?? '(default)'}`)
-    const what = `quotas of ${who.join(' and ')}`
+    const { key: item, text: what } = quotaItem(entity)
+    if (removed.has(item)) return
     if (own === undefined) {
       await alterQuotas(cluster, entity, Object.fromEntries(values)).then(
         () => (count += 1),

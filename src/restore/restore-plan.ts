@@ -4,13 +4,14 @@
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '../backup/stale-items.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { listUsers } from '../client/admin/users.ts'
-import type { Cluster, ClusterInfo } from '../client/cluster.ts'
+import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import type { Cluster } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { SecretSealer } from '../security/sealed.ts'
+import { type AccessPlan, NO_ACCESS_CHANGES, planAccess } from './access-history.ts'
 import {
   type TopicToRestore,
   chooseTopics,
@@ -56,6 +57,7 @@ export interface RestorePlan {
   readonly skipped: readonly TopicToRestore[]
   /** True if the cluster has topics that this restore did not create. */
   readonly isInUse: boolean
+  readonly access: AccessPlan
   /** The cluster's feature level. */
   readonly level: number
   /** True if any topic to be restored has transactional records. */
@@ -105,7 +107,15 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const hasWork = wanted.length + begun.length + complete.length > 0
   // A name conflict is an error for explicitly requested topics, unless an earlier run restored the topics and only its cleanup is left.
   const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
-  const maySkip = options.topics === undefined ? hasWork || (await lacksUsers(options, there, metadata)) : isTidying
+  const { restoresRemoved = false } = options
+  const isSameCluster = there.clusterId === backup.clusterId
+  const access =
+    options.topics === undefined
+      ? await planAccess(cluster, metadata, { isSameCluster, restoresRemoved })
+      : NO_ACCESS_CHANGES
+  // Users are missing after a restore without the key, for example.
+  const addsAccess = access.added.some(({ kind }) => kind === 'user' || restoresRemoved)
+  const maySkip = options.topics === undefined ? hasWork || addsAccess : isTidying
   const level = await fetchClusterFeatureLevel(cluster)
   const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
   const requirements = [
@@ -122,7 +132,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...(await findClusterLimitProblems(cluster, there, wanted, clusterWide)),
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
-  const own = new Set([...begun, ...complete].map(({ name }) => name))
+  const own = new Set([RESTORE_LEDGER_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
   const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
   const nowMs = cluster.env.clock.nowMs()
   const warnings = await restorePlanWarnings({
@@ -137,18 +147,19 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const topics = { missing, begun, configChanges: resumed.changes, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === FeatureLevel.TRANSACTIONS)
   const staleness = { stale: await listStaleItems(backup), areOffsetsAhead: backup.areOffsetsAhead }
-  return { metadata, ...topics, ...staleness, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
-}
-
-/** True after a restore without the key, for example. If the backed-up cluster itself lacks a user, the user was removed on purpose. */
-async function lacksUsers(
-  { cluster, backup }: RestorePlanOptions,
-  { clusterId }: ClusterInfo,
-  { users }: MetadataState,
-): Promise<boolean> {
-  if (users.size === 0 || clusterId === backup.clusterId) return false
-  const existing = new Set((await listUsers(cluster)).map(({ name }) => name))
-  return [...users.keys()].some((name) => !existing.has(name))
+  return {
+    metadata,
+    ...topics,
+    ...staleness,
+    access,
+    isInUse,
+    level,
+    hasTransactions,
+    effective,
+    bytes,
+    warnings,
+    leftOut,
+  }
 }
 
 /** What an operator can do about a topic whose name is taken. */

@@ -144,7 +144,7 @@ export class RestoreRun {
     const groupsLeftOut: string[] = []
     const groupConfigs = names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
     const settings =
-      configs === undefined ? undefined : await restoreSecuritySettings(cluster, metadata, configs, this.#failures)
+      configs === undefined ? undefined : await restoreSecuritySettings(cluster, plan, configs, this.#failures)
     const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
     const topics = [...(await this.#resume(plan)), ...missing.filter(({ name }) => !refusedNames.has(name))]
     this.#topics = topics.length

@@ -1,7 +1,7 @@
 // One partition of a Produce request, from its look-up to its result. The codec reads the partition's response from this object.
 
 import { copyOf } from '../../base/copy-bytes.ts'
-import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { isLedgerTopic } from '../../base/link-status.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
@@ -99,8 +99,8 @@ export function resolveProducePartitions(
       const target = finder.find(batch)
       batch.target = target
       if (typeof target === 'number') continue
-      // Writing to the link ledger topic needs Alter on the cluster, as deleting ACLs does, because a link deletes the ACLs listed there.
-      if (target.topic === LINK_LEDGER_TOPIC && !allowsOnCluster(services.authorizer, context, AclOperation.alter)) {
+      // Writing to a ledger needs Alter on the cluster, because it decides which ACLs a link deletes and a restore adds.
+      if (isLedgerTopic(target.topic) && !allowsOnCluster(services.authorizer, context, AclOperation.alter)) {
         batch.target = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }
       isInternal ??= services.controller.image.topicsById.get(target.topicId)?.isInternal === true

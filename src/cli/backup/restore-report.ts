@@ -12,6 +12,7 @@ import { staleLines } from './staleness-report.ts'
 /** The maximum number of topic names listed in one warning. */
 const NAMES_SHOWN = 10
 const ABORTED_SHOWN = 1000
+const ACCESS_SHOWN = 1000
 
 export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): string {
   const { missing, begun, complete, bytes } = plan
@@ -27,6 +28,7 @@ export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): 
       ? ['transactions that are open at the end of the backup will be aborted, and listed']
       : []),
     ...[...plan.leftOut, ...leftOut].map((what) => `left out: ${what}`),
+    ...accessLines(plan),
     ...warningLines(plan),
   ])
 }
@@ -70,9 +72,26 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `retention and limits are set as topic configs, because this cluster's defaults differ, for ${namesOf(pinned.map(nameOf))}`,
         ]),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
+    ...accessLines(plan),
     ...warningLines({ ...plan, skipped: restored.skipped }),
     ...abortedTransactionLines(restored.aborted),
   ])
+}
+
+/** Names what stays removed, and what is added to a cluster that is in use, because an earlier version may have restored it before. */
+function accessLines({ access, isInUse }: RestorePlan): string[] {
+  const listed = (heading: string, items: RestorePlan['access']['added']): string[] => {
+    const more = items.length - ACCESS_SHOWN
+    const lines = [...items.slice(0, ACCESS_SHOWN).map(({ text }) => text), ...(more > 0 ? [`and ${more} more`] : [])]
+    return items.length === 0 ? [] : [heading, ...lines.map((line) => `  ${line}`)]
+  }
+  return [
+    ...listed(
+      'left out, because they were removed from this cluster (--restore-removed brings them back):',
+      access.removed,
+    ),
+    ...listed('warning: this cluster is in use, and the restore adds to it:', isInUse ? access.added : []),
+  ]
 }
 
 export function abortedTransactionLines(aborted: readonly TransactionAbortedByRestore[]): string[] {

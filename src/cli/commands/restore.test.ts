@@ -137,3 +137,27 @@ test('a copy that lacks an object is restored with the --at that the error names
   assert.equal((await atNew(`${restore} ${suggestedAt(failed)}`)).code, 0)
   assert.equal((await atNew('consume refunds --until-end')).out, '1\n2\n3\n')
 })
+
+test('a repeated restore brings back a removed user and quota only when asked to', async () => {
+  const password = `--password-file ${directory.path}/password`
+  for (const step of [`user add bob ${password}`, 'quota set --user bob --produce 1000', 'topic create clicks']) {
+    assert.equal((await atOld(step)).code, 0, step)
+  }
+  const backup = '--store STORE --name repeated --key-file KEY'
+  await atOld(`backup ${backup} --once`)
+  assert.match((await atNew(`restore ${backup}`)).out, /the restore adds to it:\n  user bob\n  quotas of user bob\n/)
+  for (const at of [atNew, atOld]) {
+    for (const step of ['user delete bob --yes', 'quota remove --user bob --yes', 'topic delete clicks --yes']) {
+      assert.equal((await at(step)).code, 0, step)
+    }
+    for (const flags of ['--dry-run', '']) {
+      assert.match(
+        (await at(`restore ${backup} ${flags}`)).out,
+        /brings them back\):\n  user bob\n  quotas of user bob\n/,
+      )
+    }
+    assert.doesNotMatch(`${(await at('user list')).out}${(await at('quota list')).out}`, /bob/)
+  }
+  assert.match((await atNew(`restore ${backup} --restore-removed`)).out, /\nusers +1\nACLs +0\nquotas +1\n/)
+  assert.equal((await atNew(`restore ${backup} --restore-removed --topic clicks`)).code, 2)
+})

@@ -43,6 +43,7 @@ interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly rename?: readonly string[]
   readonly replicationFactor?: string
   readonly topicConfig?: readonly string[]
+  readonly restoreRemoved?: boolean
   readonly safeOffsets?: boolean
   readonly dryRun?: boolean
 }
@@ -76,6 +77,7 @@ export function command(world: () => BackupCliContext = realBackupCliContext): C
       '--safe-offsets',
       'if partitions are stale in the backup, take the older group offsets, with which no application skips input',
     )
+    .option('--restore-removed', 'also bring back the users, ACLs and quotas that were removed from this cluster')
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
     .addHelpText('after', helpEnd)
     .action((given: Given) => run(world(), given))
@@ -108,7 +110,10 @@ function choiceOf(given: Given): RestoreTopicSelection {
   if (renames.size < rename.length) throw usageError('--rename: a topic can have only one new name')
   const replicationFactor = factor === undefined ? undefined : parseWholeNumber(factor, '--replication-factor', 1)
   if ((replicationFactor ?? 0) > 0x7fff) throw usageError('--replication-factor: no cluster has so many nodes')
-  return { topics, renames, topicConfigs, replicationFactor }
+  const { restoreRemoved: restoresRemoved = false } = given
+  if (restoresRemoved && topics !== undefined)
+    throw usageError('--restore-removed: a restore with --topic restores no users, ACLs or quotas')
+  return { topics, renames, topicConfigs, replicationFactor, restoresRemoved }
 }
 
 async function restoreWith(world: BackupCliContext, options: RestoreOptions, isDryRun: boolean): Promise<void> {

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseAddresses } from '../../base/parse-options.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { isLedgerTopic } from '../../base/link-status.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
@@ -98,7 +98,7 @@ function addParts(text: string, before: readonly LinkDataKind[] = []): LinkDataK
 
 export function topicFilter({ topic = ['*'], exclude = [] }: LinkCommandOptions): (name: string) => boolean {
   const [included, excluded] = [patternOf(topic, '--topic'), patternOf(exclude, '--exclude')]
-  return (name) => name !== LINK_LEDGER_TOPIC && included.test(name) && !excluded.test(name)
+  return (name) => !isLedgerTopic(name) && included.test(name) && !excluded.test(name)
 }
 
 /** Hashes the topic selection. The hash does not depend on the order of the patterns. */

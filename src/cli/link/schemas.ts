@@ -4,7 +4,7 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
-import { LinkOwnershipLedger } from '../../link/metadata/ledger.ts'
+import { readLinkLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -65,7 +65,7 @@ export async function syncSchemas(
   { promoted, dryRun, beforeChange }: LinkMetadataSyncOptions,
 ): Promise<LinkMetadataSyncResult> {
   const registries = { source: await openSourceRegistry(world, given), target: await ownRegistry(world, given, scope) }
-  const ledger = await LinkOwnershipLedger.read(scope, 'registry')
+  const ledger = await readLinkLedger(scope, 'registry')
   const isReleased = promoted.length > 0 && ledger.has(RELEASED)
   const problems: LinkProblem[] = []
   const note = (severity: LinkProblemSeverity, name: string | null, message: string): void =>
@@ -93,7 +93,7 @@ export async function syncSchemas(
 }
 
 export const isRegistryInImportMode = async (scope: Scope): Promise<boolean> =>
-  (await LinkOwnershipLedger.read(scope, 'registry')).has(IMPORT_MODE)
+  (await readLinkLedger(scope, 'registry')).has(IMPORT_MODE)
 
 /** Ends IMPORT mode, so that clients can register schemas in the destination's registry. */
 export async function endRegistryImportMode(
@@ -112,7 +112,7 @@ export async function endRegistryImportMode(
       { cause: error },
     )
   }
-  const ledger = await LinkOwnershipLedger.read(scope, 'registry')
+  const ledger = await readLinkLedger(scope, 'registry')
   await ledger.add([RELEASED])
   await ledger.keepOnly([RELEASED])
 }

@@ -23,7 +23,7 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from '../../link/link-types.ts'
-import { LinkOwnershipLedger } from '../../link/metadata/ledger.ts'
+import { readLinkLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { failover, promote } from '../../link/promotion.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -182,7 +182,7 @@ async function followedParts(given: LinkCommandOptions, scope: LinkScope): Promi
   }
   const parts: LinkMetadataKind[] = []
   for (const part of metadataKindsToSync(given)) {
-    if (part === 'schemas' || !(await LinkOwnershipLedger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty)
+    if (part === 'schemas' || !(await readLinkLedger(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty)
       parts.push(part)
   }
   return parts

@@ -4,10 +4,10 @@ import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import { describeAcls } from '../../protocol/messages/describe-acls.ts'
-import type { AclBinding, AclBindingFilter } from '../../security/acl-binding.ts'
+import { ACL_FILTER_ANY, type AclBinding, type AclBindingFilter } from '../../security/acl-binding.ts'
 import { isSubnetAcl } from '../../security/subnet-acls.ts'
 import { callController } from './topics.ts'
-import { throwIfError } from '../client-error.ts'
+import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { type BrokerConnection, CLIENT_SOFTWARE } from '../connection.ts'
 
@@ -78,4 +78,24 @@ export async function removeAcls(cluster: Cluster, rules: readonly AclBinding[])
       throwIfError(errorCode, 'remove ACLs', errorMessage)
     }
   })
+}
+
+const EVERY_ACL = {
+  resourceType: ACL_FILTER_ANY,
+  resourceName: null,
+  patternType: ACL_FILTER_ANY,
+  principal: null,
+  host: null,
+  operation: ACL_FILTER_ANY,
+  permission: ACL_FILTER_ANY,
+}
+
+/** Returns all ACLs, or undefined if the cluster has no authorizer. */
+export async function readAcls(cluster: Cluster): Promise<AclBinding[] | undefined> {
+  try {
+    return await findAcls(cluster, EVERY_ACL)
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === 'SECURITY_DISABLED') return undefined
+    throw error
+  }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { putInt64 } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
-import type { StoredBatch } from './batch-reader.ts'
+import type { StoredBatch } from '../../client/consumer/stored-batches.ts'
 import { compareLogs } from './compare-logs.ts'
 
 /**

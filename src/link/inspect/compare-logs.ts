@@ -6,7 +6,7 @@ import { baseOffsetAt, crcAt, isControlAt, recordCountAt } from '../../records/b
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import { type LogRecord, recordsOf } from '../../records/read.ts'
 import { sha256Base64Url } from '../../security/sha256.ts'
-import type { StoredBatch } from './batch-reader.ts'
+import type { StoredBatch } from '../../client/consumer/stored-batches.ts'
 
 export type StoredBatchIterator = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
 

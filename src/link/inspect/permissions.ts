@@ -7,7 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { commitLinkedOffsets, LinkAction } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { alterLinks } from '../link-state.ts'
-import { mapConcurrently } from './batch-reader.ts'
+import { mapConcurrently } from './map-concurrently.ts'
 
 const GROUPS_AT_ONCE = 100
 

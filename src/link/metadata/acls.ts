@@ -1,15 +1,14 @@
 // Keeps the ACLs that a link created equal to the source's (decision 0053).
 
 import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
-import { toAclCreation, toAclRequestFilter, findAcls } from '../../client/admin/acls.ts'
+import { toAclCreation, toAclRequestFilter, readAcls } from '../../client/admin/acls.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
-import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
+import { aclLedgerItem as keyOf, type Ledger } from '../../restore/ledger.ts'
 import {
   type AclBinding,
-  ACL_FILTER_ANY,
   aclLengthProblem,
   PatternType,
   Permission,
@@ -18,14 +17,13 @@ import {
   ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { normalizeAclHost } from '../../security/acl-host.ts'
 import { INACTIVE_HOST_PREFIX, isSubnetAcl, SUBNET_LEVEL_NEEDED, subnetProblem } from '../../security/subnet-acls.ts'
 import { LinkError } from '../link-types.ts'
 import { exposedBy } from './acl-exposure.ts'
 import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
 import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
-import { LinkOwnershipLedger } from './ledger.ts'
+import { readLinkLedger } from './ledger.ts'
 import {
   type LinkScope,
   withAclHint,
@@ -34,23 +32,6 @@ import {
   type LinkMetadataSyncResult,
 } from './scope.ts'
 import { resolveSubnetAcls, type SourceAcls } from './subnet-acls.ts'
-
-const EVERY_ACL = {
-  resourceType: ACL_FILTER_ANY,
-  resourceName: null,
-  patternType: ACL_FILTER_ANY,
-  principal: null,
-  host: null,
-  operation: ACL_FILTER_ANY,
-  permission: ACL_FILTER_ANY,
-}
-
-/** The ACL's key in the ledger, so its format must not change. */
-const keyOf = (acl: AclBinding): string =>
-  JSON.stringify([
-    [acl.resourceType, acl.patternType, acl.resourceName],
-    [acl.principal, normalizeAclHost(acl.host), acl.operation, acl.permission],
-  ])
 
 function without(acls: readonly AclBinding[], others: readonly AclBinding[]): AclBinding[] {
   const keys = new Set(others.map(keyOf))
@@ -77,16 +58,6 @@ function whyMatchesNobody(acl: AclBinding, canEnforceSubnets: boolean): string |
     return 'an Allow for a subnet is active only if both clusters enforce it (docs/operations/acls.md#subnets)'
   }
   return /^(User|Token):/.test(acl.principal) ? undefined : 'no client has this type of principal'
-}
-
-/** Returns all ACLs, or undefined if the cluster has no authorizer. */
-export async function readAcls(cluster: Cluster): Promise<AclBinding[] | undefined> {
-  try {
-    return await findAcls(cluster, EVERY_ACL)
-  } catch (error) {
-    if (error instanceof KafkaError && error.error === 'SECURITY_DISABLED') return undefined
-    throw error
-  }
 }
 
 const ONLY_HERE =
@@ -163,7 +134,7 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
         'set authorizer.class.name here (docs/operations/acls.md)',
     )
   }
-  const ledger = await LinkOwnershipLedger.read(scope, 'acl')
+  const ledger = await readLinkLedger(scope, 'acl')
   const [there, here] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
   const extra = present.filter((acl) => !there.has(keyOf(acl)))
@@ -234,7 +205,7 @@ interface AclChanges extends Record<
   'source' | 'present' | 'added' | 'removed' | 'placeholders',
   readonly AclBinding[]
 > {
-  readonly ledger: LinkOwnershipLedger
+  readonly ledger: Ledger
 }
 
 /** Applies the changes, and updates the placeholders and the ledger. Returns the source's ACLs that were added. */

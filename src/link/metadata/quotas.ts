@@ -12,7 +12,7 @@ import {
   quotaValueProblem,
 } from '../../security/client-quota.ts'
 import { changeInBatches } from './batch-changes.ts'
-import { LinkOwnershipLedger } from './ledger.ts'
+import { readLinkLedger } from './ledger.ts'
 import {
   type LinkScope,
   withAclHint,
@@ -66,7 +66,7 @@ export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOpti
   const isFollowed = options.promoted.length === 0
   const source = await readQuotas(scope.source, 'the source cluster')
   const present = await readQuotas(destination, 'this cluster')
-  const ledger = await LinkOwnershipLedger.read(scope, 'quota')
+  const ledger = await readLinkLedger(scope, 'quota')
   const problems: LinkProblem[] = []
   const note = (severity: LinkProblemSeverity, quota: Quota, message: string): void =>
     void problems.push({ kind: 'quota', severity, name: textOf(quota), message })

@@ -21,7 +21,8 @@ import {
   SOURCE_TOPIC_MISSING_MESSAGE,
   SOURCE_TOPIC_RECREATED_MESSAGE,
 } from '../copy/source-topics.ts'
-import { mapConcurrently, readStoredBatches } from '../inspect/batch-reader.ts'
+import { readStoredBatches } from '../../client/consumer/stored-batches.ts'
+import { mapConcurrently } from '../inspect/map-concurrently.ts'
 import {
   isExpectedLinkError,
   type LinkedTopic,

@@ -1,6 +1,6 @@
 // Handlers for the message browser: reading and filtering records, and producing a record.
 
-import { LINK_LEDGER_TOPIC } from '../../../base/link-status.ts'
+import { isLedgerTopic } from '../../../base/link-status.ts'
 import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
@@ -71,8 +71,8 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
 
   produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
     const { partition, base64, headers = [] } = body
-    if (topic === LINK_LEDGER_TOPIC) {
-      throw new ApiError('BAD_REQUEST', `only a cluster link writes to ${topic}`)
+    if (isLedgerTopic(topic)) {
+      throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
     }
     requirePartitionsExist(here, topic, partition === undefined ? [] : [partition])
     const { warnings, ...content } = await encodeProduceRecord(here, requester, {

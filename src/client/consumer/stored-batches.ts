@@ -1,11 +1,11 @@
 // Reads the batches of one partition as they are stored, with the outcome of their transactions.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'
-import { fetchFromLeader } from '../../client/consumer/leader-fetch.ts'
-import type { TopicPartition } from '../../client/partition-offsets.ts'
+import { AbortedBatchFilter } from './aborted-batch-filter.ts'
+import type { Cluster } from '../cluster.ts'
+import { CONSUMER_DEFAULTS } from './consumer-options.ts'
+import { fetchFromLeader } from './leader-fetch.ts'
+import type { TopicPartition } from '../partition-offsets.ts'
 import {
   ATTRIBUTES_FIELD_POS,
   crcAt,
@@ -54,21 +54,4 @@ export async function* readStoredBatches(
     }
     if (next <= from || next >= fetched.lastStableOffset) return undefined
   }
-}
-
-const READS_AT_ONCE = 8
-
-/** Maps items with bounded concurrency, which hides round trips and limits memory use. */
-export async function mapConcurrently<Item, T>(
-  items: readonly Item[],
-  read: (item: Item) => Promise<T>,
-  atOnce = READS_AT_ONCE,
-): Promise<T[]> {
-  const results: T[] = []
-  const queue = items.entries()
-  const work = async (): Promise<void> => {
-    for (const [i, item] of queue) results[i] = await read(item)
-  }
-  await Promise.all(Array.from({ length: atOnce }, work))
-  return results
 }
