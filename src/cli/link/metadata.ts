@@ -90,7 +90,8 @@ export async function syncLinkMetadata(
     // After a promotion, placeholder ACLs name single topics, and a new topic needs its own before it is created.
     const upcoming = promoted.length === 0 ? [] : await absentInDestination(scope, newTopics)
     const round = { linked: [...linked, ...upcoming], promoted, endsOnRefusal, dryRun, namesPending, beforeChange }
-    if (part === 'acls') return await syncAcls(scope, { ...round, newTopics })
+    if (part === 'acls')
+      return await syncAcls(scope, { ...round, newTopics, isResuming: options.isStarting === true && !endsOnRefusal })
     if (part === 'quotas') return await syncQuotas(scope, round)
     try {
       return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })

@@ -10,18 +10,18 @@ import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { describePartitionSizes } from '../../client/admin/log-dirs.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { fetchClusterFeatureLevel } from '../../restore/required-level.ts'
 import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from '../link-completion.ts'
-import { describeLinks, readLinkStates } from '../link-state.ts'
+import { readLinkStates } from '../link-state.ts'
 import { LinkError, type DestinationTopicSettings } from '../link-types.ts'
 import type { LinkClusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
 import { readStoredBatches } from '../../client/consumer/stored-batches.ts'
+import { findFailBack } from '../metadata/fail-back.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import { checkCapacity } from './capacity.ts'
 import { findGroupsLackingReadAcl, findTopicsLackingWriteAcl } from './permissions.ts'
@@ -217,14 +217,6 @@ async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[])
   return partitions.map((one, i) => ({ ...one, start: starts[i]!.offset, end: ends[i]!.offset }))
 }
 
-/** Whether this link is a failback: the source has promoted topics that it once copied from the destination. */
-async function isFailBack({ source, destination }: LinkClusters): Promise<boolean> {
-  if ((await source.anyConnection()).versionOf(describeLinksApi) === undefined) return false
-  const { clusterId } = await destination.refresh([])
-  const links = await describeLinks(source, { includePartitions: false })
-  return links.some((link) => link.sourceClusterId === clusterId && !isLinked(link))
-}
-
 const FAIL_BACK =
   'the source once took over from this cluster; repeat here what was changed there since: passwords, delegation tokens, super.users, ' +
   'and broker and group configs'
@@ -242,7 +234,7 @@ export async function findUserMismatchWarnings({ source, destination }: LinkClus
   const known = new Set(['*', 'ANONYMOUS', ...present.map(({ name }) => name)])
   const listed = await refusalOr(listUsers(source), unknown('the source'))
   const scram = listed ?? []
-  if ((await refusalOr(isFailBack({ source, destination }), unknown('the source'))) === true) {
+  if ((await refusalOr(findFailBack({ source, destination }), unknown('the source'))) !== undefined) {
     warnings.push(FAIL_BACK)
     const there = new Set(scram.map(({ name }) => name))
     const extra = present.map(({ name }) => name).filter((name) => !there.has(name))

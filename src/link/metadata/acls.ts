@@ -23,6 +23,7 @@ import { exposedBy } from './acl-exposure.ts'
 import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
 import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
+import { judgeLeftoverAllows } from './fail-back.ts'
 import { readLinkLedger } from './ledger.ts'
 import {
   type LinkScope,
@@ -62,6 +63,9 @@ function whyMatchesNobody(acl: AclBinding, canEnforceSubnets: boolean): string |
 
 const ONLY_HERE =
   'it is only in this cluster, and stays in effect; if the source has revoked it, remove it with "chronik acl remove"'
+const REVOKED_SINCE = 'the source has revoked it since it took over from this cluster, so the link removes it here'
+const MAYBE_REVOKED =
+  'it is only in this cluster, and the source may have revoked it since it took over; remove it with "chronik acl remove", or add it to the source'
 const PLACEHOLDER = "it allows nobody, and keeps its resources closed in place of the source's ACLs that are not copied"
 const NO_PLACEHOLDER =
   "neither this placeholder nor the source's ACLs could be added, so its resources may be open to everyone"
@@ -139,12 +143,13 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
   const extra = present.filter((acl) => !there.has(keyOf(acl)))
   const placeholders = extra.filter(isPlaceholderAcl).filter((acl) => ledger.has(keyOf(acl)))
-  const revoked = extra.filter((acl) => ledger.has(keyOf(acl)) && !isPlaceholderAcl(acl))
-  // Warn about ACLs that exist only in the destination. After a failback, they may have been revoked in the source meanwhile.
-  for (const acl of extra) {
-    const isOfOtherTopic = isAclOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)
-    if (!ledger.has(keyOf(acl)) && !isOfOtherTopic) differences.note('warning', acl, ONLY_HERE)
-  }
+  const foreign = extra.filter(
+    (acl) => !ledger.has(keyOf(acl)) && !(isAclOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)),
+  )
+  const revoked = [
+    ...extra.filter((acl) => ledger.has(keyOf(acl)) && !isPlaceholderAcl(acl)),
+    ...(await revokedAmong(foreign, scope, options, differences)),
+  ]
   const withheld = withheldOf({ missing, revoked }, options.promoted)
   const restricts = (acl: AclBinding): boolean => isDeny(acl) === there.has(keyOf(acl))
   for (const acl of withheld) {
@@ -168,6 +173,29 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
   const unfollowed = [...[...withheld].filter(restricts), ...differences.unenforced]
   const heldTopics = topicsToHold(options.newTopics ?? [], unfollowed, present)
   return { count, problems, refusal: differences.refusal, ...(heldTopics.size > 0 ? { heldTopics } : {}) }
+}
+
+/** Reports the ACLs that only the destination has and this link did not create. Returns those that the source has provably revoked. */
+async function revokedAmong(
+  foreign: readonly AclBinding[],
+  scope: LinkScope,
+  { promoted, isResuming = false, dryRun }: LinkMetadataSyncOptions,
+  differences: Differences,
+): Promise<readonly AclBinding[]> {
+  // From the first promotion on, operators grant ACLs here.
+  const allows = promoted.length > 0 ? [] : foreign.filter((acl) => isAllow(acl) && !isPlaceholderAcl(acl))
+  const { revoked, unexplained } = await withAclHint(
+    'Describe on the source cluster',
+    judgeLeftoverAllows(scope, allows),
+  )
+  for (const acl of without(foreign, [...revoked, ...unexplained])) differences.note('warning', acl, ONLY_HERE)
+  for (const acl of dryRun ? revoked : []) differences.note('warning', acl, REVOKED_SINCE)
+  for (const acl of unexplained) {
+    differences.note('error', acl, MAYBE_REVOKED)
+    // A link that already copies must be able to restart.
+    if (!isResuming) differences.refusal ??= `ACL "${formatAclBinding(acl)}": ${MAYBE_REVOKED}`
+  }
+  return revoked
 }
 
 function topicsToHold(

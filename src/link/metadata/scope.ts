@@ -33,6 +33,8 @@ export interface LinkMetadataSyncOptions {
   readonly newTopics?: readonly string[]
   /** True if a refusal ends the link before any topic is copied, so that there are no copies to protect. */
   readonly endsOnRefusal?: boolean
+  /** True for the first sync of a link whose topics an earlier process has linked. */
+  readonly isResuming?: boolean
   readonly dryRun: boolean
   /** Reports the changes that a dry run would make as problems, because no real run will follow. */
   readonly namesPending?: boolean

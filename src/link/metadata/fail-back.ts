@@ -1,0 +1,60 @@
+// After a failover, the former source keeps its ACLs, also those that are revoked in the new one. A link in the other direction (a
+// fail-back) must not bring them back into effect (decision 0105).
+
+import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { isLinked } from '../../base/topic-link.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import { describeLinksApi } from '../../protocol/messages/link.ts'
+import { aclLedgerItem, Ledger } from '../../restore/ledger.ts'
+import type { AclBinding } from '../../security/acl-binding.ts'
+import { describeLinks } from '../link-state.ts'
+import { aclConcernsTopics, isAclOnTopics } from './acl-patterns.ts'
+import type { LinkClusters } from './scope.ts'
+
+export interface FailBack {
+  /** The topics that the source once copied from the destination, and has promoted. */
+  readonly promoted: readonly string[]
+  /** True if no link from the destination to the source is left. */
+  readonly isWhole: boolean
+  readonly destinationClusterId: string
+}
+
+/** Returns undefined unless this link is a fail-back. Throws LinkError and the client's errors. */
+export async function findFailBack({ source, destination }: LinkClusters): Promise<FailBack | undefined> {
+  if ((await source.anyConnection()).versionOf(describeLinksApi) === undefined) return undefined
+  const { clusterId } = await destination.refresh([])
+  const links = (await describeLinks(source, { includePartitions: false })).filter(
+    (link) => link.sourceClusterId === clusterId,
+  )
+  const promoted = links.filter((link) => !isLinked(link)).map(({ name }) => name)
+  if (promoted.length === 0) return undefined
+  return { promoted, isWhole: promoted.length === links.length, destinationClusterId: clusterId ?? '' }
+}
+
+export interface LeftoverAllows {
+  /** The earlier link copied these to the source, which no longer has them. */
+  readonly revoked: readonly AclBinding[]
+  /** The source may have revoked these, or may never have had them. */
+  readonly unexplained: readonly AclBinding[]
+}
+
+/** Judges Allow ACLs that only the destination has. Both lists are empty unless this is a fail-back. Throws as `findFailBack` does. */
+export async function judgeLeftoverAllows(
+  clusters: LinkClusters,
+  allows: readonly AclBinding[],
+): Promise<LeftoverAllows> {
+  const failBack = allows.length === 0 ? undefined : await findFailBack(clusters)
+  if (failBack === undefined) return { revoked: [], unexplained: [] }
+  const { promoted, isWhole, destinationClusterId: sourceClusterId } = failBack
+  // While the earlier link runs, its ledger also lists ACLs that it is about to create, and the destination's other topics are in use.
+  if (!isWhole)
+    return { revoked: [], unexplained: allows.filter((acl) => isAclOnTopics(acl) && aclConcernsTopics(acl, promoted)) }
+  const ledger = await Ledger.read(clusters.source, { topic: LINK_LEDGER_TOPIC, kind: 'acl', sourceClusterId }).catch(
+    (error: unknown) => {
+      if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return undefined
+      throw error
+    },
+  )
+  const wasCopied = (acl: AclBinding): boolean => ledger?.has(aclLedgerItem(acl)) === true
+  return { revoked: allows.filter(wasCopied), unexplained: allows.filter((acl) => !wasCopied(acl)) }
+}

@@ -1,0 +1,66 @@
+// Tests that a link back to the former source does not bring revoked ACLs back into effect.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { addAcls, readAcls, removeAcls } from '../../../src/client/admin/acls.ts'
+import type { Cluster } from '../../../src/client/cluster.ts'
+import { syncAcls } from '../../../src/link/metadata/acls.ts'
+import type { LinkMetadataSyncOptions } from '../../../src/link/metadata/scope.ts'
+import { failover } from '../../../src/link/promotion.ts'
+import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { AclOperation, AclResource } from '../../../src/security/acl-operations.ts'
+import { LinkedClusters } from '../../../src/server/testing/linked.ts'
+
+const config = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+}
+
+const mayRead = (user: string, resourceName = 'a'): AclBinding => ({
+  resourceType: AclResource.topic,
+  resourceName,
+  patternType: PatternType.literal,
+  principal: `User:${user}`,
+  host: '*',
+  operation: AclOperation.read,
+  permission: Permission.allow,
+})
+
+test('a fail-back removes the Allows that were revoked since the failover, and refuses those that it cannot explain', async () => {
+  const pair = await LinkedClusters.start({ config }, { config })
+  const { from, to, settle } = pair
+  const sync = async (source: Cluster, destination: Cluster, options: Partial<LinkMetadataSyncOptions> = {}) => {
+    const sourceClusterId = (await settle(source.refresh([]))).clusterId!
+    const scope = { source, destination, sourceClusterId, includesTopic: () => true, includesGroup: () => true }
+    return settle(syncAcls(scope, { promoted: [], dryRun: false, ...options }))
+  }
+  const left = async () =>
+    (await settle(readAcls(from)))!
+      .map(({ principal }) => principal.slice(5))
+      .toSorted()
+      .join()
+  for (const topic of ['a', 'b']) await pair.source.create(topic)
+  const revoked = [mayRead('copied'), mayRead('shared')]
+  await settle(addAcls(from, [...revoked, mayRead('kept')]))
+  await settle(addAcls(to, [mayRead('shared')]))
+  await sync(from, to)
+  await pair.linkFor(2_000)
+  await settle(removeAcls(to, revoked))
+  assert.equal((await sync(to, from)).refusal, undefined, 'links in both directions are no fail-back')
+
+  await settle(failover(pair.process({ includesTopic: (name) => name === 'a' })))
+  assert.match((await sync(to, from)).refusal!, /may have revoked it/)
+  assert.equal(await left(), 'copied,kept,shared', 'nothing is removed while the first link has topics')
+
+  await settle(failover(pair.process()))
+  const { problems } = await sync(to, from, { dryRun: true })
+  assert.match(problems.find(({ name }) => name?.includes('copied'))!.message, /the link removes it/)
+  assert.equal(await left(), 'copied,kept,shared')
+  assert.match((await sync(to, from)).refusal!, /shared.*may have revoked it/)
+  assert.equal(await left(), 'kept,shared')
+  for (const options of [{ isResuming: true }, { promoted: ['a'] }]) {
+    assert.equal((await sync(to, from, options)).refusal, undefined)
+  }
+  await settle(removeAcls(from, revoked))
+  assert.deepEqual((await sync(to, from)).problems, [])
+})
