@@ -105,6 +105,8 @@ export interface NodeView {
   readonly leaving?: boolean
   /** Whether all traffic with the responding node uses TLS. Absent for the responding node itself, or if they are not connected. */
   readonly encrypted?: boolean
+  /** The number of founders with which the node would found a new cluster on an empty directory. Absent if it would not, or is down. */
+  readonly founders?: number
   /** A human-readable reason why the responding node cannot reach this node. Absent if it is reachable or is the responding node. */
   readonly trouble?: string
   /** Absent if the node is down, or runs a version that does not report its health. */

@@ -44,7 +44,17 @@ import { upgradeCluster } from './upgrade.ts'
 /** What this node knows about a peer, in addition to the peer's registration. */
 export type PeerNodeStatus = Pick<
   NodeView,
-  'up' | 'bootId' | 'version' | 'draining' | 'encrypted' | 'trouble' | 'health' | 'damage' | 'raft' | 'http'
+  | 'up'
+  | 'bootId'
+  | 'version'
+  | 'draining'
+  | 'encrypted'
+  | 'founders'
+  | 'trouble'
+  | 'health'
+  | 'damage'
+  | 'raft'
+  | 'http'
 >
 
 /** Performs leadership changes. Called only for topics, partitions and nodes that exist in the metadata. */

@@ -84,7 +84,7 @@ export class BackupFollower {
 
   /**
    * Replaces the set of followed topics. A new partition starts at its entry in `positions`, or else at its log start offset.
-   * `sinceMs` (monotonic) is the initial `upToMs` of new partitions, except for those in `staleSinceMs`, which is keyed by `fetchPositionKey`.
+   * `sinceMs` (monotonic) is the initial `upToMs` of new partitions, except for those in `staleSinceMs` (by `fetchPositionKey`).
    */
   follow(
     topics: Iterable<FollowedTopic>,

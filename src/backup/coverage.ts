@@ -18,7 +18,7 @@ export interface StalePartition {
 }
 
 /** The parts of a backup that are older than the rest. */
-export interface Staleness {
+export interface BackupStaleness {
   readonly partitions: readonly StalePartition[]
   /** Set if the offsets of all groups are stale, to the time at which they were read. */
   readonly offsetsMs: number | undefined
@@ -44,7 +44,7 @@ export const toStaleTopics = (partitions: readonly StalePartition[]): Coverage['
   )
 
 /** `usesSafeOffsets`: see `PointInTimeBackupView.withSafeOffsets`. A chunk of an earlier version names nothing as stale. */
-export function stalenessOf(index: ChunkIndex, usesSafeOffsets: boolean): Staleness {
+export function stalenessOf(index: ChunkIndex, usesSafeOffsets: boolean): BackupStaleness {
   const { coverage } = index
   if (coverage === null) return { partitions: [], offsetsMs: undefined, groups: [], listedMs: undefined }
   const { readMs: latestMs, listedMs, staleGroups } = coverage.latestOffsets

@@ -10,7 +10,7 @@ import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './chain.ts'
 import type { OffsetsOfGroup, ChunkRecordRange, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
-import { type OffsetsAge, recordsUpToMsOf, type Staleness, stalenessOf } from './coverage.ts'
+import { type OffsetsAge, recordsUpToMsOf, type BackupStaleness, stalenessOf } from './coverage.ts'
 import { chunkFolder } from './names.ts'
 import { corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
@@ -125,7 +125,7 @@ export class PointInTimeBackupView {
     return recordsUpToMsOf(this.#tail.head.index)
   }
 
-  get staleness(): Staleness {
+  get staleness(): BackupStaleness {
     return stalenessOf(this.#tail.head.index, this.#usesSafeOffsets)
   }
 

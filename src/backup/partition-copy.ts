@@ -23,7 +23,7 @@ import { readRangeWithCrc, type StoredRecordRange } from './open-backup.ts'
 /** The most keys that one comparison holds in memory. */
 export const COMPARED_KEYS = { max: 500_000 }
 
-export interface StoredBatch {
+export interface ComparedBatch {
   readonly bytes: Uint8Array
   readonly baseOffset: number
   readonly next: number
@@ -34,21 +34,21 @@ export interface StoredBatch {
   readonly isRewritten: boolean
 }
 
-export const isSameBatch = (a: StoredBatch, b: StoredBatch): boolean =>
+export const isSameBatch = (a: ComparedBatch, b: ComparedBatch): boolean =>
   a.baseOffset === b.baseOffset && crcAt(a.bytes, 0) === crcAt(b.bytes, 0) && !a.isFiller
 
 export class PartitionCopy {
   readonly #store: Pick<ObjectStore, 'get'>
   /** In offset order. */
   readonly pieces: readonly StoredRecordRange[]
-  #lastRead: { readonly piece: StoredRecordRange; readonly batches: readonly StoredBatch[] } | undefined
+  #lastRead: { readonly piece: StoredRecordRange; readonly batches: readonly ComparedBatch[] } | undefined
 
   constructor(store: Pick<ObjectStore, 'get'>, pieces: readonly StoredRecordRange[]) {
     this.#store = store
     this.pieces = pieces
   }
 
-  async batchesOf(piece: StoredRecordRange): Promise<readonly StoredBatch[]> {
+  async batchesOf(piece: StoredRecordRange): Promise<readonly ComparedBatch[]> {
     if (this.#lastRead?.piece === piece) return this.#lastRead.batches
     const bytes = await readRangeWithCrc(this.#store, piece)
     const batches = Array.from(batchPositionsIn(bytes), (at) => ({
@@ -64,18 +64,18 @@ export class PartitionCopy {
   }
 
   /** The batch that holds the offset, or else the next one of the same piece. */
-  async batchAt(offset: number, piece = this.#pieceAt(offset)): Promise<StoredBatch | undefined> {
+  async batchAt(offset: number, piece = this.#pieceAt(offset)): Promise<ComparedBatch | undefined> {
     return piece && (await this.batchesOf(piece)).find(({ next }) => next > offset)
   }
 
-  async *batchesFrom(offset: number): AsyncGenerator<StoredBatch> {
+  async *batchesFrom(offset: number): AsyncGenerator<ComparedBatch> {
     for (const piece of this.pieces) {
       if (piece.to > offset) yield* (await this.batchesOf(piece)).filter(({ next }) => next > offset)
     }
   }
 
   /** Yields the batches that begin below `end`, newest first. */
-  async *batchesBefore(end: number): AsyncGenerator<StoredBatch> {
+  async *batchesBefore(end: number): AsyncGenerator<ComparedBatch> {
     for (const piece of this.pieces.toReversed()) {
       if (piece.from < end) yield* (await this.batchesOf(piece)).filter(({ baseOffset }) => baseOffset < end).reverse()
     }
@@ -98,7 +98,7 @@ const digestOf = (bytes: Uint8Array | null): string => (bytes === null ? '' : sh
 
 const contentOf = ({ timestampMs, value }: KeyedRecord): string => `${timestampMs} ${digestOf(value)}`
 
-const dataRecordsOf = ({ bytes, isFiller }: StoredBatch): KeyedRecord[] =>
+const dataRecordsOf = ({ bytes, isFiller }: ComparedBatch): KeyedRecord[] =>
   isFiller || isControlAt(bytes, 0) ? [] : [...recordsWithoutHeaders(bytes, 0)]
 
 /**

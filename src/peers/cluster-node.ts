@@ -44,6 +44,7 @@ export interface ClusterNodeOptions {
   readonly levels: FeatureLevelRange
   /** See `NodeBuildInfo`. */
   readonly replicasMax?: number | undefined
+  readonly founders?: number | undefined
 }
 
 export interface ClusterJoinOptions {
@@ -122,7 +123,7 @@ export class ClusterNode {
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
   /** A standalone node is ready once constructed. A node with peers must also call `join`. */
-  constructor({ env, nodeId, store, peers, levels, replicasMax = 0 }: ClusterNodeOptions) {
+  constructor({ env, nodeId, store, peers, levels, replicasMax = 0, founders = 0 }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
     this.#peers = peers
@@ -132,7 +133,7 @@ export class ClusterNode {
       log: env.log,
       send: (to, frame, lane) => this.#hasRoomForCall(to) && this.send(to, lane, frame),
     })
-    const own = { levels, version: VERSION, replicasMax, knownForMs: () => store.levelAge.ms }
+    const own = { levels, version: VERSION, replicasMax, founders, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
     this.stopOrder = new ShutdownSequencer({
       nodeId,

@@ -21,6 +21,7 @@ const AFTER_CALL_MS = 4_000
 export class FoundingDelay {
   readonly #clock: Clock
   readonly #endMs: number
+  readonly #prohibition: string | undefined
   #lastCall: { readonly atMs: number; readonly caller: string } | undefined
   /**
    * Once set, connection attempts no longer extend the delay, because operators use a different secret to separate a new cluster from
@@ -28,8 +29,14 @@ export class FoundingDelay {
    */
   #callersHaveOtherSecret = false
 
-  /** The delay starts now, so the Raft port must already be listening. */
-  constructor(clock: Clock, founders: number, delayMs = founders === 1 ? SOLE_FOUNDER_MS : FOUNDERS_MS) {
+  /** The delay starts now, so the Raft port must already be listening. With a `prohibition`, it never ends. */
+  constructor(
+    clock: Clock,
+    founders: number,
+    delayMs = founders === 1 ? SOLE_FOUNDER_MS : FOUNDERS_MS,
+    prohibition?: string,
+  ) {
+    this.#prohibition = prohibition
     this.#clock = clock
     this.#endMs = clock.monotonicMs() + delayMs
   }
@@ -40,6 +47,7 @@ export class FoundingDelay {
 
   /** Why the delay is extended, or undefined if it is not. */
   get waitsFor(): string | undefined {
+    if (this.#prohibition !== undefined) return this.#prohibition
     const call = this.#lastCall
     if (call === undefined || this.#callersHaveOtherSecret) return undefined
     if (this.#clock.monotonicMs() - call.atMs >= AFTER_CALL_MS) return undefined

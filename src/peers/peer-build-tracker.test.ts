@@ -29,7 +29,7 @@ class Requester {
         return this.answers.shift()?.() ?? new Promise(() => {})
       },
     },
-    own: { levels: { min: 1, max: 2 }, version: '0.2.0', replicasMax: 0, knownForMs: () => 500 },
+    own: { levels: { min: 1, max: 2 }, version: '0.2.0', replicasMax: 0, founders: 0, knownForMs: () => 500 },
   })
 }
 
@@ -57,6 +57,7 @@ test('a build reports its feature levels and its version', async () => {
     knownSinceMs,
     lastCall: HIGHEST_RPC_ID,
     replicasMax: 0,
+    founders: 0,
   })
 })
 
@@ -72,6 +73,7 @@ test('a later build may send additional fields', async () => {
     knownSinceMs: 900,
     lastCall: 0,
     replicasMax: 0,
+    founders: 0,
   })
 })
 
@@ -99,6 +101,7 @@ test('a build without the RPC is at the first level, and any other failure leave
     version: null,
     lastCall: 0,
     replicasMax: 0,
+    founders: 0,
     knownSinceMs: one.timers.monotonicMs(),
   })
   assert.equal(one.timers.timerCount, 0)

@@ -21,6 +21,8 @@ export interface NodeBuildInfo {
   readonly lastCall: number
   /** The number of replicas beyond which the node should get no new partitions. 0 if it reports no limit. */
   readonly replicasMax: number
+  /** The number of founders with which the node would found a new cluster on an empty directory. 0 if it would not, or does not say. */
+  readonly founders: number
 }
 
 /** The build info assumed for a peer that lacks the BUILD RPC. */
@@ -29,6 +31,7 @@ const WITHOUT_LEVELS = {
   version: null,
   lastCall: 0,
   replicasMax: 0,
+  founders: 0,
 }
 
 const RPC_TIMEOUT_MS = 1_000
@@ -48,6 +51,7 @@ export const BUILD_INFO_RPC = defineRpc({
       field('knownForMs', int64, { since: 1, default: 0 }),
       field('lastCall', int16, { tag: 0, default: 0 }),
       field('replicasMax', int32, { tag: 1, default: 0 }),
+      field('founders', int16, { tag: 2, default: 0 }),
     ],
     { version: 1, newerAs: 'last' },
   ),
@@ -57,7 +61,7 @@ export interface PeerBuildTrackerOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
-  readonly own: Pick<NodeBuildInfo, 'levels' | 'replicasMax'> & {
+  readonly own: Pick<NodeBuildInfo, 'levels' | 'replicasMax' | 'founders'> & {
     readonly version: string
     readonly knownForMs: () => number
   }
@@ -71,17 +75,17 @@ export class PeerBuildTracker {
   constructor(options: PeerBuildTrackerOptions) {
     this.#options = options
     BUILD_INFO_RPC.serve(options.calls, () => {
-      const { levels, version, replicasMax } = options.own
+      const { levels, version, replicasMax, founders } = options.own
       const knownForMs = Math.floor(options.own.knownForMs())
-      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax }
+      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax, founders }
     })
   }
 
   get own(): NodeBuildInfo {
     const { clock, own } = this.#options
-    const { levels, version, knownForMs, replicasMax } = own
+    const { levels, version, knownForMs, replicasMax, founders } = own
     const knownSinceMs = clock.monotonicMs() - knownForMs()
-    return { levels, version, knownSinceMs, lastCall: HIGHEST_RPC_ID, replicasMax }
+    return { levels, version, knownSinceMs, lastCall: HIGHEST_RPC_ID, replicasMax, founders }
   }
 
   /** Returns undefined if the peer is down or has not reported its build yet. */

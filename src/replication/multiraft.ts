@@ -57,8 +57,8 @@ export class MultiRaft {
   #closed = false
 
   private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[]) {
-    const { env, nodeId, store, levels = SUPPORTED_FEATURE_LEVELS } = options
-    const cluster = new ClusterNode({ env, nodeId, store, peers, levels, replicasMax: options.replicasMax })
+    const { env, nodeId, store, replicasMax, founders, levels = SUPPORTED_FEATURE_LEVELS } = options
+    const cluster = new ClusterNode({ env, nodeId, store, peers, levels, replicasMax, founders })
     const { calls } = cluster
     const { clock, timers } = env
     const get = (id: LogId): RaftGroup | undefined => this.#groups.get(id)

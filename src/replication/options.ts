@@ -21,6 +21,7 @@ export interface StandaloneRaftOptions {
   readonly levels?: FeatureLevelRange
   /** See `NodeBuildInfo`. */
   readonly replicasMax?: number | undefined
+  readonly founders?: number | undefined
 }
 
 export interface MultiRaftOptions extends StandaloneRaftOptions {

@@ -31,6 +31,7 @@ import { loadNodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { resolveInterNodeEncryption } from './cluster-options.ts'
+import { openFoundingGuard } from './members/founding-guard.ts'
 import { joinCluster } from './members/join.ts'
 import { resolveNodeIdentity } from './members/node-identity.ts'
 import { IdentityChanged } from './members/abort-on-removal.ts'
@@ -275,6 +276,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   }
 
   const replication = await openReplication({
+    founding: await openFoundingGuard(env.disk, config, { ...asked, dataDir }),
     env,
     nodeId,
     store,
@@ -326,6 +328,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     known,
   )
 
+  await replication.markFounded(controller.image.clusterId)
   options.observer?.follows?.(controller)
   const health = openHealth({ ...member, dataDir, node, controller, log, closing })
 

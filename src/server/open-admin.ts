@@ -55,6 +55,7 @@ function factsOf(
   const registered = brokers.get(String(of))
   const encrypted = node.cluster.encryptsWith(of)
   const trouble = node.cluster.connectionProblemOf(of)
+  const founders = node.cluster.buildOf(of)?.founders ?? 0
   const health = here.health.verdictOf(of)
   const damage = here.health.damageOf(of)
   return {
@@ -63,6 +64,7 @@ function factsOf(
     version: node.cluster.buildOf(of)?.version ?? null,
     draining: draining.has(of),
     ...(encrypted === undefined ? {} : { encrypted }),
+    ...(founders === 0 ? {} : { founders }),
     ...(trouble === undefined ? {} : { trouble }),
     ...(health === undefined ? {} : { health }),
     ...(damage === undefined ? {} : { damage }),

@@ -28,6 +28,7 @@ import { type ClusterOptions, initialPeerAddresses, type RaftAddress, raftAddres
 import { JoinRequestHandler } from './members/join-request-handler.ts'
 import { DuplicateClusterDetector } from './members/duplicate-cluster-detector.ts'
 import { syncMembersFromMetadata } from './members/follow-members.ts'
+import type { FoundingGuard } from './members/founding-guard.ts'
 import { NodeRemovedError } from './members/node-identity.ts'
 import { createAbortOnRemoval, type AbortOnRemoval } from './members/abort-on-removal.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
@@ -49,6 +50,7 @@ export interface NodeReplication {
   readonly unlessRemoved: AbortOnRemoval
   /** Starts applying membership changes from the metadata, and admitting nodes that want to join. */
   readonly followMetadata: (metadata: MetadataView) => void
+  readonly markFounded: FoundingGuard['mark']
 }
 
 export interface ReplicationOptions {
@@ -65,6 +67,7 @@ export interface ReplicationOptions {
   readonly encryption: PeerEncryptionMode
   readonly memory: MemoryBudget
   readonly replicasMax: number | undefined
+  readonly founding: FoundingGuard
   readonly newClusterId: () => string
   readonly observer: GroupObserver | undefined
   readonly levels: FeatureLevelRange
@@ -81,12 +84,17 @@ export const METADATA_LOG_CONFIG = {
 }
 
 /** Resolves once the node belongs to a cluster. Fails with OptionsError, FormationError or NetError. */
-export function openReplication(options: ReplicationOptions): Promise<NodeReplication> {
-  const { cluster } = options
-  return cluster === undefined ? Promise.resolve(openAlone(options)) : openMember(options, cluster)
+export async function openReplication(options: ReplicationOptions): Promise<NodeReplication> {
+  const { cluster, founding } = options
+  return {
+    ...(cluster === undefined ? openAlone(options) : await openMember(options, cluster)),
+    markFounded: founding.mark,
+  }
 }
 
-function openAlone(options: ReplicationOptions): NodeReplication {
+type OpenedReplication = Omit<NodeReplication, 'markFounded'>
+
+function openAlone(options: ReplicationOptions): OpenedReplication {
   const { env, nodeId, store, dataDir, file, closing } = options
   const node = MultiRaft.standalone({
     env,
@@ -106,6 +114,9 @@ function openAlone(options: ReplicationOptions): NodeReplication {
       `${dataDir} belongs to a cluster node that must recover its data from the other nodes; start it with its --peers or --join`,
     )
   }
+  const { prohibition } = options.founding
+  if (prohibition !== undefined && store.get(METADATA_LOG_ID) === undefined)
+    throw new OptionsError(`${dataDir}: ${prohibition}`)
   const members = file?.list.members ?? voters
   if (members.some((member) => member.nodeId !== nodeId)) {
     const how = file === undefined ? 'list them with --peers' : 'start it with its --peers, --join or --raft'
@@ -122,7 +133,7 @@ function openAlone(options: ReplicationOptions): NodeReplication {
   }
 }
 
-async function openMember(options: ReplicationOptions, cluster: ClusterOptions): Promise<NodeReplication> {
+async function openMember(options: ReplicationOptions, cluster: ClusterOptions): Promise<OpenedReplication> {
   const { env, nodeId, store, dataDir, file, closing } = options
   const self = { nodeId, ...raftAddressOf(nodeId, cluster) }
   const peers = initialPeerAddresses(cluster)
@@ -135,6 +146,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     timing: DEFAULT_TIMING,
     levels: options.levels,
     replicasMax: options.replicasMax,
+    founders: options.founding.founders,
     ...observing(options),
     cluster: {
       listen: cluster.raft,
@@ -147,7 +159,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   closing.add('replication', () => node.close())
   const founders = peers.length > 0 ? peers : [self]
   const stored = storedCluster(options, node, founders)
-  const delay = new FoundingDelay(env.clock, founders.length, cluster.foundingDelayMs)
+  const delay = new FoundingDelay(env.clock, founders.length, cluster.foundingDelayMs, options.founding.prohibition)
   const formation = newFormation(options, { node, membership, founders, stored, delay })
   const seeds = otherSeeds(cluster, self)
   const guard = new DuplicateClusterDetector({ ...options, membership, configured: [...seeds, ...peers] })
@@ -186,7 +198,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
       options.onWaiting(() => `${hostPort(seed)} from --join accepts connections but is silent`),
     )
   }
-  options.onWaiting(() => delay.waitsFor ?? waitsForFormation(formation, node.cluster))
+  options.onWaiting(() => waitsForFormation(formation, delay, node.cluster))
   const isNamed = stored === undefined || stored.clusterId !== undefined
   const { voters, clusterId } = isNamed ? await unlessRemoved(formation.run()) : stored
   if (clusterId !== undefined) membership.bind(clusterId)
@@ -249,10 +261,15 @@ function newFormation(
   return formation
 }
 
-function waitsForFormation({ missing, waitsFor }: ClusterFormation, cluster: ClusterNode): string {
+function waitsForFormation(
+  { missing, waitsFor }: ClusterFormation,
+  delay: FoundingDelay,
+  cluster: ClusterNode,
+): string {
   if (waitsFor !== undefined) {
     return `its replacement disk is taking the place of the lost one: ${waitsFor}`
   }
+  if (delay.waitsFor !== undefined) return delay.waitsFor
   return missing.length === 0
     ? 'its cluster is being formed'
     : `the cluster is not formed yet; it is waiting for ${cluster.describeNodes(missing)}`

@@ -38,6 +38,9 @@ const templateOf = (release: Release): Promise<string> => release.get(`statefuls
 const foundersOf = (release: Release): Promise<string> =>
   release.get(`configmap/${release.name}-founders`, '{.data.founders}')
 
+const foundingOf = (release: Release): Promise<string> =>
+  release.get(`configmap/${release.name}-nodes`, '{.data.founding}')
+
 async function keepsTemplate(release: Release): Promise<void> {
   await release.helm('install', perPodValues(1))
   const first = await templateOf(release)
@@ -46,13 +49,16 @@ async function keepsTemplate(release: Release): Promise<void> {
   await release.untilPods(5)
   await release.setReady(4, true)
   await release.refuses(perPodValues(3), /-4 is still a member/)
+  assert.equal(await foundingOf(release), 'allowed')
+  await release.helm('upgrade', perPodValues(5))
+  assert.deepEqual([await foundingOf(release), await templateOf(release)], ['never', first])
   await release.setReady(4, false)
   await release.helm('upgrade', perPodValues(5, ['a', 'b', 'c', 'd', 'other']))
   const second = await templateOf(release)
   assert.notEqual(second, first, 'a pod must restart to advertise another address')
   await release.helm('upgrade', perPodValues(3))
   assert.equal(await templateOf(release), second)
-  assert.equal(await foundersOf(release), '1')
+  assert.deepEqual([await foundersOf(release), await foundingOf(release)], ['1', 'never'])
 }
 
 async function reinstalls(charts: HelmTestHarness, release: Release): Promise<void> {

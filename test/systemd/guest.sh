@@ -59,6 +59,7 @@ check 'it stops' timed systemctl stop chronik
 sed -i -E '/^(peers|cluster\.|chronik\.cluster|min\.insync)/d' /etc/chronik/chronik.toml
 check 'a node starts' timed systemctl start chronik
 check 'that ends when it serves' says serving
+check 'it notes outside its data directory that it has a cluster' [ -s /var/lib/chronik-node/member ]
 check 'it restarts' timed systemctl restart chronik
 check 'that ends when it serves again' says serving
 

@@ -11,6 +11,7 @@ const ofTheChart: Readonly<Record<string, string>> = {
   'advertised.listeners': 'given by the value outside',
   'advertised.raft': 'given by the chart',
   'broker.rack': 'given by the value racks',
+  'chronik.founding': 'given by the value founding',
   'chronik.s3.credentials.file': 'given by the value objectStoreSecret',
   'cluster.secret.file': 'given by the value secrets',
   'first.user.file': 'given by the value secrets',
@@ -150,7 +151,14 @@ export function chartSchemaText(): string {
         // Allow `global`, which Helm passes to every subchart.
         global: map,
       },
-      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount, link: linkSchema, iceberg: icebergSchema },
+      {
+        openshift: isOn,
+        founders: oneOf(0, 1, 3, 5, 7),
+        founding: oneOf('auto', 'allowed', 'never'),
+        shards: nodeCount,
+        link: linkSchema,
+        iceberg: icebergSchema,
+      },
     ),
   }
   return `${JSON.stringify(schema, undefined, 2)}\n`

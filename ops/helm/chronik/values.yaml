@@ -3,6 +3,9 @@ nodes: 3
 # The number of pods that founded the cluster, which never changes. 0: the chart looks it up, or derives it from `nodes` for a new cluster.
 # Argo CD and `helm template` can't look it up: set it before you change `nodes`.
 founders: 0
+# Whether the founders may found a new cluster on empty volumes: allowed or never. auto: never from the first upgrade that finds a ready pod.
+# Argo CD and `helm template` can't look that up: set never once the cluster has formed.
+founding: auto
 # The number of nodes in each pod, each of which uses one core. Give `resources` a core and at least 1Gi for each. It can't be lowered.
 shards: 1
 

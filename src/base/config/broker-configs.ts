@@ -17,6 +17,7 @@ import {
 } from './definition.ts'
 import { MEMORY_BUDGET_BYTES_MIN } from '../memory-budget.ts'
 import { balanceConfigs } from './balance-configs.ts'
+import { foundingConfigs } from './founding-configs.ts'
 import { tlsConfigs } from './tls-configs.ts'
 import { authenticationConfigs } from './authentication-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
@@ -404,6 +405,7 @@ export const brokerConfigs = {
       '(controlled shutdown). With 0, the node stops immediately. The stop timeout of the process supervisor must be at ' +
       'least 5 s longer than chronik.stop.wait.ms.',
   }),
+  ...foundingConfigs,
   'chronik.cluster.encryption': enumConfig({
     default: 'auto',
     values: ['auto', 'accepted', 'preferred', 'required'],

@@ -180,6 +180,21 @@ node  state    leads  replicas  rack  kafka           raft            http      
     }
   })
 
+  test('warns about founders that could form a second cluster beside the other nodes', async () => {
+    for (const [founders, warning] of [
+      [[3, 3, 3], undefined],
+      [[2, undefined, undefined], undefined],
+      [[2, 2, undefined], 'node 1, node 2'],
+      [[1, undefined, undefined], 'node 1'],
+    ] as const) {
+      for (const [i, count] of founders.entries()) {
+        const { founders: _, ...node } = one.nodes[i]!
+        one.nodes[i] = { ...node, ...(count !== undefined && { founders: count }) }
+      }
+      assert.equal(/^warning +(.*) would found a second cluster/m.exec((await run('status')).out)?.[1], warning)
+    }
+  })
+
   test('lists the partitions of all topics or of one', async () => {
     one.addTopic('b', {}).addTopic('a', { leader: null, highWatermark: null, isr: [2] })
     const all = (await run('status --partitions')).out

@@ -17,6 +17,7 @@ export function clusterText(status: ClusterStatus): string {
     ...troubleRows(status.nodes),
     ...healthRows(status.nodes),
     ...damageRows(status.nodes),
+    ...foundingRow(status.nodes),
     ['seen by', `node ${status.nodeId}`],
     ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
   ]
@@ -74,6 +75,23 @@ function encryptionRow(nodes: readonly NodeStatus[]): [string, string][] {
   if (open.length === 0) return [['encryption', 'between nodes']]
   const names = open.map(({ nodeId }) => `node ${nodeId}`).join(', ')
   return [['encryption', open.length === others.length ? 'not between nodes' : `not with ${names}`]]
+}
+
+/** Warns if the founders could form a second cluster among themselves, while other machines hold the first one. */
+function foundingRow(nodes: readonly NodeStatus[]): [string, string][] {
+  const able = nodes.filter(({ founders }) => founders !== undefined)
+  const machines = byMachine(nodes).length
+  const names = able
+    .filter(({ founders }) => founders! <= able.length && founders! < machines)
+    .map(({ nodeId }) => `node ${nodeId}`)
+    .join(', ')
+  if (names === '') return []
+  return [
+    [
+      'warning',
+      `${names} would found a second cluster on an empty data directory while the other nodes are down: set chronik.founding=never`,
+    ],
+  ]
 }
 
 /** One row for each node that the responding node cannot reach, with the reason. */

@@ -51,10 +51,12 @@ export async function resolveNodeIdentity(
   const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
   const hasGrown = (file?.list.members.length ?? 1) > 1
   const hasOtherMachines = (file?.list.members.length ?? 1) > (asked.shard?.count ?? 1)
-  if (hasOtherMachines && cluster !== undefined && cluster.join === undefined && isSoleFounder(cluster)) {
+  const isGuarded =
+    asked.config?.['chronik.founding'] === 'never' || Boolean(asked.config?.['chronik.founding.marker.file'])
+  if (hasOtherMachines && !isGuarded && cluster !== undefined && cluster.join === undefined && isSoleFounder(cluster)) {
     env.log.warn(
       'this node would found a new cluster if its data directory were ever empty while the other members are down: ' +
-        'add --join with the Raft address of another member',
+        'set chronik.founding=never, and add --join with the Raft address of another member',
       { event: 'node' },
     )
   }

@@ -196,8 +196,9 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   ),
   // Use placeholder bodies, because `commands.ts` covers the controller commands themselves.
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
-  exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0 }),
-  ['rpc BUILD with a replica limit', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 87_381 })[1]],
+  exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0, founders: 0 }),
+  ['rpc BUILD with a replica limit', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 87_381, founders: 0 })[1]],
+  ['rpc BUILD of a founder', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0, founders: 3 })[1]],
   exchange(HEALTH_REPORT_RPC, null, {
     signals: { 'disk-reads': 4000, flapping: 1 },
     urgency: 4,

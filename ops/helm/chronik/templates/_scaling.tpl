@@ -22,6 +22,14 @@
 {{ .Values.founders | default (include "chronik.recordedFounders" .) | default (min $odd 7) }}
 {{- end }}
 
+{{/* The value of chronik.founding. A pod reads it when it starts, so a change restarts none. */}}
+{{- define "chronik.founding" -}}
+{{- $isReady := dig "status" "readyReplicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) -}}
+{{- $before := dig "data" "founding" "allowed" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-nodes" .Release.Name)) -}}
+{{- $given := .Values.founding | default "auto" -}}
+{{ if ne $given "auto" }}{{ $given }}{{ else if $isReady }}never{{ else }}{{ $before }}{{ end }}
+{{- end }}
+
 {{/* Whether the pods have a Raft listener. A single open node has none if its cluster secret may not exist. */}}
 {{- define "chronik.isScalable" -}}
 {{- $createsSecret := and (eq .Values.secrets "helm") (include "chronik.canLookUp" .) -}}

@@ -29,6 +29,7 @@ metadata:
   name: {{ .Release.Name }}-nodes
   labels: {{- include "chronik.labels" . | nindent 4 }}
 data:
+  founding: {{ include "chronik.founding" . }}
   join: {{ join ":9192," $seeds }}:9192
   http: {{ $scheme }}{{ join (printf ":6092,%s" $scheme) (prepend $seeds "127.0.0.1") }}:6092
   {{- range $node, $file := include "chronik.nodeFiles" . | fromJsonArray }}

@@ -141,6 +141,12 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             {{- end }}
+            - name: CHRONIK_FOUNDING
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ .Release.Name }}-nodes
+                  key: founding
+                  optional: true
             {{- if $scalable }}
             - name: FOUNDERS
               valueFrom:

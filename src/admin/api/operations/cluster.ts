@@ -126,6 +126,11 @@ const node = namedSchema(
         'if the two are not connected.',
       z.optional(z.boolean()),
     ),
+    founders: withDescription(
+      'The number of founders with which the node would found a new cluster on an empty data directory; absent if it would not, ' +
+        'is down, or runs a version that does not report this.',
+      z.optional(z.int()),
+    ),
     trouble: withDescription(
       'A human-readable reason why the responding node cannot reach this node; absent if this node is reachable or is the responding node.',
       z.optional(z.string()),

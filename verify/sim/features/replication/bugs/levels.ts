@@ -19,6 +19,7 @@ export const FEATURE_LEVEL_BUGS: readonly Bug[] = [
         version: VERSION,
         lastCall: 0,
         replicasMax: 0,
+        founders: 0,
         knownSinceMs: 0,
       })),
   },
