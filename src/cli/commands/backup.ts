@@ -24,6 +24,7 @@ import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } f
 import { serveMetrics } from '../metrics-listener.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { backupDeleteCommand } from './backup-delete.ts'
+import { backupDrillCommand } from './backup-drill.ts'
 import { backupListCommand } from './backup-list.ts'
 import { backupVerifyCommand } from './backup-verify.ts'
 
@@ -68,6 +69,7 @@ export function command(world: () => BackupCliContext = realBackupCliContext): C
     .action((given: Given) => run(world(), given))
   return backup
     .addCommand(backupVerifyCommand(world))
+    .addCommand(backupDrillCommand(world))
     .addCommand(backupListCommand(world))
     .addCommand(backupDeleteCommand(world))
 }

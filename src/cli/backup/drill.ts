@@ -1,0 +1,146 @@
+// Restores topics of a backup into a temporary node in this process, and checks them.
+
+import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
+import type { StaleItem } from '../../backup/stale-items.ts'
+import { Failure } from '../../base/failure.ts'
+import { parseAddresses } from '../../base/parse-options.ts'
+import { Cluster } from '../../client/cluster.ts'
+import { isTopicIncludedInBackup } from '../../controller/internal-topics.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
+import { checkRestored } from '../../restore/check-restored.ts'
+import { readBackedUpGroupOffsets } from '../../restore/group-offsets.ts'
+import { type RestorePlan, RestoreRefused } from '../../restore/restore-plan.ts'
+import { RestoreEnded, RestoreIncomplete, RestoreRun } from '../../restore/restore-run.ts'
+import { Chronik } from '../../server/chronik.ts'
+import { bytesText } from '../terminal/amounts.ts'
+import type { BackupCliContext } from './backup-options.ts'
+
+export interface DrillOptions {
+  readonly store: Pick<ObjectStore, 'get' | 'list'>
+  readonly backup: PointInTimeBackupView
+  /** Undefined restores all. */
+  readonly topics: readonly string[] | undefined
+}
+
+export interface DrillResult {
+  /** What was restored and compared with the backup. */
+  readonly topics: number
+  readonly partitions: number
+  readonly records: number
+  readonly bytes: number
+  readonly groups: number
+  readonly abortedTransactions: number
+  readonly restoreMs: number
+  /** The stale parts of the backup that concern the chosen topics. */
+  readonly stale: readonly StaleItem[]
+  readonly problems: readonly string[]
+}
+
+/** The node has no object store and no warehouse, and reads no config from the environment, so it can reach neither of production's. */
+const NODE_CONFIG = {
+  'auto.create.topics.enable': 'false',
+  'offsets.topic.num.partitions': '1',
+  // The check must see what the backup holds, so nothing is compacted.
+  'log.cleaner.backoff.ms': String(2 ** 31 - 1),
+}
+const TOPIC_CONFIGS = { 'retention.ms': '-1', 'retention.bytes': '-1', 'min.insync.replicas': '1' }
+/** The space for the journal, the indexes and the node's reserve. Without it, the restore would wait for ever. */
+const SPARE_BYTES = 2 ** 30
+
+/** Deletes the node's data in the end. Throws Failure, ObjectStoreError and the client's errors. */
+export async function runDrill(world: BackupCliContext, options: DrillOptions): Promise<DrillResult> {
+  const ending = new AbortController()
+  const off = world.onStop(() => ending.abort())
+  // Other users of this machine must not read the restored records.
+  const user = { name: 'drill', password: Buffer.from(world.env.random.bytes(24)).toString('hex') }
+  const listeners = [{ name: 'DRILL', securityProtocol: 'SASL_PLAINTEXT', host: '127.0.0.1', port: 0 } as const]
+  let node: Chronik | undefined
+  let cluster: Cluster | undefined
+  try {
+    node = await Chronik.start({ listeners, firstUser: user, config: NODE_CONFIG })
+    const login = { mechanism: 'SCRAM-SHA-512', user: user.name, password: user.password } as const
+    cluster = new Cluster(world.env, { bootstrap: parseAddresses(node.bootstrap, 'the temporary node'), login })
+    return await restoreAndCheck(world, options, { cluster, dataDir: node.dataDir, signal: ending.signal })
+  } catch (error) {
+    if (error instanceof RestoreRefused)
+      throw new Failure(`the drill restored nothing:\n${error.message}`, { cause: error })
+    if (error instanceof RestoreEnded) throw new Failure('the drill was interrupted', { cause: error })
+    throw error
+  } finally {
+    cluster?.close()
+    await node?.stop()
+    off()
+  }
+}
+
+async function restoreAndCheck(
+  { storeEnv: env }: BackupCliContext,
+  { store, backup, topics: chosen }: DrillOptions,
+  { cluster, dataDir, signal }: { readonly cluster: Cluster; readonly dataDir: string; readonly signal: AbortSignal },
+): Promise<DrillResult> {
+  const throwIfEnded = (): void => {
+    if (signal.aborted) throw new RestoreEnded('the drill was interrupted')
+  }
+  // Always name the topics, because a full restore would apply production's cluster-wide configs to the node.
+  const topics =
+    chosen ?? [...(await backup.metadata()).topics.values()].filter(isTopicIncludedInBackup).map(({ name }) => name)
+  if (topics.length === 0) throw new Failure('the backup has no topics')
+  const startedMs = env.clock.monotonicMs()
+  const restore = new RestoreRun({
+    env,
+    cluster,
+    store: readOnly(store),
+    backup,
+    sealer: undefined,
+    topics,
+    topicConfigs: TOPIC_CONFIGS,
+  })
+  signal.addEventListener('abort', () => restore.end())
+  throwIfEnded()
+  const plan = await restore.plan()
+  const neededBytes = plan.missing.reduce(
+    (sum, { formerId }) => sum + (plan.bytes.byTopic.get(formerId) ?? 0),
+    SPARE_BYTES,
+  )
+  const freeBytes = await env.disk.freeBytes(dataDir)
+  if (freeBytes < neededBytes) {
+    throw new Failure(
+      `the drill needs ${bytesText(neededBytes)} in ${dataDir}, which has ${bytesText(freeBytes)}: choose topics with --topic, or set TMPDIR`,
+    )
+  }
+  const { restored, failures } = await restore.run(plan).then(
+    (whole) => ({ restored: whole, failures: [] }),
+    (error: unknown) => {
+      if (error instanceof RestoreIncomplete) return error
+      throw error
+    },
+  )
+  const restoreMs = Math.round(env.clock.monotonicMs() - startedMs)
+  const failed = new Set(failures.map(({ what }) => what))
+  const complete = plan.missing.filter(({ name }) => !failed.has(`topic ${name}`))
+  const { records, problems } = await checkRestored({ cluster, store, backup, throwIfEnded }, complete)
+  const { partitions, bytes, groups, aborted } = restored
+  return {
+    topics: restored.topics,
+    partitions,
+    records,
+    bytes,
+    groups,
+    abortedTransactions: aborted.length,
+    restoreMs,
+    stale: chosen === undefined ? plan.stale : await staleAmong(backup, plan),
+    problems: [...failures.map(({ what, error }) => `${what}: ${error.message}`), ...problems],
+  }
+}
+
+async function staleAmong(backup: PointInTimeBackupView, { stale, missing }: RestorePlan): Promise<StaleItem[]> {
+  const names = { topic: new Set(missing.map(({ name }) => name)), group: new Set<string>() }
+  for await (const { group } of readBackedUpGroupOffsets(backup, missing)) names.group.add(group)
+  return stale.filter((item) => !('name' in item) || names[item.kind].has(item.name))
+}
+
+function readOnly(store: Pick<ObjectStore, 'get' | 'list'>): ObjectStore {
+  const refuse = (): Promise<never> =>
+    Promise.reject(new ObjectStoreError('refused', 'a drill never writes to the backup store'))
+  return { get: (...args) => store.get(...args), list: (...args) => store.list(...args), put: refuse, delete: refuse }
+}

@@ -1,0 +1,135 @@
+// Compares restored topics with the backup, record by record, as a consumer reads them. Nothing may write to them or clean them meanwhile.
+
+import { type PartitionRecordRanges, type PointInTimeBackupView, readRange } from '../backup/open-backup.ts'
+import { crc32c } from '../base/crc32c.ts'
+import { fetchAllGroupOffsets } from '../client/admin/all-offsets.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
+import { fetchFromLeader } from '../client/consumer/leader-fetch.ts'
+import type { ObjectStore } from '../objects/object-store.ts'
+import { completeBatchSizeAt, isControlAt, nextOffsetAt } from '../records/batch-header.ts'
+import { BadBatchError, recordsOf } from '../records/read.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
+import { readBackedUpGroupOffsets } from './group-offsets.ts'
+
+export interface RestoreCheckOptions {
+  readonly cluster: Cluster
+  readonly store: Pick<ObjectStore, 'get'>
+  readonly backup: Pick<PointInTimeBackupView, 'pieces' | 'committedOffsets'>
+  /** Called often, so that the caller can interrupt the check. */
+  readonly throwIfEnded: () => void
+}
+
+export interface RestoreCheck {
+  readonly records: number
+  readonly problems: readonly string[]
+}
+
+/** A checksum of the records and markers of one partition. It leaves out the producer ids, which a restore changes. */
+class LogDigest {
+  readonly ranges: PartitionRecordRanges
+  records = 0
+  crc = 0
+  problem: string | undefined
+
+  constructor(ranges: PartitionRecordRanges) {
+    this.ranges = ranges
+  }
+
+  /** Adds the records from `from` to `to`. Returns the offset after the last complete batch. */
+  add(bytes: Uint8Array, from: number, to: number): number {
+    let next = from
+    for (let at = 0, size; (size = completeBatchSizeAt(bytes, at)) !== undefined; at += size) {
+      next = nextOffsetAt(bytes, at)
+      try {
+        for (const { offset, timestampMs, key, value, headers } of recordsOf(bytes, at)) {
+          if (offset < Math.max(from, this.ranges.logStart) || offset >= to) continue
+          if (!isControlAt(bytes, at)) this.records += 1
+          const parts = [key, value, ...headers.flatMap((header) => [Buffer.from(header.key), header.value])]
+          const shape = Buffer.from([offset, timestampMs, ...parts.map((part) => part?.length)].join())
+          for (const part of [shape, ...parts]) if (part !== null) this.crc = crc32c(part, this.crc)
+        }
+      } catch (error) {
+        if (!(error instanceof BadBatchError)) throw error
+        this.problem ??= `the batch before offset ${next} can't be decoded: ${error.message}`
+      }
+    }
+    return next
+  }
+}
+
+/** Throws ObjectStoreError, KafkaError, RequestError. */
+export async function checkRestored(
+  options: RestoreCheckOptions,
+  topics: readonly TopicToRestore[],
+): Promise<RestoreCheck> {
+  const { cluster, backup, throwIfEnded } = options
+  const names = new Map(topics.map(({ formerId, name }) => [formerId, name]))
+  const partitions = await backup.pieces(new Set(names.keys()))
+  const problems: string[] = []
+  let records = 0
+  for (const wanted of await digestBackup(options, [...partitions.values()])) {
+    const { topicId, partition, logStart, next } = wanted.ranges
+    const topic = names.get(topicId)!
+    const found = new LogDigest(wanted.ranges)
+    for (let offset = logStart; offset < next;) {
+      throwIfEnded()
+      const { bytes } = await fetchFromLeader(cluster, { topic, partition, offset }, { isolation: 'read_uncommitted' })
+      const reached = found.add(bytes, offset, next)
+      if (reached <= offset) break
+      offset = reached
+    }
+    records += found.records
+    const difference = `its ${found.records} records differ from the backup's ${wanted.records}`
+    const problem = found.problem ?? wanted.problem ?? (found.crc === wanted.crc ? undefined : difference)
+    if (problem !== undefined) problems.push(`partition ${topic}-${partition}: ${problem}`)
+  }
+  return { records, problems: [...problems, ...(await offsetProblems(options, topics, partitions))] }
+}
+
+/** Reads each object once, because a backup has a piece of every busy partition every few seconds. */
+async function digestBackup(
+  { store, throwIfEnded }: RestoreCheckOptions,
+  partitions: readonly PartitionRecordRanges[],
+): Promise<LogDigest[]> {
+  const digests = partitions.map((ranges) => new LogDigest(ranges))
+  const pieces = digests.flatMap((digest) => digest.ranges.pieces.map((piece) => ({ ...piece, digest })))
+  const byObject = Map.groupBy(pieces, ({ object }) => object)
+  for (const object of [...byObject.keys()].sort()) {
+    throwIfEnded()
+    const some = byObject.get(object)!
+    const start = some.reduce((min, { at }) => Math.min(min, at), Infinity)
+    const end = some.reduce((max, { at, bytes }) => Math.max(max, at + bytes), 0)
+    const content = await readRange(store, object, { from: start, to: end })
+    for (const { digest, at, bytes, from, to } of some)
+      digest.add(content.subarray(at - start, at - start + bytes), from, to)
+  }
+  return digests
+}
+
+async function offsetProblems(
+  { cluster, backup }: RestoreCheckOptions,
+  topics: readonly TopicToRestore[],
+  ranges: ReadonlyMap<string, PartitionRecordRanges>,
+): Promise<string[]> {
+  const ids = new Map(topics.map(({ name, formerId }) => [name, formerId]))
+  const groups = new Map((await fetchAllGroupOffsets(cluster)).map((one) => [one.group, one.topics]))
+  const problems: string[] = []
+  for await (const { group, topic, partitions } of readBackedUpGroupOffsets(backup, topics)) {
+    const restored = new Map(
+      groups
+        .get(group)
+        ?.find(({ name }) => name === topic)
+        ?.partitions.map((one) => [one.partition, one.offset]),
+    )
+    for (const { partition, offset } of partitions) {
+      const wanted = Math.min(offset, ranges.get(fetchPositionKey({ topicId: ids.get(topic)!, partition }))?.next ?? 0)
+      const found = restored.get(partition)
+      if (found !== wanted)
+        problems.push(
+          `group ${group}: its offset in ${topic}-${partition} is ${found ?? 'missing'} instead of ${wanted}`,
+        )
+    }
+  }
+  return problems
+}
