@@ -85,6 +85,8 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'retired-id-forgotten': from(8, 'id-reused'),
     'unchecked-batch-appended': from(8, 'invalid-id-stored'),
     'backup-offsets-ahead': from(8, 'restore-differs'),
+    'stale-partition-unnamed': from(1, 'backup-lost'),
+    'safe-offsets-pass-stale-partition': from(1, 'restore-differs'),
     'restore-leaves-transactions-open': from(1, 'restore-differs'),
     'iceberg-keeps-aborted': from(4, 'table-differs'),
     'iceberg-hides-gap': from(19, 'table-differs'),

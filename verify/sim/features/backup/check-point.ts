@@ -50,7 +50,7 @@ function commitsIn(log: CommittedLog): OffsetCommit[] {
 /** Checks the partitions' offset ranges, and that no consumer group's offset is newer than the records. */
 export function checkPoint(point: BackupPoint, source: SourceHistory): Problem[] {
   const problems: Problem[] = []
-  const lacking = findLacking(point, source, point.upToMs)
+  const lacking = findLacking(point, source, point.upToMs, { excusesStale: true })
   if (lacking !== undefined) {
     problems.push({ name: 'backup-lost', where: `the backup up to ${point.upToMs} ms`, text: lacking })
   }
@@ -63,13 +63,17 @@ export function checkPoint(point: BackupPoint, source: SourceHistory): Problem[]
       problems.push({ name: 'uncommitted', where, text: `the backup ended at ${end} before that was committed` })
     }
   }
-  for (const stored of point.offsets.filter(({ group }) => group.kind === 'consumer')) {
+  const { offsets, safeOffsets } = point
+  for (const stored of [...offsets, ...(safeOffsets ?? [])].filter(({ group }) => group.kind === 'consumer')) {
+    const excusesStale = safeOffsets !== undefined && offsets.includes(stored)
     const where = formatGroupOffset(stored)
     const commits = source.commits.filter((one) => one.offset === stored.offset && formatGroupOffset(one) === where)
     const visibleAtMs = Math.min(...commits.map((one) => one.visibleAtMs))
     // A restored consumer would skip input whose output is not in the backup.
     const fault =
-      visibleAtMs < point.writtenBeforeMs ? findLacking(point, source, visibleAtMs) : 'it was not committed by then'
+      visibleAtMs < point.writtenBeforeMs
+        ? findLacking(point, source, visibleAtMs, { excusesStale })
+        : 'it was not committed by then'
     if (fault !== undefined) {
       problems.push({ name: 'restore-differs', where, text: `the backup has offset ${stored.offset}, but ${fault}` })
     }
@@ -91,8 +95,14 @@ export function checkCaughtUp(point: BackupPoint, source: SourceHistory, sinceMs
 }
 
 /** Describes a partition of which the backup lacks records that were committed before this time. */
-function findLacking({ partitions }: BackupPoint, { logs }: SourceHistory, ms: number): string | undefined {
+function findLacking(
+  { partitions }: BackupPoint,
+  { logs }: SourceHistory,
+  untilMs: number,
+  { excusesStale = false } = {},
+): string | undefined {
   for (const [name, log] of logs) {
+    const ms = excusesStale ? Math.min(untilMs, partitions.get(name)?.staleMs ?? Infinity) : untilMs
     const [end, wanted] = [partitions.get(name)?.end ?? 0, log.endBefore(ms)]
     if (end < wanted) return `${name} ends at ${end} in the backup, and had reached ${wanted} at ${ms.toFixed(1)} ms`
   }

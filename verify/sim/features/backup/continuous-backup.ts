@@ -12,6 +12,7 @@ import { BACKUP_NAME, backupStoreOf } from './store.ts'
 /** How long a backup that was told to stop may take before it is killed. */
 const STOP_MS_MAX = 1_000
 const RETRY_MS = 200
+const GIVE_UP_MS = 1_000
 /** A fetch of the backup waits for a second, so a shorter run copies little but group offsets. A run of three seconds writes a chunk. */
 const LIFETIMES_MS: readonly (readonly [number, number])[] = [
   [50, 1_000],
@@ -66,6 +67,12 @@ export class ContinuousBackup {
     }
   }
 
+  /** Runs `chronik backup --once` while it finds no leader for this topic, so that it gives up on it. */
+  async onceWithout(topic: string): Promise<void> {
+    const outcome = await this.#start({ isNewBase: false, unreadable: topic }, (run) => run.once()).outcome
+    this.#world.note(`backup --once without ${topic}: ${describeOutcome(outcome)}`)
+  }
+
   async #end(process: BackupProcess, how: 'stop' | 'kill'): Promise<void> {
     const world = this.#world
     if (how === 'stop') {
@@ -80,13 +87,19 @@ export class ContinuousBackup {
     this.stoppedAtMs.push(Math.floor(SIM_EPOCH_MS + world.nowMs))
   }
 
-  #start({ isNewBase }: { readonly isNewBase: boolean }, body: (run: BackupRun) => Promise<void>): BackupProcess {
+  #start(
+    { isNewBase, unreadable }: { readonly isNewBase: boolean; readonly unreadable?: string },
+    body: (run: BackupRun) => Promise<void>,
+  ): BackupProcess {
     const world = this.#world
     const host = `backup.${++this.#processes}`
     let run!: BackupRun
     world.note(`${host} starts${isNewBase ? ' with --new-base' : ''}`)
     const command = runCommand(world, { host, cluster: world.cluster }, (cluster, env) => {
+      const leaderOf = cluster.leaderOf.bind(cluster)
+      cluster.leaderOf = (topic, partition) => (topic === unreadable ? undefined : leaderOf(topic, partition))
       run = new BackupRun({
+        ...(unreadable !== undefined && { fetchTimeoutMs: GIVE_UP_MS }),
         env,
         cluster,
         isNewBase,

@@ -31,6 +31,7 @@ export const backup: Feature = {
     'backups killed',
     'backup points checked',
     'backed-up offsets checked',
+    'offsets ahead of a stale topic',
     'restores of an earlier point',
     'restores of the last point',
     'restores resumed',
@@ -87,9 +88,22 @@ class BackupScenario implements FeatureHooks {
     const source = readSourceHistory(world, this.#logs)
     for (const atMs of stoppedAtMs) this.#checkPoint(await readBackupPoint(world, atMs), source, startOffsets)
     if (world.problems.length > 0) return
-    const caughtUp = this.#catchUp(startOffsets)
+    const caughtUp = this.#withStaleTopic(source).then(() => this.#catchUp(startOffsets))
     if (chance.chance(0.3)) return caughtUp.then(() => this.#restore(undefined))
     await Promise.all([caughtUp, this.#restore(chance.pick(stoppedAtMs))])
+  }
+
+  /** In some seeds, a run can't read one topic. It must back up the others, and claim nothing for that one. */
+  async #withStaleTopic({ logs }: SourceHistory): Promise<void> {
+    const world = this.#world
+    const chance = world.simulation.chance.split('stale topic')
+    const { partitions } = await readBackupPoint(world, undefined)
+    const behind = [...partitions].filter(([where, { end }]) => end < logs.get(where)!.endBefore(Infinity))
+    if (behind.length === 0 || chance.chance(0.5)) return
+    await this.#backup.onceWithout(chance.pick(behind)[1].topic)
+    const [point, startOffsets] = [await readBackupPoint(world, undefined), await this.#readShareStartOffsets()]
+    this.#checkPoint(point, readSourceHistory(world, this.#logs), startOffsets)
+    if (point.safeOffsets !== undefined) world.count('offsets ahead of a stale topic')
   }
 
   /** Runs `chronik backup --once`, after which the backup must hold everything that was committed before. */

@@ -22,6 +22,8 @@ export interface BackedUpPartition extends SimTopicPartition {
   readonly isCompacted: boolean
   readonly start: number
   readonly end: number
+  /** Set if the backup names the partition as stale: it claims only the records that were acknowledged before this time. */
+  readonly staleMs?: number | undefined
 }
 
 export interface BackedUpOffset extends SimTopicPartition {
@@ -31,13 +33,15 @@ export interface BackedUpOffset extends SimTopicPartition {
 
 /** What the backup's index says. Times are simulated time. */
 export interface BackupPoint {
-  /** The backup claims to have every record that was acknowledged before this time. */
+  /** The backup claims to have every record that was acknowledged before this time, except in stale partitions. */
   readonly upToMs: number
   /** Nothing in it is as new as this time. */
   readonly writtenBeforeMs: number
   /** By `formatTopicPartition`. */
   readonly partitions: ReadonlyMap<string, BackedUpPartition>
+  /** What a restore takes, and what it takes with `--safe-offsets` if that differs. */
   readonly offsets: readonly BackedUpOffset[]
+  readonly safeOffsets?: readonly BackedUpOffset[] | undefined
 }
 
 /** Reads the point that a restore with `--at` this wall-clock time would choose, bypassing the network and the store's faults. */
@@ -53,9 +57,22 @@ export async function readBackupPoint(world: World, atMs: number | undefined): P
     topic.partitions.map(({ index: partition }): BackedUpPartition => {
       const { logStart = 0, next = 0 } = pieces.get(fetchPositionKey({ topicId: topic.id, partition })) ?? {}
       const isCompacted = topic.configs.get('cleanup.policy') === 'compact'
-      return { topic: topic.name, partition, isCompacted, start: logStart, end: next }
+      const stale = view.staleness.partitions.find((one) => one.topicId === topic.id && one.partition === partition)
+      const staleMs = stale && stale.upToMs - SIM_EPOCH_MS
+      return { topic: topic.name, partition, isCompacted, start: logStart, end: next, staleMs }
     }),
   )
+  return {
+    upToMs: view.recordsUpToMs - SIM_EPOCH_MS,
+    // The backup's clock has whole milliseconds.
+    writtenBeforeMs: view.atMs - SIM_EPOCH_MS + 1,
+    partitions: new Map(partitions.map((one) => [formatTopicPartition(one), one])),
+    offsets: await offsetsIn(view),
+    safeOffsets: view.areOffsetsAhead ? await offsetsIn(view.withSafeOffsets()) : undefined,
+  }
+}
+
+async function offsetsIn(view: PointInTimeBackupView): Promise<BackedUpOffset[]> {
   const offsets: BackedUpOffset[] = []
   for await (const stored of view.committedOffsets()) {
     const group = { name: stored.group, kind: stored.isShareGroup ? 'share' : 'consumer' } as const
@@ -63,11 +80,5 @@ export async function readBackupPoint(world: World, atMs: number | undefined): P
       offsets.push(...positions.map(({ partition, offset }) => ({ group, topic, partition, offset })))
     }
   }
-  return {
-    upToMs: view.upToMs - SIM_EPOCH_MS,
-    // The backup's clock has whole milliseconds.
-    writtenBeforeMs: view.atMs - SIM_EPOCH_MS + 1,
-    partitions: new Map(partitions.map((one) => [formatTopicPartition(one), one])),
-    offsets,
-  }
+  return offsets
 }
