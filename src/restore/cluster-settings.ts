@@ -79,7 +79,8 @@ export async function restoreSecuritySettings(
   await recordAccess(cluster, settings).catch((error: unknown) => {
     if (!(error instanceof KafkaError || error instanceof ProduceError)) throw error
     leftOut.push(
-      `the record in ${RESTORE_LEDGER_TOPIC} that keeps another restore from bringing back removed users, ACLs and quotas: ${error.message}`,
+      `the record in ${RESTORE_LEDGER_TOPIC} that keeps another restore from bringing back removed users, ` +
+        `ACLs and quotas: ${error.message}`,
     )
   })
   if (settings.delegationTokens.size > 0) leftOut.push('delegation tokens')

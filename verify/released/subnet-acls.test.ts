@@ -160,10 +160,11 @@ test('a restore grants a subnet only what the backed-up cluster granted, and nee
       const run = await newRestoreRun(target, backup)
       return target.settle(run.run(await target.settle(run.plan())), 60_000)
     }
-    const old = await started(true)
+    const old = await started(true, { seed: 2 })
     await assert.rejects(restore(old), /ACLs for subnets need feature level 17/)
     assert.deepEqual(await subnetsOf(old), [])
-    const target = await started(false)
+    // Another seed gives the target a cluster id of its own.
+    const target = await started(false, { seed: 2 })
     const { settings } = await restore(target)
     const later = level === 17 ? [`later ${SUBNET}`] : []
     assert.deepEqual(await subnetsOf(target), [...INACTIVE_ALLOWS, ...DENIES, ...later])

@@ -105,7 +105,8 @@ async function restoreAndCheck(
   const freeBytes = await env.disk.freeBytes(dataDir)
   if (freeBytes < neededBytes) {
     throw new Failure(
-      `the drill needs ${bytesText(neededBytes)} in ${dataDir}, which has ${bytesText(freeBytes)}: choose topics with --topic, or set TMPDIR`,
+      `the drill needs ${bytesText(neededBytes)} in ${dataDir}, which has ${bytesText(freeBytes)}: ` +
+        'choose topics with --topic, or set TMPDIR',
     )
   }
   const { restored, failures } = await restore.run(plan).then(

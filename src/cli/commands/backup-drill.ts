@@ -92,7 +92,8 @@ function textOf(report: DrillReport): string {
     `copy       ${copy} of cluster ${clusterId}`,
     `age        ${timeLeftText(ageMs / 1000)}: up to ${formatTimeToSecond(upToMs)}`,
     `restored   ${bytesText(bytes)} in ${(restoreMs / 1000).toFixed(1)} s`,
-    `checked    ${plural(records, 'record')} in ${plural(partitions, 'partition')} of ${plural(topics, 'topic')}, and the offsets of ${plural(groups, 'group')}`,
+    `checked    ${plural(records, 'record')} in ${plural(partitions, 'partition')} of ${plural(topics, 'topic')}, ` +
+      `and the offsets of ${plural(groups, 'group')}`,
     ...(abortedTransactions === 0 ? [] : [`aborted    ${plural(abortedTransactions, 'open transaction')}`]),
     '',
   ].join('\n')

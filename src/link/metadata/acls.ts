@@ -65,7 +65,8 @@ const ONLY_HERE =
   'it is only in this cluster, and stays in effect; if the source has revoked it, remove it with "chronik acl remove"'
 const REVOKED_SINCE = 'the source has revoked it since it took over from this cluster, so the link removes it here'
 const MAYBE_REVOKED =
-  'it is only in this cluster, and the source may have revoked it since it took over; remove it with "chronik acl remove", or add it to the source'
+  'it is only in this cluster, and the source may have revoked it since it took over; ' +
+  'remove it with "chronik acl remove", or add it to the source'
 const PLACEHOLDER = "it allows nobody, and keeps its resources closed in place of the source's ACLs that are not copied"
 const NO_PLACEHOLDER =
   "neither this placeholder nor the source's ACLs could be added, so its resources may be open to everyone"

@@ -147,7 +147,7 @@ test('consumer groups, share groups and group configs continue in the restored c
   )
 })
 
-test('offsets stay out of the backup while it lacks records that were acknowledged before them', async () => {
+test('offsets wait for the records that were acknowledged before them, and only the latest ones pass a stale partition', async () => {
   const old = await SimCluster.start({ config: SMALL_INTERNAL_TOPICS })
   await old.create('in', { replicas: 3 })
   await old.create('out', { assignments: [[3]] })
@@ -155,10 +155,10 @@ test('offsets stay out of the backup while it lacks records that were acknowledg
   const coordinator = new Coordinator(world.client(), 'g')
   const commit = (offset: number) =>
     old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NON_MEMBER_COMMITTER, 9000))
-  const backedUp = async (): Promise<number | undefined> => {
+  const backedUp = async () => {
     const backup = (await old.settle(world.open()))!
-    const [group] = await old.settle(collectAsync(backup.committedOffsets()))
-    return group?.topics[0]?.partitions[0]?.offset
+    const read = [backup.withSafeOffsets(), backup].map((view) => collectAsync(view.committedOffsets()))
+    return (await old.settle(Promise.all(read))).map(([group]) => group?.topics[0]?.partitions[0]?.offset)
   }
   await commit(1)
   const run = world.backup()
@@ -166,11 +166,13 @@ test('offsets stay out of the backup while it lacks records that were acknowledg
   await old.pass(10_000)
   old.kill(3)
   await commit(2)
-  await old.pass(20_000)
-  assert.equal(await backedUp(), 1)
+  await old.pass(12_000)
+  assert.deepEqual(await backedUp(), [1, 1])
+  await old.pass(15_000)
+  assert.deepEqual(await backedUp(), [1, 2])
   await old.boot(3)
   await old.pass(15_000)
-  assert.equal(await backedUp(), 2)
+  assert.deepEqual(await backedUp(), [2, 2])
   run.end()
   await old.settle(running, 60_000)
 })
