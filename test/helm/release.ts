@@ -41,7 +41,7 @@ export class Release {
 
   /** Reports a pod's readiness, as its kubelet would. */
   async setReady(pod: number, isReady: boolean): Promise<void> {
-    const status = { conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] }
+    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] }
     const patch = ['--subresource=status', '-p', JSON.stringify({ status })]
     await this.#charts.kubectl(['patch', '-n', 'shop', `pod/${this.name}-${pod}`, ...patch])
   }

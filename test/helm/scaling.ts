@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { helmChartDirectory, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
@@ -50,6 +51,8 @@ async function keepsTemplate(release: Release): Promise<void> {
   await release.setReady(4, true)
   await release.refuses(perPodValues(3), /-4 is still a member/)
   assert.equal(await foundingOf(release), 'allowed')
+  const isCounted = async () => (await release.get(`statefulset/${release.name}`, '{.status.readyReplicas}')) === '1'
+  await waitFor('the ready pod', 20_000, isCounted)
   await release.helm('upgrade', perPodValues(5))
   assert.deepEqual([await foundingOf(release), await templateOf(release)], ['never', first])
   await release.setReady(4, false)
