@@ -110,7 +110,13 @@ describe('the linter', () => {
 
   test(`allows I/O, clocks and randomness in ${foldersWithRealIo.join(', ')} and in tests`, () => {
     for (const path of [...foldersWithRealIo.map((at) => `${at}/world.ts`), 'src/storage/world.test.ts']) {
-      assert.ok(!said.some((line) => line.startsWith(path) && line.includes('no-restricted')))
+      const refused = said.filter((line) => line.startsWith(path) && line.includes('no-restricted'))
+      const lines = refused.map((line) => worldLines[Number(line.split(':')[1]) - 1]?.[1])
+      // The environment takes its timers from real-time.ts, because a program that embeds a node may fake the globals.
+      const timers = worldLines
+        .map(([, line]) => line)
+        .filter((line) => /(set|clear)[IT]|performance|Microtask|nextTick/.test(line))
+      assert.deepEqual(new Set(lines), new Set(path.startsWith('src/env/node') ? timers : []))
     }
   })
 })

@@ -61,7 +61,8 @@ function objectOf<T>(checks: Record<keyof T & string, Check>, required: readonly
   }
 }
 
-const address = objectOf({ host: text, port }, ['host', 'port'])
+/** An entry of `peers` may also serve as an address. */
+const address = objectOf({ nodeId: number, host: text, port }, ['host', 'port'])
 
 const listener = objectOf<ListenerOptions>(
   {
