@@ -8,6 +8,7 @@ import { tryInstall } from '../../harness/install/provide.ts'
 import { reportNotRunnable, whyNoNamespaces } from '../../harness/not-runnable.ts'
 import { installImageTools } from './base.ts'
 import { installDockerCompose } from './compose.ts'
+import { installZooKeeper } from './development/zookeeper.ts'
 import { buildEmulatedRoot, installQemu } from './emulated.ts'
 import { buildImageRoot } from './root.ts'
 
@@ -34,8 +35,10 @@ const why =
   (await installImageTools()) ??
   (isDevelopment ? await tryInstall('java') : ((await installQemu()) ?? (await installDockerCompose())))
 if (why !== undefined) process.exit(reportNotRunnable(why))
-if (isDevelopment) await buildImageRoot({ development: true })
-else {
+if (isDevelopment) {
+  await installZooKeeper()
+  await buildImageRoot({ development: true })
+} else {
   await buildImageRoot()
   await buildImageRoot({ sql: true })
   await buildEmulatedRoot()

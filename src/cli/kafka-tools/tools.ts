@@ -8,11 +8,13 @@ import { realCliContext } from '../real-cli-context.ts'
 import { apiVersionsTool, clusterTool, metadataQuorumTool, readinessTool } from './cluster-tools.ts'
 import { configsTool, storageTool } from './configs.ts'
 import { consoleConsumerTool, consumerGroupsTool } from './consumer.ts'
+import { findBrokersTool } from './find-brokers.ts'
 import { consoleProducerTool } from './producer.ts'
 import { topicsTool } from './topics.ts'
 
 const TOOLS: Readonly<Record<string, (world: CliContext) => Command>> = {
   cub: readinessTool,
+  'find-brokers': findBrokersTool,
   'kafka-broker-api-versions': apiVersionsTool,
   'kafka-cluster': clusterTool,
   'kafka-configs': configsTool,

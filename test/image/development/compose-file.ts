@@ -27,6 +27,8 @@ export interface ComposeFile {
   readonly files?: Readonly<Record<string, string>>
   /** The names of the keystore, the truststore and the password files in /etc/kafka/secrets. The suite makes its own. */
   readonly secrets?: { readonly keystore: string; readonly truststore: string; readonly passwords: readonly string[] }
+  /** The host names of ZooKeeper, if the brokers need it to find each other. */
+  readonly zooKeepers?: readonly string[]
   /** The command of a service that runs Kafka's tools from the same image. */
   readonly init?: readonly string[]
   /** The partition counts of the topics that exist once all services have started. */

@@ -16,6 +16,7 @@ import {
   newDirectory,
   roundTrip,
   startContainer,
+  startZooKeeper,
   STORE_PASSWORD,
   WAIT_MS,
   withAdmin,
@@ -97,6 +98,7 @@ async function checkListener(
 async function runFile(file: ComposeFile): Promise<void> {
   const { volumes: secrets, tls } = await prepareSecrets(file)
   const volumes = { ...secrets, ...mounted(file.files) }
+  if (file.zooKeepers !== undefined) startZooKeeper(file.zooKeepers)
   const services = []
   for (const broker of file.brokers) {
     const { name, hasHostName, environment, command, volume, ports } = broker

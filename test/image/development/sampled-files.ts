@@ -1,5 +1,5 @@
-// The Kafka services of public compose files that were not chosen for their content: the first 17 that a search of GitHub for files
-// named docker-compose.kafka.yml listed, without one that runs Redpanda. Options for the JVM are shortened.
+// The Kafka services of public compose files that were not chosen for their content: the first 20 that a search of GitHub for files
+// named docker-compose.kafka.yml listed, without one that runs Redpanda and one fork. Options for the JVM are shortened.
 
 import {
   COMBINED,
@@ -80,7 +80,7 @@ export const SAMPLED_FILES: readonly ComposeFile[] = [
   },
   {
     source: from('1Fnx/innovatech-backend-cloudnative-eft', '38b4e0dc'),
-    refusal: /needs several brokers, and Chronik does not find them through ZooKeeper/,
+    zooKeepers: ['zookeeper-1', 'zookeeper-2', 'zookeeper-3'],
     brokers: [1, 2, 3].map((id) => ({
       name: `kafka-${id}`,
       hasHostName: true,
@@ -270,6 +270,54 @@ export const SAMPLED_FILES: readonly ComposeFile[] = [
         NUM_PARTITIONS=3 DEFAULT_REPLICATION_FACTOR=1 ${ONE_REPLICA} LOG_RETENTION_HOURS=168 LOG_SEGMENT_BYTES=1073741824
         LOG_RETENTION_CHECK_INTERVAL_MS=300000 MESSAGE_MAX_BYTES=10485760 REPLICA_FETCH_MAX_BYTES=10485760
         AUTO_CREATE_TOPICS_ENABLE=true DELETE_TOPIC_ENABLE=true HEAP_OPTS=-Xmx256M -Xms128M`),
+      },
+    ],
+  },
+  {
+    source: from('ALFACW/pedidos360', '7114317c'),
+    zooKeepers: ['zookeeper1', 'zookeeper2', 'zookeeper3'],
+    init: [
+      '/bin/bash',
+      '-c',
+      `all=kafka1:29092,kafka2:29092,kafka3:29092
+        until [ "$(kafka-broker-api-versions --bootstrap-server $all 2>/dev/null | grep -c id:)" -ge 3 ]; do sleep 3; done
+        kafka-topics --bootstrap-server $all --create --if-not-exists --topic pedidos360.intentos-pago.DLT --partitions 3 \\
+          --replication-factor 3 --config retention.ms=1209600000`,
+    ],
+    topics: { 'pedidos360.intentos-pago.DLT': 3 },
+    // The file takes the host's address from a variable.
+    brokers: [1, 2, 3].map((id) => ({
+      name: `kafka${id}`,
+      ports: [9091 + id],
+      volume: CONFLUENT_DATA,
+      environment: variables(`BROKER_ID=${id} ZOOKEEPER_CONNECT=zookeeper1:2181,zookeeper2:2181,zookeeper3:2181
+        ${plaintext('PLAINTEXT,PLAINTEXT_HOST')} INTER_BROKER_LISTENER_NAME=PLAINTEXT AUTO_CREATE_TOPICS_ENABLE=false
+        OFFSETS_TOPIC_REPLICATION_FACTOR=3 MIN_INSYNC_REPLICAS=2 HEAP_OPTS=-Xms384m -Xmx384m
+        LISTENERS=PLAINTEXT://0.0.0.0:29092,PLAINTEXT_HOST://0.0.0.0:${9091 + id}
+        ADVERTISED_LISTENERS=PLAINTEXT://kafka${id}:29092,PLAINTEXT_HOST://127.0.0.1:${9091 + id}`),
+    })),
+  },
+  {
+    source: from('ALgosZen/kafka-mini-project', 'd2acddd8'),
+    brokers: [
+      {
+        name: 'broker',
+        environment:
+          variables(`BROKER_ID=1 ZOOKEEPER_CONNECT=zookeeper:32181 ADVERTISED_LISTENERS=PLAINTEXT://broker:9092
+        ${ONE_OFFSETS_REPLICA}`),
+      },
+    ],
+  },
+  {
+    source: from('ASM-MSG/BE', 'cbb29f0e'),
+    brokers: [
+      {
+        name: 'kafka',
+        ports: [9092],
+        volume: CONFLUENT_DATA,
+        environment: variables(`NODE_ID=1 ${COMBINED} CONTROLLER_QUORUM_VOTERS=1@localhost:9093 ${ONE_OFFSETS_REPLICA}
+        LISTENERS=PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093 ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092
+        LOG_DIRS=${CONFLUENT_DATA} HEAP_OPTS=-Xms256m -Xmx256m`),
       },
     ],
   },

@@ -7,7 +7,17 @@ import { describe, test } from 'node:test'
 import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { variables } from './compose-file.ts'
-import { clientOf, mounted, newDirectory, outputOf, roundTrip, startContainer, WAIT_MS, withAdmin } from './world.ts'
+import {
+  clientOf,
+  mounted,
+  newDirectory,
+  outputOf,
+  roundTrip,
+  startContainer,
+  startZooKeeper,
+  WAIT_MS,
+  withAdmin,
+} from './world.ts'
 
 const SERVER = '--bootstrap-server kafka:9092'
 const ADVERTISED = 'ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092'
@@ -81,6 +91,30 @@ describe('the development image', () => {
     const failing = await startContainer({ environment: { PORT_COMMAND: 'docker port x' } })
     assert.equal(await failing.ended, 2)
     assert.match(failing.program.output, /PORT_COMMAND failed/)
+  })
+
+  test('finds brokers through ZooKeeper: a late one joins, and a waiting one can be stopped', async () => {
+    const broker = (id: number, chroot = '') => ({
+      name: `kafka-${id}`,
+      environment: variables(`BROKER_ID=${id} ZOOKEEPER_CONNECT=zookeeper${chroot} DEFAULT_REPLICATION_FACTOR=2
+        ADVERTISED_LISTENERS=PLAINTEXT://kafka-${id}:9092`),
+    })
+    const ofOtherCluster = await startContainer(broker(9, '/other'))
+    startZooKeeper(['zookeeper'])
+    await Promise.all([startNode(broker(1)), startNode(broker(2))])
+    const late = await startNode(broker(3))
+    const { brokers } = await withAdmin(clientOf('kafka-3:9092'), (admin) => admin.describeCluster())
+    assert.deepEqual(
+      brokers.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b),
+      [1, 2, 3],
+    )
+    assert.equal(await ofOtherCluster.signal('SIGTERM'), 143, ofOtherCluster.program.output)
+    const find = ['node', '/opt/chronik/dist/cli/kafka-tools.js', 'find-brokers', '--wait', '1']
+    assert.match((await late.execute(...find, 'zookeeper/third', '1@a:1', '2')).stderr, /fewer than 2 brokers/)
+    assert.match(
+      (await late.execute(...find, 'kafka-1:9092', '1@a:1', '2')).stderr,
+      /ZooKeeper at kafka-1:9092 cannot be used/,
+    )
   })
 
   test('starts from kafka-server-start with overrides', async () => {

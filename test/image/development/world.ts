@@ -1,7 +1,7 @@
 // The development image in the suite's container engine, and KafkaJS as the client on the host.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, afterEach } from 'node:test'
@@ -10,6 +10,7 @@ import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { CertificateAuthority } from '../../../src/env/node/tls/certificate-authority.ts'
 import { type Container, ContainerEngine, type ContainerOptions, publish } from '../container.ts'
 import { buildImageRoot } from '../root.ts'
+import { startZooKeeperServer } from './zookeeper.ts'
 
 // kafkajs occasionally sets a negative timeout, which makes Node warn.
 process.removeAllListeners('warning')
@@ -57,6 +58,13 @@ export async function startContainer(
     running.stack.use(await publish(published, { address: container.address, port: target }))
   }
   return container
+}
+
+/** Starts one ZooKeeper server that has all these host names, until the end of the test. */
+export function startZooKeeper(names: readonly string[]): void {
+  appendFileSync(engine.hostsFile, `10.88.0.1 ${names.join(' ')}\n`)
+  const server = startZooKeeperServer(newDirectory())
+  running.stack.defer(async () => void (await server.kill()))
 }
 
 /** Runs a line with bash in the container, asserts that it succeeds, and returns its standard output. */

@@ -85,7 +85,7 @@ function checkZooKeeperBroker(draft: PropertiesDraft): void {
     )
   }
   draft.problems.add(
-    `${draft.placeOf(replicated)} needs several brokers, and Chronik does not find them through ZooKeeper; ${remedy}`,
+    `${draft.placeOf(replicated)} needs several brokers, and a node does not find them through ZooKeeper; ${remedy}`,
   )
 }
 
