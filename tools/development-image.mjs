@@ -1,6 +1,5 @@
-// Assembles the files that the development image adds to Debian: `development-image.mjs IMAGE` fills IMAGE/development from the layers
-// that image.mjs has written there, and puts the scripts of ops/image/development on the paths of Kafka's images. Plain JavaScript
-// without dependencies, because ops/image/Dockerfile runs it.
+// Assembles the development image's own files: `development-image.mjs TARGET` puts the scripts of ops/image/development on the paths
+// of Kafka's images. Plain JavaScript without dependencies, because ops/image/Dockerfile runs it.
 
 import { chmodSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -53,17 +52,13 @@ const EMPTY_FILES = [
 /** Any user may write to these, for a service that sets `user`. A new volume inherits the mode of its mount point. */
 const WRITABLE = ['/var/lib/chronik', '/var/lib/kafka/data', '/bitnami/kafka', '/kafka', '/etc/kafka']
 
-function main([image]) {
+function main([target]) {
   const inside = (path) => {
-    const whole = join(image, 'development', path)
+    const whole = join(target, path)
     mkdirSync(dirname(whole), { recursive: true })
     return whole
   }
-  const layers = { runtime: ['usr/bin/node', 'usr/share/doc/node'], sql: ['opt'], program: ['opt', 'usr'] }
-  for (const [layer, paths] of Object.entries(layers)) {
-    for (const path of paths)
-      cpSync(join(image, layer, path), inside(path), { recursive: true, verbatimSymlinks: true })
-  }
+  symlinkSync('/opt/chronik/dist/cli/main.js', inside('/usr/bin/chronik'))
   cpSync(join('ops', 'image', 'development'), inside(SCRIPTS), { recursive: true })
   for (const script of readdirSync(inside(SCRIPTS))) {
     chmodSync(inside(`${SCRIPTS}/${script}`), 0o755)

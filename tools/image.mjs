@@ -1,7 +1,7 @@
 // Assembles the container image's files from a built checkout: `image.mjs amd64|arm64 SYSTEM TARGET [SQL]`. SYSTEM is a Debian root for
 // that architecture, which provides the C library. TARGET gets three layers: `runtime`, which rarely changes between versions; `sql`, which
-// is empty unless SQL is `true`; and `program`, which holds the rest. Plain JavaScript without dependencies, because
-// ops/image/Dockerfile runs it.
+// is empty unless SQL is `true`; and `program`, which holds the rest. DuckDB's packages are also left in `duckdb`, for the
+// development image. Plain JavaScript without dependencies, because ops/image/Dockerfile runs it.
 
 import { execFileSync } from 'node:child_process'
 import {
@@ -16,6 +16,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -76,7 +77,8 @@ function main([architecture, system, target, withSql = 'false']) {
   const sql = join(target, 'sql')
   mkdirSync(sql)
   if (withSql === 'true') addSql(sql, { program, system })
-  for (const name of SQL_PACKAGES) rmSync(join(program, PACKAGES, name), { recursive: true })
+  mkdirSync(join(target, 'duckdb', PACKAGES), { recursive: true })
+  for (const name of SQL_PACKAGES) renameSync(join(program, PACKAGES, name), join(target, 'duckdb', PACKAGES, name))
   forgetTimes(target)
 }
 

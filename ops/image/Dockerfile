@@ -10,7 +10,7 @@ ARG DEBIAN=docker.io/library/debian:trixie-slim
 # This stage has the platform that the image is for. Nothing runs in it, so a build for another processor needs no emulator.
 FROM ${BASE} AS system
 
-FROM --platform=${BUILDPLATFORM} ${BASE} AS compiled
+FROM --platform=${BUILDPLATFORM} ${BASE} AS build
 WORKDIR /build
 # The packages are installed before the sources come, so that a change of those keeps them. There is nothing to prepare yet;
 # the second COPY brings that script back.
@@ -18,16 +18,21 @@ COPY package.json package-lock.json .npmrc ./
 RUN npm pkg delete scripts.prepare && npm ci
 COPY . .
 RUN node tools/run.mjs build
-
-FROM compiled AS development-build
 ARG TARGETARCH
-RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image true && node tools/development-image.mjs /image
+# With true, the image can run SQL queries and the Iceberg writer: it gets DuckDB (100 MB) and a shell.
+ARG SQL=false
+RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image ${SQL}
+RUN node tools/development-image.mjs /image/development
 
 FROM ${DEBIAN} AS development
 # What health checks and start scripts call. As in Confluent's image, sh is bash: scripts use /dev/tcp, and variables have hyphens.
 RUN apt-get update && apt-get install --yes --no-install-recommends curl libstdc++6 net-tools netcat-openbsd procps \
     && rm -rf /var/lib/apt/lists/* && ln -sf bash /usr/bin/sh
-COPY --from=development-build /image/development /
+COPY --from=build /image/runtime/usr/bin/node /usr/bin/node
+COPY --from=build /image/runtime/usr/share/doc/node /usr/share/doc/node
+COPY --from=build /image/duckdb /
+COPY --from=build /image/program/opt /opt
+COPY --from=build /image/development /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     KAFKA_HOME=/opt/kafka \
     CHRONIK_KAFKA_ENV=true \
@@ -39,12 +44,7 @@ VOLUME /var/lib/chronik
 EXPOSE 9092 6092
 CMD ["/etc/kafka/docker/run"]
 
-FROM compiled AS build
-ARG TARGETARCH
-# With true, the image can run SQL queries and the Iceberg writer: it gets DuckDB (100 MB) and a shell.
-ARG SQL=false
-RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image ${SQL}
-
+# The production image is the last stage, which makes it the default target.
 FROM scratch
 COPY --from=build /image/runtime /
 COPY --from=build /image/sql /
