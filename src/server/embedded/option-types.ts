@@ -2,6 +2,7 @@
 
 import { nearestName } from '../../base/nearest.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
+import { SCRAM_MECHANISMS } from '../../security/sasl/scram-credential.ts'
 import { SECURITY_PROTOCOLS } from '../../security/security-protocol.ts'
 import { type ChronikOptions, type ListenerOptions, OptionsError } from '../options.ts'
 
@@ -35,6 +36,11 @@ const arrayOf =
 const configs: Check = (value, path, warnings) => {
   plainObject(value, path, warnings)
   for (const [name, one] of Object.entries(value as object)) scalar(one, `${path} ${name}`, warnings)
+}
+
+const textConfigs: Check = (value, path, warnings) => {
+  plainObject(value, path, warnings)
+  for (const [name, one] of Object.entries(value as object)) anyText(one, `${path} ${name}`, warnings)
 }
 
 /** What to use in place of options that other embedded brokers have. */
@@ -72,6 +78,7 @@ const listener = objectOf<ListenerOptions>(
     port,
     advertisedHost: text,
     advertisedPort: port,
+    plainUsers: arrayOf(objectOf({ user: text, password: anyText }, ['user', 'password'])),
   },
   ['name', 'host', 'port'],
 )
@@ -103,6 +110,20 @@ const options = objectOf<ChronikOptions>({
   httpEncryption: oneOf('offered', 'required'),
   httpMetrics: oneOf('all', 'rights'),
   firstUser: objectOf({ name: anyText, password: anyText }, ['name', 'password']),
+  initialUsers: arrayOf(
+    objectOf({ name: text, password: anyText, mechanism: oneOf(...Object.keys(SCRAM_MECHANISMS)) }, [
+      'name',
+      'password',
+    ]),
+  ),
+  initialTopics: arrayOf(
+    objectOf({ name: text, partitions: number, replicationFactor: number, configs: textConfigs }, [
+      'name',
+      'partitions',
+      'replicationFactor',
+      'configs',
+    ]),
+  ),
   chaosReportsDir: text,
   config: configs,
   onReadiness: where('a function', (value) => typeof value === 'function'),
