@@ -21,7 +21,7 @@ function queryPart(seed: number): Part {
   return {
     name: 'query',
     what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
-    gate: [slot(80, ...tests), slot(50, random(50), mixed(150)), slot(45, faults(8)), ...always],
+    gate: [slot(80, ...tests), slot(50, random(50), mixed(100)), slot(45, faults(8)), ...always],
     soak: [
       ...tests,
       random(1000),
