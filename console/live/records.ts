@@ -25,6 +25,9 @@ export interface RecordSearch extends Readonly<Record<(typeof RECORD_FILTERS)[nu
   /** How to decode keys. Empty means as text, or with the registry schema whose id the key carries. */
   readonly keyFormat: '' | PrimitiveFormat
   readonly valueFormat: '' | PrimitiveFormat
+  /** The subject and message of Protobuf values that have no schema id. Empty or absent means none, and the first. */
+  readonly valueSchema?: string
+  readonly valueMessage?: string
 }
 
 export interface RecordListState extends ScanCounts {
@@ -209,12 +212,13 @@ export class RecordReader {
   }
 
   #ask(start: Start): Promise<RecordPage> {
-    const { topic: name, isolation, jsonIn, keyFormat, valueFormat } = this.#search
+    const { topic: name, isolation, jsonIn, keyFormat, valueFormat, valueSchema, valueMessage } = this.#search
     const formats = { ...(keyFormat && { keyFormat }), ...(valueFormat && { valueFormat }) }
+    const unframed = valueSchema ? { valueSchema, ...(valueMessage && { valueMessage }) } : {}
     const asked = { name, ...start, ...filtersOf(this.#search), ...(isolation && { isolation }) }
     return this.#api.get(
       '/topics/{name}/records',
-      { ...asked, ...formats, ...(jsonIn && { jsonIn }), decode: 'true' },
+      { ...asked, ...formats, ...unframed, ...(jsonIn && { jsonIn }), decode: 'true' },
       this.#gone.signal,
     )
   }

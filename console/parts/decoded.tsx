@@ -22,7 +22,7 @@ export function SchemaNote(props: { readonly label: string; readonly decoded: Re
             {', '}
           </>
         )}
-        {format ?? (id === undefined ? `GUID ${guid}` : `id ${id}`)}
+        {format ?? (id !== undefined ? `id ${id}` : guid !== undefined ? `GUID ${guid}` : 'no schema id')}
         {message !== undefined && `, message ${message}`}
         {warning !== undefined && `. Warning: ${warning}`}
         {error !== undefined && (

@@ -90,6 +90,20 @@ export function SearchForm(props: {
         )}
         <SerializerFormatSelect part="key" search={search} find={find} />
         <SerializerFormatSelect part="value" search={search} find={find} />
+        <Typed
+          label="Protobuf subject"
+          type="text"
+          value={search.valueSchema ?? ''}
+          done={(valueSchema) => find({ valueSchema })}
+        />
+        {Boolean(search.valueSchema) && (
+          <Typed
+            label="Protobuf message"
+            type="text"
+            value={search.valueMessage ?? ''}
+            done={(valueMessage) => find({ valueMessage })}
+          />
+        )}
       </div>
     </>
   )

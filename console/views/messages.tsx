@@ -44,6 +44,8 @@ export function Messages({ path, query }: ViewProps) {
   const formats = {
     keyFormat: parsePrimitiveFormat(query['keyFormat']),
     valueFormat: parsePrimitiveFormat(query['valueFormat']),
+    valueSchema: query['valueSchema'] ?? '',
+    valueMessage: query['valueMessage'] ?? '',
   }
   const search: RecordSearch = { topic, partition, from: start, at, isolation, jsonIn, ...filters, ...formats }
   const find = (changed: Partial<RecordSearch>): void => changeQuery(['messages', topic], changed)

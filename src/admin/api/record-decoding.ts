@@ -6,6 +6,7 @@ import type { Clock } from '../../env/env.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { AmbiguousSchemaError } from '../../schema-registry/choose-schema.ts'
+import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegisteredSchema } from '../../schema-registry/resolve.ts'
 import {
@@ -14,13 +15,13 @@ import {
   RecordDecoder,
   schemaIdText,
 } from '../../schemas/records/decoder.ts'
-import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { Requester } from '../../security/authorizer.ts'
 import type { ApiContext } from './context.ts'
 import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { RecordJson } from './record-json.ts'
 import type { ScannedRecord } from './record-scan.ts'
+import { requestedUnframedSchema, type UnframedRequest } from './unframed-fields.ts'
 
 type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 
@@ -46,9 +47,10 @@ export class RecordBrowserDecoder {
       readonly requester: Requester
       readonly formats: KeyValueFormats
       readonly useRegistry: boolean
+      readonly unframed: UnframedRequest
     },
   ) {
-    const { topic, requester, formats, useRegistry } = options
+    const { topic, requester, formats, useRegistry, unframed } = options
     this.#formats = formats
     this.#here = here
     this.#topic = topic
@@ -57,7 +59,13 @@ export class RecordBrowserDecoder {
       codecs: registry,
       clock: this.#clock,
       parts: RECORD_PARTS.filter((part) => useRegistry && formats[part] === undefined),
-      resolve: (schemaId, subject) => this.#lookUp(schemaId, registry.resolve({ schemaId, subject }, requester)),
+      resolve: async (schemaId, subject) =>
+        (await this.#lookUp(registry.resolve({ schemaId, subject }, requester))) ??
+        `the registry has no schema with ${schemaIdText(schemaId)}`,
+      unframed: (topicSubject) =>
+        requestedUnframedSchema(unframed, topicSubject, (subject) =>
+          this.#lookUp(registry.resolve({ subject, version: LATEST_VERSION }, requester)),
+        ),
     })
   }
 
@@ -103,15 +111,14 @@ export class RecordBrowserDecoder {
     })
   }
 
-  async #lookUp(
-    schemaId: FramedSchemaId,
-    lookup: Promise<RegisteredSchema | undefined>,
-  ): Promise<RegisteredSchema | string> {
+  async #lookUp(lookup: Promise<RegisteredSchema | undefined>): Promise<RegisteredSchema | string | undefined> {
     try {
-      const found = lookup.then((schema) => schema ?? `the registry has no schema with ${schemaIdText(schemaId)}`)
-      return (
-        (await raceTimeout(this.#here.timers, found, LOOKUP_MS_MAX)) ?? 'the schema registry did not respond in time'
+      const found = await raceTimeout(
+        this.#here.timers,
+        lookup.then((schema) => ({ schema })),
+        LOOKUP_MS_MAX,
       )
+      return found === undefined ? 'the schema registry did not respond in time' : found.schema
     } catch (error) {
       if (error instanceof RegistryError || error instanceof AmbiguousSchemaError) return error.message
       throw error

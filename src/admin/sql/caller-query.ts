@@ -13,6 +13,7 @@ import { apiErrorOfClientError } from '../api/client-errors.ts'
 import type { CallerIdentity, IsAuthorized, OperationInput, OperationResponse } from '../api/operation.ts'
 import type { sqlOperations } from '../api/operations/sql.ts'
 import type { QuotaMeter } from '../api/quota-meter.ts'
+import type { UnframedRequest } from '../api/unframed-fields.ts'
 import { ApiError } from '../errors.ts'
 import { CallerSchemas, type SqlRegistry } from './caller-schemas.ts'
 import { apiErrorOfQueryError, withHttpAdvice } from './query-errors.ts'
@@ -78,7 +79,7 @@ export class CallerQuery {
     }
     const cluster = openClient()
     try {
-      const summary = await runQuery(this.#context(cluster), request, { onRows })
+      const summary = await runQuery(this.#context(cluster, given), request, { onRows })
       // The query may have computed for a long time since its last fetch.
       this.#checkCaller()
       const { rowCount: _, elapsedMs, ...rest } = summary
@@ -96,7 +97,7 @@ export class CallerQuery {
     this.#ended.abort()
   }
 
-  #context(cluster: Cluster): QueryContext {
+  #context(cluster: Cluster, unframed: UnframedRequest): QueryContext {
     const { env, config, processes, metrics } = this.#parts
     const { may, meter } = this.#caller
     const deadline = new Deadline(env.clock, config['chronik.sql.timeout.ms'])
@@ -108,7 +109,7 @@ export class CallerQuery {
         start: (program, confinement) => processes.start(program, confinement),
         availableMemoryBytes: () => Math.max(0, processes.availableMemoryBytes() - reservedBytes),
       },
-      schemas: this.#schemas,
+      schemas: this.#schemas.withUnframed(unframed),
       mayRead: (topic) => {
         this.#checkCaller()
         return may(AclOperation.read, AclResource.topic, topic)

@@ -3,6 +3,7 @@
 
 import type { SchemaSource } from '../../query/query.ts'
 import { AmbiguousSchemaError } from '../../schema-registry/choose-schema.ts'
+import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { RecordAddress, RegisteredSchema, SchemaAddress } from '../../schema-registry/resolve.ts'
@@ -14,6 +15,7 @@ import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../securi
 import type { Requester } from '../../security/authorizer.ts'
 import { authorizationError } from '../api/access.ts'
 import type { IsAuthorized } from '../api/operation.ts'
+import { requestedUnframedSchema, type UnframedRequest } from '../api/unframed-fields.ts'
 import { ApiError } from '../errors.ts'
 
 /** The limit on the schemas that one query loads, with their references. A subject alone may have 10,000 versions of 1 MiB. */
@@ -63,6 +65,20 @@ export class CallerSchemas implements SchemaSource {
       if (typeof schema === 'object') schemas.push(schema)
     }
     return schemas
+  }
+
+  /** Returns this source with the subjects that the request names for records without a schema id. */
+  withUnframed(request: UnframedRequest): SchemaSource {
+    return {
+      byId: (schemaId, subject) => this.byId(schemaId, subject),
+      versions: (subject) => this.versions(subject),
+      unframed: async (topicSubject) => {
+        const latestOf = (subject: string) => this.#resolve({ subject, version: LATEST_VERSION })
+        const schema = await requestedUnframedSchema(request, topicSubject, latestOf)
+        if (typeof schema === 'string') throw new ApiError('BAD_REQUEST', schema)
+        return schema
+      },
+    }
   }
 
   /** Throws ApiError if the caller has lost Read on a subject whose schema the query uses. */

@@ -229,6 +229,10 @@ test('Protobuf without a schema id is read with a .proto file and its imports, o
   })
   assert.match((await chronik(file)).said, /decoded as Other, which lacks some of its fields/)
   assert.equal((await chronik('consume bare -e -q --schema bytes')).out, '{"item":"CgN0ZWE="}\n')
+  const decoded = async (query: string) => (await browse('bare', query)).records[0]!.valueDecoded
+  assert.partialDeepStrictEqual(await decoded('valueSchema=bytes'), { json: '{"item":"CgN0ZWE="}', subject: 'bytes' })
+  assert.deepEqual(await decoded('valueSchema=none'), { error: 'the registry has no subject none' })
+  assert.match((await decoded('valueSchema=bytes&valueMessage=Other'))?.error ?? '', /no message "Other"/)
   for (const [args, expected] of [
     [`${file} --message Nothing`, /no message "Nothing"; it has Other, Order/],
     [`${file} --proto-path ${directory.path}/none`, /the import item.proto cannot be read/],

@@ -37,8 +37,8 @@ export interface RecordDecoderOptions<Schema> {
    * determines the schema context to search.
    */
   readonly resolve: (schemaId: FramedSchemaId, subject: string) => Promise<Schema | string>
-  /** Looks up the schema for a topic's keys or values that have no schema id. */
-  readonly unframed?: (subject: string) => Promise<Schema | undefined>
+  /** Looks up the schema for a topic's keys or values that have no schema id, like `resolve`. Undefined if there is none. */
+  readonly unframed?: (subject: string) => Promise<Schema | string | undefined>
 }
 
 /** The payloads that share one schema id, or have none, in record order. */
@@ -60,7 +60,7 @@ const CALL_CHARACTERS_MAX = 16 * 1024 * 1024
 export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
   readonly #options: RecordDecoderOptions<Schema>
   readonly #schemas = new Map<string, { found: Schema | string; untilMs: number }>()
-  readonly #unframed = new Map<string, Schema | undefined>()
+  readonly #unframed = new Map<string, Schema | string | undefined>()
   #cachedCharacters = 0
 
   constructor(options: RecordDecoderOptions<Schema>) {

@@ -34,11 +34,11 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const filter = new RecordFilter(query)
     let matched = 0
     const formats = { key: query.keyFormat, value: query.valueFormat }
-    const useRegistry = query.decode === 'true'
+    const useRegistry = query.decode === 'true' || (query.keySchema ?? query.valueSchema) !== undefined
     const decodes = useRegistry || (formats.key ?? formats.value) !== undefined
     const decoding =
       decodes && here.registry !== undefined && requester !== undefined
-        ? new RecordBrowserDecoder(here, here.registry, { topic, requester, formats, useRegistry })
+        ? new RecordBrowserDecoder(here, here.registry, { topic, requester, formats, useRegistry, unframed: query })
         : undefined
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
     const { ranges, result, decoded } = await withScanConcurrencyLimit(here, async () => {

@@ -12,6 +12,7 @@ import {
   integerField,
 } from '../fields.ts'
 import type { Operation } from '../operation.ts'
+import { unframedFields } from '../unframed-fields.ts'
 
 const MIB = 1024 * 1024
 export const RECORDS_PER_PAGE_DEFAULT = 50
@@ -170,6 +171,7 @@ export const recordOperations = {
           'apply to the result. With `string`, keys are not decoded.',
       ),
       valueFormat: format('The same for values.'),
+      ...unframedFields(),
     }),
     answer: z.strictObject({
       records: z.array(record),

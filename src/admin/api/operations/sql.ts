@@ -6,6 +6,7 @@ import { HTTP_BODY_BYTES_MAX } from '../../../env/http.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
+import { unframedFields } from '../unframed-fields.ts'
 
 const COLUMN_OVERRIDES_MAX = 100
 
@@ -32,6 +33,7 @@ const request = z.strictObject({
   ),
   valueFormat: format('The same for `_kafka_value`.'),
   headerFormat: format('The same for the headers that are not text.'),
+  ...unframedFields(),
   explain: withDescription('Returns the columns and the offset ranges, but no rows.', z.optional(z.boolean())),
   limit: withDescription(
     'The maximum number of rows, if it is below `chronik.sql.result.rows.max`.',
