@@ -96,7 +96,7 @@ export class RecordSchemas {
 
   /** Returns undefined if the record's key or value is null or has no schema. */
   of(record: UndecodedRecord): SchemaPayload | undefined {
-    const payload = record[this.#part]
+    const payload = this.#part === 'key' ? record.key : record.value
     if (payload === null) return undefined
     const frame = frameOf(record, this.#part)
     if (frame !== undefined)

@@ -53,9 +53,10 @@ export function frameOf(
   record: UndecodedRecord,
   part: RecordPart,
 ): { readonly schemaId: FramedSchemaId; readonly payload: Uint8Array } | undefined {
-  const bytes = record[part]
+  const bytes = part === 'key' ? record.key : record.value
   if (bytes === null) return undefined
-  const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
+  const { headers } = record
+  const header = headers.length === 0 ? undefined : headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
   const schemaId = readSchemaId(bytes, header)
   // Require a positive id. Otherwise a small big-endian long, which starts with zero bytes, would look like schema id 0.
   if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined

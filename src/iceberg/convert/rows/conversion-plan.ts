@@ -100,6 +100,8 @@ class Prefix {
   readonly #schemas: SourceSchemas
   #bytesLeft: number
   #partsLeft = PARTS_MAX
+  /** Where the previous row went, as nearly every row does. */
+  #last: (Sources & { readonly day: number | null; readonly rows: PlannedRow[] }) | undefined
 
   constructor(request: ConvertRequest, bytesMax: number) {
     this.#request = request
@@ -138,7 +140,8 @@ class Prefix {
         this.#add(day, undefined, undefined, { partition, record, payload: undefined, error: record.fault })
         continue
       }
-      const [frame, keyFrame] = [frameOf(record, 'value'), frameOf(record, 'key')]
+      const frame = frameOf(record, 'value')
+      const keyFrame = frameOf(record, 'key')
       if (schemas.isFull || keySchemas.isFull) return record.offset
       if (record.value !== null && !schemas.has(frame?.schemaId)) await schemas.lookUp(frame?.schemaId)
       if (record.key !== null && !keySchemas.has(keyFrame?.schemaId) && keySchemas.unknownIds < UNKNOWN_KEY_IDS_MAX) {
@@ -163,9 +166,13 @@ class Prefix {
 
   #add(day: number | null, source: Sources['source'], keySource: Sources['source'], row: PlannedRow): void {
     this.#partsLeft -= 1 + row.record.headers.length
-    const byKey = getOrInsert(this.#pairs, source, () => new Map<SourceSchema | undefined, Sources>())
-    const sources = getOrInsert(byKey, keySource, () => ({ source, keySource }))
-    const bySources = getOrInsert(this.days, day, () => new Map<Sources, PlannedRow[]>())
-    getOrInsert(bySources, sources, () => []).push(row)
+    let last = this.#last
+    if (last === undefined || last.day !== day || last.source !== source || last.keySource !== keySource) {
+      const byKey = getOrInsert(this.#pairs, source, () => new Map<SourceSchema | undefined, Sources>())
+      const sources = getOrInsert(byKey, keySource, () => ({ source, keySource }))
+      const bySources = getOrInsert(this.days, day, () => new Map<Sources, PlannedRow[]>())
+      this.#last = last = { day, source, keySource, rows: getOrInsert(bySources, sources, () => []) }
+    }
+    last.rows.push(row)
   }
 }

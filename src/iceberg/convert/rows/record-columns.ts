@@ -60,13 +60,14 @@ export class RecordColumns {
 
   /** Returns the misfit that left the key without fields, if any. */
   setKey(row: number, { keyPayload }: PlannedRow): MisfitError | undefined {
+    if (this.#key === undefined) return undefined
     this.#state.bytesBeforeRow = this.#state.bytes
     try {
-      this.#key?.writer.write(row, this.#set.keySource!.format, keyPayload!)
+      this.#key.writer.write(row, this.#set.keySource!.format, keyPayload!)
       return undefined
     } catch (error) {
       if (!(error instanceof MisfitError)) throw error
-      this.#key!.buffer.setNull(row)
+      this.#key.buffer.setNull(row)
       return error
     }
   }

@@ -39,8 +39,9 @@ export class ConnectEnvelopes<Loaded> {
   /** Returns undefined unless the bytes begin like an envelope. The rest of them is not checked. */
   of(bytes: Uint8Array): Loaded | undefined {
     const cursor = this.#cursor.start(bytes)
+    if (cursor.peek() !== OPEN_BRACE) return undefined
     try {
-      if (cursor.peek() !== OPEN_BRACE || !cursor.enter(CLOSE_BRACE)) return undefined
+      if (!cursor.enter(CLOSE_BRACE)) return undefined
       const hasPayloadFirst = cursor.acceptKey(PAYLOAD_KEY)
       if (hasPayloadFirst) cursor.skipValue()
       if (hasPayloadFirst && !cursor.next(CLOSE_BRACE)) return undefined
