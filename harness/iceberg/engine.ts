@@ -91,8 +91,10 @@ export class Engine {
   }
 
   static async start(name: EngineName, directory: string): Promise<Engine> {
-    const cwd = path.join(directory, name)
-    const { python, env } = await prepareEngine(name, cwd)
+    const home = path.join(directory, name)
+    const { python, env } = await prepareEngine(name, home)
+    // ClickHouse reads local files only below its working directory, and the warehouses are in `directory`.
+    const cwd = name === 'ClickHouse' ? directory : home
     const args = [path.join(import.meta.dirname, 'read.py'), name]
     return new Engine(name, new Program(python, args, { cwd, env, group: true }))
   }

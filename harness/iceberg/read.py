@@ -10,6 +10,7 @@ from functools import reduce
 from operator import eq, ge, lt
 
 import pyarrow as pa
+from pyarrow import parquet
 
 from cells import EPOCH, Cell, Map, cell
 
@@ -89,10 +90,13 @@ class PyIceberg:
         name = ".".join(column)
         if value is None:
             return e.IsNull(name)
-        kind, literal = literal_of(value)
-        if kind == "decimal":
-            literal = Decimal(f"{literal:.{table.schema().find_type(name).scale}f}")
+        _, literal = self.literal(table, column, value)
         return {"=": e.EqualTo, "<": e.LessThan, ">=": e.GreaterThanOrEqual}[operator](name, literal)
+
+    def literal(self, table, column, value):
+        """A decimal gets its column's scale."""
+        kind, literal = literal_of(value)
+        return kind, Decimal(f"{literal:.{table.schema().find_type('.'.join(column)).scale}f}") if kind == "decimal" else literal
 
     def describe(self, table):
         loaded = self.catalog.load_table(("chronik", table))
@@ -129,8 +133,11 @@ class SqlEngine:
     def quoted(self, name):
         return self.QUOTE + name.replace(self.QUOTE, self.QUOTE * 2) + self.QUOTE
 
+    def path_of(self, column):
+        return ".".join(map(self.quoted, column))
+
     def condition(self, column, operator, value=None):
-        left = f"{'.'.join(map(self.quoted, column))} {operator}"
+        left = f"{self.path_of(column)} {operator}"
         if value is None:
             return left
         kind, literal = literal_of(value)
@@ -213,15 +220,16 @@ class DataFrames(PyIceberg):
         return self.collect(self.scan(self.catalog.load_table(("chronik", table))))
 
     def matches(self, table, filters):
-        frame = self.scan(self.catalog.load_table(("chronik", table)))
-        found = [self.collect(frame.filter(self.condition(**one)).select(*POSITION)) for one in filters]
+        loaded = self.catalog.load_table(("chronik", table))
+        frame = self.scan(loaded)
+        found = [self.collect(frame.filter(self.expression(loaded, **one)).select(*POSITION)) for one in filters]
         return [list(zip(*(rows[name].to_pylist() for name in POSITION))) for rows in found]
 
-    def condition(self, column, operator, value=None):
+    def expression(self, table, column, operator, value=None):
         field = self.field(column)
         if value is None:
             return field.is_null()
-        kind, literal = literal_of(value)
+        kind, literal = self.literal(table, column, value)
         parse = {"date": date.fromisoformat, "instant": datetime.fromisoformat, "local": datetime.fromisoformat}.get(kind)
         return {"=": eq, "<": lt, ">=": ge}[operator](field, self.library.lit(parse(literal) if parse else literal))
 
@@ -256,12 +264,15 @@ class Daft(DataFrames):
 
 class ClickHouse(SqlEngine):
     QUOTE = "`"
-    LITERALS = {"instant": "TIMESTAMP {}", "local": "TIMESTAMP {}", "text": "unhex({})", "bytes": "unhex({})"}
+    MOMENT = "toDateTime64(replace({}, '+00:00', ''), 6, 'UTC')"
+    LITERALS = {"instant": MOMENT, "local": MOMENT, "date": "toDate32({})", "text": "unhex({})", "bytes": "unhex({})"}
 
     def __init__(self):
         from chdb.session import Session
 
         self.session = Session()
+        # Its shortcut to a struct's field fails on a table whose schema has changed.
+        self.session.query("SET output_format_parquet_string_as_string = 0, optimize_functions_to_subcolumns = 0, max_threads = 1")
         self.finder = PyIceberg()
 
     def attach(self, catalog):
@@ -270,13 +281,22 @@ class ClickHouse(SqlEngine):
     def tables(self):
         return self.finder.tables()
 
+    def rows(self, table):
+        """ClickHouse has one type for text and bytes, so the table's schema tells them apart."""
+        from pyiceberg.io.pyarrow import schema_to_pyarrow
+
+        return super().rows(table).cast(schema_to_pyarrow(self.finder.catalog.load_table(("chronik", table)).schema()))
+
+    def path_of(self, column):
+        return reduce(lambda parent, name: f"tupleElement({parent}, '{name}')", column[1:], self.quoted(column[0]))
+
     def name_of(self, table):
         loaded = self.finder.catalog.load_table(("chronik", table))
         current = loaded.metadata_location.removeprefix(loaded.location() + "/")
         return f"icebergLocal('{loaded.location().removeprefix('file://')}', SETTINGS iceberg_metadata_file_path = '{current}')"
 
     def query(self, sql):
-        return self.session.query(sql, "ArrowTable")
+        return parquet.ParquetFile(pa.BufferReader(self.session.query(sql, "Parquet").bytes())).read()
 
 
 def answer(engine, method, arguments):
@@ -292,7 +312,7 @@ def main():
         try:
             response = {"result": answer(engine, **json.loads(line))}
         except Exception:
-            response = {"error": traceback.format_exc(limit=-3)[:6000]}
+            response = {"error": traceback.format_exc(limit=-3, chain=False)[:6000]}
         print("response", json.dumps(response), flush=True)
 
 

@@ -86,10 +86,18 @@ const CLIENTS: Part = {
 
 function icebergPart(seed: number): Part {
   const kills = (args: string): Command => node(`verify/iceberg/kills.ts --seed ${seed} ${args}`)
+  const fileReaders = 'Polars|Daft|ClickHouse'
   return {
     name: 'iceberg-engines',
-    what: 'PyIceberg, DuckDB and Spark read every type and evolution, and each record once after kills',
-    gate: [slot(300, compat('iceberg --only ^(?!.*Spark)'), kills('--kills 15'))],
+    what: 'PyIceberg, DuckDB, Spark, Polars, Daft and ClickHouse read every type and evolution; each record once after kills',
+    gate: [
+      slot(
+        300,
+        compat(`iceberg --only ^(?!.*(Spark|${fileReaders}))`),
+        compat(`iceberg --only ${fileReaders}`),
+        kills('--kills 15'),
+      ),
+    ],
     soak: [compat('iceberg'), kills('--kills 50')],
     sample: [],
     runsManual: true,

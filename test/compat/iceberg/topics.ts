@@ -14,7 +14,7 @@ import {
 } from '../../../harness/iceberg/rows.ts'
 import type { Program } from '../../../harness/program.ts'
 import type { SuiteContext } from '../suite.ts'
-import { failsOnNarrowerFiles, prunesWrongDay, withoutFalseEmpties } from './engine-faults.ts'
+import { failsOnNarrowerFiles, failsOnOlderStructs, prunesWrongDay, withoutFalseEmpties } from './engine-faults.ts'
 
 export const RAW_TOPIC = 'raw.records-v1'
 export const ALL_TOPICS = [
@@ -71,7 +71,9 @@ export class Topics {
     const problems: string[] = []
     for (const [name, rows] of this.rows) {
       const filters = filtersFor(rows).filter(
-        (filter) => !prunesWrongDay(engine.name, filter) && (isCompacted || !failsOnNarrowerFiles(engine.name, filter)),
+        (filter) =>
+          !prunesWrongDay(engine.name, filter) &&
+          (isCompacted || !(failsOnNarrowerFiles(engine.name, filter) || failsOnOlderStructs(engine.name, filter))),
       )
       for (const compare of [compareRows, compareFilters]) {
         const found = await compare(engine, name, rows, filters).catch((error: unknown) => [String(error)])

@@ -1,8 +1,8 @@
-// Every type and evolution, read by every engine before and after compaction, from a directory and from an S3 server.
+// Every type and evolution, read before and after compaction, from a directory and from an S3 server.
 
 import assert from 'node:assert/strict'
 import path from 'node:path'
-import { ENGINE_NAMES, type TableDescription } from '../../../harness/iceberg/engine.ts'
+import { ENGINE_NAMES, FILE_READER_NAMES, type TableDescription } from '../../../harness/iceberg/engine.ts'
 import { Lake, type LakeOptions } from '../../../harness/iceberg/lake.ts'
 import { PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
@@ -65,7 +65,7 @@ export function valueTests(context: SuiteContext, engines: Engines, store: 'dire
     return topics
   })
   const read = (state: string, prepare: () => Promise<Topics>): Test[] =>
-    ENGINE_NAMES.map((name) => ({
+    [...ENGINE_NAMES, ...(store === 'directory' && state === 'before' ? FILE_READER_NAMES : [])].map((name) => ({
       name: `${store}, ${state} compaction: ${name} returns every type and evolution, with and without filters`,
       async run() {
         const topics = await prepare()

@@ -31,7 +31,7 @@ TIMESTAMPS_MS = itertools.count(1_768_435_200_000, 1001)
 def send(producer, topic, record, rows):
     def delivered(error, message):
         assert error is None, error
-        rows.append(cell({**record.columns, **kafka_columns(message, record.headers)}))
+        rows.append(cell({**kafka_columns(message, record.headers), **record.columns}))
 
     partition = len(producer) % PARTITIONS
     timestamp_ms = record.timestamp_ms or next(TIMESTAMPS_MS)

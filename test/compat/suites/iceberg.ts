@@ -1,5 +1,5 @@
-// Topics as Iceberg tables, written by Confluent's serializers and read by PyIceberg, DuckDB and Spark. Spark takes most of the time:
-// leave it out with `--only '^(?!.*Spark)'`.
+// Topics as Iceberg tables, written by Confluent's serializers and read by PyIceberg, DuckDB, Spark, Polars, Daft and ClickHouse.
+// Spark takes most of the time: leave it out with `--only '^(?!.*Spark)'`.
 
 import { Engines } from '../iceberg/engines.ts'
 import { externalCatalogTests } from '../iceberg/external-catalog.ts'

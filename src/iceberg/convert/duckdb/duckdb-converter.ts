@@ -17,7 +17,7 @@ import type {
 import { type ConversionPlan, planConversion, type RowSet } from '../rows/conversion-plan.ts'
 import { scatteredRowsOf } from '../rows/scattered-rows.ts'
 import { type Database, openDatabase } from './database.ts'
-import { finishDataFile, withFileJob } from './file-job.ts'
+import { finishDataFiles, type NewFile, withFileJob } from './file-job.ts'
 import { mergeFiles } from './merge.ts'
 import { rewriteFile } from './rewrite.ts'
 import { DigestTable } from './row-digests.ts'
@@ -129,12 +129,12 @@ class DuckDbConverter implements Converter {
         const file = await scratch.fileAt(await write(days.flatMap(({ sets }) => sets)))
         return { schema, rest, files: [], scattered: { ...rows, ...file }, ...counts }
       }
-      const files: ScratchFile[] = []
+      const written: NewFile[] = []
       for (const { day, sets } of days) {
-        const path = await write(sets)
-        const recordCount = sets.reduce((sum, set) => sum + set.rows.length, 0)
-        files.push(await finishDataFile({ scratch, ...this.#writer!.database }, path, { fields, day, recordCount }))
+        written.push({ day, path: await write(sets), recordCount: sets.reduce((sum, set) => sum + set.rows.length, 0) })
       }
+      const files =
+        written.length === 0 ? [] : await finishDataFiles({ scratch, ...this.#writer!.database }, fields, written)
       return { schema, rest, files, ...counts }
     } catch (error) {
       // After some errors, DuckDB refuses all further queries.

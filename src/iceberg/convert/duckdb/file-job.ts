@@ -11,8 +11,10 @@ import { describeParquet, writeParquet } from './parquet.ts'
 import type { ScratchFolder } from './scratch-folder.ts'
 
 /** What a file's manifest entry will say. */
-export interface ExpectedFile extends Pick<ScratchFile, 'day' | 'recordCount'> {
-  readonly fields: readonly IcebergField[]
+type Expected = Pick<ScratchFile, 'day' | 'recordCount'>
+
+export interface NewFile extends Expected {
+  readonly path: string
 }
 
 export interface FileJob {
@@ -20,9 +22,15 @@ export interface FileJob {
   readonly connection: DuckDBConnection
   /** Returns the path of a copy that lasts as long as the job. */
   download(body: ObjectBody): Promise<string>
-  /** `from` has the fields under their aliases. The file is removed if the job fails. */
-  write(from: string, expected: ExpectedFile): Promise<{ readonly path: string; readonly file: ScratchFile }>
+  /** Each `from` has the fields under their aliases. The files are removed if the job fails. */
+  write(
+    fields: readonly IcebergField[],
+    outputs: readonly (Expected & { readonly from: string })[],
+  ): Promise<(ScratchFile & NewFile)[]>
 }
+
+/** A query costs more than a small file, so one describes many. */
+const DESCRIBED_AT_ONCE = 200
 
 export async function withFileJob<T>(scratch: ScratchFolder, work: (job: FileJob) => Promise<T>): Promise<T> {
   const folder = await scratch.newFolder()
@@ -40,11 +48,13 @@ export async function withFileJob<T>(scratch: ScratchFolder, work: (job: FileJob
         await scratch.download(body, path)
         return path
       },
-      async write(from, expected) {
-        const path = scratch.newPath()
-        outputs.push(path)
-        await writeParquet(connection, { from, fields: expected.fields, path })
-        return { path, file: await finishDataFile({ scratch, connection }, path, expected) }
+      async write(fields, wanted) {
+        const files = wanted.map((one) => ({ ...one, path: scratch.newPath() }))
+        for (const { from, path } of files) {
+          outputs.push(path)
+          await writeParquet(connection, { from, fields, path })
+        }
+        return finishDataFiles({ scratch, connection }, fields, files)
       },
     })
   } catch (error) {
@@ -56,23 +66,35 @@ export async function withFileJob<T>(scratch: ScratchFolder, work: (job: FileJob
   }
 }
 
-/** Completes the file, and checks it against what its manifest will say, because a wrong count or day would hide rows. */
-export async function finishDataFile(
+/** Completes the files, and checks them against what their manifest will say, because a wrong count or day would hide rows. */
+export async function finishDataFiles(
   { scratch, connection }: Pick<FileJob, 'scratch' | 'connection'>,
-  path: string,
-  { fields, day, recordCount }: ExpectedFile,
-): Promise<ScratchFile> {
-  await conformParquet(scratch.disk, path)
-  const found = await describeParquet(connection, path, fields)
-  if (found.recordCount !== recordCount) {
-    throw new Error(`A new data file has ${found.recordCount} rows instead of ${recordCount}.`)
-  }
+  fields: readonly IcebergField[],
+  files: readonly NewFile[],
+): Promise<(ScratchFile & NewFile)[]> {
   const timestampId = fields.find(({ name }) => name === '_kafka_timestamp')!.id
-  const { nullCount, lower, upper } = found.columns.find(({ fieldId }) => fieldId === timestampId)!
-  const isInDay =
-    day === null
-      ? nullCount === recordCount
-      : nullCount === 0 && [lower!, upper!].every((bound) => dayOfMicroseconds(bound) === day)
-  if (!isInDay) throw new Error(`A new data file has timestamps outside its day, ${day}.`)
-  return { ...(await scratch.fileAt(path)), day, recordCount, columns: found.columns }
+  const finished: (ScratchFile & NewFile)[] = []
+  for (let first = 0; first < files.length; first += DESCRIBED_AT_ONCE) {
+    const some = files.slice(first, first + DESCRIBED_AT_ONCE)
+    for (const { path } of some) await conformParquet(scratch.disk, path)
+    const descriptions = await describeParquet(
+      connection,
+      some.map(({ path }) => path),
+      fields,
+    )
+    for (const { path, day, recordCount } of some) {
+      const found = descriptions.get(path)
+      if (found?.recordCount !== recordCount) {
+        throw new Error(`A new data file has ${found?.recordCount ?? 0} rows instead of ${recordCount}.`)
+      }
+      const { nullCount, lower, upper } = found.columns.find(({ fieldId }) => fieldId === timestampId)!
+      const isInDay =
+        day === null
+          ? nullCount === recordCount
+          : nullCount === 0 && [lower!, upper!].every((bound) => dayOfMicroseconds(bound) === day)
+      if (!isInDay) throw new Error(`A new data file has timestamps outside its day, ${day}.`)
+      finished.push({ ...(await scratch.fileAt(path)), path, day, recordCount, columns: found.columns })
+    }
+  }
+  return finished
 }

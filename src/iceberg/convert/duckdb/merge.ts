@@ -24,9 +24,9 @@ export async function mergeFiles(
   const inputs: string[] = []
   for (const file of files) inputs.push(await job.download(file))
   await checkFieldIds(job.connection, inputs, { fields, isExhaustive: true })
-  const { path: output, file } = await job.write(parquetSource(inputs, fields), { fields, day, recordCount })
-  await checkMerged(job.connection, { fields, inputs, output })
-  return file
+  const [file] = await job.write(fields, [{ from: parquetSource(inputs, fields), day, recordCount }])
+  await checkMerged(job.connection, { fields, inputs, output: file!.path })
+  return file!
 }
 
 /** Throws unless the output has the rows of the inputs. */

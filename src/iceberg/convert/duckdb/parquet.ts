@@ -103,25 +103,33 @@ export async function checkFieldIds(
   }
 }
 
-/** Reads the counts and bounds back from the file, so that they describe what it really holds. */
+export interface ParquetDescription {
+  readonly recordCount: number
+  readonly columns: readonly ColumnStats[]
+}
+
+/** Reads the counts and bounds back from the files, so that they describe what they really hold. An empty file has no entry. */
 export async function describeParquet(
   connection: DuckDBConnection,
-  path: string,
+  paths: readonly string[],
   fields: readonly IcebergField[],
-): Promise<{ readonly recordCount: number; readonly columns: ColumnStats[] }> {
+): Promise<Map<string, ParquetDescription>> {
   const described = fields.filter(({ type }) => AS_INTEGER.has(type)).slice(0, STATS_COLUMNS_MAX)
   const aggregates = described.flatMap((field) => {
     const [column, asInteger] = [columnAlias(field), AS_INTEGER.get(field.type)!]
     return [`count(${column})`, asInteger(`min(${column})`), asInteger(`max(${column})`)]
   })
   const result = await connection.runAndReadAll(
-    `SELECT count(*), ${aggregates.join()} FROM ${parquetSource([path], described)}`,
+    `SELECT file_index, count(*), ${aggregates.join()} FROM ${parquetSource(paths, described)} GROUP BY file_index`,
   )
-  const [count, ...cells] = result.getRows()[0] as bigint[]
-  const columns = described.map(({ id: fieldId }, i): ColumnStats => {
-    const [values, lower, upper] = cells.slice(3 * i, 3 * i + 3) as [bigint, bigint, bigint]
-    const nullCount = Number(count! - values)
-    return values === 0n ? { fieldId, nullCount } : { fieldId, nullCount, lower, upper }
-  })
-  return { recordCount: Number(count), columns }
+  return new Map(
+    (result.getRows() as bigint[][]).map(([index, count, ...cells]) => {
+      const columns = described.map(({ id: fieldId }, i): ColumnStats => {
+        const [values, lower, upper] = cells.slice(3 * i, 3 * i + 3) as [bigint, bigint, bigint]
+        const nullCount = Number(count! - values)
+        return values === 0n ? { fieldId, nullCount } : { fieldId, nullCount, lower, upper }
+      })
+      return [paths[Number(index)]!, { recordCount: Number(count), columns }]
+    }),
+  )
 }

@@ -63,9 +63,9 @@ async function erase(
   }
   if (cells.length === 0) return { ...result, files: undefined }
   if (cells.length === recordCount) return { ...result, files: [] }
-  const output = await job.write(rows('ANTI'), { fields, day, recordCount: recordCount - cells.length })
-  await checkSameRows(job, { before: rows('ANTI'), after: parquetSource([output.path], fields), fields })
-  return { ...result, files: [output.file] }
+  const files = await job.write(fields, [{ from: rows('ANTI'), day, recordCount: recordCount - cells.length }])
+  await checkSameRows(job, { before: rows('ANTI'), after: parquetSource([files[0]!.path], fields), fields })
+  return { ...result, files }
 }
 
 type Decoding = Extract<RowChange, { kind: 'decode' }> & { readonly converter: Converter }
@@ -79,21 +79,21 @@ async function decode(job: FileJob, input: Input, decoding: Decoding): Promise<R
   const fresh = paths.length === 0 ? `(FROM ${before} LIMIT 0)` : parquetSource(paths, fields)
   const isUndated = isDayOutOfRange(input.day)
   const on = ['partition', 'offset'].map((name) => `stored.${alias(name)} = fresh.${alias(name)}`).join(' AND ')
-  const output = await job.write(
-    `(SELECT ${combinedColumns(columns, isUndated)} FROM ${before} AS stored LEFT JOIN ${fresh} AS fresh ON ${on})`,
-    { fields, day: isUndated ? null : input.day, recordCount: input.recordCount },
-  )
+  const from = `(SELECT ${combinedColumns(columns, isUndated)} FROM ${before} AS stored LEFT JOIN ${fresh} AS fresh ON ${on})`
+  const output = (
+    await job.write(fields, [{ from, day: isUndated ? null : input.day, recordCount: input.recordCount }])
+  )[0]!
   const after = parquetSource([output.path], fields)
   const record = ['partition', 'offset', 'key', 'value', 'headers', ...(isUndated ? [] : ['timestamp'])].map(field)
   await checkSameRows(job, { before, after, fields: record })
   const isSame = (await rowChecksumOf(connection, before, fields)) === (await rowChecksumOf(connection, after, fields))
   if (isSame && (await isConformingParquet(job.scratch.disk, input.path))) {
-    await output.file.remove()
+    await output.remove()
     return { schema: input.schema, omittedFields, erased: [], addedErrors: 0, files: undefined }
   }
   const errorsIn = (from: string): string => `(SELECT count(${alias('error')}) FROM ${from})`
   const added = await connection.runAndReadAll(`SELECT ${errorsIn(after)} - ${errorsIn(before)}`)
-  return { schema, omittedFields, erased: [], addedErrors: Number(added.value(0, 0)), files: [output.file] }
+  return { schema, omittedFields, erased: [], addedErrors: Number(added.value(0, 0)), files: [output] }
 }
 
 /** Converts the file's records, and returns the paths of the new rows. A value that was not kept is converted as null. */

@@ -17,10 +17,10 @@ export async function splitFiles(job: FileJob, { schema, files }: SplitRequest):
     `CREATE TABLE scattered AS SELECT *, ${timestamp}::TIMESTAMP::DATE - DATE '1970-01-01' AS day
      FROM ${parquetSource(inputs, fields)} ORDER BY day`,
   )
-  const written: ScratchFile[] = []
-  for (const [day, recordCount] of recordCountsOf(files)) {
-    const from = `scattered WHERE day ${day === null ? 'IS NULL' : `= ${day}`}`
-    written.push((await job.write(from, { fields, day, recordCount })).file)
-  }
-  return written
+  const days = Array.from(recordCountsOf(files), ([day, recordCount]) => ({
+    day,
+    recordCount,
+    from: `scattered WHERE day ${day === null ? 'IS NULL' : `= ${day}`}`,
+  }))
+  return job.write(fields, days)
 }
