@@ -151,6 +151,13 @@ async function truncated(console: ConsolePage): Promise<void> {
   equal((await console.exported('JSON lines')).trimEnd().split('\n').length, 10_000, 'the exported rows')
 }
 
+/** Lines have a colour, whereas the grid and the labels are grey. */
+const HAS_LINE_IN_MIDDLE = `(() => {
+  const canvas = document.querySelector('.chart canvas')
+  const { data } = canvas.getContext('2d').getImageData(canvas.width / 2, 0, 2, canvas.height)
+  return data.some((red, i) => i % 4 === 0 && data[i + 3] > 100 && Math.abs(red - data[i + 2]) > 60)
+})()`
+
 async function chart({ open, cluster }: ConsoleFixture): Promise<void> {
   const viewport = { width: 390, height: 800 }
   const console = await open(cluster.httpPort(1), { viewport, colorScheme: 'dark', timezoneId: 'Asia/Tokyo' })
@@ -161,6 +168,18 @@ async function chart({ open, cluster }: ConsoleFixture): Promise<void> {
   const legend = await page.locator('.legend > *').allTextContents()
   equal(legend, ['even18', 'odd19', '2026-01-01 00:09:00 UTC'], 'the legend')
   equal(await page.evaluate('document.documentElement.scrollWidth'), viewport.width, "the page's width")
+  await console.same(
+    'whether a line crosses the middle',
+    async () => true,
+    () => page.evaluate<boolean>(HAS_LINE_IN_MIDDLE),
+  )
+  await run(console, "SELECT TIMESTAMPTZ '2026-01-01' + to_minutes(m) AS t, 5 AS gap FROM unnest([0, 1, 51, 52]) u(m)")
+  await page.getByRole('img', { name: 'Chart of gap over time' }).locator('canvas').waitFor()
+  await console.same(
+    'whether a line crosses the gap',
+    async () => false,
+    () => page.evaluate<boolean>(HAS_LINE_IN_MIDDLE),
+  )
   await run(console, 'SELECT 1 AS n')
   await showsResult(console, [['1']])
   equal(await page.locator('.chart').count(), 0, 'charts of a result without a time')
