@@ -60,6 +60,7 @@ class Execution {
   /** The topics whose whole range was surveyed. */
   readonly #surveyed = new Set<string>()
   #warnings: string[] = []
+  #prepared: DuckDBPreparedStatement | undefined
 
   constructor(parts: ExecutionParts) {
     this.#parts = parts
@@ -91,6 +92,9 @@ class Execution {
   async #reset(): Promise<void> {
     await this.#parts.connection.run('ROLLBACK; BEGIN')
     this.#parts.views.failure = undefined
+    // The garbage collector would destroy it during the next run. That waits for the connection, which waits for a scan on this thread.
+    this.#prepared?.destroySync()
+    this.#prepared = undefined
   }
 
   async #runOnce(isProvisional: boolean): Promise<void> {
@@ -107,6 +111,7 @@ class Execution {
     })
     await views.create(connection, sender)
     const { sql, prepared } = await this.#prepare(tree, sender, isProvisional)
+    this.#prepared = prepared
     sender.columns = resultColumnsOf(prepared)
     let rowsInFile = 0
     try {
