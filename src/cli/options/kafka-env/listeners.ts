@@ -36,23 +36,34 @@ export const clientEndpoints = (draft: PropertiesDraft): KafkaEndpoint[] =>
 export const controllerEndpoint = (draft: PropertiesDraft): KafkaEndpoint | undefined =>
   endpointsIn(draft.properties.get('listeners')?.text).find(({ name }) => controllerNames(draft).includes(name))
 
-export function protocolOfListener(draft: PropertiesDraft, listener: string): SecurityProtocol {
+/** Undefined if the listener is neither in the protocol map nor named after a protocol. */
+function declaredProtocolOf(draft: PropertiesDraft, listener: string): SecurityProtocol | undefined {
   const pairs = commaSeparated(draft.effective('listener.security.protocol.map')?.toUpperCase())
   const mapped = pairs.map((pair) => pair.split(':')).find(([name]) => name?.trim() === listener)?.[1]
-  return securityProtocolOf(mapped ?? listener) ?? 'PLAINTEXT'
+  return securityProtocolOf(mapped ?? listener)
 }
+
+export const protocolOfListener = (draft: PropertiesDraft, listener: string): SecurityProtocol =>
+  declaredProtocolOf(draft, listener) ?? 'PLAINTEXT'
 
 /** The protocols with which Kafka's controllers and brokers would reach each other, and the listener that the brokers would use. */
 export function internalListeners(draft: PropertiesDraft): {
   readonly interBroker: string
   readonly protocols: readonly SecurityProtocol[]
+  /** A listener between nodes that has no protocol although others are secured, so PLAINTEXT is no safe guess. */
+  readonly undeclared: string | undefined
 } {
   const names = clientEndpoints(draft).map(({ name }) => name)
   const given = draft.effective('inter.broker.listener.name') ?? draft.effective('security.inter.broker.protocol')
-  const interBroker = given?.toUpperCase() ?? (names.includes('PLAINTEXT') ? 'PLAINTEXT' : (names[0] ?? ''))
+  // Kafka's default comes first, and then that of Bitnami's image.
+  const interBroker =
+    given?.toUpperCase() ?? ['PLAINTEXT', 'INTERNAL'].find((name) => names.includes(name)) ?? names[0] ?? ''
+  const used = [interBroker, controllerEndpoint(draft)?.name ?? interBroker]
+  const isSecured = names.some((name) => protocolOfListener(draft, name) !== 'PLAINTEXT')
   return {
     interBroker,
     protocols: [interBroker, ...controllerNames(draft)].map((name) => protocolOfListener(draft, name)),
+    undeclared: isSecured ? used.find((name) => declaredProtocolOf(draft, name) === undefined) : undefined,
   }
 }
 

@@ -94,10 +94,21 @@ function deriveSecret(
   of: { readonly clusterId: string; readonly brokerPassword: string | undefined; readonly isLocal: boolean },
 ): string | undefined {
   const remedy = 'give all nodes the same secret in CHRONIK_CLUSTER_SECRET_FILE'
-  const { protocols } = internalListeners(draft)
+  const { protocols, undeclared } = internalListeners(draft)
   const secured = protocols.find((protocol) => protocol !== 'PLAINTEXT')
-  const password = protocols.some(protocolUsesSasl) ? of.brokerPassword : undefined
-  if (secured !== undefined && password === undefined) {
+  if (secured === undefined && undeclared !== undefined) {
+    draft.problems.add(
+      `Kafka's nodes would reach each other on listener ${undeclared}, which has no security protocol; ` +
+        'correct its name, or add it to KAFKA_LISTENER_SECURITY_PROTOCOL_MAP',
+    )
+    return undefined
+  }
+  const [, ...ofControllers] = protocols
+  const passwords = [
+    protocols.some(protocolUsesSasl) ? of.brokerPassword : undefined,
+    ofControllers.some(protocolUsesSasl) ? draft.scriptVariables.get('KAFKA_CONTROLLER_PASSWORD') : undefined,
+  ].filter((one) => one !== undefined)
+  if (secured !== undefined && passwords.length === 0) {
     draft.problems.add(
       `Kafka's nodes would reach each other with ${secured}, and Chronik's nodes need a cluster secret for that; ${remedy}`,
     )
@@ -107,8 +118,8 @@ function deriveSecret(
   draft.world.say(
     secured === undefined
       ? `warning: as with Kafka's PLAINTEXT listeners, anyone who reaches the controller port can join; to prevent that, ${remedy}`
-      : `the cluster secret is derived from the inter-broker password, which must be the same on all nodes; or ${remedy}`,
+      : `the cluster secret is derived from the inter-broker and controller passwords, which must be the same on all nodes; or ${remedy}`,
   )
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
-  return Buffer.from(hmacSha256(bytes(`kafka-env ${of.clusterId}`), [bytes(password ?? '')])).toString('base64')
+  return Buffer.from(hmacSha256(bytes(`kafka-env ${of.clusterId}`), [bytes(passwords.join('\0'))])).toString('base64')
 }

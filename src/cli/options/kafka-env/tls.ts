@@ -21,8 +21,7 @@ export async function deriveTlsSettings(draft: PropertiesDraft): Promise<void> {
   }
   relaxJavaValues(draft)
   await applySecretFiles(draft, ['KEYSTORE', 'KEY'])
-  const hasKey = [...draft.properties.keys()].some((key) => /ssl\.keystore\.(location|key)$/.test(key))
-  if (!hasKey) await applyBitnamiFiles(draft, protocols.includes('SSL'))
+  await applyBitnamiFiles(draft, protocols.includes('SSL'))
   if (asksForCertificates(draft)) await applySecretFiles(draft, ['TRUSTSTORE'])
 }
 
@@ -78,14 +77,24 @@ async function applyBitnamiFiles(draft: PropertiesDraft, hasSslListener: boolean
   const truststore =
     draft.scriptVariables.get('KAFKA_TLS_TRUSTSTORE_FILE') ?? (await find(`kafka.truststore.${ending}`))
   const password = draft.scriptVariables.get('KAFKA_CERTIFICATE_PASSWORD')
-  const defaults = {
+  const hasOther = (store: RegExp): boolean =>
+    [...draft.properties.values()].some(
+      ({ name, text }) => store.test(name) && !BITNAMI_CERTIFICATES.some((directory) => text.startsWith(directory)),
+    )
+  const ofKeystore = {
     'ssl.keystore.location': keystore,
     'chronik.ssl.key.location': isPem ? await find('kafka.keystore.key') : undefined,
-    'ssl.truststore.location': truststore,
     'ssl.key.password': password,
     'ssl.keystore.password': isPem ? undefined : password,
+  }
+  const ofTruststore = {
+    'ssl.truststore.location': truststore,
     'ssl.truststore.password': isPem || truststore === undefined ? undefined : password,
-    // Bitnami's image requires client certificates by default.
+  }
+  const defaults = {
+    ...(hasOther(/ssl\.keystore\.(location|key)$/) ? {} : ofKeystore),
+    ...(hasOther(/^ssl\.truststore\.certificates$/) ? {} : ofTruststore),
+    // Bitnami's image requires client certificates by default, also if a property names the keystore.
     [CLIENT_AUTH]: hasSslListener ? 'required' : undefined,
   }
   for (const [key, text] of Object.entries(defaults)) if (text !== undefined) draft.setDefault(key, text)

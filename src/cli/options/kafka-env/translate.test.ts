@@ -66,6 +66,10 @@ test('listeners are derived as the images derive them', async () => {
       'A 0.0.0.0:1 box:1',
       'C :::3 box:3',
     ],
+    [
+      'KAFKA_LISTENERS=tcp://h:1 | KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=TCP:SASL_PLAINTEXT',
+      'TCP h:1 h:1 SASL_PLAINTEXT',
+    ],
     ['KAFKA_ADVERTISED_HOST_NAME=h', 'PLAINTEXT 0.0.0.0:9092 h:9092'],
     ['KAFKA_ADVERTISED_HOST_NAME=h | KAFKA_ADVERTISED_PORT=2 | KAFKA_PORT=1', 'PLAINTEXT 0.0.0.0:1 h:2'],
     ['KAFKA_ADVERTISED_HOST_NAME=h | KAFKA_LISTENERS=PLAINTEXT://:1', 'PLAINTEXT 0.0.0.0:1 h:1'],
@@ -157,6 +161,19 @@ test('the voters found a cluster, whose secret is as strong as what protects the
   assert.deepEqual([alone.nodeId, alone.cluster, alone.secret], [0, undefined, undefined])
 })
 
+test('the cluster secret depends on each password that protects the nodes', async () => {
+  const node = `${VOTERS} | KAFKA_LISTENERS=OUT://:1,INTERNAL://:2,CONTROLLER://:3 | KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=OUT:PLAINTEXT`
+  for (const [protocols, variable] of [
+    ['INTERNAL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT', 'INTER_BROKER'],
+    ['INTERNAL:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT', 'CONTROLLER'],
+    ['INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT | KAFKA_INTER_BROKER_PASSWORD=same', 'CONTROLLER'],
+  ]) {
+    const secretWith = async (password: string) =>
+      (await start(`${node},${protocols} | KAFKA_${variable}_PASSWORD=${password}`)).secret
+    assert.notEqual(await secretWith('a'), await secretWith('b'), protocols)
+  }
+})
+
 test('each listener gets the users that Kafka would accept on it', async () => {
   const two =
     'KAFKA_ADVERTISED_LISTENERS=A://h:1,B://h:2 | KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT'
@@ -172,6 +189,9 @@ test('each listener gets the users that Kafka would accept on it', async () => {
     { files: { '/p': '1,2\n' } },
   )
   assert.deepEqual(bitnami.plain, ['A u:1,v:2,k:3', 'B u:1,v:2'])
+  assert.doesNotMatch(bitnami.said, /several passwords/)
+  const clash = await start(`${SASL} | KAFKA_CLIENT_PASSWORDS=1 | KAFKA_INTER_BROKER_PASSWORD=2`)
+  assert.match(clash.said, /user has several passwords/)
   assert.equal(bitnami.scramUsers?.length, 2)
   assert.match(bitnami.config['sasl.enabled.mechanisms'] ?? '', /PLAIN/)
 })
@@ -198,6 +218,11 @@ test("keystores are found by each image's convention", async () => {
     'chronik.ssl.key.location': `${store}.key`,
     'ssl.client.auth': 'required',
   })
+  const files = { [`${store}.jks`]: '' }
+  const named = (path: string) =>
+    start(`${ssl} | KAFKA_CFG_SSL_KEYSTORE_LOCATION=${path} | KAFKA_CERTIFICATE_PASSWORD=pw`, { files })
+  assert.equal((await named(`${store}.jks`)).config['ssl.keystore.password'], 'pw')
+  assert.deepEqual((await named('/own')).config, { 'ssl.keystore.location': '/own', 'ssl.client.auth': 'required' })
 })
 
 test('KAFKA_CREATE_TOPICS lists topics', async () => {
@@ -262,6 +287,15 @@ test('a cluster or a login that cannot be built as Kafka would is refused', asyn
       /^KAFKA_ADVERTISED_LISTENERS: clients cannot connect to 0\.0\.0\.0/,
     ],
     ['KAFKA_ADVERTISED_LISTENERS=SSL://h:1 | KAFKA_SSL_KEYSTORE_FILENAME=k', /no file \/etc\/kafka\/secrets\/k/],
+    [
+      `${VOTERS} | ${SASL} | KAFKA_INTER_BROKER_LISTENER_NAME=SASL_PLAINTXT`,
+      /SASL_PLAINTXT, which has no security protocol/,
+    ],
+    [
+      `${VOTERS} | KAFKA_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2,CONTROLLER://:3`,
+      /CONTROLLER, which has no security protocol/,
+    ],
+    ['_JAVA_OPTIONS=-Djdk.tls.server.protocols=TLSv1.3', /_JAVA_OPTIONS: jdk\.tls/],
     [`${SASL} | KAFKA_SASL_ENABLED_MECHANISMS=GSSAPI`, /GSSAPI/],
     [`${SASL} | KAFKA_CLIENT_USERS=a,b | KAFKA_CLIENT_PASSWORDS=1`, /give each user a password/],
     [`${jaasFile}/missing`, /KAFKA_OPTS: there is no file \/missing/],

@@ -15,7 +15,17 @@ const JAAS = 'sasl.jaas.config'
 const MECHANISMS = 'sasl.enabled.mechanisms'
 const JAAS_OPTION = '-Djava.security.auth.login.config'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
-const JAVA_OPTIONS = ['KAFKA_OPTS', 'EXTRA_ARGS', 'JAVA_TOOL_OPTIONS']
+/** The variables whose options reach a broker's JVM. */
+const JAVA_OPTIONS = [
+  'KAFKA_OPTS',
+  'EXTRA_ARGS',
+  'KAFKA_JVM_PERFORMANCE_OPTS',
+  'KAFKA_HEAP_OPTS',
+  'KAFKA_JMX_OPTS',
+  'JAVA_TOOL_OPTIONS',
+  'JDK_JAVA_OPTIONS',
+  '_JAVA_OPTIONS',
+]
 const BITNAMI_JAAS_FILES = ['/opt/bitnami/kafka/config/kafka_jaas.conf', '/bitnami/kafka/config/kafka_jaas.conf']
 
 export interface SaslUsers {
@@ -51,6 +61,7 @@ export async function deriveSaslUsers(draft: PropertiesDraft): Promise<SaslUsers
     if (listener === interBroker) brokerPassword ??= entries.map((one) => one?.options.get('password')).find(Boolean)
     const ofModules = modules.map((one) => usersOfModule(draft, one)).find((users) => users !== undefined)
     const ofBitnami = [...bitnami.clients, ...(listener === interBroker ? bitnami.broker : [])]
+    if (ofModules === undefined) warnOfReplacedPassword(draft, listener, ofBitnami)
     const users = ofModules ?? (ofBitnami.length > 0 ? ofBitnami : undefined)
     if (users !== undefined) plainUsers.set(listener, users)
   }
@@ -61,6 +72,16 @@ export async function deriveSaslUsers(draft: PropertiesDraft): Promise<SaslUsers
   ]
   if (listeners.length === 0) noteUnusedSasl(draft)
   return { plainUsers, scramUsers: listeners.length === 0 ? [] : scramUsers, brokerPassword }
+}
+
+/** As in Bitnami's image, the last entry of a name counts. The inter-broker user comes last, and is named "user" by default. */
+function warnOfReplacedPassword(draft: PropertiesDraft, listener: string, users: readonly PlainLogin[]): void {
+  const replaced = users.find(({ user, password }) => users.findLast((one) => one.user === user)?.password !== password)
+  if (replaced === undefined) return
+  draft.world.say(
+    `warning: ${replaced.user} has several passwords in KAFKA_CLIENT_USERS and KAFKA_INTER_BROKER_USER, and PLAIN on listener ${listener} ` +
+      'accepts only the last one; give each user a name of its own',
+  )
 }
 
 function noteUnusedSasl(draft: PropertiesDraft): void {

@@ -9,7 +9,8 @@ export type ProcessEnvironment = SettingSources['environment']
 
 /** Kubernetes injects these for each service named kafka or kafka-…, and Docker does for links. */
 const INJECTED_NAME = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/
-const INJECTED_VALUE = /^(tcp|udp|sctp):\/\//
+/** The value alone does not tell, because a listener may be named tcp. */
+const INJECTED_PORT = /^\w+_PORT=(tcp|udp|sctp):\/\//
 
 /** Variables that the images' scripts turn into something else than the property of the same name. */
 const SCRIPT_VARIABLE = new RegExp(
@@ -54,7 +55,7 @@ export function kafkaVariablesIn(environment: ProcessEnvironment): KafkaVariable
     .toSorted((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
     .flatMap((name): KafkaVariable[] => {
       const text = environment[name]
-      if (text === undefined || INJECTED_NAME.test(name) || INJECTED_VALUE.test(text)) return []
+      if (text === undefined || INJECTED_NAME.test(name) || INJECTED_PORT.test(`${name}=${text}`)) return []
       if (SCRIPT_VARIABLE.test(name)) return [{ kind: 'script', name, text }]
       const why = WITHOUT_EFFECT.find(([pattern]) => pattern.test(name))?.[1]
       if (why !== undefined) return [{ kind: 'ignored', name, text, why }]
