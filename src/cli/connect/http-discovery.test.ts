@@ -188,6 +188,21 @@ test('a password never takes a weaker transport than the Kafka connection gives 
   }
 })
 
+test('after an unencrypted response, HTTPS carries a credential only to a host that the user has named', async (t) => {
+  const node = await start(t, { listeners: [{ name: 'PLAINTEXT', ...LOCAL, advertisedHost: 'told.invalid' }] })
+  const cluster = new Cluster(nodeEnv(), { bootstrap: node.listeners })
+  t.after(() => cluster.close())
+  // Only told.invalid responds, with the node's identity, and as if it had a valid certificate.
+  const send: typeof callHttp = ({ host }, { tls: _tls, ...call }) =>
+    host === 'told.invalid' ? callHttp(node.http!, call) : Promise.reject(new NetError('ECONNREFUSED', 'refused'))
+  const locate = async (bootstrap: string) => {
+    const access = { bootstrap, tokenFile: privateFile(t, 'token') }
+    return (await resolveHttpTarget({ ...quietContext(), callHttp: send }, access, { cluster })).locate()
+  }
+  await assert.rejects(locate('own.invalid:1'), /the token is not sent.*--http https:\/\/told\.invalid/)
+  assert.notEqual((await locate('told.invalid:1')).entry.tls, undefined)
+})
+
 test('a cluster without HTTP, and an address without a cluster, are named as the cause', async () => {
   const node = await Chronik.start()
   const { run, calls } = shell(node)

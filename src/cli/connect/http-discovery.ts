@@ -23,6 +23,7 @@ export interface HttpDiscoveryOptions {
   readonly config: CommandConfig | undefined
   /** Uses TLS exactly if the Kafka connection does. */
   readonly entry: HttpRequestCredentials
+  readonly bootstrap: readonly Address[]
   /** Addresses from the environment or the properties file, which may or may not belong to this cluster. */
   readonly configured: readonly Address[]
   /** The route to use if the bootstrap servers cannot be asked, or are too old to tell. */
@@ -40,8 +41,8 @@ const PROBLEMS_SHOWN_MAX = 4
 
 /** Why an address cannot be used. */
 class Unusable extends Error {
-  /** `needs-tls`: a node of the cluster listens there, but plaintext will not do. */
-  readonly kind: 'unreachable' | 'refused' | 'needs-tls'
+  /** `needs-tls`: a node of the cluster listens there, but plaintext will not do. `unnamed`: TLS works, but the user has not named the host. */
+  readonly kind: 'unreachable' | 'refused' | 'needs-tls' | 'unnamed'
   readonly address: Address
 
   constructor(kind: Unusable['kind'], address: Address, message: string) {
@@ -158,7 +159,7 @@ export class HttpDiscovery {
       if (!(error instanceof Unusable) || error.kind !== 'needs-tls' || entry.tls !== undefined) throw error
       const encrypted = { ...entry, tls: {}, checkSecrets: () => undefined }
       await this.#probe(address, encrypted, fingerprints, signal).catch((other: unknown) => {
-        throw other instanceof Unusable ? error : other
+        throw other instanceof Unusable && other.kind !== 'unnamed' ? error : other
       })
       return encrypted
     }
@@ -209,10 +210,24 @@ export class HttpDiscovery {
       const what = fingerprint === undefined ? OTHER_PROGRAM : 'a node of another cluster listens there'
       throw new Unusable('unreachable', address, what)
     }
-    const exposed = tls === undefined ? exposedCredential(address, entry, this.#options.config) : undefined
-    if (exposed === undefined) return
+    const exposed = exposedCredential(address, entry, this.#options.config)
+    if (exposed === undefined || (tls !== undefined && this.#isTrustedName(address))) return
+    if (tls !== undefined) {
+      const advice = `if it belongs to the cluster, give it with --http https://${hostPort(address)}`
+      throw new Unusable(
+        'unnamed',
+        address,
+        `${exposed} is not sent to a host that only an unencrypted response names; ${advice}`,
+      )
+    }
     const advice = `use TLS (docs/operations/security.md), or allow it with --http http://${hostPort(address)}`
     throw new Unusable('needs-tls', address, `${exposed} would be sent unencrypted; ${advice}`)
+  }
+
+  /** A certificate proves only a name. Without TLS on the Kafka connection, anyone on the way could have supplied that name. */
+  #isTrustedName({ host }: Address): boolean {
+    const { entry, bootstrap, configured } = this.#options
+    return entry.tls !== undefined || [...bootstrap, ...configured].some((named) => named.host === host)
   }
 }
 

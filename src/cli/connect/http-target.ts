@@ -67,6 +67,7 @@ export async function resolveHttpTarget(
     access: { ...access, timeout },
     config,
     entry,
+    bootstrap,
     configured: named?.addresses ?? [],
     fallback: usesDefaults ? { addresses: DEFAULT_HTTP_ADDRESSES, entry } : undefined,
     probeTimeoutMs: probeTimeoutMs ?? (access.timeout === undefined ? PROBE_TIMEOUT_MS : timeoutMs),
