@@ -76,7 +76,9 @@ export async function withToolConnection<T>(
   const isLocal = options.bootstrapServer === undefined && options.zookeeper !== undefined
   const given = isLocal ? localBroker(world) : (options.bootstrapServer ?? config.bootstrap)
   if (given === undefined) throw usageError('--bootstrap-server is required')
-  const addresses = parseAddresses(given.replaceAll(/[\w-]+:\/\//g, ''), '--bootstrap-server')
+  // For Kafka's clients, an address without a host is on this machine.
+  const bare = given.replaceAll(/[\w-]+:\/\//g, '').replaceAll(/(?<=^|,)\s*(?=:\d+\s*(,|$))/g, '127.0.0.1')
+  const addresses = parseAddresses(bare, '--bootstrap-server')
   const bootstrap = addresses.map(hostPort).join()
   // The bootstrap address comes first, because an address that is advertised to the host may be unreachable in a container.
   const cluster = new Cluster(world.env, {

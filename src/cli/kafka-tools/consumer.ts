@@ -29,6 +29,9 @@ import { wholeNamePattern } from './topics.ts'
 const POLL_MS = 200
 /** How often the consumer looks for a topic that does not exist yet. */
 const METADATA_MS = 1000
+const DEFAULT_FORMATTERS = ['kafka.tools', 'org.apache.kafka.tools.consumer'].map(
+  (name) => `${name}.DefaultMessageFormatter`,
+)
 
 interface Given extends ToolConnectionOptions {
   readonly topic?: string
@@ -101,6 +104,7 @@ export function consoleConsumerTool(world: CliContext): Command {
     .option('--timeout-ms <ms>', 'stop when no record has arrived for this time')
     .addOption(new Option('--isolation-level <level>').choices(['read_committed', 'read_uncommitted']))
     .option('--property <name=value>', `${Object.keys(FIELDS).join(', ')} or key.separator`, collectRepeatedOption)
+    .addOption(new Option('--formatter <class>').choices(DEFAULT_FORMATTERS))
     .addOption(optionAlias('--formatter-property <name=value>', 'property').argParser(collectRepeatedOption))
     .action(async (given: Given) => {
       if ((given.topic === undefined) === (given.include === undefined))

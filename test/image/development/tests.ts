@@ -173,7 +173,12 @@ describe("Kafka's tools", () => {
     const consume = 'kafka-console-consumer --topic a --from-beginning'
     assert.equal(await tool(`${consume} --group g --max-messages 1`), 'v\n')
     assert.equal(await tool(`${consume} --group g --max-messages 1`), 'w\n')
-    assert.equal(await tool('kafka-console-consumer --topic a --partition 0 --timeout-ms 500'), '')
+    assert.equal(
+      await tool(
+        'kafka-console-consumer --topic a --partition 0 --timeout-ms 500 --formatter kafka.tools.DefaultMessageFormatter',
+      ),
+      '',
+    )
     const printed = ['timestamp', 'partition', 'offset', 'headers', 'key'].map(
       (name) => `--formatter-property print.${name}=true`,
     )
@@ -213,6 +218,7 @@ describe("Kafka's tools", () => {
     )
     await tool('kafka-topics --delete --topic b')
     assert.equal(await outputOf(container, 'kafka-topics.sh --zookeeper zookeeper:2181 --list'), 'a\n')
+    assert.equal(await outputOf(container, 'kafka-topics --bootstrap-server :9092 --list'), 'a\n')
     assert.match(await tool('kafka-topics --describe'), /PartitionCount: 2/)
     assert.match(await outputOf(container, `kafka-metadata-quorum ${SERVER} describe --status`), /^LeaderId: +1$/m)
     assert.match(
