@@ -52,6 +52,8 @@ test('bad options are refused by name', async () => {
   await refused({ nodes: 8 }, /nodes must be an integer from 1 to 7, not 8/)
   await refused({ topics: ['orders'] }, /topics.*must be a plain object/)
   await refused({ config: { 'num.partitons': 2 } }, /num\.partitons/)
+  const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+  await refused({ config: { 'authorizer.class.name': authorizer } }, /add 'super\.users'/)
   await refused({ topics: { 'a b': 1 } }, /create topic a b/)
   await refused({ topics: { a: { replicationFactor: 2 } } }, /INVALID_REPLICATION_FACTOR/)
 })
@@ -64,7 +66,7 @@ describe('one node', () => {
   test('records come back as they were produced', async () => {
     const headers = { ['__proto__']: 'a', twice: ['1', null] }
     const first = { key: 'ü', value: '\ufeffline\n\u2028', headers, partition: 1, timestamp: 4_102_444_800_000 }
-    const positions = await kafka.produce('orders', [first, { value: null, partition: 0, timestamp: 0 }])
+    const positions = await kafka.produce('orders', [first, { value: null, partition: 0, timestamp: new Date(0) }])
     assert.deepEqual(positions, [
       { partition: 1, offset: 0 },
       { partition: 0, offset: 0 },
@@ -90,6 +92,10 @@ describe('one node', () => {
     await assert.rejects(kafka.produce('orders', { value: { id: 1 } as never }), /JSON\.stringify/)
     await assert.rejects(kafka.produce('orders', { value: 'a', partition: 2 }, { timeoutMs: 1000 }), /partition/)
     await assert.rejects(kafka.produce('orders', 'x'.repeat(2_000_000)), /MESSAGE_TOO_LARGE/)
+    await assert.rejects(
+      kafka.produce('orders', ['a', { value: 'b', partition: 2 }]),
+      /1 of 2 records were acknowledged.*index 1/,
+    )
     await assert.rejects(kafka.produce('orders', Array(210).fill(new Uint8Array(1e6))), /several calls/)
     await assert.rejects(kafka.kill(2), /node id must be an integer from 1 to 1/)
     await assert.rejects(kafka.isolate(1), /no peers/)
@@ -142,6 +148,12 @@ describe('three nodes', () => {
     })
   }
 
+  test('a thousand concurrent calls of produce succeed, beside one that fails', async () => {
+    const refused = assert.rejects(kafka.produce('orders', 'x'.repeat(2_000_000)), /MESSAGE_TOO_LARGE/)
+    await Promise.all([refused, ...Array.from({ length: 1000 }, (_, i) => kafka.produce('orders', String(i)))])
+    assert.equal(new Set(await values('orders')).size, 1000)
+  })
+
   test('nodes restart one by one after all were killed', async () => {
     await kafka.produce('one', 'kept')
     for (const { id } of kafka.nodes) await kafka.kill(id)
@@ -184,6 +196,7 @@ describe('three nodes', () => {
     const offsets = [{ topic: 'orders', partitions: [{ partition: 0, offset: '1' }] }]
     await transaction.sendOffsets({ consumerGroupId: 'pending', topics: offsets })
     assert.deepEqual(await values('one'), [])
+    await assert.rejects(kafka.records('one', { count: 1, timeoutMs: 500 }), /an open transaction hides/)
     await setPassword(cluster, 'alice', 'a long password')
     await alterQuotas(cluster, { 'client-id': 'slow' }, { producer_byte_rate: 1 })
     const resources = [

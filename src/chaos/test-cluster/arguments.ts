@@ -1,7 +1,7 @@
 // Checks what a test passes to `chronik/testing`, and converts it for the supervisor. Tests are often plain JavaScript, so nothing relies
 // on the types. Values may come from another realm, so nothing uses `instanceof`.
 
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import { nearestName } from '../../base/nearest.ts'
 import {
   TEST_CALL_BYTES_MAX,
@@ -94,12 +94,18 @@ function recordArgument(record: unknown): WireRecord {
   const headers = Object.entries(objectArgument('headers', fields['headers'])).flatMap(([name, values]) =>
     [values].flat().map((value) => [name, bytesArgument(`header ${name}`, value)] as const),
   )
+  const { timestamp } = fields
   return {
     key: bytesArgument('key', fields['key'] ?? null),
     value: bytesArgument('value', fields['value']),
     headers,
     partition: optionalIntegerArgument('partition', fields['partition']),
-    timestamp: optionalIntegerArgument('timestamp', fields['timestamp'], 0, Number.MAX_SAFE_INTEGER),
+    timestamp: optionalIntegerArgument(
+      'timestamp',
+      types.isDate(timestamp) ? timestamp.getTime() : timestamp,
+      0,
+      Number.MAX_SAFE_INTEGER,
+    ),
   }
 }
 

@@ -1,5 +1,6 @@
 // Writes and reads the records of a test cluster with Chronik's own client.
 
+import { messageOfError } from '../../base/error-text.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
@@ -42,8 +43,13 @@ export async function produceTestRecords(
       }),
     )
     // Nothing may be written after the call has failed.
-    await Promise.allSettled(sent)
-    return (await Promise.all(sent)).map(({ partition, offset }) => ({ partition, offset }))
+    const outcomes = await Promise.allSettled(sent)
+    const written = outcomes.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
+    const failed = outcomes.find((one) => one.status === 'rejected')
+    if (failed === undefined) return written.map(({ partition, offset }) => ({ partition, offset }))
+    if (records.length === 1) throw failed.reason
+    const which = `${written.length} of ${records.length} records were acknowledged, but not the one at index ${outcomes.indexOf(failed)}`
+    throw new Error(`${which}: ${messageOfError(failed.reason)}`, { cause: failed.reason })
   } finally {
     producer.abort()
   }
@@ -101,8 +107,21 @@ export async function readTestRecords(cluster: Cluster, query: WireRecordsQuery)
     // With a count, the code under test may still create the topic.
   } while (found.length < count && (await loop.again()))
   if (partitions === undefined) throw new Error(`there is no topic ${topic}`)
-  if (found.length < count) throw new Error(`${topic} has ${found.length} of ${count} records after ${timeoutMs} ms`)
+  if (found.length < count) {
+    const why = (await hasOpenTransaction(cluster, topic, partitions))
+      ? '; an open transaction hides later records'
+      : ''
+    throw new Error(`${topic} has ${found.length} of ${count} records after ${timeoutMs} ms${why}`)
+  }
   return found.toSorted((a, b) => a.partition - b.partition || a.offset - b.offset)
+}
+
+async function hasOpenTransaction(cluster: Cluster, topic: string, partitions: readonly number[]): Promise<boolean> {
+  const ends = partitions.map((partition) => ({ topic, partition, at: 'end' as const }))
+  // In this order, a record that arrives between the two requests does not count.
+  const written = await findOffsets(cluster, ends, undefined, 'read_uncommitted')
+  const stable = await findOffsets(cluster, ends, undefined, 'read_committed')
+  return stable.some(({ offset }, i) => offset < written[i]!.offset)
 }
 
 /** Undefined if the topic does not exist. */

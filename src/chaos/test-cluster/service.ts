@@ -4,15 +4,14 @@ import { API_PATH } from '../../admin/api-path.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { createTopic } from '../../client/admin/topics.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster, ClusterInfo, PartitionInfo } from '../../client/cluster.ts'
+import { ClientError, KafkaError } from '../../client/client-error.ts'
+import { Cluster, type ClusterInfo, type PartitionInfo } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { callHttp } from '../../env/node/http/http-client.ts'
 import { NodeNetwork } from '../../env/node/network/node-network.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { poll, raceTimeout, retry } from '../../env/retry.ts'
-import { withClusterAt } from '../clients/addresses.ts'
 import { reservePortRange, reserveRandomPortRange } from '../processes/port-range.ts'
 import { waitUntilSettled } from '../processes/settled.ts'
 import { TEST_CLIENT_OPTIONS, TestNodeClients } from './node-clients.ts'
@@ -46,6 +45,8 @@ export class TestClusterService implements SupervisorCalls {
   #lastChange: Promise<unknown> = Promise.resolve()
   /** Ends each call that is using the cluster. */
   readonly #interrupts = new Set<(reason: Error) => void>()
+  /** The client that concurrent calls of `produce` share, because thousands of connections would overload the nodes. */
+  #producing: { cluster: Cluster; changes: Promise<unknown>; timeoutMs: number; calls: number } | undefined
   #isClosed = false
 
   constructor(directory: string, warn: (text: string) => void) {
@@ -102,8 +103,19 @@ export class TestClusterService implements SupervisorCalls {
     })
   }
 
-  produce(request: Argument<'produce'>): Result<'produce'> {
-    return this.#afterChanges(request.timeoutMs, (cluster) => produceTestRecords(cluster, request))
+  async produce(request: Argument<'produce'>): Result<'produce'> {
+    const { timeoutMs } = request
+    const changes = this.#lastChange
+    await changes
+    let shared = this.#producing
+    if (shared?.changes !== changes || shared.timeoutMs !== timeoutMs || shared.calls === 0)
+      shared = this.#producing = { cluster: this.#newClient(timeoutMs), changes, timeoutMs, calls: 0 }
+    shared.calls++
+    try {
+      return await this.#limited(timeoutMs, produceTestRecords(shared.cluster, request))
+    } finally {
+      if (--shared.calls === 0) shared.cluster.close()
+    }
   }
 
   records(query: Argument<'records'>): Result<'records'> {
@@ -218,15 +230,21 @@ export class TestClusterService implements SupervisorCalls {
     return done
   }
 
-  /** Runs `use` with a new client, which meets the faults as a test's client does, but asks the working nodes first. */
   async #afterChanges<T>(timeoutMs: number, use: (cluster: Cluster) => Promise<T>): Promise<T> {
     await this.#lastChange
+    const cluster = this.#newClient(timeoutMs)
+    try {
+      return await this.#limited(timeoutMs, use(cluster))
+    } finally {
+      cluster.close()
+    }
+  }
+
+  /** A client that meets the faults as a test's client does, but asks the working nodes first. */
+  #newClient(requestTimeoutMs: number): Cluster {
     const nodes = this.#nodes
-    const addresses = (nodes.working.length > 0 ? nodes.working : nodes.ids).map((id) =>
-      hostPort(nodes.kafkaAddress(id)),
-    )
-    const options = { ...TEST_CLIENT_OPTIONS, requestTimeoutMs: timeoutMs }
-    return withClusterAt(this.#env, addresses.join(), (cluster) => this.#limited(timeoutMs, use(cluster)), options)
+    const bootstrap = (nodes.working.length > 0 ? nodes.working : nodes.ids).map((id) => nodes.kafkaAddress(id))
+    return new Cluster(this.#env, { ...TEST_CLIENT_OPTIONS, bootstrap, requestTimeoutMs })
   }
 
   /** Runs `use` on a cluster without faults. */
@@ -235,7 +253,10 @@ export class TestClusterService implements SupervisorCalls {
       await this.#limited(SETUP_MS_MAX, use(this.#clients.of(1)))
     } catch (error) {
       this.#clients.closeAll()
-      throw error
+      if (!(error instanceof KafkaError && error.error.endsWith('_AUTHORIZATION_FAILED'))) throw error
+      throw new Error(`${error.message} With an authorizer, add 'super.users': 'User:ANONYMOUS' to config`, {
+        cause: error,
+      })
     }
   }
 

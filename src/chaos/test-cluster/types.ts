@@ -41,8 +41,8 @@ export interface TestRecordInput {
   readonly headers?: Readonly<Record<string, TestBytes | readonly TestBytes[]>>
   /** By default, the key's hash selects the partition, as in Kafka's Java client. */
   readonly partition?: number
-  /** Unix time in milliseconds. Default: the real time. */
-  readonly timestamp?: number
+  /** A date, or Unix time in milliseconds. Default: the real time. */
+  readonly timestamp?: number | Date
 }
 
 export interface TestRecordPosition {
