@@ -41,7 +41,7 @@ const PROBLEMS_SHOWN_MAX = 4
 
 /** Why an address cannot be used. */
 class Unusable extends Error {
-  /** `needs-tls`: a node of the cluster listens there, but plaintext will not do. `unnamed`: TLS works, but the user has not named the host. */
+  /** `needs-tls`: a node of the cluster listens there, but plaintext will not do. `unnamed`: the user has not named the host. */
   readonly kind: 'unreachable' | 'refused' | 'needs-tls' | 'unnamed'
   readonly address: Address
 

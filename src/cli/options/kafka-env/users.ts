@@ -79,8 +79,8 @@ function warnOfReplacedPassword(draft: PropertiesDraft, listener: string, users:
   const replaced = users.find(({ user, password }) => users.findLast((one) => one.user === user)?.password !== password)
   if (replaced === undefined) return
   draft.world.say(
-    `warning: ${replaced.user} has several passwords in KAFKA_CLIENT_USERS and KAFKA_INTER_BROKER_USER, and PLAIN on listener ${listener} ` +
-      'accepts only the last one; give each user a name of its own',
+    `warning: ${replaced.user} has several passwords in KAFKA_CLIENT_USERS and KAFKA_INTER_BROKER_USER, ` +
+      `and PLAIN on listener ${listener} accepts only the last one; give each user a name of its own`,
   )
 }
 
