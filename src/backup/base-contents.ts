@@ -1,12 +1,13 @@
 // Reads the contents of one base (a full backup copy) and checks whether a newer base makes it redundant. That is so only if
 // everything the newer base lacks was deleted on purpose (by retention, compaction or an operator) and not lost.
 
+import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { PointInTimeBackupView, PartitionRecordRanges, StoredRecordRange } from './open-backup.ts'
 import { isExplainedByCompaction, isSameBatch, PartitionCopy } from './partition-copy.ts'
-import { type BootHistory, keptRunning, readBootHistory } from './restarts.ts'
+import { type BootHistory, type BootIds, keptRunning, readBootHistory } from './restarts.ts'
 
 type StoreReader = Pick<ObjectStore, 'get'>
 
@@ -89,6 +90,8 @@ export class BackupBaseContents {
     let doubt: Objection | undefined
     for (const own of surviving) {
       const { name } = newer.#topics.get(own.topicId)!
+      // Versions up to 0.3.0 copy this topic, which is never restored.
+      if (name === RESTORE_LEDGER_TOPIC) continue
       for (const end of this.#endsOf(own, newer)) {
         const comparison = await this.#compare(own, end, newer)
         const records = `this copy has records of ${name}-${own.partition} below offset ${end.next}`
@@ -114,12 +117,18 @@ export class BackupBaseContents {
   /** The partition's end, and each earlier place after which the cluster lost records or may have been rolled back unnoticed. */
   #endsOf(own: PartitionRecordRanges, newer: BackupBaseContents): PartitionEnd[] {
     const { topicId, partition, next, beforeLosses } = own
-    const replicas = (this.#topics.get(topicId) ?? newer.#topics.get(topicId))?.partitions[partition]?.replicas ?? []
+    // The partition may have moved, and a rollback may have happened before or after the move.
+    const replicaSets = [this, newer].flatMap((base) => {
+      const replicas = base.#topics.get(topicId)?.partitions[partition]?.replicas
+      return replicas === undefined ? [] : [replicas]
+    })
+    const mayHaveRolledBack = (before: BootIds, after: BootIds): boolean =>
+      replicaSets.length === 0 || replicaSets.some((replicas) => !keptRunning(replicas, before, after))
     const pieces = liveOf(own)
     const beforeRestarts = this.#boots.changes
-      .filter(({ before, after }) => !keptRunning(replicas, before, after))
-      .flatMap(({ object }) => pieces.findLast((piece) => piece.object < object) ?? [])
-    const rollback = keptRunning(replicas, this.#boots.last, newer.#boots.first) ? 'impossible' : 'possible'
+      .flatMap(({ objects, before, after }) => (mayHaveRolledBack(before, after) ? objects : []))
+      .flatMap((object) => pieces.findLast((piece) => piece.object < object) ?? [])
+    const rollback = mayHaveRolledBack(this.#boots.last, newer.#boots.first) ? 'possible' : 'impossible'
     return [
       ...beforeLosses.map((end): PartitionEnd => ({ ...end, rollback: 'lost' })),
       ...Array.from(new Set(beforeRestarts), (last): PartitionEnd => ({ next: last.to, last, rollback: 'possible' })),
@@ -153,7 +162,7 @@ export class BackupBaseContents {
     // The leader epoch proves nothing here: a node that restarts from a snapshot begins the same epoch again.
     if (later.logStart >= last.to) return newer.#isOverSize(later) ? 'continued' : 'unknown'
     const range = { start: Math.max(own.logStart, later.logStart), end: last.to }
-    return (await isExplainedByCompaction(old, fresh, range)) ? 'continued' : 'unknown'
+    return mayCompact && (await isExplainedByCompaction(old, fresh, range)) ? 'continued' : 'unknown'
   }
 
   #mayCompact(partition: PartitionRecordRanges): boolean {

@@ -1,6 +1,7 @@
 // One partition in one backup copy, read in order to compare it with another copy. The methods throw ObjectStoreError.
 
 import { binarySearchBoundary } from '../base/binary-search.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import {
   baseOffsetAt,
@@ -94,6 +95,11 @@ interface KeyedRecord {
   readonly value: Uint8Array | null
 }
 
+interface LastRecordOfKey {
+  readonly offset: number
+  readonly content: string
+}
+
 const digestOf = (bytes: Uint8Array | null): string => (bytes === null ? '' : sha256Base64Url(bytes))
 
 const contentOf = ({ timestampMs, value }: KeyedRecord): string => `${timestampMs} ${digestOf(value)}`
@@ -111,7 +117,7 @@ export async function isExplainedByCompaction(
   { start, end }: { readonly start: number; readonly end: number },
 ): Promise<boolean> {
   const seen = new Set<string>()
-  const unexplained = new Map<string, { readonly offset: number; readonly content: string }>()
+  const unexplained = new Map<string, LastRecordOfKey>()
   const abortedProducers = new Set<number>()
   let from = end
   for await (const batch of old.batchesBefore(end)) {
@@ -130,16 +136,31 @@ export async function isExplainedByCompaction(
     }
     if (seen.size > COMPARED_KEYS.max) return false
   }
-  for (const batches of [newer.batchesFrom(from), old.batchesFrom(end)]) {
-    for await (const batch of batches) {
-      if (unexplained.size === 0) return true
-      for (const record of dataRecordsOf(batch)) {
-        const key = digestOf(record.key)
-        const wanted = unexplained.get(key)
-        if (wanted === undefined || record.offset < wanted.offset) continue
-        if (record.offset > wanted.offset || contentOf(record) === wanted.content) unexplained.delete(key)
-      }
+  for (const batches of [newer.batchesFrom(from), old.batchesFrom(end)]) await removeReplacedKeys(unexplained, batches)
+  return unexplained.size === 0
+}
+
+/** Removes each key for which `batches` have the same record or a later one. A transaction's records count once it has committed. */
+async function removeReplacedKeys(
+  keys: Map<string, LastRecordOfKey>,
+  batches: AsyncIterable<ComparedBatch>,
+): Promise<void> {
+  const uncommitted = new Map<number, Set<string>>()
+  for await (const batch of batches) {
+    if (keys.size === 0) return
+    const [producerId, marker] = [producerIdAt(batch.bytes, 0), markerAt(batch.bytes, 0)]
+    if (marker !== undefined) {
+      if (marker.committed) for (const key of uncommitted.get(producerId) ?? []) keys.delete(key)
+      uncommitted.delete(producerId)
+    }
+    for (const record of dataRecordsOf(batch)) {
+      const key = digestOf(record.key)
+      const wanted = keys.get(key)
+      if (wanted === undefined || record.offset < wanted.offset) continue
+      if (record.offset === wanted.offset) {
+        if (contentOf(record) === wanted.content) keys.delete(key)
+      } else if (isTransactionalAt(batch.bytes, 0)) getOrInsert(uncommitted, producerId, () => new Set()).add(key)
+      else keys.delete(key)
     }
   }
-  return unexplained.size === 0
 }

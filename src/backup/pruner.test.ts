@@ -31,7 +31,9 @@ interface Base {
   readonly retentionMs?: number
   readonly retentionBytes?: number
   /** The node's boot id at each piece. The last one also holds for the later chunks. */
-  readonly boots?: readonly string[]
+  readonly boots?: readonly (string | undefined)[]
+  /** True if the partition is on node 2, whose boot id is unknown. */
+  readonly hasMoved?: boolean
   readonly upToMs?: number
   readonly secrets?: Uint8Array
   /** The damage applied to the base's first chunk. */
@@ -39,13 +41,15 @@ interface Base {
 }
 
 const folderOf = (i: number): string => `backups/test/0176722560000${i}-000000000000/`
-const ORDERS = applyRecord(EMPTY_METADATA, {
-  type: 'topic',
-  id: TOPIC_ID,
-  name: 'orders',
-  isInternal: false,
-  assignments: [[asNodeId(1)]],
-})
+const ordersOn = (node: number) =>
+  applyRecord(EMPTY_METADATA, {
+    type: 'topic',
+    id: TOPIC_ID,
+    name: 'orders',
+    isInternal: false,
+    assignments: [[asNodeId(node)]],
+  })
+const ORDERS = ordersOn(1)
 
 const OTHER_ID = 'AAAAAAAAAAAAAAAAAAAAAw'
 const BOTH = applyRecord(ORDERS, {
@@ -63,7 +67,9 @@ async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
     const folder = folderOf(i)
     const writer = await openWriter(store, { folder, clusterId })
     const { hasOther = false, deletedTopics = [] } = base
-    const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
+    const metadata = encodeMetadataSnapshot(
+      base.hasMoved === true ? ordersOn(2) : hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA,
+    )
     for (const [at, piece] of pieces.entries()) {
       const bootId = (base.boots ?? ['first'])[at]
       const parts = bootId === undefined ? {} : { bootIds: [{ nodeId: 1, bootId }] }
@@ -165,9 +171,10 @@ test('after a restart, records below the new log start offset need retention as 
   assert.deepEqual((await pruned([OLD, trimmedLater, { ...trimmed, ...RESTARTED }], 2)).left, [1, 2])
 })
 
-/** One batch for each entry: `key=value`, `key=` for a tombstone, `-` for a compacted offset, or `abort` for the batch before it. */
+/** One batch for each entry: `key=value`, `key=` for a tombstone, `-` for a compacted offset, or `abort` or `commit` for the batch before it. */
 function compacted(log: string, more: Partial<Base> = {}): Base {
   const entries = log.split(' ')
+  const isMarker = (entry?: string): boolean => entry === 'abort' || entry === 'commit'
   const pieces = entries.map((entry, at) => {
     const [key = '', value] = entry.split('=')
     const producer = { producerId: 7, producerEpoch: 0 }
@@ -175,8 +182,8 @@ function compacted(log: string, more: Partial<Base> = {}): Base {
       { key: Buffer.from(key), value: value ? Buffer.from(value) : null, timestampMs: 1 },
     ]).slice()
     if (entry === '-') batches = fillerBatch(asOffset(at), asOffset(at), 3 as LeaderEpoch)
-    if (entry === 'abort') batches = buildMarker({ ...producer, committed: false, coordinatorEpoch: 0 }, 1)
-    if (entries[at + 1] === 'abort') {
+    if (isMarker(entry)) batches = buildMarker({ ...producer, committed: entry === 'commit', coordinatorEpoch: 0 }, 1)
+    if (isMarker(entries[at + 1])) {
       putInt16(batches, ATTRIBUTES_FIELD_POS, TRANSACTIONAL_BIT)
       setProducer(batches, 0, { ...producer, baseSequence: 0 })
     }
@@ -191,6 +198,8 @@ test('after a restart, every key that compaction seems to have removed needs a l
     ['a=1 b=1 c=1', 'a=1 - - c=2 b=', [1]],
     ['a=1 b=1 b=', 'a=1 - - c=1', [1]],
     ['a=1 b=1 abort', 'a=1 - - c=1', [1]],
+    ['a=1 b=1', 'a=1 - b=2 commit', [1]],
+    ['a=1 b=1', 'a=1 - b=2 abort c=1 commit', [0, 1]],
     ['a=1 b=1 c=1', 'a=1 - - d=1', [0, 1]],
     ['a=1 b=1 c=1', 'a=1 - - c=2', [0, 1]],
     ['a=1 b=1 c=1', 'a=1 b=2 - c=2', [0, 1]],
@@ -211,6 +220,20 @@ test('a rollback is found where the old base went on after it without noticing',
   }
 })
 
+test('a restart counts if the old base recorded it late, or had no boot ids before it', async () => {
+  for (const boots of [
+    ['first', 'first', 'first', 'second'],
+    [undefined, undefined, 'second'],
+  ]) {
+    const bases = [compacted('a=1 b=1 c=1 d=1', { boots }), compacted('a=1 - c=1 d=1', RESTARTED)]
+    assert.deepEqual((await pruned(bases)).left, [0, 1], boots.join())
+  }
+})
+
+test('the node that a partition has left proves nothing by running on', async () => {
+  assert.deepEqual((await pruned([compacted('a=1 b=1'), compacted('a=1 - c=1', { hasMoved: true })])).left, [0, 1])
+})
+
 test('a comparison by key gives up beyond its limit of keys', async (t) => {
   t.mock.property(COMPARED_KEYS, 'max', 10)
   const baseOf = (count: number, from: number): FetchedRecordRange => {
@@ -221,7 +244,10 @@ test('a comparison by key gives up beyond its limit of keys', async (t) => {
   }
   for (const count of [COMPARED_KEYS.max, COMPARED_KEYS.max + 1]) {
     const filler = { ...baseOf(count, 0), batches: fillerBatch(asOffset(0), asOffset(count - 1), 3 as LeaderEpoch) }
-    const { left } = await pruned([{ pieces: [baseOf(count, 0)] }, { pieces: [filler], ...RESTARTED }])
+    const { left } = await pruned([
+      { pieces: [baseOf(count, 0)] },
+      { pieces: [filler], isCompacted: true, ...RESTARTED },
+    ])
     assert.deepEqual(left, count > COMPARED_KEYS.max ? [0, 1] : [1])
   }
 })

@@ -22,18 +22,30 @@ export interface BootHistory {
   /** When the copy became complete, and at its end. */
   readonly first: BootIds
   readonly last: BootIds
-  /** `object` is the first chunk that was written after the change. */
-  readonly changes: readonly { readonly object: string; readonly before: BootIds; readonly after: BootIds }[]
+  /** The change happened just before one of the chunks in `objects` was fetched. */
+  readonly changes: readonly {
+    readonly objects: readonly string[]
+    readonly before: BootIds
+    readonly after: BootIds
+  }[]
 }
+
+/** Boot ids are polled, so a backup may fetch from a restarted node for a while before it records the restart. */
+const NOTICED_WITHIN_MS = 30_000
 
 /** Throws ObjectStoreError. */
 export async function readBootHistory(backup: Pick<PointInTimeBackupView, 'chunks'>): Promise<BootHistory> {
   const changes: BootHistory['changes'][number][] = []
   let first: BootIds | undefined
   let last: BootIds = []
+  let recent: { readonly object: string; readonly writtenMs: number }[] = []
   for await (const { object, index } of backup.chunks()) {
+    const isFirstChunk = recent.length === 0
+    const { writtenMs } = index
+    recent = [...recent.filter((one) => writtenMs - one.writtenMs <= NOTICED_WITHIN_MS), { object, writtenMs }]
     if (index.bootIds.length > 0) {
-      if (last.length > 0) changes.push({ object, before: last, after: index.bootIds })
+      // Chunks without boot ids, such as those of an earlier version, count as written before a restart.
+      if (!isFirstChunk) changes.push({ objects: recent.map((one) => one.object), before: last, after: index.bootIds })
       last = index.bootIds
     }
     if (index.upToMs >= 0) first ??= last
