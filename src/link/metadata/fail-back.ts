@@ -1,14 +1,16 @@
 // After a failover, the former source keeps its ACLs, also those that are revoked in the new one. A link in the other direction (a
 // fail-back) must not bring them back into effect (decision 0105).
 
-import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { isLedgerTopic, LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { isLinked } from '../../base/topic-link.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { aclLedgerItem, Ledger } from '../../restore/ledger.ts'
 import type { AclBinding } from '../../security/acl-binding.ts'
 import { describeLinks } from '../link-state.ts'
-import { aclConcernsTopics, isAclOnTopics } from './acl-patterns.ts'
+import { aclConcernsTopics, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
 import type { LinkClusters } from './scope.ts'
 
 export interface FailBack {
@@ -55,6 +57,19 @@ export async function judgeLeftoverAllows(
       throw error
     },
   )
-  const wasCopied = (acl: AclBinding): boolean => ledger?.has(aclLedgerItem(acl)) === true
-  return { revoked: allows.filter(wasCopied), unexplained: allows.filter((acl) => !wasCopied(acl)) }
+  // The destination may still serve topics that never moved. Their ACLs were copied too, and the source had no use for them.
+  const moved = new Set(promoted)
+  const servesOthers = await hasOwnTopics(clusters.destination, moved)
+  const isRevoked = (acl: AclBinding): boolean =>
+    ledger?.has(aclLedgerItem(acl)) === true && (!servesOthers || (isAclOnOneTopic(acl) && moved.has(acl.resourceName)))
+  return { revoked: allows.filter(isRevoked), unexplained: allows.filter((acl) => !isRevoked(acl)) }
+}
+
+/** Whether the cluster has topics that are neither in `moved` nor copies. */
+async function hasOwnTopics(cluster: Cluster, moved: ReadonlySet<string>): Promise<boolean> {
+  const links = await describeLinks(cluster, { includePartitions: false })
+  const copies = new Set(links.filter((link) => isLinked(link)).map(({ name }) => name))
+  return (await listTopics(cluster)).some(
+    ({ name, internal }) => !internal && !isLedgerTopic(name) && !moved.has(name) && !copies.has(name),
+  )
 }

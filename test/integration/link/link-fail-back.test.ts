@@ -26,9 +26,9 @@ const mayRead = (user: string, resourceName = 'a'): AclBinding => ({
   permission: Permission.allow,
 })
 
-test('a fail-back removes the Allows that were revoked since the failover, and refuses those that it cannot explain', async () => {
+async function started() {
   const pair = await LinkedClusters.start({ config }, { config })
-  const { from, to, settle } = pair
+  const { from, settle } = pair
   const sync = async (source: Cluster, destination: Cluster, options: Partial<LinkMetadataSyncOptions> = {}) => {
     const sourceClusterId = (await settle(source.refresh([]))).clusterId!
     const scope = { source, destination, sourceClusterId, includesTopic: () => true, includesGroup: () => true }
@@ -39,6 +39,12 @@ test('a fail-back removes the Allows that were revoked since the failover, and r
       .map(({ principal }) => principal.slice(5))
       .toSorted()
       .join()
+  return { pair, sync, left }
+}
+
+test('a fail-back removes the Allows that were revoked since the failover, and refuses those that it cannot explain', async () => {
+  const { pair, sync, left } = await started()
+  const { from, to, settle } = pair
   for (const topic of ['a', 'b']) await pair.source.create(topic)
   const revoked = [mayRead('copied'), mayRead('shared')]
   await settle(addAcls(from, [...revoked, mayRead('kept')]))
@@ -63,4 +69,19 @@ test('a fail-back removes the Allows that were revoked since the failover, and r
   }
   await settle(removeAcls(from, revoked))
   assert.deepEqual((await sync(to, from)).problems, [])
+})
+
+test('a former source that still serves other topics loses only the Allows on the topics that moved', async () => {
+  const { pair, sync, left } = await started()
+  const { from, to, settle } = pair
+  await pair.source.create('a')
+  const acls = [mayRead('moved'), mayRead('wide', '*'), mayRead('staying', 'b')]
+  await settle(addAcls(from, acls))
+  await sync(from, to)
+  await pair.linkFor(2_000)
+  await settle(failover(pair.process()))
+  await pair.source.create('b')
+  await settle(removeAcls(to, acls))
+  assert.match((await sync(to, from)).refusal!, /may have revoked it/)
+  assert.equal(await left(), 'staying,wide')
 })
