@@ -18,6 +18,7 @@ export function scalingTests(charts: HelmTestHarness): readonly ChartTest[] {
   return [
     ...helmVersions.map((version) => test(version, '1 → 5 → 3 keeps the pod template', keepsTemplate)),
     test('Helm 4', 'the founders are kept as long as the volumes', (one) => reinstalls(charts, one)),
+    test('Helm 4', 'founding keeps no cluster from starting', startsDespiteFounding),
     test('Helm 4', 'without lookups, Kubernetes guards the founders', (one) => withoutLookups(charts, one)),
     ...[1, 5].map((nodes) =>
       test('Helm 3', `the chart of 0.2.0 with nodes=${nodes} is upgraded first`, async (release) => {
@@ -62,6 +63,17 @@ async function keepsTemplate(release: Release): Promise<void> {
   await release.helm('upgrade', perPodValues(3))
   assert.equal(await templateOf(release), second)
   assert.deepEqual([await foundersOf(release), await foundingOf(release)], ['1', 'never'])
+}
+
+async function startsDespiteFounding(release: Release): Promise<void> {
+  const values = { access: 'open', nodes: 1 }
+  await assert.rejects(release.helm('install', { ...values, founding: 'never' }), /would not form/)
+  const pinned = { ...values, image: { tag: '0.3.0' } }
+  await release.helm('install', pinned)
+  assert.doesNotMatch(await templateOf(release), /CHRONIK_FOUNDING/)
+  await release.refuses({ ...pinned, founding: 'never' }, /newer than 0.3.0/)
+  await release.helm('upgrade', { ...values, image: { tag: '0.3.1' }, founding: 'never' })
+  assert.match(await templateOf(release), /CHRONIK_FOUNDING/)
 }
 
 async function reinstalls(charts: HelmTestHarness, release: Release): Promise<void> {
