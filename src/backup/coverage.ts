@@ -43,15 +43,16 @@ export const toStaleTopics = (partitions: readonly StalePartition[]): Coverage['
     ([topicId, some]) => ({ topicId, partitions: some.map(({ partition, upToMs }) => ({ partition, upToMs })) }),
   )
 
-/** `usesSafeOffsets`: see `PointInTimeBackupView.withSafeOffsets`. A chunk of an earlier version names nothing as stale. */
+/** `usesSafeOffsets`: see `PointInTimeBackupView.holdsOffsetsBack`. A chunk of an earlier version names nothing as stale. */
 export function stalenessOf(index: ChunkIndex, usesSafeOffsets: boolean): BackupStaleness {
   const { coverage } = index
   if (coverage === null) return { partitions: [], offsetsMs: undefined, groups: [], listedMs: undefined }
   const { readMs: latestMs, listedMs, staleGroups } = coverage.latestOffsets
   const readMs = usesSafeOffsets ? coverage.safeOffsetsMs : latestMs
+  const isStale = usesSafeOffsets || recordsUpToMsOf(index) - readMs > OFFSETS_LAG_MS_MAX
   return {
     partitions: stalePartitionsOf(coverage),
-    offsetsMs: recordsUpToMsOf(index) - readMs > OFFSETS_LAG_MS_MAX ? readMs : undefined,
+    offsetsMs: isStale ? readMs : undefined,
     groups: staleGroups.filter((group) => group.readMs < readMs),
     listedMs: listedMs < readMs ? listedMs : undefined,
   }

@@ -26,7 +26,7 @@ export async function readEarlierOffsets(
     const hasOwn = own !== undefined && (own.head.index.latestOffsets ?? own.head.index.offsets) !== null
     const view = hasOwn ? new PointInTimeBackupView(store, own) : await PointInTimeBackupView.open(store, { backup })
     const groups: OffsetsOfGroup[] = []
-    for await (const group of view?.committedOffsets() ?? []) groups.push(group)
+    for await (const group of view?.withLatestOffsets().committedOffsets() ?? []) groups.push(group)
     return { groups, age: view?.offsetsAge ?? UNKNOWN_OFFSETS_AGE }
   } catch (error) {
     if (isDamagedBackupError(error)) return { groups: [], age: UNKNOWN_OFFSETS_AGE }

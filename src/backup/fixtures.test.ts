@@ -198,18 +198,19 @@ test('the fixture backup-v1-partial is read, with what is stale in it', async ()
   await writePartial(written)
   for (const store of [new DirectoryStore(fixtureOf('backup-v1-partial'), nodeEnv()), written]) {
     const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
-    assert.deepEqual([backup.upToMs, backup.recordsUpToMs, backup.areOffsetsAhead], [-1, 90_000, true])
+    assert.deepEqual([backup.upToMs, backup.recordsUpToMs, backup.holdsOffsetsBack], [-1, 90_000, false])
     assert.deepEqual((await verifyBackup(store, backup, {})).problems, [])
     assert.deepEqual((await readBootHistory(backup)).last, BOOT_IDS)
-    assert.deepEqual(await collectAsync(backup.committedOffsets()), GROUPS)
+    assert.deepEqual(
+      await collectAsync(backup.committedOffsets()),
+      GROUPS.map((group) => ({ ...group, isAhead: true })),
+    )
     const topic = { kind: 'topic', name: 'orders', partitions: [1], upToMs: null, behindMs: null }
     assert.deepEqual(await listStaleItems(backup), [
       topic,
       { kind: 'coordinator', upToMs: 20_000, behindMs: 70_000 },
       { kind: 'group', name: 'billing', upToMs: 10_000, behindMs: 80_000 },
     ])
-    const safe = backup.withSafeOffsets()
-    assert.deepEqual(await collectAsync(safe.committedOffsets()), [])
-    assert.deepEqual(await listStaleItems(safe), [topic, { kind: 'offsets', upToMs: null, behindMs: null }])
+    assert.deepEqual([...(await backup.safeOffsets())], [])
   }
 })

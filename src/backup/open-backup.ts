@@ -11,6 +11,7 @@ import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './c
 import type { OffsetsOfGroup, ChunkRecordRange, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
 import { type OffsetsAge, recordsUpToMsOf, type BackupStaleness, stalenessOf } from './coverage.ts'
+import { type GroupOffsetsToRestore, holdBackOffsets } from './held-back-offsets.ts'
 import { chunkFolder } from './names.ts'
 import { corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
@@ -64,10 +65,10 @@ export interface BackupSelector {
 export class PointInTimeBackupView {
   readonly #store: StoreReader
   readonly #tail: ChainTail
-  readonly #usesSafeOffsets: boolean
+  readonly #usesLatestOffsets: boolean
 
-  constructor(store: StoreReader, tail: ChainTail, { usesSafeOffsets = false } = {}) {
-    this.#usesSafeOffsets = usesSafeOffsets
+  constructor(store: StoreReader, tail: ChainTail, { usesLatestOffsets = false } = {}) {
+    this.#usesLatestOffsets = usesLatestOffsets
     this.#store = store
     this.#tail = tail
   }
@@ -91,9 +92,9 @@ export class PointInTimeBackupView {
     return partial && new PointInTimeBackupView(store, partial)
   }
 
-  /** The same view with the last group offsets that no partition's records are behind, instead of the latest ones. */
-  withSafeOffsets(): PointInTimeBackupView {
-    return new PointInTimeBackupView(this.#store, this.#tail, { usesSafeOffsets: true })
+  /** The same view with the latest group offsets, which may be ahead of the output in a stale partition. */
+  withLatestOffsets(): PointInTimeBackupView {
+    return new PointInTimeBackupView(this.#store, this.#tail, { usesLatestOffsets: true })
   }
 
   /** The id of the opened base. */
@@ -126,7 +127,7 @@ export class PointInTimeBackupView {
   }
 
   get staleness(): BackupStaleness {
-    return stalenessOf(this.#tail.head.index, this.#usesSafeOffsets)
+    return stalenessOf(this.#tail.head.index, this.holdsOffsetsBack)
   }
 
   /** The age of the latest offsets. Undefined if it was not recorded. */
@@ -134,9 +135,10 @@ export class PointInTimeBackupView {
     return this.#tail.head.index.coverage?.latestOffsets
   }
 
-  /** True if an application may have committed one of these offsets after it wrote output that a stale partition lacks. */
-  get areOffsetsAhead(): boolean {
-    return !this.#usesSafeOffsets && this.#tail.head.index.latestOffsets !== null
+  /** True if `committedOffsets` gives older offsets than the latest, because partitions are stale. */
+  get holdsOffsetsBack(): boolean {
+    const { offsets, latestOffsets } = this.#tail.head.index
+    return !this.#usesLatestOffsets && offsets !== null && latestOffsets !== null
   }
 
   /** The brokers' topic defaults, or undefined if they were not recorded. */
@@ -209,11 +211,23 @@ export class PointInTimeBackupView {
     }
   }
 
-  async *committedOffsets(): AsyncGenerator<OffsetsOfGroup> {
-    const { index } = this.#tail.head
-    const offsets = this.areOffsetsAhead ? index.latestOffsets : index.offsets
-    if (offsets === null && index.upToMs >= 0) throw corruptBackupError(this.#tail.folder)
-    if (offsets !== null) yield* decodeBackupOffsets(await this.#part(offsets), this.#nameOf(offsets.chunk))
+  /** The offsets that a restore takes. */
+  async *committedOffsets(): AsyncGenerator<GroupOffsetsToRestore> {
+    const { latestOffsets } = this.#tail.head.index
+    if (latestOffsets === null) return yield* await this.safeOffsets()
+    const safe = this.#usesLatestOffsets ? [] : await this.safeOffsets()
+    yield* holdBackOffsets(await this.#offsetsAt(latestOffsets), safe)
+  }
+
+  /** The last offsets that no partition's records are behind. A partial copy has none. */
+  async safeOffsets(): Promise<Iterable<OffsetsOfGroup>> {
+    const { offsets, upToMs } = this.#tail.head.index
+    if (offsets === null && upToMs >= 0) throw corruptBackupError(this.#tail.folder)
+    return offsets === null ? [] : await this.#offsetsAt(offsets)
+  }
+
+  async #offsetsAt(place: ChunkByteRange): Promise<Iterable<OffsetsOfGroup>> {
+    return decodeBackupOffsets(await this.#part(place), this.#nameOf(place.chunk))
   }
 
   /** Yields all chunks in write order. */

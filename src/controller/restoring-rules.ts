@@ -19,7 +19,8 @@ export function restoreConfigProblem(
     return value !== null && value !== before?.get(name)
   })
   if (set === undefined) return undefined
-  if (!isTopicIncludedInBackup(topic)) return `${set}: internal topics cannot be restored`
+  // The restore command of versions up to 0.3.0 treats a restore's ledger as an ordinary topic, so only internal topics are refused.
+  if (topic.isInternal && !isTopicIncludedInBackup(topic)) return `${set}: internal topics cannot be restored`
   if (before !== undefined) {
     return `${set} can only be set when a topic is created, and removed later`
   }

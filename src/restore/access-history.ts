@@ -5,6 +5,7 @@ import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import { readAcls } from '../client/admin/acls.ts'
 import { listQuotas } from '../client/admin/quotas.ts'
 import { listUsers } from '../client/admin/users.ts'
+import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { type AclBinding, formatAclBinding } from '../security/acl-binding.ts'
@@ -39,20 +40,40 @@ export interface AccessPlan {
   readonly added: readonly AccessItem[]
   /** The target has had these, so they stay removed. */
   readonly removed: readonly AccessItem[]
+  /** Set if it is unknown which of them the target has had, to the reason and the remedy. */
+  readonly refusal?: string
 }
 
 export const NO_ACCESS_CHANGES: AccessPlan = { added: [], removed: [] }
 
-/** Changes nothing. `isSameCluster` means that the target is the cluster that was backed up. Throws KafkaError, RequestError. */
+/**
+ * Changes nothing. `isSameCluster` means that the target is the cluster that was backed up, and `isEmpty` that it has no topics except
+ * internal ones. Throws KafkaError, RequestError.
+ */
 export async function planAccess(
   cluster: Cluster,
   backedUp: BackedUpAccess,
-  { isSameCluster, restoresRemoved }: Readonly<Record<'isSameCluster' | 'restoresRemoved', boolean>>,
+  {
+    isSameCluster,
+    isEmpty,
+    restoresRemoved,
+  }: Readonly<Record<'isSameCluster' | 'isEmpty' | 'restoresRemoved', boolean>>,
 ): Promise<AccessPlan> {
   const { absent } = await compareAccess(cluster, backedUp)
   if (absent.length === 0 || restoresRemoved) return { added: absent, removed: [] }
   if (isSameCluster) return { added: [], removed: absent }
-  const ledger = await ledgerOf(cluster, backedUp)
+  const ledger = await ledgerOf(cluster, backedUp).catch((error: unknown) => {
+    if (error instanceof KafkaError) return error
+    throw error
+  })
+  if (ledger instanceof KafkaError) {
+    // A user who may not describe the topic is refused even if it does not exist. That must not stop the first restore into a new cluster.
+    if (isEmpty && ledger.error === 'TOPIC_AUTHORIZATION_FAILED') return { added: absent, removed: [] }
+    const refusal =
+      `${RESTORE_LEDGER_TOPIC} can't be read, so users, ACLs and quotas that you have removed might come back (${ledger.message}): ` +
+      'make the topic readable, restore only topics with --topic, or accept that with --restore-removed'
+    return { ...NO_ACCESS_CHANGES, refusal }
+  }
   return { added: absent.filter(({ key }) => !ledger.has(key)), removed: absent.filter(({ key }) => ledger.has(key)) }
 }
 

@@ -1,5 +1,6 @@
 // Compares restored topics with the backup, record by record, as a consumer reads them. Nothing may write to them or clean them meanwhile.
 
+import { offsetInRestoredLog } from '../backup/held-back-offsets.ts'
 import { type PartitionRecordRanges, type PointInTimeBackupView, readRange } from '../backup/open-backup.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { fetchAllGroupOffsets } from '../client/admin/all-offsets.ts'
@@ -122,8 +123,10 @@ async function offsetProblems(
         ?.find(({ name }) => name === topic)
         ?.partitions.map((one) => [one.partition, one.offset]),
     )
-    for (const { partition, offset } of partitions) {
-      const wanted = Math.min(offset, ranges.get(fetchPositionKey({ topicId: ids.get(topic)!, partition }))?.next ?? 0)
+    for (const one of partitions) {
+      const { partition } = one
+      const log = ranges.get(fetchPositionKey({ topicId: ids.get(topic)!, partition }))
+      const wanted = offsetInRestoredLog(one, log && { logStart: log.logStart, end: log.next })
       const found = restored.get(partition)
       if (found !== wanted)
         problems.push(

@@ -60,10 +60,7 @@ export async function finishTopicRestore(
         'delete the topic and run the restore again',
     )
   }
-  await positions.restore(
-    name,
-    partitions.map(({ end }) => end),
-  )
+  await positions.restore(name, partitions)
   const open = await openTransactionsIn(cluster, partitions)
   await markRestored(cluster, name)
   return open

@@ -1,6 +1,10 @@
 // Restores the committed offsets of consumer groups and the start offsets of share groups, topic by topic once its records are there.
 
-import type { OffsetsOfGroup } from '../backup/chunk-index.ts'
+import {
+  type GroupOffsetsToRestore,
+  offsetInRestoredLog,
+  type PartitionOffsetToRestore,
+} from '../backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
@@ -15,10 +19,10 @@ import { TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 
 /** One group's offsets in one topic. */
-interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
+interface TopicOffsets extends Pick<GroupOffsetsToRestore, 'group' | 'isShareGroup' | 'isAhead'> {
   /** The topic's name after the restore. */
   readonly topic: string
-  readonly partitions: OffsetsOfGroup['topics'][number]['partitions']
+  readonly partitions: readonly PartitionOffsetToRestore[]
 }
 
 type RestoredTopic = Pick<TopicToRestore, 'name' | 'formerName' | 'formerId'>
@@ -38,15 +42,26 @@ export async function* readBackedUpGroupOffsets(
   restored: readonly RestoredTopic[],
 ): AsyncGenerator<TopicOffsets> {
   const byFormerName = new Map(restored.map((topic) => [topic.formerName, topic]))
-  for await (const { group, isShareGroup, topics } of backup.committedOffsets()) {
+  for await (const { topics, ...group } of backup.committedOffsets()) {
     for (const { name, topicId, partitions } of topics) {
       const topic = byFormerName.get(name)
       if (topic === undefined || partitions.length === 0) continue
       // Skip offsets that belong to an earlier, deleted topic with the same name.
       if (topicId !== ZERO_UUID && topicId !== topic.formerId) continue
-      yield { group, isShareGroup, topic: topic.name, partitions }
+      yield { ...group, topic: topic.name, partitions }
     }
   }
+}
+
+/** The groups whose offsets in these topics may be ahead of the output in a stale partition. Throws ObjectStoreError. */
+export async function listGroupsAhead(
+  backup: Pick<PointInTimeBackupView, 'committedOffsets'>,
+  restored: readonly RestoredTopic[],
+): Promise<string[]> {
+  const groups = new Set<string>()
+  for await (const { group, isAhead } of readBackedUpGroupOffsets(backup, restored))
+    if (isAhead === true) groups.add(group)
+  return [...groups]
 }
 
 export class GroupOffsetsRestorer {
@@ -78,19 +93,18 @@ export class GroupOffsetsRestorer {
   }
 
   /**
-   * Restores all groups' offsets for one topic. `ends` are the partitions' log end offsets. If a group fails, throws TopicNotRestored
+   * Restores all groups' offsets for one topic. `logs` are by partition. If a group fails, throws TopicNotRestored
    * after trying the others, so that the topic stays closed to consumers. Also throws RequestError.
    */
-  async restore(topic: string, ends: readonly number[]): Promise<void> {
+  async restore(topic: string, logs: readonly Readonly<Record<'logStart' | 'end', number>>[]): Promise<void> {
     const errors: string[] = []
     await forEachPipelined(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
-      // Omit the leader epochs, which belong to the old cluster. Cap each offset at the log end, because a 0.2.0 backup can hold
-      // higher offsets, which would make consumers reset.
-      const offsets = partitions.map(({ partition, offset, metadata }) => ({
+      // Omit the leader epochs, which belong to the old cluster.
+      const offsets = partitions.map((one) => ({
         topic,
-        partition,
-        metadata,
-        offset: Math.min(offset, ends[partition] ?? 0),
+        partition: one.partition,
+        metadata: one.metadata,
+        offset: offsetInRestoredLog(one, logs[one.partition]),
       }))
       const coordinator = getOrInsert(this.#coordinators, group, () => new Coordinator(this.#cluster, group))
       try {

@@ -19,6 +19,7 @@ import {
   withConfigs,
   withoutOptionalFeatures,
 } from './chosen-topics.ts'
+import { listGroupsAhead } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
@@ -68,7 +69,9 @@ export interface RestorePlan {
   /** All stale parts of the backup, because the groups of any topic may write to a stale one. */
   readonly stale: readonly StaleItem[]
   /** See `PointInTimeBackupView`. */
-  readonly areOffsetsAhead: boolean
+  readonly holdsOffsetsBack: boolean
+  /** See `listGroupsAhead`. */
+  readonly groupsAhead: readonly string[]
   /** Human-readable descriptions of what will not be restored. */
   readonly leftOut: readonly string[]
 }
@@ -111,7 +114,11 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const isSameCluster = there.clusterId === backup.clusterId
   const access =
     options.topics === undefined
-      ? await planAccess(cluster, metadata, { isSameCluster, restoresRemoved })
+      ? await planAccess(cluster, metadata, {
+          isSameCluster,
+          isEmpty: there.topics.every(({ internal }) => internal),
+          restoresRemoved,
+        })
       : NO_ACCESS_CHANGES
   // Users are missing after a restore without the key, for example.
   const addsAccess = access.added.some(({ kind }) => kind === 'user' || restoresRemoved)
@@ -125,6 +132,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const clusterWide = options.topics === undefined ? metadata.brokerConfigs.get('') : undefined
   const reasons = [
     ...describeUnmetFeatureLevels(requirements, level),
+    ...(access.refusal === undefined ? [] : [access.refusal]),
     ...conflicts,
     ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)),
     ...refusals,
@@ -146,7 +154,11 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const bytes = await backupRecordSizes(backup)
   const topics = { missing, begun, configChanges: resumed.changes, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === FeatureLevel.TRANSACTIONS)
-  const staleness = { stale: await listStaleItems(backup), areOffsetsAhead: backup.areOffsetsAhead }
+  const staleness = {
+    stale: await listStaleItems(backup),
+    holdsOffsetsBack: backup.holdsOffsetsBack,
+    groupsAhead: await listGroupsAhead(backup, [...begun, ...missing]),
+  }
   return {
     metadata,
     ...topics,

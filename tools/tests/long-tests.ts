@@ -19,6 +19,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/server/initial-sync-watch.test.ts',
   'test/integration/backup/backup.test.ts',
   'test/integration/backup/restore-failures.test.ts',
+  'test/integration/backup/restore-ledger.test.ts',
   'test/integration/backup/restore-transactions.test.ts',
   'test/integration/backup/restore.test.ts',
   'test/integration/backup/stale-parts.test.ts',

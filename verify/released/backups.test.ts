@@ -16,7 +16,7 @@ import {
 } from '../../src/backup/testing/written-backup.ts'
 import { ATTRIBUTES_FIELD_POS, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
 import { releasedSources, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_2 } from '../../harness/released/releases.ts'
+import { RELEASE_0_2, RELEASE_0_3 } from '../../harness/released/releases.ts'
 
 const PARTITIONS = [{ partition: 0, offset: 1, leaderEpoch: 3, metadata: null }]
 const GROUP = { group: 'g', topics: [{ name: 't', partitions: PARTITIONS }] }
@@ -43,5 +43,32 @@ test(
       await assert.rejects(planned, /written by a later version of Chronik/)
       await writeChunk(writer, [testRecordRange(offset, offset + 1)])
     }
+  },
+)
+
+test(
+  'version 0.3.0 ignores a partial copy, and takes the safe offsets of a complete one',
+  { skip: whyReleasesMissing() ?? false },
+  async () => {
+    const file = path.join(releasedSources(RELEASE_0_3), 'backup', 'open-backup.ts')
+    const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: typeof PointInTimeBackupView }
+    const store = new MemoryStore()
+    const open = () => released.PointInTimeBackupView.open(store, { backup: 'test' })
+    const writer = await openWriter(store, { pageChunks: 2 })
+    const offsetsOf = (group: string) => encodeOffsets([{ ...GROUP, group, isShareGroup: false }], new Map()).bytes
+    const coverage = {
+      recordsUpToMs: 9,
+      staleTopics: [{ topicId: TOPIC_ID, partitions: [{ partition: 1, upToMs: 1 }] }],
+      safeOffsetsMs: 1,
+      latestOffsets: { readMs: 9, listedMs: 9, staleGroups: [] },
+    }
+    const parts = { latestOffsets: offsetsOf('latest'), bootIds: [{ nodeId: 1, bootId: 'first' }] }
+    await writeChunk(writer, [testRecordRange(0, 1)], { parts, coverage, upToMs: -1 })
+    assert.equal(await open(), undefined)
+    await writeChunk(writer, [testRecordRange(1, 2)], { parts: { offsets: offsetsOf('safe') }, coverage, upToMs: 1 })
+    const backup = (await open())!
+    const groups = (await collectAsync(backup.committedOffsets())).map(({ group }) => group)
+    const [ranges] = (await backup.pieces(new Set([TOPIC_ID]))).values()
+    assert.deepEqual([backup.upToMs, groups, ranges?.next], [1, ['safe'], 2])
   },
 )

@@ -109,11 +109,15 @@ export function abortedTransactionLines(aborted: readonly TransactionAbortedByRe
   ]
 }
 
-const OFFSETS_AHEAD =
-  'the group offsets are newer than the stale partitions, so an application that writes to one of those may skip input whose output ' +
-  'is missing (--safe-offsets restores older offsets instead)'
+const OFFSETS_HELD_BACK =
+  'the groups resume from before the partitions became stale, and process their input since then again ' +
+  '(if no application writes to those partitions, --latest-offsets avoids that)'
 
-function warningLines({ warnings, skipped, stale, areOffsetsAhead }: RestorePlan): string[] {
+const offsetsAheadText = (groups: readonly string[]): string =>
+  `the offsets of ${plural(groups.length, 'group')} are newer than the stale partitions, so an application that writes to one of those ` +
+  `may skip input whose output is missing: ${namesOf(groups)}`
+
+function warningLines({ warnings, skipped, stale, holdsOffsetsBack, groupsAhead }: RestorePlan): string[] {
   const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
@@ -122,7 +126,8 @@ function warningLines({ warnings, skipped, stale, areOffsetsAhead }: RestorePlan
       (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
     ),
     ...staleLines(stale),
-    ...(areOffsetsAhead ? [OFFSETS_AHEAD] : []),
+    ...(holdsOffsetsBack ? [OFFSETS_HELD_BACK] : []),
+    ...(groupsAhead.length === 0 ? [] : [offsetsAheadText(groupsAhead)]),
     ...warnings.flatMap(linesOf),
     ...(unknown.length === 0
       ? []

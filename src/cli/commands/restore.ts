@@ -44,7 +44,7 @@ interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly replicationFactor?: string
   readonly topicConfig?: readonly string[]
   readonly restoreRemoved?: boolean
-  readonly safeOffsets?: boolean
+  readonly latestOffsets?: boolean
   readonly dryRun?: boolean
 }
 
@@ -74,8 +74,8 @@ export function command(world: () => BackupCliContext = realBackupCliContext): C
     )
     .option('--topic-config <name=value>', 'set this config on all restored topics; repeatable', collectRepeatedOption)
     .option(
-      '--safe-offsets',
-      'if partitions are stale in the backup, take the older group offsets, with which no application skips input',
+      '--latest-offsets',
+      'if partitions are stale in the backup, take the latest group offsets anyway; an application that writes to them may skip input',
     )
     .option('--restore-removed', 'also bring back the users, ACLs and quotas that were removed from this cluster')
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
@@ -88,7 +88,7 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
   const sealer = await loadBackupEncryptionKey(world, given)
   await withBackupStore(world, given, (store) =>
     withBackupCopy(world, { store, given }, (opened) => {
-      const backup = given.safeOffsets === true ? opened.withSafeOffsets() : opened
+      const backup = given.latestOffsets === true ? opened.withLatestOffsets() : opened
       world.say(introOf(backup))
       return withCluster(world, given, (cluster) => {
         const options = { env: world.storeEnv, cluster, store, backup, sealer, ...choice }

@@ -157,7 +157,7 @@ test('offsets wait for the records that were acknowledged before them, and only 
     old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NON_MEMBER_COMMITTER, 9000))
   const backedUp = async () => {
     const backup = (await old.settle(world.open()))!
-    const read = [backup.withSafeOffsets(), backup].map((view) => collectAsync(view.committedOffsets()))
+    const read = [backup, backup.withLatestOffsets()].map((view) => collectAsync(view.committedOffsets()))
     return (await old.settle(Promise.all(read))).map(([group]) => group?.topics[0]?.partitions[0]?.offset)
   }
   await commit(1)

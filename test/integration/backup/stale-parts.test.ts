@@ -38,7 +38,7 @@ async function started(nodes = 1, config = {}) {
   return { cluster, world, settle, advance, once, open, offsetsIn }
 }
 
-test('offsets pass a stale partition, which keeps its age across runs and new copies until it is read again', async () => {
+test('only the latest offsets pass a stale partition, which keeps its age across runs and new copies until it is read again', async () => {
   const { world, settle, advance, once, open, offsetsIn } = await started()
   await advance()
   await settle(world.backup().once())
@@ -51,17 +51,17 @@ test('offsets pass a stale partition, which keeps its age across runs and new co
     const startedMs = world.nowMs
     await assert.rejects(once(isNewBase), /scratch-0/)
     const backup = await open()
-    assert.deepEqual([backup.copy, backup.areOffsetsAhead], [copy, true])
+    assert.deepEqual([backup.copy, backup.holdsOffsetsBack], [copy, true])
     assert.ok(backup.recordsUpToMs >= startedMs)
-    assert.deepEqual([await offsetsIn(backup), await offsetsIn(backup.withSafeOffsets())], [[offset], [1]])
+    assert.deepEqual([await offsetsIn(backup.withLatestOffsets()), await offsetsIn(backup)], [[offset], [1]])
     const [stale, ...others] = await settle(listStaleItems(backup))
-    assert.deepEqual([stale?.kind === 'topic' && stale.name, others], ['scratch', []])
+    assert.deepEqual([stale?.kind === 'topic' && stale.name, others.map(({ kind }) => kind)], ['scratch', ['offsets']])
     assert.ok(Math.abs(stale!.upToMs! - upToMs) < 10)
   }
   await settle(world.backup().once())
   const healed = await open()
   assert.deepEqual(
-    [await settle(listStaleItems(healed)), healed.areOffsetsAhead, await offsetsIn(healed)],
+    [await settle(listStaleItems(healed)), healed.holdsOffsetsBack, await offsetsIn(healed)],
     [[], false, [3]],
   )
 })
@@ -79,6 +79,7 @@ test('a first copy that lacks a partition restores everything else', async () =>
   const restore = await newRestoreRun(target, await copyBackupStore(world))
   const plan = await target.settle(restore.plan())
   assert.deepEqual(plan.stale, [{ kind: 'topic', name: 'scratch', partitions: [0], upToMs: null, behindMs: null }])
+  assert.deepEqual(plan.groupsAhead, ['billing'])
   const { topics, groups } = await target.settle(restore.run(plan))
   assert.deepEqual([topics, groups], [2, 1])
 })

@@ -1,6 +1,7 @@
 // Where the main cluster's backup is stored, and what it holds at one point in time.
 
 import assert from 'node:assert/strict'
+import type { OffsetsOfGroup } from '../../../../src/backup/chunk-index.ts'
 import { PointInTimeBackupView } from '../../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
 import { fetchPositionKey } from '../../../../src/client/consumer/fetch-session.ts'
@@ -39,7 +40,7 @@ export interface BackupPoint {
   readonly writtenBeforeMs: number
   /** By `formatTopicPartition`. */
   readonly partitions: ReadonlyMap<string, BackedUpPartition>
-  /** What a restore takes, and what it takes with `--safe-offsets` if that differs. */
+  /** The latest offsets, and the safe ones if they differ. */
   readonly offsets: readonly BackedUpOffset[]
   readonly safeOffsets?: readonly BackedUpOffset[] | undefined
 }
@@ -67,14 +68,14 @@ export async function readBackupPoint(world: World, atMs: number | undefined): P
     // The backup's clock has whole milliseconds.
     writtenBeforeMs: view.atMs - SIM_EPOCH_MS + 1,
     partitions: new Map(partitions.map((one) => [formatTopicPartition(one), one])),
-    offsets: await offsetsIn(view),
-    safeOffsets: view.areOffsetsAhead ? await offsetsIn(view.withSafeOffsets()) : undefined,
+    offsets: await offsetsIn(view.withLatestOffsets().committedOffsets()),
+    safeOffsets: view.holdsOffsetsBack || view.upToMs < 0 ? await offsetsIn(await view.safeOffsets()) : undefined,
   }
 }
 
-async function offsetsIn(view: PointInTimeBackupView): Promise<BackedUpOffset[]> {
+async function offsetsIn(groups: AsyncIterable<OffsetsOfGroup> | Iterable<OffsetsOfGroup>): Promise<BackedUpOffset[]> {
   const offsets: BackedUpOffset[] = []
-  for await (const stored of view.committedOffsets()) {
+  for await (const stored of groups) {
     const group = { name: stored.group, kind: stored.isShareGroup ? 'share' : 'consumer' } as const
     for (const { name: topic, partitions: positions } of stored.topics) {
       offsets.push(...positions.map(({ partition, offset }) => ({ group, topic, partition, offset })))

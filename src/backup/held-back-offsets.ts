@@ -1,0 +1,60 @@
+// Chooses a restore's group offsets while partitions are stale (decision 0106): the latest ones, held back to the safe ones.
+
+import type { OffsetsOfGroup } from './chunk-index.ts'
+
+type TopicOffsets = OffsetsOfGroup['topics'][number]
+
+export type PartitionOffsetToRestore = TopicOffsets['partitions'][number] & {
+  /** Set if `offset` is held back from this one. */
+  readonly latestOffset?: number
+}
+
+export interface GroupOffsetsToRestore extends Omit<OffsetsOfGroup, 'topics'> {
+  readonly topics: readonly (Omit<TopicOffsets, 'partitions'> & {
+    readonly partitions: readonly PartitionOffsetToRestore[]
+  })[]
+  /** True if one of the offsets may be ahead of the output that a stale partition has. */
+  readonly isAhead?: boolean
+}
+
+const keyOf = ({ group, isShareGroup }: OffsetsOfGroup, { name, topicId }: TopicOffsets, partition: number): string =>
+  JSON.stringify([group, isShareGroup, name, topicId, partition])
+
+/**
+ * An offset that has no safe counterpart stays, because without any offset most clients begin at the log end. So does one that was
+ * rewound below the safe one.
+ */
+export function* holdBackOffsets(
+  latest: Iterable<OffsetsOfGroup>,
+  safe: Iterable<OffsetsOfGroup>,
+): Generator<GroupOffsetsToRestore> {
+  const safeOffsets = new Map<string, PartitionOffsetToRestore>()
+  for (const group of safe) {
+    for (const topic of group.topics) {
+      for (const one of topic.partitions) safeOffsets.set(keyOf(group, topic, one.partition), one)
+    }
+  }
+  for (const group of latest) {
+    let isAhead = false
+    const topics = group.topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((one) => {
+        const earlier = safeOffsets.get(keyOf(group, topic, one.partition))
+        isAhead ||= earlier === undefined
+        return earlier === undefined || earlier.offset >= one.offset ? one : { ...earlier, latestOffset: one.offset }
+      }),
+    }))
+    yield { ...group, topics, isAhead }
+  }
+}
+
+/**
+ * The offset to commit in a restored log. It is capped at the log end, because a 0.2.0 backup can hold higher offsets. One that is held
+ * back is raised to the log start offset. Either would otherwise make consumers reset.
+ */
+export function offsetInRestoredLog(
+  { offset, latestOffset = offset }: PartitionOffsetToRestore,
+  { logStart, end }: { readonly logStart: number; readonly end: number } = { logStart: 0, end: 0 },
+): number {
+  return Math.min(Math.max(offset, logStart), latestOffset, end)
+}

@@ -1,0 +1,44 @@
+// Tests that the topic in which a restore records users, ACLs and quotas stops no restore without need.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RESTORE_LEDGER_TOPIC } from '../../../src/base/link-status.ts'
+import { alterQuotas } from '../../../src/client/admin/quotas.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { rewriteResponses } from '../../../src/server/testing/linked.ts'
+import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+test('a ledger that the user may not read stops only a restore that could bring removed items back', async () => {
+  const old = await SimCluster.start({ nodes: 1 })
+  const world = await BackedUpCluster.of(old)
+  await old.create('orders')
+  await old.settle(alterQuotas(world.client(), { user: 'bob' }, { producer_byte_rate: 1000 }))
+  await old.settle(world.backup().once())
+  const store = await copyBackupStore(world)
+
+  const target = await SimCluster.start({ nodes: 1, seed: 2 })
+  const cluster = target.client(target.simulation.host('operator').boot())
+  rewriteResponses(cluster, metadata, (response) => ({
+    ...response,
+    topics: response.topics.map((topic) =>
+      topic.name === RESTORE_LEDGER_TOPIC ? { ...topic, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED } : topic,
+    ),
+  }))
+  const plan = async (restoresRemoved = false) =>
+    target.settle((await newRestoreRun(target, store, { cluster, restoresRemoved })).plan())
+  assert.equal((await plan()).access.added.length, 1)
+  await target.create('own')
+  await assert.rejects(plan(), /__chronik_restore can't be read.*--restore-removed/)
+  assert.equal((await plan(true)).access.added.length, 1)
+})
+
+test('the restore command of 0.3.0 may create the ledger, as it does every topic of a backup', async () => {
+  const target = await SimCluster.start({ nodes: 1 })
+  const cluster = target.client(target.simulation.host('operator').boot())
+  const topic = { name: RESTORE_LEDGER_TOPIC, partitions: 1, configs: { 'chronik.restoring': 'true' } }
+  await assert.doesNotReject(target.settle(createTopic(cluster, topic)))
+})
