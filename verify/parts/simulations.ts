@@ -132,7 +132,7 @@ const PROFILES: readonly Profile[] = [
     what: 'transactions, groups, queues, replica moves, tiering, the registry, backup, Iceberg and a link in one simulated cluster',
     seeds: { gate: 24, soak: 300 },
     budgetSeconds: 90,
-    fixed: [slot(60, sim('--mode combined --bugs'))],
+    fixed: [slot(65, sim('--mode combined --bugs'))],
   },
 ]
 
