@@ -171,7 +171,7 @@ test('after a restart, records below the new log start offset need retention as 
   assert.deepEqual((await pruned([OLD, trimmedLater, { ...trimmed, ...RESTARTED }], 2)).left, [1, 2])
 })
 
-/** One batch for each entry: `key=value`, `key=` for a tombstone, `-` for a compacted offset, or `abort` or `commit` for the batch before it. */
+/** One batch for each entry: `key=value`, `key=` for a tombstone, `-` if compacted, or `abort` or `commit` for the batch before. */
 function compacted(log: string, more: Partial<Base> = {}): Base {
   const entries = log.split(' ')
   const isMarker = (entry?: string): boolean => entry === 'abort' || entry === 'commit'
