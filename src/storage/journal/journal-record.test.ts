@@ -89,8 +89,10 @@ const record: fc.Arbitrary<JournalRecord> = fc.oneof(
 function plain(each: JournalRecord): JournalRecord {
   if (each.type === 'hard-state') return { ...each, hardState: { ...each.hardState } }
   if (each.type === 'create') return { ...each, config: { ...each.config } }
-  if (each.type === 'install') return { ...each, epochs: each.epochs.map((one) => ({ ...one })) }
-  return { ...each }
+  if (each.type !== 'install') return { ...each }
+  // An absent `begin` means the log start, and the decoder returns that form.
+  const { begin = each.logStart, ...rest } = each
+  return { ...rest, ...(begin === each.logStart ? {} : { begin }), epochs: each.epochs.map((one) => ({ ...one })) }
 }
 
 test('a sequence of records round-trips', () => {

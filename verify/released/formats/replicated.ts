@@ -135,6 +135,7 @@ const laterParts: readonly string[] = [
   'members',
   'removedMembers',
   'links',
+  'icebergRetiredNames',
   'linkReports',
   'icebergTables',
   'icebergWriters',
