@@ -24,6 +24,8 @@ import { generateQuestion } from './mixed/questions.ts'
 import { QuerySubject } from './subject.ts'
 
 const SEEDS_PER_DATA_SET = 500
+/** A query that hangs counts as wrong. */
+const QUERY_MS_MAX = 120_000
 const ERROR_SHARE_MAX = 0.02
 const NAMES_A_FIELD = /(?:The field|There is no (?:column|field)) "/
 
@@ -88,7 +90,7 @@ async function outcomeOf(subject: QuerySubject, seed: number): Promise<Outcome> 
   const request = {
     sql,
     delivery: seed % 2 === 0 ? 'whole' : 'delayed',
-    limits: { threads: seed % 5 === 0 ? 2 : 1 },
+    limits: { threads: seed % 5 === 0 ? 2 : 1, timeMs: QUERY_MS_MAX },
   } as const
   const answer = await subject.ask({ cluster, schemas: registryOf(topics) }, request).catch(String)
   if (typeof answer === 'string') return outcome(NAMES_A_FIELD.test(answer) ? 'error' : 'wrong', answer)
