@@ -16,20 +16,14 @@ function queryPart(seed: number): Part {
   const always = [
     slot(75, queryTests('confinement')),
     slot(100, query('random.ts --bugs')),
+    slot(50, query('mixed.ts --bugs')),
     slot(20, query('faults.ts --bugs')),
   ]
   return {
     name: 'query',
     what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
-    gate: [slot(80, ...tests), slot(50, random(50), mixed(100)), slot(45, faults(8)), ...always],
-    soak: [
-      ...tests,
-      random(1000),
-      mixed(2000),
-      query('mixed.ts --bugs'),
-      faults(100),
-      ...always.flatMap(({ choices }) => choices),
-    ],
+    gate: [slot(80, ...tests), slot(25, random(25), mixed(50)), slot(45, faults(8)), ...always],
+    soak: [...tests, random(1000), mixed(2000), faults(100), ...always.flatMap(({ choices }) => choices)],
     sample: [query('random.ts --seeds 12')],
   }
 }

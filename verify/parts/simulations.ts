@@ -110,7 +110,7 @@ const PROFILES: readonly Profile[] = [
     mode: 'iceberg',
     seeds: { gate: 27, soak: 500 },
     budgetSeconds: 35,
-    fixed: [slot(35, sim('--mode iceberg --bugs')), slot(40, node('verify/sim/features/iceberg/cases.ts'))],
+    fixed: [slot(45, sim('--mode iceberg --bugs')), slot(40, node('verify/sim/features/iceberg/cases.ts'))],
   },
   {
     name: 'sick',
