@@ -8,10 +8,13 @@ import { recordNamesOf } from './validation/subject-names.ts'
 
 export const CONTEXT_CONFIG = 'confluent.schema.validation.context.name'
 
-/** A registry, as the caller may see it. A `scope` is a subject, or a context such as `:.eu:`. */
+/**
+ * A registry, as the caller may see it. A `scope` is a subject, or a context such as `:.eu:`. A replica that knows an id must be able
+ * to decode without a leader, so the answers may then be stale, except that of the first look-up.
+ */
 export interface SchemaDirectory<Schema> {
   /** Resolves to undefined if there is no such schema. */
-  schemaOf(id: number, scope: string): Promise<Schema | undefined>
+  schemaOf(id: number, scope: string, allowsStale: boolean): Promise<Schema | undefined>
   /** Includes deleted subjects. Resolves to none if the registry does not say. */
   subjectsOf(id: number, scope: string): Promise<readonly string[]>
   contexts(): Promise<readonly string[]>
@@ -93,7 +96,7 @@ async function candidatesOf<Schema extends SchemaWithReferences>(
 ) {
   let denial: { readonly error: unknown } | undefined
   const candidateIn = async (scope: string): Promise<Candidate<Schema>[]> => {
-    const schema = await directory.schemaOf(id, scope).catch((error: unknown) => {
+    const schema = await directory.schemaOf(id, scope, scope !== subject).catch((error: unknown) => {
       if (!directory.isDenial(error)) throw error
       if (scope === subject) denial = { error }
       return undefined

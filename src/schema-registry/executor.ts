@@ -62,6 +62,15 @@ export class RegistryExecutor {
     return replyOf(undefined, () => runRegistryQuery(context, command))
   }
 
+  /** Answers from the local replica, which may be stale. Throws RegistryError. */
+  query(
+    { table }: RegistryPartition,
+    command: Parameters<typeof runRegistryQuery>[1],
+    asker: RegistryCall['asker'],
+  ): Promise<unknown> {
+    return runRegistryQuery(this.#queryContext(table, { asker }), command)
+  }
+
   asLeader(localPartition: RegistryPartition, topic: RegistryTopic, call: RegistryCall): Promise<RegistryReply> {
     const { command } = call
     const deadlineMs = this.#options.env.clock.monotonicMs() + call.timeoutMs
@@ -102,7 +111,7 @@ export class RegistryExecutor {
     })
   }
 
-  #queryContext(table: RegistryTable, { asker: requester }: RegistryCall): RegistryQueryContext {
+  #queryContext(table: RegistryTable, { asker: requester }: Pick<RegistryCall, 'asker'>): RegistryQueryContext {
     const access = new RegistryAuthorizer(this.#options.authorizer, requester)
     return {
       table,

@@ -26,6 +26,8 @@ import { RegistryPartition } from './registry-partition.ts'
 /** Longer than the time limit of a compatibility check, so that the caller receives that check's error. */
 const COMMAND_TIMEOUT_MS = 15_000
 const RETRY_MS = 50
+/** How long a query that allows a stale answer waits for the leader. */
+const STALE_AFTER_MS = 1_000
 /** Bounds forwarded commands, because other RPCs to the leader's node, such as controller calls, share its in-flight limit. */
 const FORWARDED_MAX = 64
 const RETRY: RegistryReply = { kind: 'retry' }
@@ -67,11 +69,12 @@ export class SchemaRegistry {
   async run<Kind extends RegistryCommandKind>(
     given: RegistryCommand<Kind> & { readonly kind: Kind },
     requester: Requester,
+    limitMs: number = COMMAND_TIMEOUT_MS,
   ): Promise<RegistryResult<Kind>> {
     const command = given as unknown as RegistryCommand
     const { env, authorizer } = this.#options
     new RegistryAuthorizer(authorizer, requester).check(command)
-    const deadline = new Deadline(env.clock, COMMAND_TIMEOUT_MS)
+    const deadline = new Deadline(env.clock, limitMs)
     // The error of an attempt that may have taken effect. It overrides later errors, which would imply that nothing was changed.
     let unknown: RegistryError | undefined
     for (;;) {
@@ -94,6 +97,26 @@ export class SchemaRegistry {
     }
   }
 
+  /**
+   * Like `run`, but if the leader does not answer a query in time, this node's replica does, which may lack the latest changes.
+   * Throws RegistryError.
+   */
+  async runOrStale<Kind extends RegistryCommandKind>(
+    given: RegistryCommand<Kind> & { readonly kind: Kind },
+    requester: Requester,
+  ): Promise<RegistryResult<Kind>> {
+    const command = given as unknown as RegistryCommand
+    if (isRegistryChange(command) || this.#readableReplica() === undefined) return this.run<Kind>(given, requester)
+    try {
+      return await this.run<Kind>(given, requester, STALE_AFTER_MS)
+    } catch (error) {
+      if (!(error instanceof RegistryError) || error.code !== RegistryErrorCode.noLeader) throw error
+    }
+    const replica = this.#readableReplica()
+    if (replica === undefined) return this.run<Kind>(given, requester)
+    return (await this.#executor.query(replica, command, requester)) as RegistryResult<Kind>
+  }
+
   /** Serves another node's RPC. */
   async serve(call: RegistryCall): Promise<RegistryReply> {
     try {
@@ -114,14 +137,18 @@ export class SchemaRegistry {
       if (!(await cluster.caughtUp())) return RETRY
       if (cluster.topic() === undefined) return this.#executor.withoutTopic(call)
     }
-    const { leader, isRestoring = false } = cluster.topic() ?? {}
-    const localPartition = this.#partition
-    if (localPartition?.isLoaded === true && localPartition.appliedTo >= this.#seenTo && !isRestoring) {
-      const reply = this.#executor.fromReplica(localPartition, call)
-      if (reply !== undefined) return reply
-    }
+    const leader = cluster.topic()?.leader
+    const replica = this.#readableReplica()
+    const reply = replica && this.#executor.fromReplica(replica, call)
+    if (reply !== undefined) return reply
     if (leader === undefined) return RETRY
     return leader === cluster.nodeId ? this.#asLeader(call) : this.#forward(leader, call)
+  }
+
+  #readableReplica(): RegistryPartition | undefined {
+    const replica = this.#partition
+    const isRestoring = this.#options.cluster.topic()?.isRestoring === true
+    return replica?.isLoaded === true && replica.appliedTo >= this.#seenTo && !isRestoring ? replica : undefined
   }
 
   async #asLeader(call: RegistryCall): Promise<RegistryReply> {

@@ -14,7 +14,7 @@ import { DEFAULT_CONTEXT, GLOBAL_SCOPE, qualifySubject } from './subjects.ts'
 
 /** `subject`, such as `orders-value` or `:.context:`, selects the context of an id. */
 export type SchemaAddress =
-  | { readonly id: number; readonly subject?: string | undefined }
+  | { readonly id: number; readonly subject?: string | undefined; readonly allowsStale?: boolean }
   | { readonly guid: string }
   | { readonly subject: string; readonly version: number }
 
@@ -43,14 +43,15 @@ export async function resolveRecordSchema(
   const canonical = (scope: string): string => qualifySubject(scope, DEFAULT_CONTEXT)
   const chosen = await chooseSchema(
     {
-      schemaOf: (id, scope) => resolveRegisteredSchema(registry, { id, subject: canonical(scope) }, requester),
+      schemaOf: (id, scope, allowsStale) =>
+        resolveRegisteredSchema(registry, { id, subject: canonical(scope), allowsStale }, requester),
       async subjectsOf(id, scope) {
         const command = { kind: 'versionsOfId', id, scope: canonical(scope), deleted: true, ...ALL } as const
-        const uses = await registry.run(command, requester)
+        const uses = await registry.runOrStale(command, requester)
         for (const use of uses) versions.set(use.subject, use.version)
         return uses.map((use) => use.subject)
       },
-      contexts: () => registry.run({ kind: 'contexts', prefix: '', ...ALL }, requester),
+      contexts: () => registry.runOrStale({ kind: 'contexts', prefix: '', ...ALL }, requester),
       contextOfTopic: (topic) => Promise.resolve(cluster.schemaContextOf(topic)),
       isDenial: (error) => error instanceof RegistryError && error.status === 403,
     },
@@ -92,8 +93,10 @@ export async function resolveRegisteredSchema(
 
 function lookUp(registry: SchemaRegistry, address: SchemaAddress, requester: Requester): Promise<SubjectVersion> {
   if ('guid' in address) return registry.run({ kind: 'byGuid', guid: address.guid }, requester)
-  if ('id' in address)
-    return registry.run({ kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE }, requester)
+  if ('id' in address) {
+    const command = { kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE } as const
+    return address.allowsStale === true ? registry.runOrStale(command, requester) : registry.run(command, requester)
+  }
   return registry.run(
     { kind: 'version', subject: address.subject, version: address.version, deleted: false },
     requester,

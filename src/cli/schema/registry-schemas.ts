@@ -38,8 +38,9 @@ export class RegistrySchemas {
       contextOfTopic,
       isDenial: isRegistryDenial,
       contexts: async () => (registry.hasContext ? [] : this.#namesAt('/contexts')),
-      schemaOf: async (id, scope) => {
-        const found = await registry.find<SchemaJson>(`/schemas/ids/${id}?subject=${urlEncodeSubject(scope)}`)
+      schemaOf: async (id, scope, allowsStale) => {
+        const path = `/schemas/ids/${id}?subject=${urlEncodeSubject(scope)}`
+        const found = await (allowsStale ? this.#findOrStale<SchemaJson>(path) : registry.find<SchemaJson>(path))
         // References are relative to the schema's own context.
         return found && this.#withReferences(found, async () => (await subjectsOf(id, scope))[0] ?? scope)
       },
@@ -66,10 +67,20 @@ export class RegistrySchemas {
     return found && this.#withReferences(found, scopeOf)
   }
 
+  /** Lets a replica answer while there is no leader. Nodes up to 0.3.0 refuse the parameter, as another vendor's registry may. */
+  async #findOrStale<T>(path: string): Promise<T | undefined> {
+    try {
+      return await this.#registry.find<T>(`${path}${path.includes('?') ? '&' : '?'}allowStale=true`)
+    } catch (error) {
+      if (!(error instanceof RegistryResponseError) || error.status !== 400) throw error
+      return this.#registry.find<T>(path)
+    }
+  }
+
   /** Returns none if the registry lacks the route, as several vendors' do, or does not let the user call it. */
   async #namesAt(path: string): Promise<string[]> {
     try {
-      const names = await this.#registry.get<unknown>(path)
+      const names = await this.#findOrStale<unknown>(path)
       return Array.isArray(names) ? names.filter((name) => typeof name === 'string') : []
     } catch (error) {
       if (error instanceof NotARegistry || error instanceof RegistryResponseError) return []

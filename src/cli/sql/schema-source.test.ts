@@ -21,7 +21,7 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
   const callHttp: SqlCliContext['callHttp'] = async ({ host, port }, { path, headers }) => {
     const call = `${host}:${port}${path.replace(/\/(schemas|subjects)\/.*/, '')} ${headers?.['authorization'] ?? ''}`
     // The requests for a schema's subjects and for the contexts follow the one for the schema.
-    if (!/\/(contexts$|subjects\?)/.test(path)) network.calls.push(call.trim())
+    if (!/\/(contexts|subjects)\?/.test(path)) network.calls.push(call.trim())
     if (network.down.includes(port)) throw new NetError('ECONNREFUSED', 'refused')
     if (path.endsWith('/v1/metadata/id')) {
       return { status: 200, body: JSON.stringify({ scope: { clusters: { 'kafka-cluster': network.clusterId } } }) }

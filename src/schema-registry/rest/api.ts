@@ -69,17 +69,18 @@ export class RegistryApi {
       clusterId: this.#options.cluster.clusterId(),
       schemaBytesMax: this.#options.configs()['chronik.schema.registry.schema.bytes.max'],
     })
-    const audited = (command: RegistryCommand) => this.#run(command, requester)
+    const allowsStale = request.flag('allowStale')
+    const audited = (command: RegistryCommand) => this.#run(command, requester, allowsStale)
     const run = (command: RegistryCommand) =>
       runIfFeatureLevelAllows(this.#options.cluster, audited as RunRegistryCommand, command)
     return found.route(request, run as RunRegistryCommand)
   }
 
-  async #run(command: RegistryCommand, requester: Requester): Promise<unknown> {
+  async #run(command: RegistryCommand, requester: Requester, allowsStale: boolean): Promise<unknown> {
     const { log, timers } = this.#options.env
     // Yield between pages, so that a long listing served from the local table does not block the event loop.
     if ('after' in command) await new Promise<void>((resolve) => timers.soon(resolve))
-    if (!isRegistryChange(command)) return this.#registry.run(command, requester)
+    if (!isRegistryChange(command)) return this.#registry[allowsStale ? 'runOrStale' : 'run'](command, requester)
     try {
       const result = await this.#registry.run(command, requester)
       auditRegistryChange(log, requester, { change: command, outcome: 'done', result })

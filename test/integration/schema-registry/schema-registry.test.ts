@@ -208,6 +208,28 @@ test('concurrent registrations through all nodes survive the death of the leader
   assert.equal(await others[0]!.error('GET /schemas/ids/1'), 40403)
 })
 
+test("a replica finds a record's schema while the registry has no leader", async () => {
+  const cluster = await SimCluster.start()
+  const own = avroRecordSchemaRequestBody('Own')
+  await new RegistryClient(cluster).register('a-value', own)
+  const survivor = (cluster.leaderOf(SCHEMAS_TOPIC)! % 3) + 1
+  const api = new RegistryClient(cluster, survivor)
+  await api.register(':.eu:b-value', avroRecordSchemaRequestBody('Other'))
+  await api.register(':.us:c-value', avroRecordSchemaRequestBody('Third'))
+  await api.register('a-value', avroRecordSchemaRequestBody('Own', 'x'))
+  const { registry } = cluster.node(survivor)
+  await cluster.pass(1_000)
+  for (const id of cluster.ids) if (id !== survivor) cluster.kill(id)
+  const requester = { principal: ANONYMOUS, clientHost: '127.0.0.1', listener: 'HTTP', via: 'http' } as const
+  const resolve = (id: number) =>
+    cluster.settle(registry.resolve({ schemaId: { id }, subject: 'a-value' }, requester), 20_000)
+  assert.deepEqual([(await resolve(1))?.text, (await resolve(2))?.version], [own.schema, 2])
+  await assert.rejects(resolve(3), /no leader/)
+  assert.deepEqual(await api.ok('GET /contexts?allowStale=true'), ['.', '.eu', '.us'])
+  assert.equal(await api.error('GET /contexts'), 50004)
+  assert.equal(await api.error('DELETE /subjects/a-value?allowStale=true'), 50004)
+})
+
 test('a node without a replica answers, and lists come in pages', async () => {
   const config = { 'chronik.schema.registry.replication.factor': '1' }
   const cluster = await SimCluster.start({ config })
