@@ -14,6 +14,8 @@ export interface ScanState {
   onUnknownField(parent: ColumnBuffer, name: string): void
   /** Called for a number or string in a JSON column that the user did not choose. */
   onScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void
+  /** Called for a number that was read as milliseconds, and has the size of a recent time in another unit. */
+  readonly onOddTime?: (buffer: ColumnBuffer) => void
   /** Called if the buffers may not hold all of the current row's value. */
   readonly onLoss?: (() => void) | undefined
 }
@@ -141,6 +143,10 @@ export class ColumnBuffer {
   /** Rejects a value that the reader has consumed. A subclass may return instead, which leaves the value NULL. */
   rejectMisfit(value: string, remedy: string): void {
     throw new MisfitError(this, value, remedy)
+  }
+
+  reportOddTime(): void {
+    this.#state.onOddTime?.(this)
   }
 
   reportLoss(): void {

@@ -68,6 +68,19 @@ export function stringAsJsonMessage(buffer: ColumnBuffer, position: RecordPositi
   )
 }
 
+export const missingDefaultMessage = (topic: string, path: string): string =>
+  `The field ${quoteExcerpt(path)} of ${topic} has a default, but is NULL in the records whose schema lacks it. ` +
+  'If it was added to a table, older rows have the default there: use coalesce.'
+
+export const keySchemasMessage = (position: RecordPosition): string =>
+  `The key in ${recordPositionText(position)} has another schema than earlier keys. Like compaction, latest compares ` +
+  'keys by their bytes, so it may return a key once for each schema, or after its tombstone. ' +
+  'Group by _kafka_key_fields instead.'
+
+export const timeUnitMessage = ({ place: { path } }: ColumnBuffer, position: RecordPosition): string =>
+  `The field ${quoteExcerpt(path)} was read as Unix milliseconds, but its number in ${recordPositionText(position)} ` +
+  'looks like another unit. Read it as a number, and use to_timestamp for seconds, or make_timestamp for microseconds.'
+
 export function decimalAsTextMessage(path: string): string {
   return (
     `The decimal ${quoteExcerpt(path)} has values of more than 38 digits, so it is text, and compares and sorts as text. ` +

@@ -15,6 +15,7 @@ import type { SchemaType, SchemaWithReferences } from '../../schemas/schema.ts'
 import { QueryError } from '../result.ts'
 import { avroColumns } from './avro/format.ts'
 import type { FieldBuffers } from './buffer.ts'
+import { AddedFields } from './connect/added-fields.ts'
 import { ConnectEnvelopes } from './connect/envelope.ts'
 import { jsonSchemaColumns } from './json/format.ts'
 import { protobufColumns } from './protobuf/format.ts'
@@ -57,10 +58,11 @@ export function formatOf(schema: RecordSchema, options: ValueFormatOptions = {})
 }
 
 /** Finds the formats of Kafka Connect's envelopes. One whose schema is unusable is plain JSON. */
-export function envelopeFormats(): ConnectEnvelopes<ValueFormat | undefined> {
-  return new ConnectEnvelopes((schema) => {
+export function envelopeFormats(addedFields?: AddedFields): ConnectEnvelopes<ValueFormat | undefined> {
+  return new ConnectEnvelopes((schema, original) => {
     const format = formatOf(schema)
     if (typeof format === 'string') return undefined
+    addedFields?.add(original)
     // No data is missing if the envelope's own schema has no column.
     const withSchema = (fields: FieldBuffers): FieldBuffers => ({
       ...fields,
@@ -71,11 +73,12 @@ export function envelopeFormats(): ConnectEnvelopes<ValueFormat | undefined> {
 }
 
 export class RecordSchemas {
+  readonly addedFields: AddedFields = new AddedFields()
   readonly #part: RecordPart
   readonly #subject: string
   readonly #lookUps: SchemaLookUps
   readonly #unframed: ValueFormat | string | undefined
-  readonly #envelopes = envelopeFormats()
+  readonly #envelopes = envelopeFormats(this.addedFields)
   readonly #byId = new Map<number | string, ValueFormat | string>()
   readonly #versions = new Map<string, readonly SchemaWithReferences[]>()
   readonly #avroVersions = new AvroVersions()

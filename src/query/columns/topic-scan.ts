@@ -12,12 +12,14 @@ import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
 import { givesKeyFields, KEY_FIELDS_COLUMN, KeyFieldsWriter } from './key-fields.ts'
 import {
   decimalAsTextMessage,
+  keySchemasMessage,
   misfitMessage,
   numberAsJsonMessage,
   type RecordPosition,
   recordPositionText,
   sameNameMessages,
   stringAsJsonMessage,
+  timeUnitMessage,
   unknownFieldMessage,
 } from './messages.ts'
 import { decimalsLeftAsText } from './open-decimals.ts'
@@ -35,6 +37,8 @@ export interface ScanNeeds {
   readonly onUnknownField: (path: string, name: string) => boolean
   /** True if JSON columns are compared as they are, so that the user must be warned of their numbers and strings. */
   readonly warnsOfJson: boolean
+  /** True if keys are compared by their bytes, so that the user must be warned if their schema changes. */
+  readonly comparesKeys?: boolean
 }
 
 /** A value does not fit its column. */
@@ -84,6 +88,7 @@ export class TopicScan {
     partition: this.#partition,
     offset: this.#offset,
   })
+  #firstKeyFormat: ValueFormat | undefined
   #partition = 0
   #offset = 0
 
@@ -97,6 +102,7 @@ export class TopicScan {
         const path = `${parent.place.path}.${name}`
         if (needs?.onUnknownField(path, name) ?? true) this.#warnOfField(path)
       },
+      onOddTime: (buffer) => options.warn(`time ${buffer.place.path}`, () => timeUnitMessage(buffer, this.#position())),
       onScalarAsJson: (buffer, kind) => {
         if (needs?.warnsOfJson ?? true) this.#warnOfScalarAsJson(buffer, kind)
       },
@@ -181,6 +187,7 @@ export class TopicScan {
     if (key !== null) kafka._kafka_key_bytes?.setBytes(row, key, 0, key.length)
     if (key !== null && kafka._kafka_key !== undefined) this.#setKey(kafka._kafka_key, row, record, key)
     if (this.#keyFields !== undefined) this.#setKeyFields(this.#keyFields, row, record)
+    if (this.#options.needs?.comparesKeys === true) this.#checkKeySchema(record)
     if (kafka._kafka_headers !== undefined) this.#setHeaders(kafka._kafka_headers, row, record.headers)
   }
 
@@ -203,6 +210,12 @@ export class TopicScan {
   #setKeyFields(writer: KeyFieldsWriter, row: number, record: LogRecord): void {
     const { format, payload } = this.#options.keySchemas.of(record) ?? {}
     if (givesKeyFields(format)) writer.write(row, format, payload!)
+  }
+
+  #checkKeySchema(record: LogRecord): void {
+    const format = this.#options.keySchemas.of(record)?.format
+    if (!givesKeyFields(format) || format === (this.#firstKeyFormat ??= format)) return
+    this.#options.warn('key schemas', () => keySchemasMessage(this.#position()))
   }
 
   #setRawText(part: FormattedPart, buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {

@@ -132,6 +132,11 @@ export class TopicTable {
     return [...this.#warningsOfSchemas, ...this.#warnings.values()].slice(0, WARNINGS_MAX)
   }
 
+  /** The paths of the fields that are NULL in some envelopes, although others declare a default. */
+  pathsWithoutDefaults(): string[] {
+    return this.#valueSchemas.addedFields.paths()
+  }
+
   /** Says why the sample may have missed fields, if that is known. `isCertain` means that it could not show any. */
   sampleProblem(): { readonly message: string; readonly isCertain: boolean } | undefined {
     if (this.#sampledRecords === 0 && this.#fields.length === 0) {

@@ -129,3 +129,20 @@ test('a search counts the binary records that it cannot read, and reads them in 
 test('SHOW TABLES lists the topics', async () => {
   assert.deepEqual((await askEngine(TOPICS, 'SHOW TABLES')).rows, [['orders'], ['events']])
 })
+
+test("a change of an envelope's schema is reported where it affects the result", async () => {
+  const envelope = (fields: readonly object[], payload: object) => ({ schema: { type: 'struct', fields }, payload })
+  const id = { field: 'id', type: 'int32' }
+  const tier = { field: 'tier', type: 'string', default: 'free' }
+  const key = (field: object): Buffer => Buffer.from(JSON.stringify(envelope([field], { id: 1 })))
+  const old = { key: key(id), value: envelope([id], { id: 1 }) }
+  const altered = { key: key({ ...id, default: 0 }), value: envelope([id, tier], { id: 1, tier: 'pro' }) }
+  for (const [records, sql, warning] of [
+    [[old, altered], 'SELECT payload.tier FROM t', /^The field "payload.tier" of t has a default/],
+    [[old, altered], 'SELECT payload.id FROM t', /^$/],
+    [[old, altered], 'SELECT count(*) FROM latest(t)', /^The key in .* offset 1 has another schema/],
+    [[altered, altered], 'SELECT payload FROM latest(t)', /^$/],
+  ] as const) {
+    assert.match((await askEngine({ t: { records } }, sql)).warnings.join(), warning, sql)
+  }
+})

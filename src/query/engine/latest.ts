@@ -21,8 +21,12 @@ const isLatest = (node: SqlNode): boolean =>
   node.type === 'TABLE_FUNCTION' && foldName(node.function!.function_name) === 'latest'
 
 /** Returns the same tree if it has no such call. */
-export async function withLatestExpanded(connection: DuckDBConnection, tree: SqlNode): Promise<SqlNode> {
-  if (!sqlNodesIn(tree).some(isLatest)) return tree
+export async function withLatestExpanded(
+  connection: DuckDBConnection,
+  tree: SqlNode,
+): Promise<{ tree: SqlNode; latestTopics: string[] }> {
+  const latestTopics: string[] = []
+  if (!sqlNodesIn(tree).some(isLatest)) return { tree, latestTopics }
   const copy = structuredClone(tree)
   for (const table of sqlNodesIn(copy).filter(isLatest)) {
     const [argument, ...more] = table.function!.arguments ?? []
@@ -34,8 +38,9 @@ export async function withLatestExpanded(connection: DuckDBConnection, tree: Sql
         'latest takes the name of one topic, as in latest(customers) or latest("shop-orders").',
       )
     }
+    latestTopics.push(topic)
     const subquery = { node: await parseTree(connection, latestSql(topic)) }
     Object.assign(table, { type: 'SUBQUERY', alias: table.alias || topic, subquery, function: undefined })
   }
-  return copy
+  return { tree: copy, latestTopics }
 }

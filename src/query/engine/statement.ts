@@ -19,6 +19,8 @@ export interface SqlStatement {
   /** The text of `tree`. It is the user's own, unless the statement calls `latest`. */
   readonly sql: string
   readonly topics: readonly string[]
+  /** The topics on which it calls `latest`. */
+  readonly latestTopics: readonly string[]
   /** True for `SHOW TABLES`. */
   readonly listsTopics: boolean
 }
@@ -38,9 +40,9 @@ export async function parseStatement(connection: DuckDBConnection, sql: string):
   const written = statement.node
   const source = written.from_table
   if (source?.type === 'SHOW_REF' && source.table_name === '"tables"' && /^\s*show\s+tables[\s;]*$/i.test(sql)) {
-    return { tree: written, sql, topics: [], listsTopics: true }
+    return { tree: written, sql, topics: [], latestTopics: [], listsTopics: true }
   }
-  const tree = await withLatestExpanded(connection, written)
+  const { tree, latestTopics } = await withLatestExpanded(connection, written)
   for (const node of sqlNodesIn(tree)) refuseUnlessAllowed(node)
   const topics = new Set<string>()
   collectTopics(tree, [], topics)
@@ -51,6 +53,7 @@ export async function parseStatement(connection: DuckDBConnection, sql: string):
     tree,
     sql: tree === written ? sql : await printTree(connection, tree),
     topics: [...topics],
+    latestTopics,
     listsTopics: false,
   }
 }

@@ -1,12 +1,14 @@
 // One topic of a statement: its table, its scans, and what it learns from records that the sample lacked.
 
 import type { LogRecord } from '../../records/read.ts'
-import { unknownFieldMessage } from '../columns/messages.ts'
+import { KEY_FIELDS_COLUMN } from '../columns/key-fields.ts'
+import { missingDefaultMessage, unknownFieldMessage } from '../columns/messages.ts'
 import { RawText, type FormattedPart } from '../columns/raw-text.ts'
 import { MisfitQueryError, type TopicScan } from '../columns/topic-scan.ts'
 import { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
+import { dottedNameWarnings } from '../typing/dotted-names.ts'
 import { TopicUse } from '../typing/field.ts'
 import { observeColumn, weighTimes } from '../typing/observe.ts'
 import type { SeenValues } from '../typing/seen-values.ts'
@@ -50,6 +52,8 @@ export class TopicSource {
   use: TopicUse
   /** The number of scans of this run that have reached their end. */
   completeScans = 0
+  /** True if the statement calls `latest` on this topic. */
+  isLatest = false
   readonly #link: RunnerLink
   readonly #job: EngineJob
   readonly #isNamed: (name: string) => boolean
@@ -100,7 +104,15 @@ export class TopicSource {
   }
 
   warnings(): string[] {
-    return [...this.table.warnings(), ...this.#rawText.warnings()]
+    const { topic, table, use } = this
+    const named = new Set([...use.namedFields].map(({ path }) => path))
+    const withoutDefault = table.pathsWithoutDefaults().find((path) => named.has(path) || use.showsField(path))
+    return [
+      ...table.warnings(),
+      ...this.#rawText.warnings(),
+      ...dottedNameWarnings(use, table.columns),
+      ...(withoutDefault === undefined ? [] : [missingDefaultMessage(topic, withoutDefault)]),
+    ]
   }
 
   /** Reads up to `recordsMax` records only to learn from them: the values of observed fields, and with `learnsColumns` the columns too. */
@@ -139,7 +151,12 @@ export class TopicSource {
       if (state.unknown?.isNamed !== true) state.unknown = { path, isNamed }
       return true
     }
-    const needs = { seeksFields: showsAll || use.missingNames.size > 0, onUnknownField, warnsOfJson: use.hasUntypedUse }
+    const needs = {
+      seeksFields: showsAll || use.missingNames.size > 0,
+      onUnknownField,
+      warnsOfJson: use.hasUntypedUse,
+      comparesKeys: this.isLatest && table.columns.some(({ name }) => name === KEY_FIELDS_COLUMN),
+    }
     const scan = table.scan(projection, needs, this.#rawText)
     const state: SourceScan = { scan, feed: this.feed(), projection, unknown: undefined }
     return state

@@ -42,7 +42,7 @@ export class TopicViews {
   }
 
   /** Fixes the topics' ranges, and reads their samples. */
-  async open(connection: DuckDBConnection, { tree, topics }: SqlStatement): Promise<void> {
+  async open(connection: DuckDBConnection, { tree, topics, latestTopics }: SqlStatement): Promise<void> {
     const link = this.#link
     const plan = async (keywords: readonly string[]): Promise<void> => {
       for (const topic of topics) {
@@ -53,6 +53,7 @@ export class TopicViews {
     const names = sqlNodesIn(tree).flatMap((node) => node.column_names ?? node.using_columns ?? node.exclude_list ?? [])
     const folded = new Set(names.map((name) => foldName(name)))
     for (const topic of topics) this.sources.push(new TopicSource(link, topic, this.#job, folded))
+    for (const source of this.sources) source.isLatest = latestTopics.includes(source.topic)
     // The columns depend on the ranges, so only now can a field turn out to hide a keyword.
     const hidesKeyword = ({ columns }: TopicTable): boolean =>
       columns.some(({ name }) => TIME_KEYWORDS.includes(name.toLowerCase()))

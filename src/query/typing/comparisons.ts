@@ -53,12 +53,16 @@ export function comparedOperands(conversions: Conversions, given: readonly Opera
   if (wanted === 'number') return operands.map((operand) => conversions.textToNumber(operand).node)
   const times = isOrdering || operands.some(isTemporal) ? orderedTimes : equalTimes
   const converted = times(conversions, operands, constants, text)
-  if (converted !== undefined || !isOrdering || wanted === 'text') return converted ?? nodes
+  if (converted !== undefined || !isOrdering) return converted ?? nodes
+  if (wanted === 'text') {
+    if (constants.some((constant) => /\d/.test(constant.text))) conversions.warnOfOtherTimes(text)
+    return nodes
+  }
   if (conversions.choose(text, (seen) => hasAny(seen, Seen.number))) {
     const numbers = operands.map((operand) => conversions.fromJson(asJsonText(operand), 'number'))
     return numbers.map(({ node }) => (constantOf(node) === undefined ? node : fromTemplate(constantOf(node)!.text)))
   }
-  conversions.warnOfNumberText(text)
+  conversions.warnOfUntypedText(text)
   return nodes
 }
 
@@ -105,7 +109,17 @@ function orderedTimes(
   const isCertain = operands.some(isTemporal) || bounds.some((bound) => SQL_TIME.test(bound))
   const isTimes = (seen: number): boolean => hasAny(seen, isCertain ? Seen.time : Seen.mostlyTimes)
   const time = conversions.choose(text, (seen) => (isTimes(seen) ? timeTemplate(seen) : undefined))
-  if (time === undefined) return undefined
+  if (time === undefined) {
+    const problem =
+      'has numbers, and was compared with a time as text. If they are Unix seconds, use to_timestamp(…::DOUBLE).'
+    if (isCertain)
+      conversions.warnIf(
+        text,
+        (seen) => hasAny(seen, Seen.number | Seen.numberText),
+        () => problem,
+      )
+    return undefined
+  }
   conversions.warnOfOtherText(text)
   const hasNanoseconds = conversions.choose(
     text,
@@ -145,5 +159,7 @@ export function sortOperands(conversions: Conversions, operand: Operand): SqlNod
   )
   const text = textLineage(lineage)
   const key = text && conversions.sortKey(text)
-  return key === undefined ? [node] : [fromTemplate(key, node), node]
+  return key === undefined
+    ? [node]
+    : [fromTemplate(key, node), fromTemplate(`CASE WHEN ${key} IS NULL THEN $1 END`, node)]
 }

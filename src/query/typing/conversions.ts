@@ -11,6 +11,7 @@ import {
   jsonLineage,
   type Lineage,
   lineageOfFields,
+  mergedLineage,
   textLineage,
 } from './lineage.ts'
 import { hasAny, hasOnly, hasValue, Seen, SEEN_STRING } from './seen-values.ts'
@@ -172,7 +173,8 @@ export class Conversions {
       if (hasAny(seen, Seen.mostlyTimes)) return instantTemplate(timeTemplate(seen), seen)
       return hasAny(seen, Seen.number) ? `TRY_CAST($1 AS ${numberType(seen)})` : undefined
     })
-    if (key === undefined) this.warnOfNumberText(lineage)
+    if (key === undefined) this.warnOfUntypedText(lineage)
+    else this.#warnOfNumbersAmongTimes(lineage, Seen.mostlyTimes)
     return key
   }
 
@@ -183,6 +185,50 @@ export class Conversions {
       lineage,
       (seen) => hasAny(seen, Seen.time) && example() !== undefined,
       () => `was compared as a time, and text that is no ISO 8601 time, such as ${quoteExcerpt(example()!)}, was NULL.`,
+    )
+    this.#warnOfNumbersAmongTimes(lineage, Seen.time)
+  }
+
+  /** They may be Unix times, but nothing says in which unit. */
+  #warnOfNumbersAmongTimes(lineage: FieldLineage, times: number): void {
+    this.warnIf(
+      lineage,
+      (seen) => hasAny(seen, times) && hasAny(seen, Seen.number),
+      () =>
+        'was compared as a time, and its numbers were NULL. If they are Unix seconds, use ' +
+        "coalesce(to_timestamp(TRY_CAST(… AS DOUBLE)), TRY_CAST(… ->> '$' AS TIMESTAMPTZ)).",
+    )
+  }
+
+  /** For text that is ordered as it is. */
+  warnOfUntypedText(lineage: FieldLineage): void {
+    this.warnOfOtherTimes(lineage)
+    this.#warnOfNumberText(lineage)
+  }
+
+  warnOfOtherTimes(lineage: FieldLineage): void {
+    const example = (): string | undefined => lineage.fields.map(({ seen }) => seen?.otherTime).find(Boolean)
+    this.warnIf(
+      lineage,
+      () => example() !== undefined,
+      () =>
+        `has times that are not ISO 8601, such as ${quoteExcerpt(example()!)}, and was compared as text. Convert it with strptime.`,
+    )
+  }
+
+  /** USING and NATURAL compare the columns of the two sides as they are. */
+  warnOfJoinColumns(sides: readonly Lineage[]): void {
+    const problem = (what: string) => () => `${what}, which USING and NATURAL compare as written. Join with ON instead.`
+    for (const json of sides.flatMap((side) => jsonLineage(side) ?? [])) {
+      this.warnIf(json, (seen) => hasAny(seen, Seen.number | SEEN_STRING), problem('has values of mixed types'))
+    }
+    const text = sides.every(textLineage) ? textLineage(mergedLineage(sides)) : undefined
+    if (text === undefined) return
+    const spellings = (): number => new Set(text.fields.flatMap(({ seen }) => seen?.timeSpelling ?? [])).size
+    this.warnIf(
+      text,
+      (seen) => hasAny(seen, Seen.mostlyTimes) && (hasAny(seen, Seen.unevenTime) || spellings() > 1),
+      problem('has times in several spellings'),
     )
   }
 
@@ -197,14 +243,14 @@ export class Conversions {
       if (!field.isJson && field.type?.kind !== 'VARCHAR') continue
       this.warnIf(
         lineageOfFields([field])!,
-        (seen) => field.seen!.wasSought && isMisordered(seen),
+        (seen) => field.seen!.wasSought && (isMisordered(seen) || field.seen!.otherTime !== undefined),
         () => `has numbers or times, which ${what} compares as text. Cast them first.`,
       )
     }
   }
 
   /** Such strings may be amounts, but also codes or versions, so their order is not changed. */
-  warnOfNumberText(lineage: FieldLineage): void {
+  #warnOfNumberText(lineage: FieldLineage): void {
     this.warnIf(
       lineage,
       (seen) => hasOnly(seen, Seen.numberText) && hasAny(seen, Seen.unevenNumberText),

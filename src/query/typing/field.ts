@@ -16,6 +16,8 @@ export class TopicUse {
   readonly wholePaths = new Set<string>()
   /** The paths of the columns and fields whose values are compared or given to a function. */
   readonly examinedPaths = new Set<string>()
+  /** The fields whose values the statement takes by name. */
+  readonly namedFields = new Set<TopicField>()
   /** The paths of the fields that have had only nulls, and in which the statement names a field or an element. */
   readonly enteredPaths = new Set<string>()
   /** True if the result depends on all top-level fields, as that of `SELECT *` does. */
@@ -82,6 +84,11 @@ export class TopicField {
     this.#id = `${parent === undefined ? '' : parent.#id}/${JSON.stringify(name ?? null)}`
   }
 
+  /** The names that lead to the field. */
+  get names(): readonly string[] {
+    return [...(this.#parent?.names ?? []), ...(this.name === undefined ? [] : [this.name])]
+  }
+
   get hasStruct(): boolean {
     let { type } = this
     while (type !== undefined && 'element' in type) type = type.element
@@ -136,6 +143,7 @@ export class TopicField {
 
   /** Call it where the statement depends on the field's type. */
   noteUse(): void {
+    this.use.namedFields.add(this)
     const hasNoValue = this.type === UNKNOWN_TYPE || this.seen?.facts === 0 || this.seen?.facts === Seen.null
     if (hasNoValue) this.use.hasUnknownType = true
   }

@@ -155,3 +155,59 @@ test('what cannot be typed is reported', async () => {
     assert.match((await askEngine({ t }, sql)).warnings.join('\n'), warning, sql)
   }
 })
+
+test('equal instants are ordered by the next key', () =>
+  assertAnswers(
+    topicOfValues(['2026-03-02T10:00:00+02:00', '2026-03-02T08:00:00Z', 'b', 'a'].map((ts, n) => ({ n, ts }))),
+    { 'SELECT n FROM t ORDER BY ts, n': '0; 1; 3; 2' },
+  ))
+
+test('times that are compared as text, or not at all, are reported', async () => {
+  const others = [
+    '28/Feb/2026:10:00:00 +0000',
+    'Sat, 28 Feb 2026 10:00:00 GMT',
+    'Mar  2 10:00:00',
+    '2026-03-02T10:00:00+01:00[Europe/Paris]',
+    '2026-03-02 10:00:00 +0100 CET',
+    '2/28/2026',
+    '28.02.2026 10:00',
+    '20260302T100000Z',
+  ]
+  const row = { ...Object.fromEntries(others.map((text, i) => [`f${i}`, text])), at: TIMES[0], unix: '1772445600' }
+  const t = topicOfValues([
+    { f0: '-', mixed: 1772445600, text: 'March 2 was sunny', v: '1.2.3' },
+    { ...row, mixed: TIMES[1] },
+  ])
+  const topics = { t, u: topicOfValues([{ at: '2026-03-02T09:00:00Z', mixed: 1 }, { mixed: true }]) }
+  for (const [sql, warnings] of [
+    [`SELECT max(text), max(v), ${others.map((_, i) => `max(f${i})`).join()} FROM t`, others.map(() => /not ISO 8601/)],
+    ["SELECT 1 FROM t WHERE f0 >= '2026-03-02' AND unix < '2026-03-02'", [/"f0".*strptime/, /"unix".*to_timestamp/]],
+    ["SELECT 1 FROM t WHERE mixed < '2026-04-01'", [/its numbers were NULL/]],
+    [
+      'SELECT 1 FROM t JOIN u USING ("at", mixed)',
+      [/several spellings/, /of t has values of mixed/, /of u has values of mixed/],
+    ],
+    ['SELECT 1 FROM t JOIN t b USING ("at")', []],
+  ] as const) {
+    const answer = await askEngine(topics, sql)
+    assert.equal(answer.warnings.length, warnings.length, answer.warnings.join('\n'))
+    for (const [i, warning] of warnings.entries()) assert.match(answer.warnings[i]!, warning)
+  }
+  const advised = "coalesce(to_timestamp(TRY_CAST(mixed AS DOUBLE)), TRY_CAST(mixed ->> '$' AS TIMESTAMPTZ))"
+  await assertAnswers(t, { [`SELECT count(*) FROM t WHERE ${advised} = '2026-03-02 10:00:00Z'`]: '2' })
+  const overrides = [{ name: 'unix', type: 'TIMESTAMP' }]
+  assert.match((await askEngine({ t }, 'SELECT unix FROM t', { overrides })).warnings.join(), /looks like another unit/)
+})
+
+test('a field that is both nested and dotted is reported, unless the query reads both', async () => {
+  const t = topicOfValues([{ 'log.level': 'error' }, { log: { level: 'error' } }])
+  for (const path of ['log.level', '"log.level"']) {
+    assert.match((await askEngine({ t }, `SELECT count(${path}) FROM t`)).warnings.join(), /To read both, use coalesce/)
+  }
+  await assertAnswers(t, { 'SELECT count(coalesce("log"."level", "log.level")) FROM t': '2' })
+})
+
+test('a field outside the sample takes precedence over an alias, as any field does', () =>
+  assertAnswers(topicOfValues([{ id: 1 }, { id: 2, rare: 0 }], 1), {
+    'SELECT id AS rare FROM t WHERE rare IS NOT NULL': '2',
+  }))

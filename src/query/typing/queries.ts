@@ -252,13 +252,17 @@ class QueryTyper implements StatementContext {
       right: right.table,
       ...(join.condition && { condition: typer.condition(join.condition) }),
     }
+    const shared = new Set(
+      (isNatural ? left.relation.columns.map(({ name }) => name) : (join.using_columns ?? [])).map(foldName),
+    )
+    for (const name of shared) {
+      const pair = sides.flatMap((side) => findNamed(side.columns, name) ?? [])
+      if (pair.length === 2) this.conversions.warnOfJoinColumns(pair.map(({ lineage }) => lineage))
+    }
     if (join.join_type === 'SEMI' || join.join_type === 'ANTI') {
       sources.length = leftSources
       return { table, relation: left.relation }
     }
-    const shared = new Set(
-      (isNatural ? left.relation.columns.map(({ name }) => name) : (join.using_columns ?? [])).map(foldName),
-    )
     const columns = [
       ...left.relation.columns,
       ...right.relation.columns.filter(({ name }) => !shared.has(foldName(name))),

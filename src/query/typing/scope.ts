@@ -56,7 +56,10 @@ export class Scope {
     const table = this.source(first)
     const qualified = second === undefined ? undefined : columnOf(table === undefined ? [] : [table], second)
     if (qualified !== undefined) return { lineage: qualified.lineage, members: rest }
-    const column = columnOf(this.sources, first) ?? findNamed(this.aliases, first)
+    const own = columnOf(this.sources, first)
+    const column = own ?? findNamed(this.aliases, first)
+    // A field would take precedence over the alias.
+    if (column !== own) for (const topic of this.sources.flatMap((one) => one.topics)) topic.expectColumn(first)
     if (column !== undefined) return { lineage: column.lineage, members: names.slice(1) }
     if (table !== undefined && second === undefined) {
       useAllColumns(table)

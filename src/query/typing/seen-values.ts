@@ -44,6 +44,16 @@ const DATE = String.raw`\d{4}[-/](?:0[1-9]|1[0-2])[-/](?:0[1-9]|[12]\d|3[01])`
 const TIME_OF_DAY = String.raw`(?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:[.,](\d+))?)?`
 const TIME_TEXT = new RegExp(String.raw`^${DATE}(?:[Tt ]${TIME_OF_DAY}(?: ?(?:[Zz]|[+-]\d\d(?::?\d\d)?)| UTC)?)?$`)
 const LOOSE_TIME = /[,tz]| [Z+-]/
+const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}'
+/** The start of a time that is not ISO 8601 as `TIME_TEXT` has it: of web servers, mail, syslog, Java, Go and national formats. */
+const OTHER_TIME = new RegExp(
+  String.raw`^\[?(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]{0,6},? )?(?:\d\d?[-/. ]+${MONTH}[-/., ]+\d\d|${MONTH}\.? +\d\d?,? \d\d|` +
+    String.raw`(?:\d\d?[-/.]\d\d?[-/.](?:19|20)\d\d|(?:19|20)\d\d[-/]\d\d?[-/]\d\d?)(?:$|[T, ]+\d\d?:\d\d)|` +
+    String.raw`\d{8}T\d{4}|\d:\d\d(?::\d\d)?$|\d\d?:\d\d(?::\d\d)? ?[ap]m$)`,
+  'i',
+)
+/** Only so many strings of a field are tested for it. */
+const OTHER_TIME_TESTS_MAX = 200
 
 export const isTimeText = (text: string): boolean => TIME_TEXT.test(text)
 
@@ -52,6 +62,8 @@ export class SeenValues {
   facts = 0
   /** The first string that is no time. */
   notATime: string | undefined
+  /** The first string that looks like a time in another format. */
+  otherTime: string | undefined
   /** True if a scan of this run has read the field, or an object that could have had it. */
   wasSought = false
   /** A key that differs from the field's name only in case. */
@@ -60,6 +72,11 @@ export class SeenValues {
   #times = 0
   #firstTime: { readonly text: string; readonly offset: string } | undefined
   #wholeDigits: number | undefined
+
+  /** How the first time is written, apart from its digits. */
+  get timeSpelling(): string | undefined {
+    return this.#firstTime && this.#firstTime.text.replaceAll(/\d/g, '0') + this.#firstTime.offset
+  }
 
   addNumber(text: string): void {
     const integer = /[.e]/i.test(text) ? undefined : scaledInteger(text, 0)
@@ -70,7 +87,8 @@ export class SeenValues {
 
   /** Whether `addString` needs the text of a string that starts with this byte. If not, call `addOtherString`. */
   needsText(firstByte: number): boolean {
-    return (firstByte >= 0x30 && firstByte <= 0x39) || firstByte === 0x2d || this.notATime === undefined
+    const mayBeNumeric = (firstByte >= 0x30 && firstByte <= 0x39) || firstByte === 0x2d
+    return mayBeNumeric || this.notATime === undefined || this.#strings < OTHER_TIME_TESTS_MAX
   }
 
   addOtherString(): void {
@@ -81,6 +99,7 @@ export class SeenValues {
   addString(text: string): void {
     const time = TIME_TEXT.exec(text)
     if (time === null) this.notATime ??= text
+    if (time === null && this.#strings < OTHER_TIME_TESTS_MAX && OTHER_TIME.test(text)) this.otherTime ??= text
     if (time === null && !isJsonNumberText(text)) return this.addOtherString()
     this.#strings++
     if (time === null) return this.#addNumberText(text)

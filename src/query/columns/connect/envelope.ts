@@ -26,13 +26,13 @@ const JSON_TYPES: ReadonlyMap<unknown, string | undefined> = new Map([
 
 /** Finds the schemas of envelopes, and keeps what `load` makes of the recent ones. */
 export class ConnectEnvelopes<Loaded> {
-  readonly #load: (schema: SchemaWithReferences) => Loaded
+  readonly #load: (schema: SchemaWithReferences, original: unknown) => Loaded
   readonly #cursor = new JsonCursor()
   readonly #byText = new Map<string, Loaded | undefined>()
   #cachedBytes = 0
   #last: { readonly bytes: Buffer; readonly loaded: Loaded | undefined } | undefined
 
-  constructor(load: (schema: SchemaWithReferences) => Loaded) {
+  constructor(load: (schema: SchemaWithReferences, original: unknown) => Loaded) {
     this.#load = load
   }
 
@@ -74,8 +74,9 @@ export class ConnectEnvelopes<Loaded> {
         this.#byText.clear()
         this.#cachedBytes = 0
       }
-      const schema = envelopeSchemaOf(text)
-      this.#byText.set(text, schema && this.#load(schema))
+      const original = tryParseJson(text)
+      const schema = envelopeSchemaOf(original)
+      this.#byText.set(text, schema && this.#load(schema, original))
       this.#cachedBytes += text.length
     }
     this.#last = { bytes: Buffer.from(bytes.subarray(start, cursor.at)), loaded: this.#byText.get(text) }
@@ -83,8 +84,8 @@ export class ConnectEnvelopes<Loaded> {
   }
 }
 
-function envelopeSchemaOf(connectSchema: string): SchemaWithReferences | undefined {
-  const payload = jsonSchemaOf(tryParseJson(connectSchema))
+function envelopeSchemaOf(connectSchema: unknown): SchemaWithReferences | undefined {
+  const payload = jsonSchemaOf(connectSchema)
   if (payload === undefined) return undefined
   const text = JSON.stringify({ type: 'object', title: payload.title, properties: { payload } })
   return { type: 'JSON', text, references: [] }

@@ -6,6 +6,9 @@ import type { ColumnBuffer } from '../buffer.ts'
 import { isPrintedDouble, NumberRange, scaledInteger, survivesDouble } from '../numbers.ts'
 import { type ColumnType, DECIMAL_DIGITS_MAX, isIntegerKind, typeText, UNKNOWN_TYPE } from '../types.ts'
 
+/** Seconds or microseconds since 1970, for the years 2001 to 2286. */
+const OTHER_TIME_UNIT = /^(\d{10}|\d{16})(\.|$)/
+
 /** Returns false if the column cannot hold the number exactly. Only a FLOAT or DOUBLE that the user chose rounds. */
 export function trySetNumber(buffer: ColumnBuffer, row: number, text: string): boolean {
   const { type, place } = buffer
@@ -18,6 +21,7 @@ export function trySetNumber(buffer: ColumnBuffer, row: number, text: string): b
   }
   const scale = scaleOfNumbers(type, place.isDeclared)
   const integer = scale === undefined ? undefined : scaledInteger(text, scale)
+  if (integer !== undefined && type.kind.startsWith('TIMESTAMP') && OTHER_TIME_UNIT.test(text)) buffer.reportOddTime()
   return integer !== undefined && buffer.trySetInteger(row, integer)
 }
 
