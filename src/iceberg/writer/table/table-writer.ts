@@ -56,6 +56,8 @@ export class TableWriter {
   #recordedCommit: number | undefined
   /** The latest commit that a turn has seen or is about to load. */
   #knownCommit = Infinity
+  /** The commit that the controller had at the latest discovery. */
+  #announcedCommit = 0
   /** The reader of the turn that is running. */
   #reader: TopicReader | undefined
   #hasDiverged: boolean
@@ -111,9 +113,14 @@ export class TableWriter {
 
   /** Takes the name of the table's current metadata. If a rewrite has committed it, the next round reloads the table at once. */
   noteMetadata(metadata: string | null | undefined): void {
-    const commit = commitOfMetadataName(metadata ?? '')
-    if (this.isBusy || this.#open === undefined || commit <= this.#knownCommit) return
-    this.#knownCommit = commit
+    this.#announcedCommit = commitOfMetadataName(metadata ?? '')
+    this.#reloadIfBehind()
+  }
+
+  /** Also runs after each turn, because an idle table's turns may cover every discovery. */
+  #reloadIfBehind(): void {
+    if (this.isBusy || this.#open === undefined || this.#announcedCommit <= this.#knownCommit) return
+    this.#knownCommit = this.#announcedCommit
     this.#open.committer.table = undefined
     this.#open.upkeep.resume()
     this.#schedule.hurry()
@@ -147,6 +154,7 @@ export class TableWriter {
       })
     } finally {
       this.#reader = undefined
+      this.#reloadIfBehind()
     }
   }
 
