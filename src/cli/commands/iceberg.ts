@@ -97,7 +97,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .description("Decodes a table's kept bytes again, or erases the rows of some keys.")
     .argument('<topic>', 'the topic, or the name that "chronik iceberg status" shows for its table')
     .option('--erase-key <key>', 'erase all rows with this key; may be repeated', collectRepeatedOption)
-    .option('--erase-keys <file>', 'the same for each line of this file')
+    .option('--erase-keys <file>', 'the same for each line of this file; may be repeated', collectRepeatedOption)
     .addOption(
       new Option('--key-encoding <encoding>', 'how the keys are written (default: text)').choices(KEY_ENCODINGS),
     )

@@ -7,22 +7,28 @@ export const ERASED_KEYS_MAX = 100_000
 
 export interface ErasedKeyOptions {
   readonly eraseKey?: readonly string[]
-  readonly eraseKeys?: string
+  readonly eraseKeys?: readonly string[]
   readonly keyEncoding?: (typeof KEY_ENCODINGS)[number]
 }
 
 /** Returns each key as it was given, by its bytes in hex. Undefined if no option names keys. */
 export async function erasedKeysOf(
-  { eraseKey = [], eraseKeys, keyEncoding }: ErasedKeyOptions,
+  { eraseKey = [], eraseKeys = [], keyEncoding }: ErasedKeyOptions,
   readFile: (path: string) => Promise<string>,
 ): Promise<ReadonlyMap<string, string> | undefined> {
-  if (eraseKey.length === 0 && eraseKeys === undefined) {
+  if (eraseKey.length === 0 && eraseKeys.length === 0) {
     if (keyEncoding === undefined) return undefined
     throw usageError('--key-encoding needs --erase-key or --erase-keys')
   }
-  const file = eraseKeys === undefined ? '' : (await readFile(eraseKeys)).replace(/^\uFEFF/, '')
-  const texts = [...eraseKey, ...file.split(/\r?\n/).filter((line) => line !== '')]
-  if (texts.length === 0) throw usageError(`--erase-keys: ${eraseKeys} has no keys`)
+  // It is usually an unset shell variable, and would erase the rows of every producer that sends empty keys.
+  if (eraseKey.includes('')) throw usageError('--erase-key: the key is empty')
+  let texts = eraseKey
+  for (const path of eraseKeys) {
+    const lines = (await readFile(path)).replace(/^\uFEFF/, '').split(/\r?\n/)
+    const keys = lines.filter((line) => line !== '')
+    if (keys.length === 0) throw usageError(`--erase-keys: ${path} has no keys`)
+    texts = [...texts, ...keys]
+  }
   if (texts.length > ERASED_KEYS_MAX)
     throw usageError(`a rewrite erases at most ${ERASED_KEYS_MAX} keys: split the list`)
   return new Map(texts.map((text) => [hexOf(text, keyEncoding ?? 'text'), text]))
