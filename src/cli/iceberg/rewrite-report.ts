@@ -21,6 +21,8 @@ export interface ErasureReport {
 
 export interface RewriteReport extends Omit<RewriteCounts, 'erasedKeys'> {
   readonly table: string
+  /** The tables of earlier or later topics of the same name. */
+  readonly otherTables: readonly string[]
   readonly isDecoded: boolean
   readonly undecodableRecords: number
   readonly keysWithoutRows: readonly string[]
@@ -63,7 +65,7 @@ export function decodingText(report: RewriteReport): string {
 }
 
 export function erasureText(report: RewriteReport): string {
-  const { table, erasedRows, keysWithoutRows: unmatched, pendingOffsets } = report
+  const { table, otherTables, erasedRows, keysWithoutRows: unmatched, pendingOffsets } = report
   const named = unmatched.slice(0, KEYS_NAMED_MAX).map((key) => JSON.stringify(key))
   const lines = [
     `erased ${plural(erasedRows, 'row')} from the current snapshot of ${table}, in ${filesText(report)}`,
@@ -71,6 +73,8 @@ export function erasureText(report: RewriteReport): string {
       `${plural(unmatched.length, 'key')} had no row there: ${named.join(', ')}${unmatched.length > named.length ? ', …' : ''}. ` +
         'Keys are compared byte for byte: give one with a schema id as --key-encoding hex.',
     pastText(report),
+    otherTables.length > 0 &&
+      `Other topics of this name have tables too, which may have these keys. Repeat the command for ${otherTables.join(', ')}.`,
     pendingOffsets !== null &&
       'The topic is unchanged. Its records of these keys become rows again if you drop the table, and so do new ones.',
     (pendingOffsets ?? 0) > 0 &&
@@ -85,7 +89,8 @@ function pastText({ erasure, erasedRows, purge }: RewriteReport): string {
   if (purge !== null) {
     return (
       `expired ${plural(purge.expiredSnapshots, 'snapshot')} and deleted ${plural(purge.deletedFiles, 'file')}: no snapshot or file ` +
-      'of the table has the erased rows. Copies of the warehouse, such as the old versions in a versioned bucket, may still have them.'
+      'of the table has the erased rows. Copies of the warehouse, such as the old versions in a versioned bucket, may still have them, ' +
+      'and so may the unfinished upload of a killed process.'
     )
   }
   if (stage === 'none' || stage === 'purged') {

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE } from '../../base/iceberg-table.ts'
+import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE, type IcebergTableState } from '../../base/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Logger } from '../../env/env.ts'
@@ -101,10 +101,15 @@ async function findTable({ cluster, externalCatalog }: TableAccess, given: strin
   }
   requireCatalogOf(state, externalCatalog)
   const partitionCount = liveOf(state.topicId)?.partitions.length
+  const nameOf = (table: IcebergTableState): string =>
+    liveOf(table.topicId) === undefined
+      ? `${ICEBERG_DELETED_NAMESPACE}.${deletedTableNameOf(table)}`
+      : `${ICEBERG_NAMESPACE}.${table.topic}`
   return {
     state,
     clusterId,
-    name: partitionCount === undefined ? given : `${ICEBERG_NAMESPACE}.${state.topic}`,
+    name: nameOf(state),
+    otherTables: tables.filter((table) => table !== state && table.topic === state.topic).map(nameOf),
     /** Undefined if the mode is off, or the topic is deleted. */
     topic: topics.find(({ topicId }) => topicId === state.topicId),
     /** Undefined if the topic is deleted. */
@@ -128,7 +133,9 @@ async function rewrite(world: IcebergCliContext, job: Job): Promise<RewriteRepor
   let hasSaid = false
   const onWait = (): void => {
     if (!hasSaid)
-      world.say('waiting for the next renewal of the warehouse lease: a minute beside a writer, and five without one')
+      world.say(
+        'waiting for the next renewal of the warehouse lease: a minute, or up to five if no writer runs or it has just started',
+      )
     hasSaid = true
   }
   const purge = job.purges ? await purgeTable(shared, onWait) : null
@@ -141,6 +148,7 @@ async function rewrite(world: IcebergCliContext, job: Job): Promise<RewriteRepor
   const { erasedKeys, ...counts } = rewriting.counts
   return {
     table: job.name,
+    otherTables: job.otherTables,
     ...counts,
     isDecoded: change.kind === 'decode' && change.mode === 'schema',
     undecodableRecords: ledgerOf(table.properties).undecodableRecords,

@@ -47,7 +47,11 @@ export async function icebergStatusAction(
   const problems = tables.flatMap(problemsOf)
   const paragraphs = [
     tables.length === 0 ? NO_TABLES : tablesText(tables, world.env.clock.nowMs()),
-    ...problems.map(({ topic, severity, message, remedy }) => `${severity}: ${topic}: ${message}\n  ${remedy}\n`),
+    ...tables.flatMap((table) => {
+      // Another topic may have taken the name.
+      const name = table.state === 'topic-deleted' ? qualifiedName(table) : table.topic
+      return problemsOf(table).map(({ severity, message, remedy }) => `${severity}: ${name}: ${message}\n  ${remedy}\n`)
+    }),
     ...tables.flatMap((table) =>
       table.notes.map(({ message, remedy }) => `note: ${qualifiedName(table)}: ${message}\n  ${remedy}\n`),
     ),
@@ -123,8 +127,10 @@ function problemsOf(table: TableStatus): StatusProblem[] {
       message: `${plural(undecodableRecords, 'record')} could not be decoded, or only in part, so the table keeps their bytes`,
       remedy:
         'To see why, select _kafka_error and _kafka_value from the rows in which _kafka_error is not null. ' +
-        `Plain JSON needs a JSON Schema in the subject ${topic}-value. ` +
-        `After you fix the cause, "chronik iceberg rewrite ${topic}" decodes them again.`,
+        (table.state === 'topic-deleted'
+          ? 'The values of a deleted topic cannot be decoded again.'
+          : `Plain JSON needs a JSON Schema in the subject ${topic}-value. ` +
+            `After you fix the cause, "chronik iceberg rewrite ${topic}" decodes them again.`),
     })
   }
   return [...problems, ...table.warnings.map((warning): StatusProblem => ({ topic, severity: 'warning', ...warning }))]

@@ -4,6 +4,7 @@
 import type { ObjectBody } from '../../objects/object-store.ts'
 import type { SchemaSource } from '../../query/query.ts'
 import type { IcebergSchema } from '../table/schema.ts'
+import type { Remarks } from './remarks.ts'
 
 /** Calls may overlap. Any call may reject, as when the scratch disk is full. It has then changed nothing, and can be repeated. */
 export interface Converter {
@@ -56,8 +57,7 @@ export interface Conversion {
   readonly scattered?: ScatteredFile
   /** The number of rows with a `_kafka_error`. */
   readonly undecodableRows: number
-  /** The paths of the first few fields that have no column. */
-  readonly omittedFields: ReadonlySet<string>
+  readonly remarks: Remarks
   /**
    * Undefined if all runs were converted. Otherwise the runs before `index` were, and so were the records of that run before
    * `run.from`. `run` is what remains of it, and begins with the batch that holds `run.from`.
@@ -108,7 +108,7 @@ export interface ErasedRow {
   readonly key: string
 }
 
-export interface Rewritten extends Pick<Conversion, 'schema' | 'omittedFields'> {
+export interface Rewritten extends Pick<Conversion, 'schema' | 'remarks'> {
   /** What replaces the file: nothing if all its rows are erased. Undefined if the file stays. */
   readonly files: readonly ScratchFile[] | undefined
   readonly erased: readonly ErasedRow[]

@@ -2,9 +2,11 @@
 // its commits names the version that it replaces, and is built again if the writer was first.
 
 import { Failure } from '../../base/failure.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ICEBERG_UNCLAIMED, type IcebergTableState } from '../../base/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { RetryLoop, wideJitter } from '../../env/retry.ts'
+import { fetchClusterFeatureLevel } from '../../restore/required-level.ts'
 import { REWRITE_ID_PROPERTY } from '../maintenance/erasure.ts'
 import type { WarehouseFence } from '../maintenance/warehouse-fence.ts'
 import { MANIFEST_DATA_CONTENT, liveFileCountOf } from '../table/manifests/manifest-schemas.ts'
@@ -43,6 +45,12 @@ export class SharedTable {
   }
 
   static async open(options: SharedTableOptions): Promise<SharedTable> {
+    // Otherwise files would be uploaded before the controller refuses the commit, and an external catalog would not refuse it.
+    if ((await fetchClusterFeatureLevel(options.cluster)) < FeatureLevel.ICEBERG_WARNINGS) {
+      throw new Failure(
+        `a rewrite needs feature level ${FeatureLevel.ICEBERG_WARNINGS}: upgrade all nodes and writers, and run "chronik cluster upgrade"`,
+      )
+    }
     const context = await new TableContexts(options).of({ ...options.state, generation: ICEBERG_UNCLAIMED })
     return new SharedTable(options, context)
   }

@@ -8,21 +8,16 @@ import { messageOfError } from '../../base/error-text.ts'
 import { Failure } from '../../base/failure.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { Converter, ErasedRow, RowChange } from '../convert/converter.ts'
+import { REMARK_KINDS, Remarks } from '../convert/remarks.ts'
 import { storedBody } from '../convert/stored-body.ts'
-import { ERASED_COMMIT_PROPERTY } from '../maintenance/erasure.ts'
+import { ERASED_COMMIT_PROPERTY, isErasureUnfinished, UNFINISHED_ERASURE_PROPERTY } from '../maintenance/erasure.ts'
 import { DataFileIndex, type IndexedFile } from '../maintenance/file-index.ts'
 import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { type IcebergSchema, isSameIcebergSchema } from '../table/schema.ts'
 import type { IcebergTable } from '../table/table.ts'
 import { isMissingObject } from '../table/warehouse.ts'
 import { uploadDataFiles } from '../writer/table/commit-draft.ts'
-import {
-  ledgerOf,
-  ledgerProperties,
-  OMITTED_FIELDS_MAX,
-  omittedFieldProperties,
-  omittedFieldsOf,
-} from '../writer/table-ledger.ts'
+import { ledgerOf, ledgerProperties, remarkProperties, remarksOf } from '../writer/table-ledger.ts'
 import { storeErasedOffsets } from './erased-offsets.ts'
 import type { PartialChange, SharedTable } from './shared-table.ts'
 
@@ -59,6 +54,14 @@ export interface RewriteBatch {
   readonly replacements: Replacement[]
 }
 
+interface AppliedBatch {
+  readonly applied: readonly Replacement[]
+  readonly live: ReadonlyMap<string, IndexedFile>
+  /** Whether the commit completes the rewrite. */
+  readonly isLast: boolean
+  readonly remarks: Remarks
+}
+
 const FILES_PER_COMMIT_MAX = 200
 const BYTES_PER_COMMIT_MAX = 256 * 1024 * 1024
 const ERASED_ROWS_PER_COMMIT_MAX = 1_000_000
@@ -71,7 +74,7 @@ export class TableRewrite {
   readonly #index = new DataFileIndex(Infinity)
   /** The files that need no change. */
   readonly #done = new Set<string>()
-  readonly #omittedFields = new Set<string>()
+  readonly #remarks = new Remarks()
 
   constructor(shared: SharedTable, options: RewriteOptions) {
     this.#shared = shared
@@ -85,9 +88,9 @@ export class TableRewrite {
       const { table, files } = await this.#current()
       first ??= table
       const pending = [...files.keys()].filter((name) => !this.#done.has(name))
-      for (const left = [...pending]; left.length > 0;) await this.#commit(await this.#rewriteSome(left))
+      for (const left = [...pending]; left.length > 0;) await this.#commit(await this.#rewriteSome(left), pending)
       if (!this.isComplete(pending)) continue
-      await this.#forgetOmittedFields(first)
+      await (this.#options.change.kind === 'erase' ? this.#finishErasure() : this.#renewRemarks(first))
       return table
     }
     throw new Failure(
@@ -142,15 +145,16 @@ export class TableRewrite {
     const { store } = table.context.warehouse
     const { name, bytes, day, recordCount } = input
     const request = { schema: batch.schema, file: storedBody(store, name, bytes), day, recordCount, change }
-    const { schema, files, erased, addedErrors, omittedFields } = await converter.rewrite(request)
-    for (const path of omittedFields) if (this.#omittedFields.size < OMITTED_FIELDS_MAX) this.#omittedFields.add(path)
+    const { schema, files, erased, addedErrors, remarks } = await converter.rewrite(request)
+    this.#remarks.addAll(remarks)
     if (files === undefined) this.#done.add(name)
     else batch.replacements.push({ input, outputs: await uploadDataFiles(table, store, files), erased, addedErrors })
     batch.schema = schema
     return erased.length
   }
 
-  async #commit(batch: RewriteBatch): Promise<void> {
+  /** `pending` are the files of the whole pass. */
+  async #commit(batch: RewriteBatch, pending: readonly string[]): Promise<void> {
     if (batch.replacements.length === 0) return
     const erased = batch.replacements.flatMap((one) => one.erased)
     if (erased.length > 0) await this.#shared.withCurrent((table) => storeErasedOffsets(table, erased))
@@ -158,7 +162,10 @@ export class TableRewrite {
     const committed = await this.#shared.commit(async (table) => {
       const live = await this.#liveFilesOf(table)
       applied = this.#applicable(batch, table, live)
-      return applied.length === 0 ? undefined : changeOf(table, batch, applied, live)
+      if (applied.length === 0) return undefined
+      const replaced = new Set(applied.map(({ input }) => input.name))
+      const isLast = pending.every((name) => this.#done.has(name) || replaced.has(name))
+      return changeOf(table, batch, { applied, live, isLast, remarks: this.#remarks })
     })
     if (committed === undefined) return
     const { counts } = this
@@ -177,16 +184,24 @@ export class TableRewrite {
     return batch.replacements.filter(({ input }) => live.has(input.name))
   }
 
-  /** Every row with an omitted field has its bytes, so a rewrite that decodes has seen which of those fields still lack a column. */
-  async #forgetOmittedFields(first: IcebergTable): Promise<void> {
+  async #finishErasure(): Promise<void> {
+    const properties = { [UNFINISHED_ERASURE_PROPERTY]: 'false' }
+    await this.#shared.commit((table) => Promise.resolve(isErasureUnfinished(table) ? { properties } : undefined))
+  }
+
+  /** Rows with an omitted field or an unproven schema have their bytes, so a rewrite that decodes has seen which remarks remain. */
+  async #renewRemarks(first: IcebergTable): Promise<void> {
     const { change } = this.#options
     if (change.kind !== 'decode' || change.mode === 'raw') return
-    const before = omittedFieldsOf(first.properties)
-    await this.#shared.commit(({ properties }) => {
-      const known = omittedFieldsOf(properties)
-      const next = omittedFieldProperties([...known.filter((path) => !before.includes(path)), ...this.#omittedFields])
-      const isSame = omittedFieldsOf(next).toSorted().join() === known.toSorted().join()
-      return Promise.resolve(isSame ? undefined : { properties: next })
+    const before = remarksOf(first.properties)
+    await this.#shared.commit((table) => {
+      const [known, next] = [remarksOf(table.properties), new Remarks()]
+      for (const kind of REMARK_KINDS) {
+        const seen = kind === 'missing-defaults' ? [] : before.of(kind)
+        for (const text of known.of(kind)) if (!seen.includes(text)) next.add(kind, text)
+      }
+      const properties = remarkProperties(table.properties, next.addAll(this.#remarks))
+      return Promise.resolve(Object.keys(properties).length === 0 ? undefined : { properties })
     })
   }
 }
@@ -194,8 +209,7 @@ export class TableRewrite {
 function changeOf(
   table: IcebergTable,
   { schema, baseSchema }: RewriteBatch,
-  applied: readonly Replacement[],
-  live: ReadonlyMap<string, IndexedFile>,
+  { applied, live, isLast, remarks }: AppliedBatch,
 ): PartialChange {
   const ledger = ledgerOf(table.properties)
   const undecodableRecords = applied.reduce((sum, { addedErrors }) => sum + addedErrors, ledger.undecodableRecords)
@@ -208,8 +222,10 @@ function changeOf(
     schema: schema === baseSchema ? table.schema : schema,
     properties: {
       ...ledgerProperties({ ...ledger, undecodableRecords: Math.max(0, undecodableRecords) }),
+      ...remarkProperties(table.properties, remarksOf(table.properties).addAll(remarks)),
       ...(applied.some(({ erased }) => erased.length > 0) && {
         [ERASED_COMMIT_PROPERTY]: String(table.commitCount + 1),
+        [UNFINISHED_ERASURE_PROPERTY]: String(!isLast),
       }),
     },
   }

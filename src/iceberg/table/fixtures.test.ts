@@ -11,12 +11,7 @@ import { ERASED_COMMIT_PROPERTY, erasureOf } from '../maintenance/erasure.ts'
 import { loadErasedOffsets, storeErasedOffsets } from '../rewrite/erased-offsets.ts'
 import { MaintainedTable } from '../testing/maintained-table.ts'
 import { checkpointAt, committed, type MemoryTable } from '../testing/memory-table.ts'
-import {
-  missedTombstoneProperties,
-  missedTombstonesOf,
-  omittedFieldProperties,
-  omittedFieldsOf,
-} from '../writer/table-ledger.ts'
+import { missedTombstoneProperties, missedTombstonesOf, remarksOf } from '../writer/table-ledger.ts'
 import type { IcebergTable } from './table.ts'
 
 const FIXTURES = join(import.meta.dirname, 'fixtures')
@@ -106,7 +101,7 @@ if (requested?.startsWith('erasure-v')) {
     properties: {
       [ERASED_COMMIT_PROPERTY]: '2',
       ...missedTombstoneProperties([3, 0]),
-      ...omittedFieldProperties(['a.b']),
+      'chronik.omitted-fields': '["a.b"]',
     },
   })
   const lists = lake.storedNames.filter((name) => name.includes('/erased/'))
@@ -117,7 +112,10 @@ for (const fixture of readdirSync(FIXTURES).filter((name) => name.startsWith('er
   test(`maintenance finishes the erasure of ${fixture}, and calls it complete only when the file is gone`, async () => {
     const lake = new MaintainedTable()
     let table = await readTableFixture(lake, join(FIXTURES, fixture))
-    assert.deepEqual([missedTombstonesOf(table.properties), omittedFieldsOf(table.properties)], [[0, 3], ['a.b']])
+    assert.deepEqual(
+      [missedTombstonesOf(table.properties), remarksOf(table.properties).of('omitted-fields')],
+      [[0, 3], ['a.b']],
+    )
     const [dirty] = (await table.dataFiles(table.snapshots[0]!.id)).files
     const stages: string[] = []
     for (let hour = 0; hour < 30; hour++) {

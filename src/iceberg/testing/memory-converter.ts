@@ -19,6 +19,7 @@ import type {
   ScratchFile,
   SplitRequest,
 } from '../convert/converter.ts'
+import { Remarks } from '../convert/remarks.ts'
 import { planConversion, type RowSet } from '../convert/rows/conversion-plan.ts'
 import { dayOf } from '../convert/rows/days.ts'
 import { RowChunk } from '../convert/rows/row-chunk.ts'
@@ -67,14 +68,10 @@ export class MemoryConverter implements Converter {
 
   async convert(request: ConvertRequest): Promise<Conversion> {
     const plan = await planConversion(request, this.#bytesMax)
-    const { schema, rest, days } = plan
-    const omittedFields = new Set<string>()
-    const contents = days.map(({ day, sets }) => ({
-      day,
-      rows: sets.flatMap((set) => jsonRowsOf(set, day, omittedFields)),
-    }))
+    const { schema, rest, days, remarks } = plan
+    const contents = days.map(({ day, sets }) => ({ day, rows: sets.flatMap((set) => jsonRowsOf(set, day, remarks)) }))
     const all = contents.flatMap(({ rows }) => rows)
-    const result = { schema, rest, omittedFields, undecodableRows: errorsIn(all) }
+    const result = { schema, rest, remarks, undecodableRows: errorsIn(all) }
     const scattered = scatteredRowsOf(plan, request)
     if (scattered !== undefined)
       return { ...result, files: [], scattered: { ...this.#file(schema, null, all), ...scattered } }
@@ -90,7 +87,7 @@ export class MemoryConverter implements Converter {
     const before = await readAll([file])
     const hexOf = ({ key }: JsonRow): string => (key === null ? '-' : Buffer.from(key, 'base64').toString('hex'))
     const isErased = (row: JsonRow): boolean => change.kind === 'erase' && change.keys.has(hexOf(row))
-    const omittedFields = new Set<string>()
+    const remarks = new Remarks()
     let after = before.filter((row) => !isErased(row))
     let { schema } = request
     if (change.kind === 'decode' && change.mode === 'schema') {
@@ -104,7 +101,7 @@ export class MemoryConverter implements Converter {
         const fresh = await readAll(conversion.files.map(({ body }) => body))
         await conversion.files[0]!.remove()
         schema = conversion.schema
-        for (const path of conversion.omittedFields) omittedFields.add(path)
+        remarks.addAll(conversion.remarks)
         after = after.map((row) => {
           const { error } =
             fresh.find(({ partition, offset }) => partition === row.partition && offset === row.offset) ?? row
@@ -115,7 +112,7 @@ export class MemoryConverter implements Converter {
     const erased = before
       .filter(isErased)
       .map((row) => ({ partition: row.partition, offset: row.offset, key: hexOf(row) }))
-    const result = { omittedFields, erased, addedErrors: errorsIn(after) - errorsIn(before) }
+    const result = { remarks, erased, addedErrors: errorsIn(after) - errorsIn(before) }
     if (erased.length === 0 && result.addedErrors === 0) return { ...result, schema: request.schema, files: undefined }
     return { ...result, schema, files: after.length === 0 ? [] : [this.#file(schema, day, after)] }
   }
@@ -191,8 +188,8 @@ export class MemoryConverter implements Converter {
   }
 }
 
-function jsonRowsOf(set: RowSet, day: number | null, omittedFields: Set<string>): JsonRow[] {
-  const chunk = new RowChunk(set, omittedFields)
+function jsonRowsOf(set: RowSet, day: number | null, remarks: Remarks): JsonRow[] {
+  const chunk = new RowChunk(set, remarks)
   return set.rows.map((row) => {
     const { offset, timestampMs, key, value, headers } = row.record
     if (chunk.isFull) chunk.reset()

@@ -1,5 +1,6 @@
-// The registry as the writer's conversions see it. The schema of an id never changes, so it is fetched once. That an id does not exist
-// is never remembered, and a subject's versions only where the caller allows it, because either would turn later records into errors.
+// The registry as the writer's conversions see it. The schema of an id never changes, so it is fetched once, unless it has a warning, which
+// a registration may end. That an id does not exist is never remembered, and a subject's versions only where the caller allows it,
+// because either would turn later records into errors.
 
 import { messageOfError } from '../../base/error-text.ts'
 import type { Clock, Logger } from '../../env/env.ts'
@@ -52,7 +53,7 @@ export class CachedSchemas implements SchemaSource {
   readonly #registry: SchemaSource
   readonly #env: WriterEnv
   /** Oldest first. The key includes the subject, which selects the registry's context. */
-  readonly #schemas = new Map<string, RecordSchema>()
+  readonly #schemas = new Map<string, { readonly schema: RecordSchema; readonly atMs: number }>()
   readonly #versions = new Map<string, CachedVersions>()
   #characters = 0
 
@@ -63,11 +64,17 @@ export class CachedSchemas implements SchemaSource {
 
   async byId(schemaId: FramedSchemaId, subject: string): Promise<RecordSchema | string> {
     const key = `${schemaIdText(schemaId)} ${subject}`
-    const found = this.#schemas.get(key) ?? (await ask(subject, schemaId, () => this.#registry.byId(schemaId, subject)))
-    if (typeof found === 'string' || this.#schemas.has(key)) return found
+    const known = this.#schemas.get(key)
+    if (known !== undefined) {
+      const isFresh = this.#env.clock.monotonicMs() - known.atMs < STALE_VERSIONS_MS
+      if (known.schema.warning === undefined || isFresh) return known.schema
+    }
+    const found = await ask(subject, schemaId, () => this.#registry.byId(schemaId, subject))
+    if (typeof found === 'string') return known?.schema ?? found
+    const isNew = !this.#schemas.has(key)
     this.#remember(key, found)
     this.#versions.delete(found.subject ?? subject)
-    if (found.warning !== undefined && subject.endsWith('-value')) {
+    if (isNew && found.warning !== undefined && subject.endsWith('-value')) {
       this.#env.log.warn(
         `records of ${subject.slice(0, -'-value'.length)} are ${found.warning}. Their rows keep the bytes in _kafka_value`,
       )
@@ -93,13 +100,19 @@ export class CachedSchemas implements SchemaSource {
   }
 
   #remember(key: string, schema: RecordSchema): void {
-    this.#schemas.set(key, schema)
+    this.#forget(key)
+    this.#schemas.set(key, { schema, atMs: this.#env.clock.monotonicMs() })
     this.#characters += charactersOf(schema)
-    for (const [oldKey, old] of this.#schemas) {
+    for (const oldKey of this.#schemas.keys()) {
       if (this.#characters <= CHARACTERS_MAX) break
-      this.#schemas.delete(oldKey)
-      this.#characters -= charactersOf(old)
+      this.#forget(oldKey)
     }
+  }
+
+  #forget(key: string): void {
+    const known = this.#schemas.get(key)
+    if (known !== undefined) this.#characters -= charactersOf(known.schema)
+    this.#schemas.delete(key)
   }
 }
 

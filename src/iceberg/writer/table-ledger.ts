@@ -3,6 +3,7 @@
 
 import { ICEBERG_GAPS_MAX, ICEBERG_LATE_START, type IcebergGap, type IcebergReport } from '../../base/iceberg-table.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
+import { REMARK_KINDS, Remarks } from '../convert/remarks.ts'
 import type { TablePosition } from '../table/checkpoint.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 
@@ -18,12 +19,8 @@ const LATE_STARTS = 'chronik.late-starts'
 
 /** The partitions in which compaction may have removed tombstones unread. */
 const MISSED_TOMBSTONES = 'chronik.missed-tombstones'
-/** A JSON array of the paths of fields that have no column. */
-const OMITTED_FIELDS = 'chronik.omitted-fields'
 /** Since when the table has been reading towards the end of the log, in milliseconds since 1970. */
 export const CAUGHT_UP_PROPERTY = 'chronik.caught-up-ms'
-export const OMITTED_FIELDS_MAX = 10
-const FIELD_PATH_CHARACTERS_MAX = 80
 
 function numbersOf(name: string, text: string, pattern: RegExp): number[] {
   const numbers = pattern.exec(text)?.slice(1).map(Number)
@@ -97,13 +94,19 @@ export function missedTombstoneProperties(partitions: readonly number[]): Proper
   return listed.length === 0 ? {} : { [MISSED_TOMBSTONES]: listed.join() }
 }
 
-export function omittedFieldsOf(properties: Properties): string[] {
-  const listed = tryParseJson(properties[OMITTED_FIELDS] ?? '[]')
-  return Array.isArray(listed) ? listed.map(String) : []
+/** Each kind has a property with a JSON array, such as `chronik.omitted-fields`. */
+export function remarksOf(properties: Properties): Remarks {
+  const remarks = new Remarks()
+  for (const kind of REMARK_KINDS) {
+    const listed = tryParseJson(properties[`chronik.${kind}`] ?? '[]')
+    for (const text of Array.isArray(listed) ? listed : []) remarks.add(kind, String(text))
+  }
+  return remarks
 }
 
-/** Keeps the first few. */
-export function omittedFieldProperties(paths: readonly string[]): Properties {
-  const cut = new Set(paths.map((path) => path.slice(0, FIELD_PATH_CHARACTERS_MAX).toWellFormed()))
-  return { [OMITTED_FIELDS]: JSON.stringify([...cut].slice(0, OMITTED_FIELDS_MAX)) }
+/** Returns the properties that must change for the table to have exactly these remarks. */
+export function remarkProperties(properties: Properties, remarks: Remarks): Properties {
+  const known = remarksOf(properties)
+  const changed = REMARK_KINDS.filter((kind) => known.of(kind).toSorted().join() !== remarks.of(kind).toSorted().join())
+  return Object.fromEntries(changed.map((kind) => [`chronik.${kind}`, JSON.stringify(remarks.of(kind))]))
 }

@@ -85,6 +85,12 @@ function canBecome(column: IcebergType, source: ColumnType): boolean {
   return source.kind === 'MAP' && canBecome(column.value, source.element)
 }
 
+/** The fields of a struct, also inside lists and maps. */
+export function innerFieldsOf(type: IcebergType): readonly IcebergField[] {
+  if (typeof type === 'string') return []
+  return type.type === 'struct' ? type.fields : innerFieldsOf(type.type === 'list' ? type.element : type.value)
+}
+
 /** The type of a list or map that has a column. */
 export type BoundListType = Extract<ColumnType, { readonly element: ColumnType }> & {
   /** What each element takes in DuckDB's vectors for the columns that the source lacks, although they are null. */

@@ -38,7 +38,7 @@ export function tableFieldsOf(columns: readonly Column[], { isJson, earlier }: T
 const isSameName = (earlier: Column, { source, traits }: Column): boolean =>
   earlier.source === source || traits?.aliases?.includes(earlier.source) === true
 
-function fieldsOf({ type }: Column): readonly Column[] {
+export function fieldsOf({ type }: Column): readonly Column[] {
   let inner = type
   while ('element' in inner) inner = inner.element
   return inner.kind === 'STRUCT' ? inner.fields : NO_FIELDS

@@ -115,7 +115,7 @@ class DuckDbConverter implements Converter {
     const { schema, rest, days } = plan
     const fields = [...plan.fields.kafka, ...plan.fields.value]
     const scratch = this.#scratch
-    const counts: RowCounts = { undecodableRows: 0, omittedFields: new Set() }
+    const counts: RowCounts = { undecodableRows: 0, remarks: plan.remarks }
     const paths: string[] = []
     const write = async (sets: readonly RowSet[]): Promise<string> => {
       const { feed } = (this.#writer ??= await this.#openWriter())

@@ -40,8 +40,8 @@ describe('the DuckDB converter on stored rows', { skip: await skipWithoutDuckDb(
   }
 
   async function convert(registry: TestRegistry, records: readonly TestRecord[]) {
-    const { schema, files, omittedFields } = await converter.convert(registry.request(testBatch(records)))
-    return { schema, file: files[0]!, omittedFields }
+    const { schema, files, remarks } = await converter.convert(registry.request(testBatch(records)))
+    return { schema, file: files[0]!, remarks }
   }
 
   const rewrite = (schema: IcebergSchema, file: Pick<ScratchFile, 'body' | 'day' | 'recordCount'>, change: RowChange) =>
@@ -84,7 +84,7 @@ describe('the DuckDB converter on stored rows', { skip: await skipWithoutDuckDb(
     const registry = new TestRegistry()
     registry.add('JSON', { properties: { ...integers('n', 'gone'), o: { properties: integers('x') } } })
     registry.add('AVRO', avroRecord('Known', { k: 'int' }))
-    const { schema, file, omittedFields } = await convert(registry, [
+    const { schema, file, remarks } = await convert(registry, [
       '{"n":1,"gone":2,"o":{"x":3,"y":4}}',
       '{"n":1.5}',
       '{"gone":5,"late":"text"}',
@@ -93,7 +93,7 @@ describe('the DuckDB converter on stored rows', { skip: await skipWithoutDuckDb(
       'no JSON',
       {},
     ])
-    assert.deepEqual([...omittedFields], ['o.y', 'late'])
+    assert.deepEqual(remarks.of('omitted-fields'), ['o.y', 'late'])
     registry.add('AVRO', avroRecord('Late', { k: 'long' }))
     registry.add('JSON', {
       properties: { n: { type: 'number' }, ...integers('late'), o: { properties: integers('y') } },
@@ -117,6 +117,18 @@ describe('the DuckDB converter on stored rows', { skip: await skipWithoutDuckDb(
       if (source === registry) assert.deepEqual([files, readdirSync(`${folder}/convert`)], [undefined, scratch])
       else assert.deepEqual(await select(files![0]!, columns), await select(again.files![0]!, columns))
     }
+  })
+
+  test("keeps a key's fields when only the value's schema can be read", async () => {
+    const registry = new TestRegistry()
+    registry.add('AVRO', avroRecord('Key', { id: 'int' }))
+    const record = { key: frameWithSchemaId(1, Buffer.of(2)), value: frameWithSchemaId(2, Buffer.of(4)) }
+    const { schema, file } = await convert(registry, [record])
+    registry.add('AVRO', avroRecord('Value', { n: 'int' }))
+    const { byId } = registry
+    registry.byId = (id, subject) => (subject === 't-key' ? Promise.resolve('denied') : byId(id, subject))
+    const { files } = await rewrite(schema, file, decoding(registry))
+    assert.deepEqual(await select(files![0]!, '_kafka_key_fields.id, n'), ['1 | 2'])
   })
 
   test('brings a file of Chronik 0.3 to the current format, and moves a timestamp beyond 9999 to the error', async () => {

@@ -3,6 +3,7 @@
 import type { DuckDBBlobValue, DuckDBListValue, DuckDBStructValue, DuckDBValue } from '@duckdb/node-api'
 import { quoteIdentifier } from '../../../query/sql-text.ts'
 import type { IcebergField, IcebergSchema, IcebergType } from '../../table/schema.ts'
+import { KEY_FIELDS_SOURCE, parseOrigin } from '../columns/column-origin.ts'
 import { writtenFields } from '../columns/written-fields.ts'
 import { convertAgain, type StoredRecord } from '../convert-again.ts'
 import {
@@ -13,6 +14,7 @@ import {
   type RowChange,
 } from '../converter.ts'
 import { isConformingParquet } from '../parquet/conform.ts'
+import { Remarks } from '../remarks.ts'
 import { isDayOutOfRange } from '../rows/days.ts'
 import type { FileJob } from './file-job.ts'
 import { rowChecksumOf } from './merge.ts'
@@ -57,7 +59,7 @@ async function erase(
   const cells = found.getRows() as [number, bigint, string, boolean][]
   const result = {
     schema,
-    omittedFields: new Set<string>(),
+    remarks: new Remarks(),
     erased: cells.map(([partition, offset, key]) => ({ partition, offset: Number(offset), key })),
     addedErrors: 0 - cells.filter(([, , , hasError]) => hasError).length,
   }
@@ -72,7 +74,7 @@ type Decoding = Extract<RowChange, { kind: 'decode' }> & { readonly converter: C
 
 async function decode(job: FileJob, input: Input, decoding: Decoding): Promise<Rewritten> {
   const { connection } = job
-  const { schema, omittedFields, paths } = await convertRows(job, input, decoding)
+  const { schema, remarks, paths } = await convertRows(job, input, decoding)
   const columns = columnsOf(schema)
   const { fields, field, alias } = columns
   const before = parquetSource([input.path], fields)
@@ -89,16 +91,16 @@ async function decode(job: FileJob, input: Input, decoding: Decoding): Promise<R
   const isSame = (await rowChecksumOf(connection, before, fields)) === (await rowChecksumOf(connection, after, fields))
   if (isSame && (await isConformingParquet(job.scratch.disk, input.path))) {
     await output.remove()
-    return { schema: input.schema, omittedFields, erased: [], addedErrors: 0, files: undefined }
+    return { schema: input.schema, remarks, erased: [], addedErrors: 0, files: undefined }
   }
   const errorsIn = (from: string): string => `(SELECT count(${alias('error')}) FROM ${from})`
   const added = await connection.runAndReadAll(`SELECT ${errorsIn(after)} - ${errorsIn(before)}`)
-  return { schema, omittedFields, erased: [], addedErrors: Number(added.value(0, 0)), files: [output] }
+  return { schema, remarks, erased: [], addedErrors: Number(added.value(0, 0)), files: [output] }
 }
 
 /** Converts the file's records, and returns the paths of the new rows. A value that was not kept is converted as null. */
 async function convertRows(job: FileJob, input: Input, { converter, ...request }: Decoding) {
-  const omittedFields = new Set<string>()
+  const remarks = new Remarks()
   const paths: string[] = []
   let { schema } = input
   for await (const records of request.mode === 'raw' ? [] : recordsIn(job, input)) {
@@ -110,10 +112,10 @@ async function convertRows(job: FileJob, input: Input, { converter, ...request }
         await file!.remove()
       }
       schema = conversion.schema
-      for (const path of conversion.omittedFields) omittedFields.add(path)
+      remarks.addAll(conversion.remarks)
     }
   }
-  return { schema, omittedFields, paths }
+  return { schema, remarks, paths }
 }
 
 async function* recordsIn(
@@ -186,7 +188,10 @@ function combinedColumns({ fields, decoded, alias }: ReturnType<typeof columnsOf
     [alias('timestamp'), isUndated ? 'NULL::TIMESTAMPTZ' : stored('timestamp')],
     ...decoded.map((field): [string, string] => {
       const [before, now] = [`stored.${columnAlias(field)}`, `fresh.${columnAlias(field)}`]
-      return [columnAlias(field), choose(now, before, coalesced(now, before, field.type))]
+      const combined = coalesced(now, before, field.type)
+      // A key has a schema of its own, which may be readable whether or not the value's is.
+      const isKey = parseOrigin(field.doc)?.source === KEY_FIELDS_SOURCE
+      return [columnAlias(field), isKey ? `coalesce(${now}, ${before})` : choose(now, before, combined)]
     }),
   ])
   return fields

@@ -6,6 +6,7 @@ import { duckDbTypeOf, writeColumns } from '../../../query/columns/duckdb.ts'
 import type { Column } from '../../../query/columns/types.ts'
 import type { IcebergField } from '../../table/schema.ts'
 import { storedTypeOf } from '../columns/iceberg-types.ts'
+import type { Remarks } from '../remarks.ts'
 import type { RowSet } from '../rows/conversion-plan.ts'
 import { RowChunk } from '../rows/row-chunk.ts'
 import { columnAlias, writeParquet } from './parquet.ts'
@@ -14,7 +15,7 @@ const FUNCTION_NAME = 'planned_rows'
 
 export interface RowCounts {
   undecodableRows: number
-  readonly omittedFields: Set<string>
+  readonly remarks: Remarks
 }
 
 interface Job {
@@ -83,7 +84,7 @@ export class RowFeed {
 
 function* chunksOf(sets: readonly RowSet[], counts: RowCounts): Generator<RowChunk, void, void> {
   for (const set of sets) {
-    const chunk = new RowChunk(set, counts.omittedFields)
+    const chunk = new RowChunk(set, counts.remarks)
     for (const row of set.rows) {
       if (chunk.isFull) {
         yield chunk

@@ -312,3 +312,26 @@ test('a field that an alias renames keeps its column, also once the alias is gon
   )
   assert.deepEqual(await columnsAfter(registry, [first]), ['total int'])
 })
+
+test('a new column is remarked on if earlier rows lack the default of its field', async () => {
+  const registry = new Registry()
+  const items = (...fields: object[]) => ({
+    name: 'items',
+    type: { type: 'array', items: { type: 'record', name: 'Item', fields: [{ name: 'n', type: 'int' }, ...fields] } },
+  })
+  const add = (...fields: object[]): number => registry.add('AVRO', { type: 'record', name: 'Row', fields })
+  const first = frameWithSchemaId(add(items()), Buffer.of(0))
+  const old = await evolve(registry, [first])
+  const id = add(
+    items({ name: 'unit', type: 'int', default: 1 }),
+    { name: 'tier', type: 'int', default: 2 },
+    { name: 'optional', type: ['null', 'int'], default: null },
+    { name: 'required', type: 'int' },
+  )
+  const second = frameWithSchemaId(id, Buffer.alloc(4))
+  const missing = async (schema: IcebergSchema, ...records: TestRecord[]): Promise<string[]> =>
+    (await planConversion(registry.request(testBatch(records), { schema }))).remarks.of('missing-defaults')
+  for (const record of [first, second]) assert.deepEqual(await missing(old, record), ['items.unit', 'tier'])
+  assert.deepEqual(await missing(BASE_SCHEMA, first, second), [])
+  assert.deepEqual(await missing(await evolve(registry, [first]), second), [])
+})

@@ -7,11 +7,14 @@ import type { Column } from '../../../query/columns/types.ts'
 import * as header from '../../../records/batch-header.ts'
 import { type FramedSchemaId, frameOf } from '../../../schemas/records/framing.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
+import { hasValueColumns } from '../base-schema.ts'
 import { evolveSchema } from '../columns/evolve-schema.ts'
 import { bindFields, type FieldBinding } from '../columns/match-fields.ts'
+import { missingDefaultsOf } from '../columns/missing-defaults.ts'
 import { withoutDefaulted } from '../columns/table-fields.ts'
 import { type WrittenFields, writtenFields } from '../columns/written-fields.ts'
 import type { Conversion, ConvertRequest } from '../converter.ts'
+import { Remarks } from '../remarks.ts'
 import { openBatch, recordsFrom, type RowRecord, unreadableBatchRecord } from './batch-records.ts'
 import { dayOf } from './days.ts'
 import { keyFieldsOf, SCHEMA_NAME_FIELD } from './record-columns.ts'
@@ -45,7 +48,7 @@ export interface RowSet {
   readonly rows: readonly PlannedRow[]
 }
 
-export interface ConversionPlan extends Pick<Conversion, 'schema' | 'rest'> {
+export interface ConversionPlan extends Pick<Conversion, 'schema' | 'rest' | 'remarks'> {
   readonly fields: WrittenFields
   readonly days: readonly { readonly day: number | null; readonly sets: readonly RowSet[] }[]
 }
@@ -63,7 +66,20 @@ export async function planConversion(request: ConvertRequest, bytesMax = PLAN_BY
     day,
     sets: [...bySources].map(([sources, rows]): RowSet => ({ ...bound.get(sources)!, rows })),
   }))
-  return { schema, rest, fields, days }
+  return { schema, rest, fields, days, remarks: remarksOn([...all], request.schema, schema) }
+}
+
+function remarksOn(all: readonly Sources[], before: IcebergSchema, after: IcebergSchema): Remarks {
+  const remarks = new Remarks()
+  for (const source of new Set(all.flatMap((sources) => sources.source ?? []))) {
+    if (source.unproven !== undefined) remarks.add('unproven-schemas', source.unproven)
+    if (after.lastColumnId === before.lastColumnId || !hasValueColumns(before)) continue
+    const columns = { before: writtenFields(before).value, after: writtenFields(after).value }
+    for (const fields of [source.fields, ...source.earlierWithDefaults()]) {
+      for (const path of missingDefaultsOf(fields, columns)) remarks.add('missing-defaults', path)
+    }
+  }
+  return remarks
 }
 
 /** A stored row has the defaults that were known when it was written, so a row to compare it with has none. */

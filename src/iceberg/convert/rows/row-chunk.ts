@@ -7,6 +7,7 @@ import { NO_TIMESTAMP } from '../../../records/batch-header.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import { BASE_SCHEMA } from '../base-schema.ts'
 import { storedTypeOf } from '../columns/iceberg-types.ts'
+import type { Remarks } from '../remarks.ts'
 import type { RowRecord } from './batch-records.ts'
 import { CheckedBuffer, type CheckedState, withoutSkipped } from './checked-buffer.ts'
 import type { PlannedRow, RowSet } from './conversion-plan.ts'
@@ -19,7 +20,6 @@ const ERROR_CHARACTERS_MAX = 1000
 const MISFIT_CHARACTERS_MAX = 100
 /** More would not fit the error's text. */
 const MISFITS_NAMED_MAX = 20
-const OMITTED_FIELDS_MAX = 10
 
 type KafkaBuffers = Readonly<
   Record<'partition' | 'offset' | 'timestamp' | 'key' | 'value' | 'headers' | 'error' | 'schema_id', ColumnBuffer>
@@ -40,9 +40,9 @@ export class RowChunk {
   readonly #recordColumns: RecordColumns
   #keepsValue = false
 
-  /** The paths of fields that have no column are added to `omittedFields`. */
-  constructor(set: RowSet, omittedFields: Set<string>) {
-    const omit = (path: string): void => void (omittedFields.size < OMITTED_FIELDS_MAX && omittedFields.add(path))
+  /** The paths of fields that have no column are added to `remarks`. */
+  constructor(set: RowSet, remarks: Remarks) {
+    const omit = (path: string): void => remarks.add('omitted-fields', path)
     const keepValue = (): void => void (this.#keepsValue = true)
     const ignore = (): void => {}
     const onLoss = set.keepsValues ? undefined : keepValue

@@ -6,10 +6,10 @@ import { Shape } from '../../../query/columns/shape.ts'
 import { type Column, COLUMN_LIMITS } from '../../../query/columns/types.ts'
 import { NO_FIELDS, type ValueFormat } from '../../../query/columns/value-format.ts'
 import type { SchemaSource } from '../../../query/query.ts'
-import { AvroVersions } from '../../../schemas/avro/evolution.ts'
+import { AvroEvolution, AvroVersions } from '../../../schemas/avro/evolution.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '../../../schemas/errors.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
-import type { FramedSchemaId, RecordPart } from '../../../schemas/records/framing.ts'
+import { type FramedSchemaId, type RecordPart, schemaIdText } from '../../../schemas/records/framing.ts'
 import { type RecordSchema, versionsAfter } from '../../../schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '../../../schemas/schema.ts'
 import { schemaTextLength } from '../../../schemas/worker.ts'
@@ -18,6 +18,8 @@ import { tableFieldsOf, withoutDefaulted } from '../columns/table-fields.ts'
 /** A conversion ends before a value that would need more. So no record is undecodable because of what came before it. */
 const LOOK_UPS_MAX = COLUMN_LIMITS.schemasMax
 const SCHEMA_CHARACTERS_MAX = 4 * 1024 * 1024
+/** Each version is followed through all later ones. */
+const DEFAULTED_VERSIONS_MAX = 32
 const FIRST_MESSAGE = Uint8Array.of(0)
 
 /** One schema, or one message of a Protobuf schema. */
@@ -30,6 +32,10 @@ export interface SourceSchema {
   readonly needsBytes: boolean
   /** True if the topic is made for several types of records, so that rows should name theirs. */
   readonly isOneOfSeveral: boolean
+  /** Names the schema, if nothing shows that the values were written with it. */
+  readonly unproven: string | undefined
+  /** Returns the fields of the latest earlier Avro versions, each with the defaults that it has gained up to this one. */
+  readonly earlierWithDefaults: () => Column[][]
 }
 
 /** A value's schema as the record names it. Undefined for a value that names none. */
@@ -40,6 +46,8 @@ interface Found {
   readonly check: (payload: Uint8Array, row: number) => void
   /** The versions of its subject that precede it. Undefined for the schema of an envelope. */
   readonly earlier: readonly SchemaWithReferences[] | undefined
+  /** Undefined for the schema of an envelope. */
+  readonly schema?: SchemaWithReferences
   /** Whether its subject is named after the record. */
   readonly hasOtherSubject?: boolean
   /** By Protobuf message. */
@@ -130,7 +138,7 @@ export class SourceSchemas {
     const earlier = later.length === versions.length ? versions : versions.slice(0, -later.length - 1)
     return typeof format === 'string'
       ? format
-      : { ...foundOf(format, earlier), hasOtherSubject: !subject.endsWith(`-${this.#part}`) }
+      : { ...foundOf(format, earlier), schema, hasOtherSubject: !subject.endsWith(`-${this.#part}`) }
   }
 
   #versionsOf(subject: string, mayBeStale: boolean): Promise<readonly SchemaWithReferences[]> {
@@ -147,7 +155,7 @@ export class SourceSchemas {
 }
 
 function describe(
-  { format, earlier, hasOtherSubject }: Found,
+  { format, earlier, schema, hasOtherSubject }: Found,
   named: Named,
   message: string | undefined,
 ): SourceSchema | string {
@@ -156,7 +164,7 @@ function describe(
   let earlierFields: Column[][] | undefined
   const fields = tableFieldsOf(shape.columns(), {
     isJson: format.isJson,
-    earlier: earlier && (() => (earlierFields ??= earlier.map(columnsOf))),
+    earlier: earlier && (() => (earlierFields ??= earlier.map((one) => columnsOf(one)))),
   })
   const id = named !== undefined && 'id' in named ? named.id : undefined
   const isOneOfSchema = format.hasRootUnion || message !== firstMessageOf(format)
@@ -168,6 +176,8 @@ function describe(
     id,
     fields,
     isOneOfSeveral: isOneOfSchema || hasOtherSubject === true,
+    unproven: format.warning !== undefined && named !== undefined ? schemaIdText(named) : undefined,
+    earlierWithDefaults: () => (schema?.type === 'AVRO' ? withDefaults(earlier ?? [], schema) : []),
     needsBytes: format.isJson || isAmbiguous || isInDoubt || shape.hasOmittedFields || fields.length === 0,
   }
 }
@@ -183,9 +193,18 @@ function shapeOf(format: ValueFormat, message: string | undefined): Shape | stri
   }
 }
 
+function withDefaults(earlier: readonly SchemaWithReferences[], schema: SchemaWithReferences): Column[][] {
+  const avro = new AvroVersions()
+  return earlier
+    .filter(({ type }) => type === 'AVRO')
+    .slice(-DEFAULTED_VERSIONS_MAX)
+    .map((version, i, all) => columnsOf(version, avro.evolution([...all.slice(i + 1), schema])))
+    .map((columns) => tableFieldsOf(columns, { isJson: false, earlier: () => [] }))
+}
+
 /** A version that cannot be used has written no rows with fields. */
-function columnsOf(schema: SchemaWithReferences): Column[] {
-  const format = formatOf(schema)
+function columnsOf(schema: SchemaWithReferences, evolution = new AvroEvolution()): Column[] {
+  const format = formatOf(schema, { evolution })
   const shape = typeof format === 'string' ? format : shapeOf(format, undefined)
   return typeof shape === 'string' ? [] : shape.columns()
 }

@@ -6,6 +6,7 @@ import { assert } from '../../../base/assert.ts'
 import type { ObjectStore } from '../../../objects/object-store.ts'
 import { baseOffsetAt, leaderEpochAt } from '../../../records/batch-header.ts'
 import type { CommittedRun, Converter, ConvertRequest, ScatteredFile, ScratchFile } from '../../convert/converter.ts'
+import { Remarks } from '../../convert/remarks.ts'
 import type { TablePosition } from '../../table/checkpoint.ts'
 import type { DataFile } from '../../table/data-file.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
@@ -17,8 +18,8 @@ import {
   ledgerProperties,
   missedTombstoneProperties,
   missedTombstonesOf,
-  omittedFieldProperties,
-  omittedFieldsOf,
+  remarkProperties,
+  remarksOf,
   type TableLedger,
   withGap,
 } from '../table-ledger.ts'
@@ -56,7 +57,7 @@ export class CommitDraft {
   /** Rows of many days, which wait on the scratch disk for more rows of those days. */
   #scattered: ScatteredFile[] = []
   readonly #scatteredDays = new Set<number | null>()
-  readonly #omittedFields = new Set<string>()
+  readonly #remarks = new Remarks()
   readonly #missedTombstones = new Set<number>()
 
   constructor(base: IcebergTable, options: DraftOptions) {
@@ -91,7 +92,7 @@ export class CommitDraft {
     )
     let covered = 0
     while (pending.length > 0 && !this.isFull) {
-      const { schema, files, scattered, undecodableRows, omittedFields, rest } = await converter.convert({
+      const { schema, files, scattered, undecodableRows, remarks, rest } = await converter.convert({
         topic,
         mode,
         registry,
@@ -104,7 +105,7 @@ export class CommitDraft {
       for (const day of scattered?.recordCounts.keys() ?? []) this.#scatteredDays.add(day)
       this.files.push(...(await uploadDataFiles(this.base, this.#options.store, files)))
       this.schema = schema
-      for (const path of omittedFields) this.#omittedFields.add(path)
+      this.#remarks.addAll(remarks)
       this.ledger = { ...this.ledger, undecodableRecords: this.ledger.undecodableRecords + undecodableRows }
       if (rest === undefined) break
       const { range } = pending[rest.index]!
@@ -138,7 +139,7 @@ export class CommitDraft {
     return {
       ...ledgerProperties({ ...this.ledger, undecodableRecords: ledgerOf(properties).undecodableRecords + added }),
       ...missedTombstoneProperties([...missedTombstonesOf(properties), ...this.#missedTombstones]),
-      ...omittedFieldProperties([...omittedFieldsOf(properties), ...this.#omittedFields]),
+      ...remarkProperties(properties, remarksOf(properties).addAll(this.#remarks)),
       [CAUGHT_UP_PROPERTY]: String(Math.floor(this.caughtUpMs)),
     }
   }

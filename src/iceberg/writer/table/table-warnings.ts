@@ -4,13 +4,14 @@
 import type { IcebergWarning } from '../../../base/iceberg-table.ts'
 import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
 import { parseOrigin } from '../../convert/columns/column-origin.ts'
-import { erasureOf } from '../../maintenance/erasure.ts'
+import { innerFieldsOf } from '../../convert/columns/match-fields.ts'
+import { erasureOf, isErasureUnfinished } from '../../maintenance/erasure.ts'
 import { snapshotCapOf } from '../../maintenance/expiry.ts'
 import type { MaintenanceLimits } from '../../maintenance/limits.ts'
 import { ownerRetentionOf, UNSUPPORTED_SETTINGS_REMEDY, unsupportedSettingsText } from '../../table/owner-settings.ts'
-import type { IcebergField, IcebergType } from '../../table/schema.ts'
+import type { IcebergField } from '../../table/schema.ts'
 import type { IcebergTable } from '../../table/table.ts'
-import { missedTombstonesOf, omittedFieldsOf } from '../table-ledger.ts'
+import { missedTombstonesOf, remarksOf } from '../table-ledger.ts'
 
 const NAMED_MAX = 10
 
@@ -18,9 +19,11 @@ export function warningsOf(table: IcebergTable, topic: IcebergTopic, limits: Mai
   const fields = storedFieldsOf(table.schema.fields, '')
   return [
     divertedColumns(fields),
+    unprovenSchemas(table, topic),
     missedTombstones(table),
     ignoredSettings(table),
     snapshotCap(table, topic, limits),
+    missingDefaults(table),
     renamedColumns(fields),
     omittedFields(table, topic),
     erasure(table),
@@ -45,11 +48,6 @@ function storedFieldsOf(columns: readonly IcebergField[], parent: string): Store
     source === undefined ? [] : [{ parent, source, columns: held }],
   )
   return [...own, ...columns.flatMap(({ name, type }) => storedFieldsOf(innerFieldsOf(type), `${parent}${name}.`))]
-}
-
-function innerFieldsOf(type: IcebergType): readonly IcebergField[] {
-  if (typeof type === 'string') return []
-  return type.type === 'struct' ? type.fields : innerFieldsOf(type.type === 'list' ? type.element : type.value)
 }
 
 function divertedColumns(fields: readonly StoredField[]): IcebergWarning | undefined {
@@ -85,7 +83,9 @@ function renamedColumns(fields: readonly StoredField[]): IcebergWarning | undefi
 }
 
 function omittedFields(table: IcebergTable, { name }: IcebergTopic): IcebergWarning | undefined {
-  const paths = omittedFieldsOf(table.properties).map((path) => JSON.stringify(path))
+  const paths = remarksOf(table.properties)
+    .of('omitted-fields')
+    .map((path) => JSON.stringify(path))
   if (paths.length === 0) return undefined
   return {
     isNote: true,
@@ -94,6 +94,33 @@ function omittedFields(table: IcebergTable, { name }: IcebergTopic): IcebergWarn
     remedy:
       `For plain JSON, declare them in the subject's JSON Schema, and run "chronik iceberg rewrite ${name}". ` +
       'Otherwise their own schema lacks them, or see "Limits" in docs/reference/iceberg-columns.md.',
+  }
+}
+
+function unprovenSchemas(table: IcebergTable, { name }: IcebergTopic): IcebergWarning | undefined {
+  const ids = remarksOf(table.properties).of('unproven-schemas')
+  if (ids.length === 0) return undefined
+  return {
+    isNote: false,
+    kind: 'unproven-schemas',
+    message: `fields may be wrong, because nothing shows that the records were written with the schema that decoded them: ${listed(ids)}`,
+    remedy:
+      `If the schema is right, register it under ${name}-value, and if several contexts have its id, set the topic config ` +
+      `confluent.schema.validation.context.name. Otherwise give the writer the producers' registry with --registry. ` +
+      `Then run "chronik iceberg rewrite ${name}" with the writer's options: those rows have their bytes.`,
+  }
+}
+
+/** A note, because it follows from an ordinary change of a schema, and never ends. */
+function missingDefaults(table: IcebergTable): IcebergWarning | undefined {
+  const paths = remarksOf(table.properties).of('missing-defaults')
+  if (paths.length === 0) return undefined
+  return {
+    isNote: true,
+    kind: 'missing-defaults',
+    message: `rows that were written before a field was added may have null instead of its Avro default: ${listed(paths)}`,
+    remedy:
+      'A filter for the default misses those rows. Supply it with coalesce, or by _kafka_schema_id if the field may be null.',
   }
 }
 
@@ -145,6 +172,14 @@ function snapshotCap(table: IcebergTable, topic: IcebergTopic, limits: Maintenan
 }
 
 function erasure(table: IcebergTable): IcebergWarning | undefined {
+  if (isErasureUnfinished(table)) {
+    return {
+      isNote: false,
+      kind: 'erasure-unfinished',
+      message: 'an erasure is running or was interrupted, so the current snapshot may still have rows of its keys',
+      remedy: 'Unless "chronik iceberg rewrite" is still running, repeat it with the same keys.',
+    }
+  }
   const { stage } = erasureOf(table)
   if (stage === 'none') return undefined
   const note = (kind: string, message: string, remedy: string): IcebergWarning => ({

@@ -3,12 +3,21 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FeatureLevel } from '../../../../src/base/format-level.ts'
+import type { IcebergTableState } from '../../../../src/base/iceberg-table.ts'
+import { describeIceberg } from '../../../../src/client/admin/iceberg.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import { RestCatalogClient } from '../../../../src/iceberg/catalog/rest/rest-client.ts'
+import { SharedTable } from '../../../../src/iceberg/rewrite/shared-table.ts'
+import { type RewriteCounts, type RewriteOptions, TableRewrite } from '../../../../src/iceberg/rewrite/table-rewrite.ts'
 import { FAKE_CATALOG_URL, FakeRestCatalog } from '../../../../src/iceberg/testing/fake-rest-catalog.ts'
+import { MemoryConverter } from '../../../../src/iceberg/testing/memory-converter.ts'
 import { TestRegistry } from '../../../../src/iceberg/testing/test-records.ts'
+import { frameWithSchemaId } from '../../../../src/schemas/records/framing.ts'
+import type { RecordSchema } from '../../../../src/schemas/records/record-schema.ts'
 import { IcebergCluster } from '../../../../src/server/testing/iceberg-writers.ts'
 import { writeBatch } from '../../../../src/server/testing/linked.ts'
+import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
 
 const A = { topic: 'a', partition: 0 }
 const SHORT_HISTORY = { 'chronik.iceberg.snapshot.retention.ms': '1000' }
@@ -41,6 +50,77 @@ test('the status names diverted, renamed and omitted fields', async () => {
   const warnings = await warningsOf(lake)
   assert.equal(warnings.length, expected.length)
   for (const [i, pattern] of expected.entries()) assert.match(warnings[i]!, pattern)
+})
+
+async function rewrite(lake: IcebergCluster, options: Pick<RewriteOptions, 'change'> & Partial<RewriteOptions>) {
+  const run = async (): Promise<void> => {
+    const { clusterId, tables } = await describeIceberg(lake.client)
+    const { signal } = new AbortController()
+    const openWarehouse = () => store
+    const shared = await SharedTable.open({ cluster: lake.client, state: tables[0]!, clusterId, openWarehouse, signal })
+    await new TableRewrite(shared, { converter: new MemoryConverter(), onProgress: () => {}, ...options }).run()
+  }
+  const { store } = (await lake.tableOf('a')).context.warehouse
+  await lake.settle(run())
+  await lake.nodes.pass(5_000)
+}
+
+test('the status names missing defaults, and an unproven schema until it is registered and the table rewritten', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: { ...SHORT_HISTORY, 'chronik.iceberg.mode': 'schema' } })
+  const registry = new TestRegistry()
+  const { byId } = registry
+  registry.byId = async (id, subject) => ({ ...((await byId(id, subject)) as RecordSchema), warning: 'in doubt' })
+  lake.startWriter(() => ({ registry }))
+  const fields = [
+    { name: 'n', type: 'int' },
+    { name: 'tier', type: 'int', default: 1 },
+  ]
+  const valueOf = (id: number): string => Buffer.from(frameWithSchemaId(id, Buffer.alloc(id))).toString()
+  for (const count of [1, 2]) {
+    await commit(lake, valueOf(registry.add('AVRO', { type: 'record', name: 'Row', fields: fields.slice(0, count) })))
+  }
+  assert.match(
+    (await warningsOf(lake)).join('\n'),
+    /^warning unproven-schemas: .*: id 1, id 2\nnote missing-defaults: .*: tier$/,
+  )
+  registry.byId = byId
+  await lake.nodes.pass(10_000)
+  await rewrite(lake, { change: { kind: 'decode', topic: 'a', mode: 'schema', registry } })
+  await commit(lake, valueOf(2))
+  assert.match((await warningsOf(lake)).join('\n'), /^note missing-defaults: .*: tier$/)
+})
+
+test('the status does not call an interrupted erasure pending or complete', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: SHORT_HISTORY })
+  lake.startWriter()
+  const producer = new Producer(lake.client)
+  for (const key of ['other', 'erased', 'erased']) {
+    await lake.settle(producer.send({ topic: 'a', key: Buffer.from(key), value: Buffer.of(1) }))
+    await lake.nodes.pass(1_500)
+  }
+  const change = { kind: 'erase', keys: new Set([Buffer.from('erased').toString('hex')]) } as const
+  const onProgress = ({ rewrittenFiles }: RewriteCounts): void => assert.equal(rewrittenFiles, 0, 'interrupted')
+  await assert.rejects(rewrite(lake, { change, onProgress, filesPerCommitMax: 1 }), /interrupted/)
+  await lake.nodes.pass(5_000)
+  assert.match((await warningsOf(lake)).join(), /^warning erasure-unfinished/)
+  await rewrite(lake, { change, filesPerCommitMax: 1 })
+  assert.match((await warningsOf(lake)).join(), /^note erasure-pending/)
+})
+
+test('a rewrite opens no warehouse below its feature level', async () => {
+  const nodes = SimCluster.off({ nodes: 1 })
+  nodes.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.ICEBERG_WARNINGS - 1 })
+  await nodes.boot(1)
+  const opened = SharedTable.open({
+    cluster: nodes.client(),
+    state: {} as IcebergTableState,
+    clusterId: '',
+    openWarehouse: () => assert.fail('opened'),
+    signal: new AbortController().signal,
+  })
+  await assert.rejects(nodes.settle(opened), /needs feature level 19/)
 })
 
 test('the status says when the cap may shorten the snapshot retention, and when it has', async () => {

@@ -1,0 +1,33 @@
+// What a conversion finds that may mislead the readers of a table. The table keeps a few examples of each kind in its properties.
+
+export const REMARK_KINDS = [
+  /** The paths of fields that have no column. */
+  'omitted-fields',
+  /** The paths of columns that are null in earlier rows, although their field has a default. */
+  'missing-defaults',
+  /** The ids of schemas with which values were decoded, although nothing shows that they were written with them. */
+  'unproven-schemas',
+] as const
+export type RemarkKind = (typeof REMARK_KINDS)[number]
+
+const TEXTS_MAX = 10
+const TEXT_CHARACTERS_MAX = 80
+
+/** Keeps the first few texts of each kind. */
+export class Remarks {
+  readonly #texts = new Map(REMARK_KINDS.map((kind) => [kind, new Set<string>()]))
+
+  of(kind: RemarkKind): string[] {
+    return [...this.#texts.get(kind)!]
+  }
+
+  add(kind: RemarkKind, text: string): void {
+    const texts = this.#texts.get(kind)!
+    if (texts.size < TEXTS_MAX) texts.add(text.slice(0, TEXT_CHARACTERS_MAX).toWellFormed())
+  }
+
+  addAll(other: Remarks): this {
+    for (const kind of REMARK_KINDS) for (const text of other.of(kind)) this.add(kind, text)
+    return this
+  }
+}
