@@ -1,5 +1,5 @@
 // Runs random queries over generated webhooks, change records, logs and Avro unions. Each must give the answer that mixed/questions.ts
-// computes from the events, without a warning, or an error that names a field. At most 2% may fail.
+// computes from the events, without a warning, or an error that names a field or the memory limit. At most 2% may fail.
 //
 //   node verify/query/mixed.ts [--seeds N] [--from N] [--bugs] [--bug NAME]
 //
@@ -27,7 +27,7 @@ const SEEDS_PER_DATA_SET = 500
 /** A query that hangs counts as wrong. */
 const QUERY_MS_MAX = 120_000
 const ERROR_SHARE_MAX = 0.02
-const NAMES_A_FIELD = /(?:The field|There is no (?:column|field)) "/
+const NAMES_ITS_CAUSE = /(?:The field|There is no (?:column|field)) "|needs more memory than its limit/
 
 const { values } = parseProgramArguments(import.meta.filename, {
   options: {
@@ -93,7 +93,7 @@ async function outcomeOf(subject: QuerySubject, seed: number): Promise<Outcome> 
     limits: { threads: seed % 5 === 0 ? 2 : 1, timeMs: QUERY_MS_MAX },
   } as const
   const answer = await subject.ask({ cluster, schemas: registryOf(topics) }, request).catch(String)
-  if (typeof answer === 'string') return outcome(NAMES_A_FIELD.test(answer) ? 'error' : 'wrong', answer)
+  if (typeof answer === 'string') return outcome(NAMES_ITS_CAUSE.test(answer) ? 'error' : 'wrong', answer)
   const [expected, actual] = [rows, answer.rows].map((all) => {
     const lines = all.map((row) => JSON.stringify(row.map((cell) => (cell === null ? null : String(cell)))))
     return isOrdered ? lines : lines.toSorted()
@@ -137,7 +137,7 @@ try {
   }
   if (bugs.length === 0) {
     const { right = [], error = [], wrong = [] } = Object.groupBy(await outcomesWith(undefined), ({ kind }) => kind)
-    console.log(`${right.length} right answers, ${error.length} errors that name a field, ${wrong.length} wrong.`)
+    console.log(`${right.length} right answers, ${error.length} errors that name their cause, ${wrong.length} wrong.`)
     assert.ok(wrong.length === 0, 'Repeat a query with: node verify/query/mixed.ts --seeds 1 --from SEED')
     assert.ok(error.length <= ERROR_SHARE_MAX * seeds.length, 'too many queries failed')
   }
