@@ -105,7 +105,7 @@ export class TestSupervisorProcess {
     this.#errorOutput = (this.#errorOutput + text).slice(-ERROR_OUTPUT_CHARACTERS_MAX)
   }
 
-  /** Ends the nodes of a supervisor that was killed. A paused node would not notice that by itself. */
+  /** Ends the nodes of a supervisor that was killed. A paused node would not notice that. */
   #killGroup(): void {
     try {
       process.kill(-this.#child.pid!, 'SIGKILL')

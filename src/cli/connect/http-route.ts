@@ -36,7 +36,7 @@ export interface HttpTarget {
 
 /** The bootstrap servers did not lead to a usable HTTP address. */
 export class HttpNotFound extends Failure {
-  /** Whether the cause may pass by itself, as when the nodes are starting. */
+  /** Whether the cause may be transient, as when the nodes are starting. */
   readonly mayPass: boolean
 
   constructor(message: string, { mayPass = false } = {}) {
