@@ -15,6 +15,7 @@ import { temporaryDirectory } from '../../src/env/node/files/temporary-directory
 import { Chronik } from '../../src/server/chronik.ts'
 
 const RECORD = { topic: 'orders', partition: 0, key: null, value: Buffer.from('one') }
+const UNWRITABLE = { ...RECORD, value: Buffer.from('a record that fails its write') }
 
 const withProducer = <T>({ bootstrap }: Chronik, use: (producer: Producer) => Promise<T>): Promise<T> =>
   withClusterAt(nodeEnv(), bootstrap, async (cluster) => {
@@ -28,11 +29,20 @@ async function directory(t: TestContext): Promise<string> {
   return join(made.path, 'data')
 }
 
-/** From now on, every write to a file fails. Returns the function that ends this. */
+/**
+ * From now on, a write of `UNWRITABLE` fails. Others succeed, or preparing a spare journal file might halt the node first. Returns the
+ * function that ends this.
+ */
 function failWrites(t: TestContext): () => void {
   const error = Object.assign(new Error('the disk has failed'), { code: 'EIO' })
-  const fail = (...args: unknown[]): void => void setImmediate(args.at(-1) as (error: Error) => void, error)
-  const mocks = [t.mock.method(fs, 'write', fail), t.mock.method(fs, 'writev', fail)]
+  const mocks = (['write', 'writev'] as const).map((name) => {
+    const original = fs[name] as (...args: unknown[]) => void
+    return t.mock.method(fs, name, (...args: unknown[]): void => {
+      const bytes = Buffer.concat([args[1]].flat().filter((chunk) => chunk instanceof Uint8Array))
+      if (bytes.includes(UNWRITABLE.value)) setImmediate(args.at(-1) as (error: Error) => void, error)
+      else original(...args)
+    })
+  })
   syncBuiltinESMExports()
   const restore = (): void => {
     for (const { mock } of mocks) mock.restore()
@@ -84,7 +94,7 @@ test('after a failed journal write, a node acknowledges nothing, and releases it
   await withProducer(node, async (producer) => {
     await producer.send(RECORD)
     const restore = failWrites(t)
-    const refused = assert.rejects(producer.send(RECORD), { outcome: 'unknown' })
+    const refused = assert.rejects(producer.send(UNWRITABLE), { outcome: 'unknown' })
     assert.match((await node.failed).message, /the journal could not be written and synced: .*the disk has failed/)
     restore()
     producer.abort()
@@ -107,7 +117,7 @@ test('a halted node deletes its temporary directory', async (t) => {
   await withProducer(node, async (producer) => {
     await producer.send(RECORD)
     failWrites(t)
-    await Promise.race([producer.send(RECORD), node.failed])
+    await Promise.race([producer.send(UNWRITABLE), node.failed])
   })
   assert.equal(existsSync(node.dataDir), false)
 })
