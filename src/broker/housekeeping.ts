@@ -215,7 +215,10 @@ export class Housekeeping {
 
   async #expireProducers(): Promise<void> {
     const expirationMs = this.#services.config['producer.id.expiration.ms']
-    await this.#visit((partition) => void partition.producers.expire(expirationMs))
+    await this.#visit((partition) => {
+      partition.producers.expire(expirationMs)
+      return undefined
+    })
   }
 
   async #saveSnapshots(): Promise<void> {
