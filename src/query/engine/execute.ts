@@ -112,7 +112,7 @@ class Execution {
     await views.create(connection, sender)
     const { sql, prepared } = await this.#prepare(tree, sender, isProvisional)
     this.#prepared = prepared
-    sender.columns = resultColumnsOf(prepared)
+    sender.begin(resultColumnsOf(prepared))
     let rowsInFile = 0
     try {
       if (job.parquetFile !== undefined)

@@ -35,6 +35,12 @@ export class ResultSender implements RunState {
     return this.#options.isProvisional && !this.#hasSent
   }
 
+  /** The columns of a final plan are sent at once, however long its first row takes. */
+  begin(columns: readonly ResultColumn[]): void {
+    this.columns = columns
+    if (!this.mayReplan) this.#send()
+  }
+
   /** The rows travel in one message. `characters` is their size. */
   add(rows: readonly Row[], characters: number): void {
     const { job, confirmFields } = this.#options
