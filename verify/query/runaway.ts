@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { getPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { reportNotRunnable } from '../../harness/not-runnable.ts'
@@ -35,7 +35,7 @@ const ENDLESS_RUNAWAYS: readonly Runaway[] = [
   ['a cross join of a topic', 'SELECT sum(hash(a.n, b.n, c.n)) FROM big a, big b, big c', 'time'],
 ]
 
-/** Another limit must end these. Engines have the lowest priority, so their node has a time limit that a busy machine does not reach. */
+/** Another limit must end these. Engines have a low priority, so their node has a time limit that a busy machine does not reach. */
 const GREEDY_RUNAWAYS: readonly Runaway[] = [
   [
     'a sort that would spill',
@@ -219,10 +219,10 @@ async function startEndlessQuery(id: number, signal?: AbortSignal) {
   return { pid, outcome }
 }
 
-test('an engine has the lowest priority, the highest OOM score, and no environment of the node', async () => {
+test('an engine has a low priority, the highest OOM score, and no environment of the node', async () => {
   const caller = new AbortController()
   const { pid } = await startEndlessQuery(1, caller.signal)
-  assert.equal(procFile(pid, 'stat').split(') ')[1]?.split(' ')[16], '19')
+  assert.equal(procFile(pid, 'stat').split(') ')[1]?.split(' ')[16], String(Math.min(getPriority() + 10, 19)))
   assert.equal(procFile(pid, 'oom_score_adj'), '1000\n')
   assert.doesNotMatch(procFile(pid, 'environ'), /PATH=|HOME=/)
   assert.doesNotMatch(procFile(nodes.pidOf(1)!, 'maps'), /duckdb/)
