@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { open, readdir, readFile, readlink } from 'node:fs/promises'
+import { open, readdir, readFile, readlink, rmdir } from 'node:fs/promises'
 import { constants as osConstants } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
@@ -20,6 +20,20 @@ async function temporaryDirectory(t: TestContext): Promise<string> {
   const path = temporaryFolder('disk', t)
   return path
 }
+
+test('a directory is created even if another process removes it just after it was found to exist', async (t) => {
+  const path = join(await temporaryDirectory(t), 'shared')
+  const disk = new NodeDisk()
+  await disk.makeDirectory(path)
+  const removeFirst = async (): Promise<undefined> => {
+    await rmdir(path)
+    return undefined
+  }
+  const stat = t.mock.method(disk, 'stat', removeFirst, { times: 1 })
+  await disk.makeDirectory(path)
+  assert.equal(stat.mock.callCount(), 1)
+  assert.equal((await disk.stat(path))?.kind, 'directory')
+})
 
 test('two background operations run at a time, and the commit lane does not wait', async () => {
   const pool = new DiskPool()

@@ -123,7 +123,7 @@ export class NodeDisk implements Disk {
     throw new DiskError('ENOENT', 'makeDirectory', path, 'nothing can be created there')
   }
 
-  /** Creates one directory. Returns false if its parent is missing. */
+  /** Creates one directory. Returns false if its parent is missing, or if another process has just removed it. */
   async #madeDirectory(path: string, mode: number): Promise<boolean> {
     try {
       await this.#run<void>('makeDirectory', path, (done) => fs.mkdir(path, mode, (error) => done(error, undefined)))
@@ -131,8 +131,10 @@ export class NodeDisk implements Disk {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (error.code === 'ENOENT' && dirname(path) !== path) return false
-      if (error.code === 'EEXIST' && (await this.stat(path))?.kind === 'directory') return true
-      throw error
+      if (error.code !== 'EEXIST') throw error
+      const found = await this.stat(path)
+      if (found !== undefined && found.kind !== 'directory') throw error
+      return found !== undefined
     }
   }
 
