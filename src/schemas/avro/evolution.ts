@@ -105,7 +105,7 @@ function defaultedField({ names, field }: AddedField): DefaultedField | undefine
   }
 }
 
-/** A version that cannot be parsed has no records. Whoever uses it for columns or records reports that. */
+/** A version that cannot be parsed has no records. The caller that decodes with it reports the error. */
 function collectRecords(version: SchemaWithReferences): RecordsByName {
   const records = new Map<string, AvroRecord[]>()
   const types = new Set<AvroType>()

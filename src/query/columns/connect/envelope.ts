@@ -49,7 +49,7 @@ export class ConnectEnvelopes<Loaded> {
       const loaded = this.#schemaAtCursor()
       return hasPayloadFirst || (cursor.next(CLOSE_BRACE) && cursor.acceptKey(PAYLOAD_KEY)) ? loaded : undefined
     } catch (error) {
-      // Whoever reads the value as plain JSON reports it.
+      // The plain JSON reader reports the error.
       if (error instanceof InvalidRecordError) return undefined
       throw error
     }
