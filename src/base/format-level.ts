@@ -76,6 +76,8 @@ export const FeatureLevel = {
   PACKED_PRODUCERS: 18,
   /** The metadata holds the warnings of Iceberg tables and the names of dropped ones; a rewrite commits without a claim (decision 0104). */
   ICEBERG_WARNINGS: 19,
+  /** Commit markers carry a stamp, and coordinators take part in cuts (law R13). */
+  CUTS: 20,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {

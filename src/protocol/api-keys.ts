@@ -117,7 +117,12 @@ export const ICEBERG_API_KEYS = {
   AlterIceberg: { key: 25_005, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-export const ALL_API_KEYS = { ...API_KEYS, ...LINK_API_KEYS, ...ICEBERG_API_KEYS }
+/** Unlisted too. A node serves it if it supports `FeatureLevel.CUTS`. */
+export const CUT_API_KEYS = { TakeCut: { key: 25_006, flexibleSince: 0 } } as const satisfies Readonly<
+  Record<string, ApiInfo>
+>
+
+export const ALL_API_KEYS = { ...API_KEYS, ...LINK_API_KEYS, ...ICEBERG_API_KEYS, ...CUT_API_KEYS }
 
 export type ApiName = keyof typeof ALL_API_KEYS
 
