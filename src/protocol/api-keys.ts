@@ -122,7 +122,19 @@ export const CUT_API_KEYS = { TakeCut: { key: 25_006, flexibleSince: 0 } } as co
   Record<string, ApiInfo>
 >
 
-export const ALL_API_KEYS = { ...API_KEYS, ...LINK_API_KEYS, ...ICEBERG_API_KEYS, ...CUT_API_KEYS }
+/** Unlisted too. A node serves them if it supports scheduled delivery. */
+export const SCHEDULE_API_KEYS = {
+  ListScheduleTopics: { key: 25_010, flexibleSince: 0 },
+  DescribeSchedules: { key: 25_011, flexibleSince: 0 },
+} as const satisfies Readonly<Record<string, ApiInfo>>
+
+export const ALL_API_KEYS = {
+  ...API_KEYS,
+  ...LINK_API_KEYS,
+  ...ICEBERG_API_KEYS,
+  ...CUT_API_KEYS,
+  ...SCHEDULE_API_KEYS,
+}
 
 export type ApiName = keyof typeof ALL_API_KEYS
 

@@ -1,0 +1,77 @@
+// The names and formats of scheduled delivery, which clients and nodes share.
+
+import { parsePointInTime, type TimeParseResult } from './point-in-time.ts'
+
+/** When a schedule is due: epoch milliseconds as text, or RFC 3339 with an offset. */
+export const DELIVER_AT_HEADER = 'chronik-deliver-at'
+/** The key of the copy. Without it, the copy has no key. */
+export const TARGET_KEY_HEADER = 'chronik-target-key'
+
+/** On a copy: the key of its schedule. */
+export const SCHEDULE_ID_HEADER = 'chronik-schedule-id'
+/** On a copy: `topic/partition/offset` of its schedule. Duplicates have the same value. */
+export const SCHEDULE_SOURCE_HEADER = 'chronik-schedule-source'
+/** On a copy: its due time, in epoch milliseconds as text. */
+export const SCHEDULE_DUE_HEADER = 'chronik-schedule-due'
+
+export const SCHEDULE_TARGET_CONFIG = 'chronik.schedule.target.topic'
+export const SCHEDULE_PAUSED_CONFIG = 'chronik.schedule.paused'
+export const SCHEDULE_DELAY_MAX_CONFIG = 'chronik.schedule.delay.max.ms'
+export const SCHEDULE_PENDING_MAX_CONFIG = 'chronik.schedule.pending.max'
+
+export const SCHEDULE_ID_BYTES_MAX = 1024
+/** The most schedules in one page of a list. */
+export const SCHEDULE_LIST_MAX = 1000
+
+/** A partition delivers only while it is `active`. */
+export type SchedulePartitionState = 'active' | 'paused' | 'linked' | 'restoring' | 'clock-skew'
+/** A schedule is `held-back` while a newer record with its id waits for a transaction to end. */
+export type ScheduleState = 'waiting' | 'due' | 'delivering' | 'retrying' | 'held-back'
+
+/** 2001-01-01T00:00:00Z. An earlier time is most likely a number of seconds. */
+const DELIVER_AT_MS_MIN = 978_307_200_000
+const RFC_3339 =
+  /^(\d{4}-\d\d-\d\d)[T ]((?:[01]\d|2[0-3]):\d\d):(\d\d)(?:\.(\d{1,3})(\d*))?(Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)$/i
+const FORMATS = 'write epoch milliseconds as text, or RFC 3339 with an offset, such as 2027-01-31T12:00:00Z'
+const SHOWN_LENGTH_MAX = 64
+const NO_CLOCK = { nowMs: undefined, offsetMs: () => 0 }
+
+/** Parses the value of `DELIVER_AT_HEADER`. Digits beyond milliseconds round up, so that nothing is delivered early. */
+export function parseDeliverAt(text: string): TimeParseResult {
+  const parsed: TimeParseResult | undefined = /^\d{1,15}$/.test(text)
+    ? { ok: true, timeMs: Number(text) }
+    : parseRfc3339(text)
+  if (parsed === undefined) return { ok: false, message: `${quoted(text)} is not a time; ${FORMATS}` }
+  if (!parsed.ok || parsed.timeMs >= DELIVER_AT_MS_MIN) return parsed
+  return { ok: false, message: `${quoted(text)} is before 2001; if it counts seconds, multiply it by 1000` }
+}
+
+function parseRfc3339(text: string): TimeParseResult | undefined {
+  const match = text.length > SHOWN_LENGTH_MAX ? null : RFC_3339.exec(text)
+  if (match === null) return undefined
+  const [, date, minute, second, thousandths = '0', finer = '', offset] = match
+  // Unix time has no leap seconds, so one counts as the start of the next minute.
+  const isLeap = second === '60'
+  const parsed = parsePointInTime(`${date}T${minute}:${isLeap ? 59 : second}.${thousandths}${offset}`, NO_CLOCK)
+  if (!parsed.ok) return parsed
+  return { ok: true, timeMs: parsed.timeMs + (isLeap ? 1000 : 0) + (Number(finer) > 0 ? 1 : 0) }
+}
+
+const quoted = (text: string): string => JSON.stringify(text.slice(0, SHOWN_LENGTH_MAX))
+
+const TOPIC_NAME_LENGTH_MAX = 249
+const SUFFIX = '-scheduled'
+
+/** The schedule topic that Chronik's own clients use for `target`. A name that would be too long is cut, and gets a hash of `target`. */
+export function scheduleTopicOf(target: string): string {
+  if (target.length + SUFFIX.length <= TOPIC_NAME_LENGTH_MAX) return target + SUFFIX
+  const end = `-${fnv1a(target).toString(16).padStart(8, '0')}${SUFFIX}`
+  return target.slice(0, TOPIC_NAME_LENGTH_MAX - end.length) + end
+}
+
+/** The 32-bit FNV-1a hash of an ASCII text. Unlike `crc32c.ts`, it also runs in a browser. */
+function fnv1a(text: string): number {
+  let hash = 0x811c_9dc5
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193)
+  return hash >>> 0
+}
