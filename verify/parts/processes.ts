@@ -59,9 +59,9 @@ const CLIENTS: Part = {
   what: "unmodified Kafka clients, Kafka's tools, frameworks, object stores, Prometheus and a browser",
   gate: [
     slot(100, compat(MAIN_CLIENTS)),
-    slot(340, ...CLIENT_SUITES),
     slot(
       380,
+      ...CLIENT_SUITES,
       compat('link-metadata mirror'),
       compat('debezium'),
       ...shares(compat('migration'), 6),
