@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { ROOT } from '../harness/paths.ts'
 import { anomalyMeanings } from '../src/chaos/report/anomaly-meanings.ts'
 import { scenarios } from './cluster/scenarios.ts'
+import { cutVariants } from './model/cut/variants.ts'
 import { idleVariants } from './model/idle/variants.ts'
 import { membershipVariants } from './model/membership/variants.ts'
 import { variants } from './model/replication/variants.ts'
@@ -20,13 +21,16 @@ const meanings = (of: Readonly<Record<string, string>>): string =>
     Object.entries(of).map(([name, text]) => [`\`${name}\``, text]),
   )
 
+const brokenRules = (variants: readonly (readonly [name: string, breaks: string])[]): string =>
+  markdownTable(
+    ['variant', 'what is done instead of the rule'],
+    variants.map(([name, breaks]) => [`\`${name}\``, breaks]),
+  )
+
 const tables: Readonly<Record<string, () => string>> = {
   anomalies: () => meanings(anomalyMeanings),
-  idle: () =>
-    markdownTable(
-      ['variant', 'what is done instead of the rule'],
-      Object.entries(idleVariants).map(([name, breaks]) => [`\`${name}\``, breaks]),
-    ),
+  cut: () => brokenRules(Object.entries(cutVariants)),
+  idle: () => brokenRules(Object.entries(idleVariants)),
   membership: () =>
     markdownTable(
       ['variant', 'what is done instead of the rule', 'violates'],
@@ -39,11 +43,7 @@ const tables: Readonly<Record<string, () => string>> = {
       scenarios.map(({ name, what, holds }) => [`\`${name}\``, what, holds]),
     ),
   sizing: sizingTable,
-  transactions: () =>
-    markdownTable(
-      ['variant', 'what is done instead of the rule'],
-      transactionVariants.map(({ name, breaks }) => [`\`${name}\``, breaks]),
-    ),
+  transactions: () => brokenRules(transactionVariants.map(({ name, breaks }) => [name, breaks])),
   variants: () =>
     markdownTable(
       ['variant', 'law', 'what is done instead of the rule'],

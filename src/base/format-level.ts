@@ -80,10 +80,7 @@ export const FeatureLevel = {
   CUTS: 20,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
-  min: FeatureLevel.FIRST,
-  max: FeatureLevel.ICEBERG_WARNINGS,
-}
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.CUTS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

@@ -22,6 +22,7 @@ import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ShareManager } from '../share/share.ts'
 import { servedApis } from './api-table.ts'
+import { cutApi } from './api-tables/transaction.ts'
 import { icebergApis } from './api-tables/iceberg.ts'
 import { linkApis } from './api-tables/link.ts'
 import { ClientListener } from './connection/client-listener.ts'
@@ -135,6 +136,7 @@ export class Broker {
       ...servedApis(this.#services),
       ...linkApis(this.#services),
       ...icebergApis(this.#services, options.runsOnCopy),
+      cutApi(this.#services),
     ]
     const counting = options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
     const dispatcher = new Dispatcher({

@@ -53,6 +53,9 @@ function transactionCluster(parts: Parts): TransactionCluster {
     offsetsTopic: OFFSETS_TOPIC,
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
     isEnabled: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
+    hasCuts: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.CUTS,
+    clusterId: () => controller.image.clusterId,
+    stateTopicId: () => stateTopic()?.id,
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     statePartitionCount: () => stateTopic()?.partitions.length,
     // Kafka hashes transactional ids as it hashes group ids.

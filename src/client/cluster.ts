@@ -66,7 +66,7 @@ export interface ClusterInfo {
  * A lane is a separate set of connections, one per node. Requests on one connection wait for each other, so long-running requests,
  * such as fetches and group joins, use their own lane.
  */
-export type ConnectionPoolKey = 'main' | Brand<string, 'Lane'>
+export type ConnectionPoolKey = 'main' | 'cut' | Brand<string, 'Lane'>
 
 export class Cluster {
   readonly env: ClientEnv

@@ -3,6 +3,7 @@
 // AddPartitionsToTxn) before its first batch, and receives a marker at the end.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
+import type { CommitStamp } from '../records/markers.ts'
 
 /**
  * A position in the transaction coordinator's log, compared by coordinator epoch and then by offset. Orders the partition additions
@@ -73,6 +74,8 @@ export interface TransactionMarker {
    * know when the partition was added to the transaction, and so could not recognize a stale marker.
    */
   readonly leaderEpoch: number
+  /** Goes into the control record of a commit, from `FeatureLevel.CUTS` on. */
+  readonly stamp?: CommitStamp | null
 }
 
 /** A transaction that has batches in a partition and no marker yet. */

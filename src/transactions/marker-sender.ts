@@ -3,6 +3,7 @@
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
+import type { CommitStamp } from '../records/markers.ts'
 import type { TransactionMarker } from '../replicated-log/transaction-ports.ts'
 import { truncateForAudit } from '../security/audit.ts'
 import type { SharedBackoffTimer } from './shared-backoff-timer.ts'
@@ -17,7 +18,9 @@ export interface MarkerTarget {
 
 export interface PendingTransactionMarkers {
   readonly transactionalId: string
-  readonly marker: Omit<TransactionMarker, 'leaderEpoch'>
+  readonly marker: Omit<TransactionMarker, 'leaderEpoch' | 'stamp'>
+  /** Set before the first marker is sent. */
+  stamp: CommitStamp | null
   /** The ids of the transaction's topics. See `TransactionMetadata`. */
   readonly topicIds: readonly string[]
   /** The partitions that still need the marker. The sender removes each one when it is done. */
@@ -26,6 +29,8 @@ export interface PendingTransactionMarkers {
   readonly isCurrent: () => boolean
   /** Whether a majority confirms that this node is still the coordinator. */
   readonly confirm: () => Promise<boolean>
+  /** Called when a partition has refused the marker for good. */
+  readonly onSkipped: () => void
 }
 
 export interface MarkerSenderOptions {
@@ -104,7 +109,7 @@ export class MarkerSender {
     }
     const { topicId, leader } = located
     if (leader === undefined) return ErrorCode.LEADER_NOT_AVAILABLE
-    const item = { ...round.marker, topicId, partition, leaderEpoch: leader.epoch }
+    const item = { ...round.marker, stamp: round.stamp, topicId, partition, leaderEpoch: leader.epoch }
     const errorCode = await this.#send(leader.nodeId, item)
     const isObsolete =
       errorCode === ErrorCode.TRANSACTION_COORDINATOR_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
@@ -114,6 +119,7 @@ export class MarkerSender {
     // This node is still the coordinator, so the fencing error means that `__transaction_state` lost data. Retrying can't succeed, so
     // skip the partition. If the transaction stays open there, it is later aborted as an orphan.
     this.#warn('a partition refused a transaction marker as obsolete', round, target, errorCode)
+    round.onSkipped()
     return ErrorCode.NONE
   }
 

@@ -25,6 +25,11 @@ export interface TransactionCluster {
   nodes(): readonly NodeId[]
   /** Whether the active feature level supports transactions. */
   isEnabled(): boolean
+  /** Whether the active feature level supports stamps and cuts (law R13). */
+  hasCuts(): boolean
+  clusterId(): string
+  /** The id of `__transaction_state`; undefined if the topic does not exist yet. */
+  stateTopicId(): string | undefined
   /** Resolves with true once this node's metadata has everything that was committed before the call. */
   caughtUp(): Promise<boolean>
   /** The partition count of `__transaction_state`; undefined if the topic does not exist yet. */

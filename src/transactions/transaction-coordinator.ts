@@ -18,6 +18,8 @@ import type {
   AddPartitionToTxnPort,
   AddPartitionToTxnResult,
 } from '../replicated-log/transaction-ports.ts'
+import { CutHolds } from './cut-holds.ts'
+import { type CutResult, CutCollector } from './cut-collector.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { OrphanTransactionAborter } from './orphan-aborter.ts'
 import { SharedBackoffTimer } from './shared-backoff-timer.ts'
@@ -51,6 +53,8 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   readonly #joins: AddPartitionToTxnRpc
   readonly #inquiries: TransactionLookupRpc
   readonly #orphans: OrphanTransactionAborter
+  readonly #holds: CutHolds
+  readonly #cuts: CutCollector
   readonly #sendOrphanCheck: BatchedRpcSender<number, boolean>
 
   constructor(options: TransactionCoordinatorOptions) {
@@ -65,6 +69,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     const shared = {
       env,
       configs,
+      cluster,
       retries,
       metrics,
       bounds,
@@ -86,6 +91,8 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     this.#joins = new AddPartitionToTxnRpc({ cluster, rpcs, route: (id) => this.#route(id) })
     const partitionAt = (partition: number) => this.#router.at(partition)
     const inquiries = (this.#inquiries = new TransactionLookupRpc({ cluster, rpcs, partitionAt }))
+    const holds = (this.#holds = new CutHolds({ timers: env.timers, hasCuts: () => cluster.hasCuts(), partitionAt }))
+    this.#cuts = new CutCollector({ env, cluster, rpcs, holds, metrics: metrics.cuts })
     const aborts = metrics.forcedAborts.orphan
     const askAfterMs = configs()['chronik.transaction.orphan.check.ms']
     this.#orphans = new OrphanTransactionAborter({ env, cluster, inquiries, aborts, askAfterMs })
@@ -102,6 +109,8 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   close(): void {
     this.#orphans.close()
     this.#router.close()
+    this.#cuts.close()
+    this.#holds.close()
     this.#retries.close()
     this.#rpcs.close()
   }
@@ -199,6 +208,11 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     }
     if (located === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     return participant?.isLeader === true ? ErrorCode.INVALID_TXN_STATE : ErrorCode.NOT_LEADER_OR_FOLLOWER
+  }
+
+  /** Takes a closed cut from all coordinators (law R13). Call again only after the result. */
+  takeCut(): Promise<CutResult> {
+    return this.#cuts.take()
   }
 
   /**

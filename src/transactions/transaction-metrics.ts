@@ -18,6 +18,7 @@ export interface TransactionMetrics {
   readonly aborted: Counter
   readonly forcedAborts: Readonly<Record<ForcedAbortReason, Counter>>
   readonly markerSeconds: Histogram
+  readonly cuts: { readonly seconds: Histogram; readonly failures: Counter }
 }
 
 export function declareTransactionMetrics(
@@ -64,5 +65,18 @@ export function declareTransactionMetrics(
       },
       SECONDS_BUCKETS,
     ),
+    cuts: {
+      seconds: metrics.histogram(
+        {
+          name: 'chronik_transaction_cut_seconds',
+          help: 'Time that this node took for a cut of the transactions, which a backup or a cluster link asked for',
+        },
+        SECONDS_BUCKETS,
+      ),
+      failures: metrics.counter({
+        name: 'chronik_transaction_cut_failures_total',
+        help: 'Cuts that this node could not take, because the controller, a coordinator or a partition was unavailable',
+      }),
+    },
   }
 }

@@ -10,6 +10,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { truncateForAudit } from '../security/audit.ts'
+import { MarkerGate, type MarkerGateOptions, type MarkerHold } from './marker-gate.ts'
 import type { PendingTransactionMarkers, MarkerSender } from './marker-sender.ts'
 import { packPartitions, unpackPartitions } from './partition-set.ts'
 import type { SharedBackoffTimer } from './shared-backoff-timer.ts'
@@ -37,6 +38,7 @@ import {
 export interface TransactionPartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
+  readonly cluster: MarkerGateOptions['cluster']
   readonly configs: () => BrokerConfigs
   readonly markers: Pick<MarkerSender, 'send'>
   readonly retries: SharedBackoffTimer
@@ -65,6 +67,7 @@ export class TransactionPartition {
   readonly #table: TransactionTable
   readonly #partition: CoordinatorPartition<TransactionRecord>
   readonly #queue: TransitionQueue
+  readonly #gate: MarkerGate
   /** The prepared transactions that this node is completing, by transactional id. */
   readonly #rounds = new Map<string, PendingTransactionMarkers>()
   /** For each Ongoing transaction, when the newest connection that added partitions was accepted. Kept only on the leader. */
@@ -73,7 +76,7 @@ export class TransactionPartition {
   readonly #scannedMs: { timeouts?: number; expiry?: number } = {}
 
   constructor(options: TransactionPartitionOptions) {
-    const { env, log, nextProducerId } = options
+    const { env, log, cluster, nextProducerId } = options
     this.#options = options
     this.#table = new TransactionTable(env.clock)
     this.#partition = new CoordinatorPartition<TransactionRecord>({
@@ -90,11 +93,14 @@ export class TransactionPartition {
           this.#queue.resign()
           this.#rounds.clear()
           this.#connectedAtMs.clear()
+          this.#gate.resign()
         },
       },
     })
     const parts = { coordinatorPartition: this.#partition, table: this.#table }
     this.#queue = new TransitionQueue({ clock: env.clock, log, nextProducerId, ...parts })
+    const rounds = () => this.#rounds.values()
+    this.#gate = new MarkerGate({ env, log, cluster, coordinator: this.#partition, rounds })
     this.#partition.start()
   }
 
@@ -109,6 +115,11 @@ export class TransactionPartition {
   /** NONE if this node is the coordinator and its table is not stale (law R9). */
   confirm(): Promise<ErrorCode> {
     return this.#partition.confirm()
+  }
+
+  /** Begins the hold of a cut (law R13). This node must be the coordinator. */
+  holdMarkers(): MarkerHold {
+    return this.#gate.hold()
   }
 
   get weight(): number {
@@ -272,13 +283,17 @@ export class TransactionPartition {
         transactionVersion: metadata.clientVersion === 2 ? 2 : 1,
         position: { coordinatorEpoch: this.#partition.serving ?? -1, offset },
       },
+      stamp: null,
       topicIds: metadata.topicIds,
       remaining: new Set(targets),
       isCurrent: () => this.#rounds.get(transactionalId) === round,
       confirm: async () => (await this.confirm()) === ErrorCode.NONE && round.isCurrent(),
+      onSkipped: () => this.#gate.noteSkipped(),
     }
     this.#rounds.set(transactionalId, round)
+    if (round.marker.committed) round.stamp = await this.#gate.admit(offset)
     await markers.send(round)
+    this.#gate.noteMarked()
     if (!round.isCurrent()) return
     metrics.markerSeconds.observe((env.clock.monotonicMs() - startedMs) / 1000)
     // Write the Complete record, retrying until it is applied. It goes to the front of the queue, so that a waiting request to add

@@ -1,7 +1,7 @@
-// Checks the TLA+ specifications of replication, voter changes, idle groups and transactions with TLC. Under the sound rules no
+// Checks the TLA+ specifications of replication, voter changes, idle groups, transactions and cuts with TLC. Under the sound rules no
 // behaviour within the bounds may violate an invariant. With one rule broken at a time, TLC must find a violation.
 //
-//   node verify/model/run.ts [--model replication|membership|idle|transactions] [--large] [--only sound|variants] [--variant NAME]
+//   node verify/model/run.ts [--model replication|membership|idle|transactions|cut] [--large] [--only sound|variants] [--variant NAME]
 //                            [--rotate N]
 //
 // --large takes larger bounds for the sound rules (hours). --variant runs one broken rule and prints the behaviour found.

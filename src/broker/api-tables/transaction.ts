@@ -1,13 +1,15 @@
 // The handlers of transactions, with the ACL operations that each needs.
 
 import { APIS } from '../../protocol/apis.ts'
+import { takeCutApi } from '../../protocol/messages/take-cut.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { defineServedApi } from '../dispatcher.ts'
+import { defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { AddOffsetsToTxnHandler } from '../handlers/transactions/add-offsets-to-txn.ts'
 import { AddPartitionsToTxnHandler } from '../handlers/transactions/add-partitions-to-txn.ts'
 import { DescribeTransactionsHandler } from '../handlers/transactions/describe-transactions.ts'
 import { EndTxnHandler } from '../handlers/transactions/end-txn.ts'
 import { ListTransactionsHandler } from '../handlers/transactions/list-transactions.ts'
+import { takeCutHandler } from '../handlers/transactions/take-cut.ts'
 import { WriteTxnMarkersHandler } from '../handlers/transactions/write-txn-markers.ts'
 import type { Services } from '../services.ts'
 
@@ -32,4 +34,9 @@ export function transactionApis(services: Services) {
       each: { transactionalId: [describe] },
     }),
   }
+}
+
+/** Chronik's own API, which ApiVersions does not list. A cut reveals no record, and its delay of other clients is bounded. */
+export function cutApi(services: Services): ServedApi {
+  return defineServedApi(takeCutApi, takeCutHandler(services), { request: describe })
 }

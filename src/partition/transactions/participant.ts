@@ -10,7 +10,7 @@ import { RESTORED_PRODUCER_ID_MIN } from '../../base/producer-id-leap.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
-import { buildMarker, type EndTransactionMarker } from '../../records/markers.ts'
+import { buildMarker, type StampedMarker } from '../../records/markers.ts'
 import type { AppendResult, ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import {
   type TxnCoordinatorLogPosition,
@@ -248,7 +248,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return this.#append(marker, AFTER_ALL_JOINS)
   }
 
-  #append(marker: EndTransactionMarker, position: TxnCoordinatorLogPosition): AppendResult {
+  #append(marker: StampedMarker, position: TxnCoordinatorLogPosition): AppendResult {
     const result = this.#log.append(buildMarker(marker, this.#options.clock.nowMs()))
     if (result.kind === 'rejected') return result
     const { join, marker: earlier } = this.#orderOf(marker.producerId) ?? {}

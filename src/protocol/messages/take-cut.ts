@@ -14,11 +14,11 @@ export const CUT_FIELDS = [
 export const takeCutApi = defineApi({
   name: 'TakeCut',
   versions: [0, 0],
-  request: [],
-  response: [
+  request: struct([]),
+  response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
     field('errorCode', int16),
     field('errorMessage', nullable(string)),
     field('cut', nullable(struct(CUT_FIELDS))),
-  ],
+  ]),
 })

@@ -21,6 +21,7 @@ import { fetch } from '../../protocol/messages/fetch.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import * as header from '../../records/batch-header.ts'
 import { type BatchOptions, buildBatch } from '../../records/build.ts'
+import { type CommitStamp, stampAt } from '../../records/markers.ts'
 import { recordsOf } from '../../records/read.ts'
 import { SimCluster, type SimClusterOptions } from './sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS } from './transaction-script.ts'
@@ -60,6 +61,8 @@ export interface DumpedRecord {
   readonly value: string | null
   /** The CRC of the record's batch. */
   readonly crc: number
+  /** Present for a commit marker with a stamp. */
+  readonly stamp?: CommitStamp
 }
 
 export interface LogDump {
@@ -107,14 +110,22 @@ export function dumpLog(
         next = header.nextOffsetAt(bytes, at)
         if (filter.isAborted(bytes, at)) continue
         const [crc, isMarker] = [header.crcAt(bytes, at), header.isControlAt(bytes, at)]
+        const stamp = stampAt(bytes, at)
         for (const { offset, key, value } of recordsOf(bytes, at)) {
           if (offset < start || offset >= end) continue
-          records.push({ offset, crc, key: isMarker ? null : textOf(key), value: isMarker ? 'marker' : textOf(value) })
+          const content = isMarker ? { key: null, value: 'marker' } : { key: textOf(key), value: textOf(value) }
+          records.push({ offset, crc, ...content, ...(stamp && { stamp }) })
         }
       }
     }
     return { start, end, records }
   })
+}
+
+/** The stamp of each marker in partition 0 of the topic. */
+export async function readStamps(client: Cluster, topic: string): Promise<(CommitStamp | undefined)[]> {
+  const { records } = await dumpLog(client, { topic, partition: 0 })
+  return records.filter(({ value }) => value === 'marker').map(({ stamp }) => stamp)
 }
 
 /** Writes one batch and returns its offset. Each value's first character is its key. Throws KafkaError or RequestError. */

@@ -14,12 +14,14 @@ import {
   int32,
   int64,
   int8,
+  nullable,
   type DecodedValue,
   string,
   struct,
   type WireType,
   uuid,
 } from '../../protocol/schema.ts'
+import { STAMP_FIELDS } from '../../records/markers.ts'
 
 type ItemList<Item> = { readonly items: readonly Item[] }
 
@@ -31,7 +33,7 @@ export interface BatchedRpcSpec<Item, Result> {
   readonly unknown: Result
 }
 
-function itemList<Item>(name: string, item: WireType<Item>): RpcBody<ItemList<Item>, unknown> {
+function itemList<Item>(name: string, item: WireType<Item, unknown>): RpcBody<ItemList<Item>, unknown> {
   // The compiler can't infer a struct's type from a field that is still generic.
   return structBody(name, [field('items', array(item))]) as unknown as RpcBody<ItemList<Item>, unknown>
 }
@@ -107,6 +109,7 @@ const markerItem = struct([
   field('committed', bool),
   field('transactionVersion', int8),
   field('position', position),
+  field('stamp', nullable(struct(STAMP_FIELDS)), { tag: 0, default: null }),
 ])
 
 export type MarkerRpcItem = DecodedValue<typeof markerItem>
@@ -117,10 +120,10 @@ export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {
     name: 'TRANSACTION_MARKERS',
     kind: 0,
     since: FeatureLevel.TRANSACTIONS,
-    request: itemList('TransactionMarkerRequest', markerItem),
+    request: itemList<MarkerRpcItem>('TransactionMarkerRequest', markerItem),
     response: itemList('TransactionMarkerResponse', int16),
   }),
-  bytesOf: () => 50,
+  bytesOf: ({ stamp }) => (stamp === null ? 50 : 110),
   unknown: ErrorCode.REQUEST_TIMED_OUT,
 }
 
@@ -135,4 +138,51 @@ export const ORPHAN_CHECK_RPC: BatchedRpcSpec<number, boolean> = {
   }),
   bytesOf: () => 4,
   unknown: false,
+}
+
+const logEnds = array(struct([field('epoch', int32), field('offset', int64)]))
+const holdRequest = struct([field('partitions', array(int32)), field('holdMs', int32)])
+/** On success, `positions` has the log end of each requested partition of `__transaction_state`. */
+const holdResult = struct([field('errorCode', int16), field('holdId', int64), field('positions', logEnds)])
+
+export type HoldRequest = DecodedValue<typeof holdRequest>
+export type HoldResult = DecodedValue<typeof holdResult>
+
+/** The first round of a cut (law R13). */
+export const HOLD_RPC: BatchedRpcSpec<HoldRequest, HoldResult> = {
+  rpc: defineRpc({
+    name: 'TRANSACTION_COORDINATOR',
+    kind: 2,
+    since: FeatureLevel.CUTS,
+    request: itemList('HoldRequest', holdRequest),
+    response: itemList('HoldResponse', holdResult),
+  }),
+  bytesOf: ({ partitions }) => 8 + 4 * partitions.length,
+  unknown: { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, holdId: -1, positions: [] },
+}
+
+const closeCutRequest = struct([field('holdId', int64), field('positions', logEnds)])
+/**
+ * INVALID_TXN_STATE means that the hold had expired, and TRANSACTION_COORDINATOR_FENCED that a marker was skipped. `waitsFor` is a
+ * partition that did not get its marker in time.
+ */
+const closeCutResult = struct([
+  field('errorCode', int16),
+  field('waitsFor', nullable(struct([field('topic', string), field('partition', int32)]))),
+])
+
+export type CloseCutRequest = DecodedValue<typeof closeCutRequest>
+export type CloseCutResult = DecodedValue<typeof closeCutResult>
+
+/** The second round of a cut. It repeats the result of the first. */
+export const CLOSE_CUT_RPC: BatchedRpcSpec<CloseCutRequest, CloseCutResult> = {
+  rpc: defineRpc({
+    name: 'TRANSACTION_COORDINATOR',
+    kind: 3,
+    since: FeatureLevel.CUTS,
+    request: itemList('CloseCutRequest', closeCutRequest),
+    response: itemList('CloseCutResponse', closeCutResult),
+  }),
+  bytesOf: ({ positions }) => 12 + 13 * positions.length,
+  unknown: { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, waitsFor: null },
 }

@@ -1,11 +1,12 @@
 // Test support: a coordinator with one partition in virtual time, over a fake log and scripted data partitions.
 
 import assert from 'node:assert/strict'
-import { asLeaderEpoch, asNodeId } from '../../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId } from '../../base/brand.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { TransactionMarker, OngoingTransaction } from '../../replicated-log/transaction-ports.ts'
@@ -13,6 +14,8 @@ import { packPartitions } from '../partition-set.ts'
 import type { LocalTransactionalPartition, TransactionCluster } from '../transaction-cluster.ts'
 import { TransactionCoordinator } from '../transaction-coordinator.ts'
 import type { ProducerIdAndEpoch } from '../transaction-metadata.ts'
+
+export const STATE_TOPIC_ID = 'AAECAwQFBgcICQoLDA0ODw'
 
 /** Partition 0 of a topic. */
 export class PartitionDouble implements LocalTransactionalPartition {
@@ -52,14 +55,14 @@ export class PartitionDouble implements LocalTransactionalPartition {
   }
 }
 
-export async function coordinatorRig(configTexts: Readonly<Record<string, string>> = {}) {
+export async function coordinatorRig(configTexts: Readonly<Record<string, string>> = {}, calls?: RpcTransport) {
   const time = new FakeClock()
-  const log = new ReplicatedLogDouble()
+  const log = new ReplicatedLogDouble({ id: asLogId(`${STATE_TOPIC_ID}-0`) })
   const metrics = new Metrics()
   const [a, b, offsets] = ['a', 'b', 'offsets'].map((topic) => new PartitionDouble(topic))
   const topics = new Map([a!, b!, offsets!].map((one) => [one.topic, one]))
   const byId = (topicId: string) => [...topics.values()].find((one) => one.topicId === topicId)
-  const metadata = { isCaughtUp: true }
+  const metadata = { isCaughtUp: true, hasCuts: true }
   const nodeId = asNodeId(1)
   let nextProducerId = 100
   const cluster: TransactionCluster = {
@@ -67,6 +70,9 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     offsetsTopic: 'offsets',
     nodes: () => [nodeId],
     isEnabled: () => true,
+    hasCuts: () => metadata.hasCuts,
+    clusterId: () => 'east',
+    stateTopicId: () => STATE_TOPIC_ID,
     caughtUp: async () => metadata.isCaughtUp,
     statePartitionCount: () => 1,
     statePartitionOf: () => 0,
@@ -83,7 +89,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   }
   const env = { ...time, log: FakeLogger.failingAt('error') }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configTexts)) })
-  const coordinator = new TransactionCoordinator({ env, cluster, metrics, configs: () => configs, calls: undefined })
+  const coordinator = new TransactionCoordinator({ env, cluster, metrics, configs: () => configs, calls })
   coordinator.addPartition(0, log)
   coordinator.start()
   await time.settle()

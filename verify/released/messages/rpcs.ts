@@ -27,6 +27,8 @@ import { newStateCommand, SHARE_STATE_RPC, StateCommandKind } from '../../../src
 import {
   TRANSACTION_LOOKUP_RPC,
   ADD_PARTITION_TO_TXN_RPC,
+  CLOSE_CUT_RPC,
+  HOLD_RPC,
   MARKER_RPC,
   ORPHAN_CHECK_RPC,
 } from '../../../src/transactions/rpc/messages.ts'
@@ -169,6 +171,9 @@ const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const producer = { producerId: 7, producerEpoch: 3 }
 const transaction = { ...producer, topic: 'a', partition: 5 }
 const position = { coordinatorEpoch: 4, offset: 9 }
+const marker = { topicId, partition: 5, leaderEpoch: 6, ...producer, committed: true, transactionVersion: 2, position }
+const stamp = { clusterId: 'east', stateTopicId: topicId, partition: 7, epoch: 3, offset: 9 }
+const hold = { holdId: 2, positions: [{ epoch: 4, offset: 10 }] }
 const sharePartition = { groupId: 'workers', topicId, partition: 3 }
 const schema = {
   schemaType: 'AVRO',
@@ -223,13 +228,13 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     { items: [{ shards: [6], abort: true, transactions: [transaction] }] },
     { items: [{ errorCode: 16, verdicts: [105] }] },
   ),
-  exchange(
-    MARKER_RPC.rpc,
-    {
-      items: [{ topicId, partition: 5, leaderEpoch: 6, ...producer, committed: true, transactionVersion: 2, position }],
-    },
-    { items: [52] },
-  ),
+  exchange(MARKER_RPC.rpc, { items: [{ ...marker, stamp: null }] }, { items: [52] }),
+  [
+    `rpc ${MARKER_RPC.rpc.name} with a stamp`,
+    exchange(MARKER_RPC.rpc, { items: [{ ...marker, stamp }] }, { items: [0] })[1],
+  ],
+  exchange(HOLD_RPC.rpc, { items: [{ partitions: [7], holdMs: 100 }] }, { items: [{ errorCode: 0, ...hold }] }),
+  exchange(CLOSE_CUT_RPC.rpc, { items: [hold] }, { items: [{ errorCode: 7, waitsFor: { topic: 't', partition: 5 } }] }),
   exchange(ORPHAN_CHECK_RPC.rpc, { items: [3] }, { items: [true] }),
   exchange(
     SHARE_STATE_RPC,

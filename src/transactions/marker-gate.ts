@@ -1,0 +1,142 @@
+// The commit markers of one partition of `__transaction_state`, as far as cuts are concerned (law R13): their stamps, the holds that
+// delay them, and the wait until those below a position are committed.
+
+import { asOffset } from '../base/brand.ts'
+import type { Position } from '../base/position.ts'
+import { Condition } from '../env/condition.ts'
+import type { Env } from '../env/env.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { CommitStamp } from '../records/markers.ts'
+import { outcomeErrorCode } from '../replicated-log/coordinator-errors.ts'
+import type { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { MarkerTarget, PendingTransactionMarkers } from './marker-sender.ts'
+import type { CloseCutResult } from './rpc/messages.ts'
+import type { TransactionCluster } from './transaction-cluster.ts'
+
+export interface MarkerHold {
+  /** The log end when the hold began. The hold delays the commit markers of the decisions from here on. */
+  readonly position: Position
+  release(): void
+  /** Confirms that this node has been the coordinator since the hold began, and waits for the commit markers below the position. */
+  close(): Promise<CloseCutResult>
+}
+
+export interface MarkerGateOptions {
+  readonly env: Pick<Env, 'timers'>
+  readonly log: Pick<ReplicatedLog, 'id' | 'logEnd' | 'epochs' | 'whenCommitted'>
+  readonly coordinator: Pick<CoordinatorPartition<unknown>, 'serving' | 'confirm'>
+  readonly cluster: Pick<TransactionCluster, 'clusterId' | 'offsetsTopic' | 'hasCuts' | 'caughtUp'>
+  /** The prepared transactions that this node is completing. */
+  readonly rounds: () => Iterable<PendingTransactionMarkers>
+}
+
+/** Shorter than the time for which an RPC is served, so that the response can name the partition that lacks a marker. */
+const CLOSE_MS_MAX = 2_000
+
+export class MarkerGate {
+  readonly #options: MarkerGateOptions
+  readonly #origin: Pick<CommitStamp, 'clusterId' | 'stateTopicId' | 'partition'>
+  readonly #holds = new Set<MarkerHold>()
+  readonly #released = new Condition()
+  readonly #marked = new Condition()
+  #skippedMarkers = 0
+  /** Whether this node's metadata has caught up since it became the coordinator. */
+  #caughtUp: Promise<boolean> | undefined
+
+  constructor(options: MarkerGateOptions) {
+    const { cluster, log } = options
+    // A log's id is its topic's id, a hyphen, and its partition.
+    const hyphen = log.id.lastIndexOf('-')
+    const [stateTopicId, partition] = [log.id.slice(0, hyphen), Number(log.id.slice(hyphen + 1))]
+    this.#options = options
+    this.#origin = { clusterId: cluster.clusterId(), stateTopicId, partition }
+  }
+
+  /** Resolves when the commit markers of the decision at `offset` may be sent, with their stamp, or null below the feature level. */
+  async admit(offset: number): Promise<CommitStamp | null> {
+    const { log, cluster } = this.#options
+    const stamp = { ...this.#origin, epoch: log.epochs.epochAt(asOffset(offset)), offset }
+    if (!cluster.hasCuts() && (await this.#isBelowLevel())) return null
+    await this.#released.until(() => !this.#isHeld(offset))
+    return stamp
+  }
+
+  hold(): MarkerHold {
+    const { log, coordinator } = this.#options
+    const [position, epoch, skipped] = [{ ...log.logEnd }, coordinator.serving, this.#skippedMarkers]
+    const hold: MarkerHold = {
+      position,
+      release: () => {
+        this.#holds.delete(hold)
+        this.#released.wake()
+      },
+      close: async () => {
+        const result = await this.#close(position, () => coordinator.serving === epoch)
+        return this.#skippedMarkers === skipped ? result : resultOf(ErrorCode.TRANSACTION_COORDINATOR_FENCED)
+      },
+    }
+    this.#holds.add(hold)
+    return hold
+  }
+
+  /** Call when a transaction's markers are all committed. */
+  noteMarked(): void {
+    this.#marked.wake()
+  }
+
+  /** Call when a partition will never get a commit marker that it should have. */
+  noteSkipped(): void {
+    this.#skippedMarkers++
+  }
+
+  resign(): void {
+    this.#caughtUp = undefined
+    this.#marked.wake()
+  }
+
+  /**
+   * An earlier coordinator may have taken part in a cut, at a level that this node has not heard of. So markers lack a stamp only
+   * after the metadata has caught up. If it can't, they get one, which builds without cuts ignore.
+   */
+  async #isBelowLevel(): Promise<boolean> {
+    const { cluster } = this.#options
+    const attempt = (this.#caughtUp ??= cluster.caughtUp())
+    if (await attempt) return !cluster.hasCuts()
+    // Try again in the background, so that only the first commits wait for a controller that is unavailable.
+    void cluster.caughtUp().then((isCaughtUp) => {
+      if (isCaughtUp && this.#caughtUp === attempt) this.#caughtUp = Promise.resolve(true)
+    })
+    return false
+  }
+
+  #isHeld(offset: number): boolean {
+    for (const { position } of this.#holds) if (offset >= position.offset) return true
+    return false
+  }
+
+  async #close(position: Position, isServing: () => boolean): Promise<CloseCutResult> {
+    const { env, log, coordinator } = this.#options
+    if (!isServing()) return resultOf(ErrorCode.NOT_COORDINATOR)
+    const error = outcomeErrorCode(await log.whenCommitted(position)) || (await coordinator.confirm())
+    if (error !== ErrorCode.NONE) return resultOf(error)
+    await this.#marked.until(() => this.#unmarkedBelow(position) === undefined, CLOSE_MS_MAX, env)
+    if (!isServing()) return resultOf(ErrorCode.NOT_COORDINATOR)
+    const waitsFor = this.#unmarkedBelow(position)
+    return waitsFor === undefined ? resultOf(ErrorCode.NONE) : { errorCode: ErrorCode.REQUEST_TIMED_OUT, waitsFor }
+  }
+
+  /** Returns a partition that still needs the commit marker of a decision below the position. */
+  #unmarkedBelow({ offset }: Position): MarkerTarget | undefined {
+    for (const { marker, remaining } of this.#options.rounds()) {
+      if (!marker.committed || marker.position.offset >= offset || remaining.size === 0) continue
+      // The offsets' marker only waits for the others.
+      const { offsetsTopic } = this.#options.cluster
+      const targets = [...remaining]
+      return targets.find(({ topic }) => topic !== offsetsTopic) ?? targets[0]
+    }
+    return undefined
+  }
+}
+
+const resultOf = (errorCode: ErrorCode): CloseCutResult => ({ errorCode, waitsFor: null })
