@@ -4,10 +4,11 @@
 import { assert } from '../../base/assert.ts'
 import { binarySearchBoundary } from '../../base/binary-search.ts'
 import * as header from '../../records/batch-header.ts'
+import { type BatchPosition, excerptOfBatch } from '../../records/excerpt.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
 import type { LogReadResult } from '../../storage/store.ts'
 import type { ShareReadResult } from '../ports.ts'
-import type { OffsetSpan } from '../state/share-state.ts'
+import { type OffsetSpan, spanSize } from '../state/share-state.ts'
 
 /** A record batch, together with any offset gap that precedes it. */
 export interface CachedBatch extends OffsetSpan {
@@ -17,9 +18,13 @@ export interface CachedBatch extends OffsetSpan {
   readonly chunk: Uint8Array
   readonly at: number
   readonly bytes: number
+  /** Where the latest excerpt of the batch ended, so that the next one need not search from the start. */
+  resume?: BatchPosition
 }
 
 const NO_BYTES = new Uint8Array(0)
+/** A smaller batch is cheaper to send whole than to cut. */
+const EXCERPT_BATCH_BYTES_MIN = 2048
 
 export class CachedRead {
   readonly firstOffset: number
@@ -119,6 +124,18 @@ function abortedBatchFilter(aborted: ShareReadResult['aborted']): (chunk: Uint8A
   }
 }
 
+function excerptFor(batch: CachedBatch, acquired: readonly OffsetSpan[]): Uint8Array | undefined {
+  const first = acquired[acquired.findLastIndex(({ lastOffset }) => lastOffset < batch.firstOffset) + 1]!
+  const wanted = {
+    firstOffset: Math.max(first.firstOffset, batch.firstOffset),
+    lastOffset: acquired.at(-1)!.lastOffset,
+  }
+  if (2 * spanSize(wanted) > spanSize(batch)) return undefined
+  const excerpt = excerptOfBatch(batch.chunk, batch.at, wanted, batch.resume)
+  if (excerpt !== undefined) batch.resume = excerpt.next
+  return excerpt?.bytes
+}
+
 /** The batches that one partition contributes to a response, as views of the reads that hold them. */
 export class DeliveredBatches {
   readonly #parts: { readonly chunk: Uint8Array; readonly from: number; to: number }[] = []
@@ -133,7 +150,18 @@ export class DeliveredBatches {
     return this.#parts.map(({ chunk, from, to }) => chunk.subarray(from, to))
   }
 
-  add({ read, chunk, at, bytes }: CachedBatch): void {
+  /**
+   * Adds a batch that holds some of the `acquired` offsets, which must be ascending. If they cover at most half of it, only that part
+   * is added. Otherwise a consumer that takes one record at a time would receive and decode the whole batch for each.
+   */
+  add(batch: CachedBatch, acquired: readonly OffsetSpan[]): void {
+    const { read, chunk, at, bytes } = batch
+    const excerpt = bytes < EXCERPT_BATCH_BYTES_MIN ? undefined : excerptFor(batch, acquired)
+    if (excerpt !== undefined) {
+      this.#parts.push({ chunk: excerpt, from: 0, to: excerpt.length })
+      this.#bytes += excerpt.length
+      return
+    }
     if (this.#reads.at(-1) !== read) {
       read.retain()
       this.#reads.push(read)

@@ -200,7 +200,7 @@ export class SharePartition {
       skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
       const isTaken = window.acquire(acquisition, batch.spans, nowMs, () => !(isRefused = !admit(batch.bytes)))
-      if (isTaken) delivered.add(batch)
+      if (isTaken) delivered.add(batch, acquisition.spans)
       else if (isRefused) break
       else if (++skips === SKIPS_PER_TURN) {
         this.wakeSoon()

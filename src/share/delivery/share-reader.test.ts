@@ -73,7 +73,7 @@ test('tiered records are read once for all consumers, reread after a failure, an
   reader.batchAt(0)
   await time.settle()
   const delivered = new DeliveredBatches()
-  delivered.add(reader.batchAt(1)!)
+  delivered.add(reader.batchAt(1)!, [{ firstOffset: 0, lastOffset: 0 }])
   reader.discardBelow(3)
   assert.deepEqual([reader.errorCode, ready, cache.bytes, released], [ErrorCode.NONE, 2, 0, 0])
   delivered.release()
