@@ -103,7 +103,7 @@ export class RecordPartitioner {
       },
       (error: unknown) => {
         if (error instanceof Error) this.#causes.set(topic, error.message)
-        if (!(error instanceof ClientError)) pause()
+        if (!(error instanceof ClientError && error.code === 'closed')) pause()
       },
     )
   }
