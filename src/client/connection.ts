@@ -115,7 +115,7 @@ export class BrokerConnection {
   #isChronik = false
   #isAuthenticating = false
   #closed: RequestError | undefined
-  #onClosed: (() => void) | undefined
+  readonly #closeListeners: (() => void)[] = []
 
   private constructor(env: ClientEnv, address: NetAddress, options: ConnectionOptions, connection: Connection) {
     this.address = address
@@ -193,10 +193,10 @@ export class BrokerConnection {
     return this.#closed === undefined && this.#frames.bufferedBytes > 0
   }
 
-  /** Sets a listener that is called once when the connection closes, for any reason. */
+  /** Adds a listener that is called once when the connection closes, for any reason. */
   onClosed(listener: () => void): void {
-    this.#onClosed = listener
-    if (this.#closed !== undefined) listener()
+    if (this.#closed === undefined) this.#closeListeners.push(listener)
+    else listener()
   }
 
   /** The version that a request would use, or undefined if the broker and this client share none. */
@@ -468,7 +468,7 @@ export class BrokerConnection {
     this.#waiting = []
     for (const pending of inFlight) pending.settle(new RequestError(fault, message))
     for (const pending of waiting) pending.settle(new RequestError('not-sent', message))
-    this.#onClosed?.()
+    for (const listener of this.#closeListeners.splice(0)) listener()
   }
 }
 

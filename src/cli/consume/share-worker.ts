@@ -6,7 +6,8 @@ import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
-import { ShareConsumer, type ShareConsumerRecord } from '../../client/share/share-consumer.ts'
+import type { ShareConsumerRecord } from '../../client/share/share-consumer.ts'
+import { type ShareTask, type ShareVerdict, ShareWorkLoop } from '../../client/share/share-work-loop.ts'
 import type { ChildExit } from '../../env/node/processes/child-process.ts'
 import type { RunningJob } from '../../env/node/processes/run-job.ts'
 import { REPEAT_MS } from '../../env/node/processes/signals.ts'
@@ -19,11 +20,8 @@ import { type ShareGroupNoticeOptions, ShareGroupNotices } from './share-group-n
 /** The exit code with which a program rejects a record: EX_DATAERR of sysexits.h, which shells and crashes do not produce by accident. */
 export const REJECT_EXIT_CODE = 65
 
-const POLL_MS = 200
 const RECORDS_PER_POLL = 500
 const PAST = { accept: 'accepted', release: 'released', reject: 'rejected' } as const
-
-type Verdict = keyof typeof PAST
 
 export interface ShareWorkerOptions {
   readonly world: CliContext
@@ -36,10 +34,9 @@ export interface ShareWorkerOptions {
 
 export class ShareWorker {
   readonly #options: ShareWorkerOptions
-  readonly #consumer: ShareConsumer
+  readonly #loop: ShareWorkLoop
   readonly #notices: ShareGroupNotices
   readonly #counts = { accept: 0, release: 0, reject: 0 }
-  #deliveries = 0
   #unconfirmed = 0
   #job: RunningJob | undefined
   #stoppedAtMs: number | undefined
@@ -48,12 +45,17 @@ export class ShareWorker {
     const { cluster, plan, share, partitions } = options
     this.#options = options
     this.#notices = new ShareGroupNotices({ ...options, groupId: share.groupId })
-    this.#consumer = new ShareConsumer(cluster, {
+    const { command } = share
+    this.#loop = new ShareWorkLoop(cluster, {
       groupId: share.groupId,
       topics: [...new Set(partitions.map(({ topic }) => topic))],
-      // Acquire no more records than requested, because an acquired but unprocessed record wastes one of its delivery attempts.
-      exact: share.command !== undefined || plan.max < Infinity,
+      concurrency: 1,
+      recordsPerTask: command === undefined ? RECORDS_PER_POLL : 1,
+      recordsMax: plan.max,
       renewLocks: true,
+      run: (task) => (command === undefined ? this.#print(task) : this.#execute(command, task)),
+      afterPoll: (count) => this.#afterPoll(count),
+      onPollError: (error) => this.#onPollError(error),
     })
   }
 
@@ -68,56 +70,36 @@ export class ShareWorker {
     if (!plan.quiet) await this.#notices.findNewTopics()
     const off = world.onStop(() => this.#stop())
     try {
-      await this.#work()
+      await this.#loop.run()
+      // Fail if --until-end was interrupted, so that a calling script does not assume that the queue is empty.
+      if (plan.untilEnd && this.#stoppedAtMs !== undefined) throw new Failure('stopped before the queue was empty')
     } finally {
-      await this.#consumer.close().finally(off)
+      await this.#loop.close().finally(off)
       if (!plan.quiet && !world.output.isClosed) world.say(this.#summary())
     }
   }
 
-  async #work(): Promise<void> {
-    const { world, plan, share } = this.#options
-    while (this.#deliveries < plan.max && !world.output.isClosed) {
-      if (this.#stoppedAtMs !== undefined) {
-        // Fail if --until-end was interrupted, so that a calling script does not assume that the queue is empty.
-        if (plan.untilEnd) throw new Failure('stopped before the queue was empty')
-        return
-      }
-      const wanted = share.command === undefined ? RECORDS_PER_POLL : 1
-      const records = await this.#poll(Math.min(wanted, plan.max - this.#deliveries))
-      const isDone = records.length === 0 && plan.untilEnd && (await this.#isDrained())
-      await this.#notices.announceStart()
-      if (records.length === 0) {
-        if (isDone) return
-      } else if (share.command === undefined) {
-        await this.#print(records.slice(0, plan.max - this.#deliveries))
-      } else {
-        for (const record of records) {
-          if (this.#stoppedAtMs !== undefined || this.#deliveries >= plan.max) break
-          await this.#execute(share.command, record)
-        }
-      }
-    }
+  async #afterPoll(count: number): Promise<void> {
+    const { world, plan } = this.#options
+    const isDone = count === 0 && plan.untilEnd && (await this.#isDrained())
+    await this.#notices.announceStart()
+    if (isDone || world.output.isClosed) this.#loop.stop()
   }
 
   /** Keeps retrying during a cluster outage, except with --until-end, where a script is waiting for the worker to exit. */
-  async #poll(recordsMax: number): Promise<ShareConsumerRecord[]> {
+  #onPollError(error: unknown): void {
     const { world, plan } = this.#options
-    try {
-      return await this.#consumer.poll(POLL_MS, recordsMax)
-    } catch (error) {
-      if (!isTransient(error) || plan.untilEnd || !(error instanceof Error)) throw error
-      world.say(`warning: ${error.message}; trying again`)
-      return []
-    }
+    if (!isTransient(error) || plan.untilEnd || !(error instanceof Error)) throw error
+    world.say(`warning: ${error.message}; trying again`)
   }
 
-  async #print(records: readonly ShareConsumerRecord[]): Promise<void> {
+  async #print(task: ShareTask): Promise<void> {
     const { world, plan } = this.#options
-    const printed = await this.#decoded(records)
+    const printed = await this.#decoded(task.records)
     await world.output.write(Buffer.concat(printed.map((record) => plan.print(record))))
     // If the output closed, it is unknown how many records the reader got, so accept none. Closing the session releases them.
-    if (!world.output.isClosed) await this.#acknowledge(records, 'accept')
+    if (world.output.isClosed) this.#loop.stop()
+    else await this.#acknowledge(task, 'accept')
   }
 
   async #decoded(records: readonly ShareConsumerRecord[]): Promise<readonly PrintedRecord[]> {
@@ -130,8 +112,9 @@ export class ShareWorker {
     return decoded
   }
 
-  async #execute(command: NonNullable<ShareConsumeSettings['command']>, record: ShareConsumerRecord): Promise<void> {
+  async #execute(command: NonNullable<ShareConsumeSettings['command']>, task: ShareTask): Promise<void> {
     const { world, plan } = this.#options
+    const record = task.records[0]!
     const printed = (await this.#decoded([record]))[0]!
     const { key, value } = { ...printed.decoded, ...printed.primitives }
     const error = value?.error ?? key?.error
@@ -151,19 +134,19 @@ export class ShareWorker {
     const exit = await this.#job.exit
     this.#job = undefined
     const verdict = verdictOf(exit)
-    await this.#acknowledge([record], verdict)
+    if (exit.error !== undefined || world.output.isClosed) this.#loop.stop()
+    await this.#acknowledge(task, verdict)
     if (exit.error !== undefined) throw cannotRun(command.program, exit.error)
     if (verdict === 'accept' || plan.quiet) return
     const how = exit.code === null ? `was ended by ${exit.signal}` : `exited with ${exit.code}`
     world.say(`${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`)
   }
 
-  async #acknowledge(records: readonly ShareConsumerRecord[], verdict: Verdict): Promise<void> {
-    const outcomes = await Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict)))
+  async #acknowledge({ records, acknowledge }: ShareTask, verdict: ShareVerdict): Promise<void> {
+    const outcomes = await acknowledge(verdict)
     const failed = outcomes.flatMap((outcome, i) =>
       outcome.kind === 'confirmed' ? [] : [{ record: records[i]!, message: outcome.message }],
     )
-    this.#deliveries += records.length
     this.#counts[verdict] += records.length - failed.length
     this.#unconfirmed += failed.length
     const [first] = failed
@@ -191,7 +174,7 @@ export class ShareWorker {
     const { world, cluster } = this.#options
     const nowMs = world.env.clock.monotonicMs()
     this.#stoppedAtMs ??= nowMs
-    this.#consumer.wakeUp()
+    this.#loop.stop()
     if (nowMs - this.#stoppedAtMs < REPEAT_MS) return
     if (this.#job === undefined) cluster.close()
     else this.#job.kill()
@@ -212,7 +195,7 @@ function cannotRun(program: string, problem: string): Failure {
   )
 }
 
-function verdictOf({ code }: ChildExit): Verdict {
+function verdictOf({ code }: ChildExit): ShareVerdict {
   return code === 0 ? 'accept' : code === REJECT_EXIT_CODE ? 'reject' : 'release'
 }
 

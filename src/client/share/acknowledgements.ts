@@ -10,7 +10,7 @@ export type AcknowledgeOutcome =
   /** With `refused` it had no effect, usually because the lock had expired. With `unknown` it may have been applied. */
   | { readonly kind: 'refused' | 'unknown'; readonly message: string; readonly error?: ErrorName }
 
-interface OffsetRange {
+export interface AcknowledgedRange {
   readonly firstOffset: number
   readonly lastOffset: number
 }
@@ -35,11 +35,16 @@ export function acknowledgeOutcomeOf(code: number, detail: string | null): Ackno
 export class PendingAcknowledgements {
   readonly partition: OwnedPartition
   /** The acknowledged ranges, keyed by first offset. */
-  readonly #ranges = new Map<number, OffsetRange & { readonly type: AcknowledgeType }>()
+  readonly #ranges = new Map<number, AcknowledgedRange & { readonly type: AcknowledgeType }>()
   readonly #outcome = Promise.withResolvers<AcknowledgeOutcome>()
 
   constructor(partition: OwnedPartition) {
     this.partition = partition
+  }
+
+  /** The number of acknowledged ranges. */
+  get size(): number {
+    return this.#ranges.size
   }
 
   get hasRenewal(): boolean {
@@ -50,10 +55,10 @@ export class PendingAcknowledgements {
    * Adds an acknowledgement, replacing a pending lock renewal for the same offset. Returns undefined if the offset already has an
    * acknowledgement of another type.
    */
-  add(range: OffsetRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> | undefined {
+  add(range: AcknowledgedRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> | undefined {
     const earlier = this.#ranges.get(range.firstOffset)?.type ?? type
     if (earlier !== type && earlier !== AcknowledgeType.RENEW) return undefined
-    this.#ranges.set(range.firstOffset, { ...range, type })
+    this.#ranges.set(range.firstOffset, { firstOffset: range.firstOffset, lastOffset: range.lastOffset, type })
     return this.#outcome.promise
   }
 
@@ -65,9 +70,9 @@ export class PendingAcknowledgements {
   batches(): { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] {
     const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
     const ranges = [...this.#ranges.values()].toSorted((a, b) => a.firstOffset - b.firstOffset)
-    for (const { lastOffset, type, ...range } of ranges) {
+    for (const { firstOffset: from, lastOffset, type } of ranges) {
       const previous = batches.at(-1)
-      const firstOffset = Math.max(range.firstOffset, (previous?.lastOffset ?? -1) + 1)
+      const firstOffset = Math.max(from, (previous?.lastOffset ?? -1) + 1)
       if (firstOffset > lastOffset) continue
       if (previous?.lastOffset === firstOffset - 1 && previous.acknowledgeTypes[0] === type) {
         previous.lastOffset = lastOffset

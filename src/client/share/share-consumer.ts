@@ -1,8 +1,9 @@
 // A member of a share group (KIP-932): it acquires records from the leaders of its partitions, and accepts, releases or rejects each
 // one. Nothing is acknowledged implicitly. A record that is not acknowledged is delivered again once its lock expires.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Timer } from '../../env/env.ts'
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
@@ -27,6 +28,10 @@ export interface ShareConsumerOptions {
   readonly fetchBytesMax: number
   /** Renews the locks of unacknowledged records in the background (KIP-1222). */
   readonly renewLocks: boolean
+  /** Called once if the lock of an unacknowledged record is lost, so that another consumer may receive the record. */
+  readonly onLockLost?: (record: ShareConsumerRecord, reason: string) => void
+  /** Called with each failure that the consumer retries. */
+  readonly onRetry?: (error: unknown) => void
 }
 
 export interface ShareConsumerRecord extends ConsumedRecord {
@@ -35,6 +40,15 @@ export interface ShareConsumerRecord extends ConsumedRecord {
 }
 
 export type ShareAcknowledgeAction = 'accept' | 'release' | 'reject' | 'renew'
+
+interface HeldRecord {
+  readonly record: ShareConsumerRecord
+  readonly session: ClientShareSession
+  readonly partition: OwnedPartition
+  /** When the lock was acquired or last renewed, on the monotonic clock. */
+  lockedMs: number
+  isLost: boolean
+}
 
 const DEFAULTS = { recordsMax: 500, exact: false, fetchWaitMs: 500, fetchBytesMax: 16 * 1024 * 1024, renewLocks: false }
 const TYPES = {
@@ -47,6 +61,10 @@ const BACKOFF_MS = 100
 /** With `exact`, the long-poll time per node when there are several. It is short because the other nodes are not polled meanwhile. */
 const TURN_MS = 100
 const RENEWALS_PER_LOCK = 3
+/** Renewals also detect a change of leader, which loses the locks long before they would expire. */
+const RENEWAL_INTERVAL_MS_MAX = 3000
+
+const placeOf = ({ topic, partition, offset }: ShareConsumerRecord): string => `${topic} ${partition} ${offset}`
 
 export class ShareConsumer {
   readonly #cluster: Cluster
@@ -57,8 +75,8 @@ export class ShareConsumer {
   readonly #sessions = new Map<number, ClientShareSession>()
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
-  /** Every record that is acquired and not yet acknowledged. */
-  readonly #held = new Map<ShareConsumerRecord, { session: ClientShareSession; partition: OwnedPartition }>()
+  /** Every record that is acquired and not yet acknowledged, keyed by `placeOf`. */
+  readonly #held = new Map<string, HeldRecord>()
   #arrived: ShareConsumerRecord[] = []
   #failure: unknown
   #changed = Promise.withResolvers<void>()
@@ -123,11 +141,12 @@ export class ShareConsumer {
 
   /** `record` must be an object that `poll` returned. Calls in one event loop turn share a request. Never rejects. */
   acknowledge(record: ShareConsumerRecord, verdict: ShareAcknowledgeAction): Promise<AcknowledgeOutcome> {
-    const held = this.#held.get(record)
-    if (held === undefined) {
+    const place = placeOf(record)
+    const held = this.#held.get(place)
+    if (held?.record !== record) {
       return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
     }
-    if (verdict !== 'renew') this.#held.delete(record)
+    if (verdict !== 'renew') this.#held.delete(place)
     const range = { firstOffset: record.offset, lastOffset: record.offset }
     return held.session.acknowledge(held.partition, range, TYPES[verdict])
   }
@@ -168,10 +187,12 @@ export class ShareConsumer {
     const nodes = new Map<number, [NodeInfo, OwnedPartition[]]>()
     for (const partition of this.#assignment) {
       const node = this.#cluster.leaderOf(partition.topic, partition.partition)?.node
-      if (node === undefined) this.#refresh()
-      else if (this.#fetching.has(node.id) || (this.#notBeforeMs.get(node.id) ?? 0) > nowMs) continue
-      else if (nodes.has(node.id)) nodes.get(node.id)?.[1].push(partition)
-      else nodes.set(node.id, [node, [partition]])
+      if (node === undefined) {
+        this.#options.onRetry?.(new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, fetchContextOf(partition)))
+        this.#refresh()
+      } else if (!this.#fetching.has(node.id) && (this.#notBeforeMs.get(node.id) ?? 0) <= nowMs) {
+        getOrInsert(nodes, node.id, (): [NodeInfo, OwnedPartition[]] => [node, []])[1].push(partition)
+      }
     }
     return this.#isClosed ? [] : [...nodes.values()]
   }
@@ -185,12 +206,8 @@ export class ShareConsumer {
   }
 
   async #fetch([node, partitions]: [NodeInfo, OwnedPartition[]], waitMs: number, recordsMax: number): Promise<void> {
-    const { groupId, exact, fetchBytesMax: bytesMax } = this.#options
-    let session = this.#sessions.get(node.id)
-    if (session === undefined || session.hasEnded) {
-      session = new ClientShareSession(this.#cluster, node, { groupId, memberId: this.memberId })
-      this.#sessions.set(node.id, session)
-    }
+    const { exact, fetchBytesMax: bytesMax } = this.#options
+    const session = this.#sessionWith(node)
     this.#fetching.add(node.id)
     try {
       const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact })
@@ -204,38 +221,73 @@ export class ShareConsumer {
     }
   }
 
+  #sessionWith(node: NodeInfo): ClientShareSession {
+    const known = this.#sessions.get(node.id)
+    if (known?.hasEnded === false) return known
+    const member = { groupId: this.#options.groupId, memberId: this.memberId }
+    const session = new ClientShareSession(this.#cluster, node, member, () => {
+      for (const held of this.#held.values()) {
+        if (held.session === session) this.#lose(held, `the share session with node ${node.id} has ended`)
+      }
+    })
+    this.#sessions.set(node.id, session)
+    return session
+  }
+
   #take(node: NodeInfo, session: ClientShareSession, { partition, response }: ShareSessionFetchResult): void {
     const { errorCode, errorMessage } = response
     if (errorCode !== ErrorCode.NONE) {
       this.#backOff(node)
-      if (isRetriable(errorCode) || errorCode === ErrorCode.FENCED_STATE_EPOCH) return
-      const context = `share fetch of ${partition.topic}-${partition.partition}`
-      this.#failure ??= new KafkaError(errorCode, context, errorMessage)
+      const error = new KafkaError(errorCode, fetchContextOf(partition), errorMessage)
+      if (error.retriable || errorCode === ErrorCode.FENCED_STATE_EPOCH) this.#options.onRetry?.(error)
+      else this.#failure ??= error
       return
     }
-    if (this.#isClosed) return
+    if (this.#isClosed || session.hasEnded) return
     const bytes = response.records ?? new Uint8Array(0)
     const { records, gaps } = extractAcquiredRecords(bytes, response.acquiredRecords)
     for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
+    const lockedMs = this.#cluster.env.clock.monotonicMs()
     for (const one of records) {
       const record = { topic: partition.topic, partition: partition.partition, ...one }
-      this.#held.set(record, { session, partition })
+      const place = placeOf(record)
+      const earlier = this.#held.get(place)
+      if (earlier !== undefined) this.#lose(earlier, 'the record was delivered again')
+      this.#held.set(place, { record, session, partition, lockedMs, isLost: false })
       this.#arrived.push(record)
     }
-    if (records.length > 0) this.#scheduleRenewal(session.lockTimeoutMs)
+    if (records.length > 0) this.#watchLocks(session)
   }
 
-  #scheduleRenewal(lockTimeoutMs: number | undefined): void {
-    if (!this.#options.renewLocks || lockTimeoutMs === undefined) return
-    this.#renewal ??= this.#cluster.env.timers.after(lockTimeoutMs / RENEWALS_PER_LOCK, () => {
+  /** Checks and renews the locks periodically, while any are held. */
+  #watchLocks({ lockTimeoutMs }: ClientShareSession): void {
+    const { renewLocks, onLockLost } = this.#options
+    if (lockTimeoutMs === undefined || this.#isClosed || (!renewLocks && onLockLost === undefined)) return
+    const { clock, timers } = this.#cluster.env
+    this.#renewal ??= timers.after(Math.min(lockTimeoutMs / RENEWALS_PER_LOCK, RENEWAL_INTERVAL_MS_MAX), () => {
       this.#renewal = undefined
-      // A failed renewal is ignored here, because a lost lock shows in the outcome of the record's final acknowledgement.
-      for (const [record, { session }] of this.#held) {
-        if (session.hasEnded) continue
-        void this.acknowledge(record, 'renew')
-        this.#scheduleRenewal(session.lockTimeoutMs)
+      const nowMs = clock.monotonicMs()
+      for (const held of this.#held.values()) {
+        if (nowMs - held.lockedMs >= held.session.lockTimeoutMs!) this.#lose(held, 'its lock has expired')
+        if (held.isLost) continue
+        if (renewLocks) void this.#renew(held, nowMs)
+        this.#watchLocks(held.session)
       }
     })
+  }
+
+  async #renew(held: HeldRecord, nowMs: number): Promise<void> {
+    const outcome = await this.acknowledge(held.record, 'renew')
+    if (outcome.kind === 'confirmed') held.lockedMs = Math.max(held.lockedMs, nowMs)
+    // After a timeout the lock may still be held. If no later renewal is confirmed, it expires.
+    else if (outcome.error !== 'REQUEST_TIMED_OUT') this.#lose(held, outcome.message)
+  }
+
+  /** The record stays in `#held`, so that the broker decides the outcome of its acknowledgement. */
+  #lose(held: HeldRecord, reason: string): void {
+    if (held.isLost || this.#held.get(placeOf(held.record)) !== held) return
+    held.isLost = true
+    this.#options.onLockLost?.(held.record, reason)
   }
 
   #backOff(node: NodeInfo): void {
@@ -253,6 +305,12 @@ export class ShareConsumer {
   /** Stores a non-transient error for the next `poll` to throw. After close, request failures are dropped and other errors are rethrown. */
   #onError(error: unknown): void {
     if (this.#isClosed && !isRequestFailure(error)) throw error
-    if (!this.#isClosed && !isTransient(error)) this.#failure ??= error
+    if (this.#isClosed) return
+    if (isTransient(error)) this.#options.onRetry?.(error)
+    else this.#failure ??= error
   }
+}
+
+function fetchContextOf({ topic, partition }: OwnedPartition): string {
+  return `share fetch of ${topic}-${partition}`
 }

@@ -21,9 +21,9 @@ async function acknowledgeFailingWith(error: Error): Promise<AcknowledgeOutcome>
     env: simulation.host('client').boot(),
     openLane: () => undefined,
     closeLane: () => undefined,
-    connectionTo: async () => ({ request }),
+    connectionTo: async () => ({ request, onClosed: () => undefined }),
   } as unknown as Cluster
-  const session = new ClientShareSession(cluster, {} as NodeInfo, { groupId: 'g', memberId: 'm' })
+  const session = new ClientShareSession(cluster, {} as NodeInfo, { groupId: 'g', memberId: 'm' }, () => undefined)
   await session.fetch([PARTITION], { waitMs: 0, bytesMax: 1, recordsMax: 1, exact: true })
   const outcome = session.acknowledge(PARTITION, { firstOffset: 0, lastOffset: 0 }, AcknowledgeType.ACCEPT)
   await simulation.run({ untilMs: 10 })

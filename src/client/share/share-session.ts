@@ -1,5 +1,6 @@
-// A share consumer's share session with one node (KIP-932). It sends one request at a time, each with the next epoch. After any
-// failure of a whole request the epoch is uncertain, so the session ends and closes its connection; the node then releases its records.
+// A share consumer's share session with one node (KIP-932). Its requests are pipelined on one connection, each with the next epoch.
+// Chronik ends a long poll when the session's next request arrives, so an acknowledgement does not wait for it. After any failure of a
+// whole request the epoch is uncertain, so the session ends and closes its connection; the node then releases its records.
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
@@ -12,7 +13,12 @@ import { ClientError, KafkaError, RequestError, throwIfError } from '../client-e
 import type { Cluster, NodeInfo, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { byTopicId, type OwnedPartition } from '../consumer/server-assigned-member.ts'
-import { type AcknowledgeOutcome, acknowledgeOutcomeOf, PendingAcknowledgements } from './acknowledgements.ts'
+import {
+  type AcknowledgedRange,
+  type AcknowledgeOutcome,
+  acknowledgeOutcomeOf,
+  PendingAcknowledgements,
+} from './acknowledgements.ts'
 
 export interface ShareFetchLimits {
   readonly waitMs: number
@@ -31,6 +37,14 @@ export interface ShareSessionFetchResult {
 
 type Pending = ReadonlyMap<string, PendingAcknowledgements>
 
+interface Member {
+  readonly groupId: string
+  readonly memberId: string
+}
+
+/** Sends one request of the session, synchronously, so that requests leave in the order of their epochs. */
+type SessionRequest<T> = (connection: BrokerConnection, epoch: number) => Promise<T>
+
 const RESPONSE_GRACE_MS = 10_000
 const EPOCH_MAX = 0x7fff_ffff
 const RENEW_SINCE = 2
@@ -41,22 +55,29 @@ const idOf = (topicId: string, partition: number): string => `${topicId} ${parti
 export class ClientShareSession {
   readonly #cluster: Cluster
   readonly #node: NodeInfo
-  readonly #member: { readonly groupId: string; readonly memberId: string }
+  readonly #member: Member
+  readonly #onEnded: () => void
   readonly #lane: ConnectionPoolKey
+  #connection: Promise<BrokerConnection> | undefined
+  /** The epoch of the next request. */
   #epoch: number = ShareSessionEpoch.OPEN
   /** The partitions in the node's side of the session, keyed by `idOf`. */
   #partitions: ReadonlyMap<string, OwnedPartition> = new Map()
   #pending = new Map<string, PendingAcknowledgements>()
-  #last: Promise<unknown> = Promise.resolve()
+  /** The requests in flight that are not long polls. Acknowledgements collect meanwhile, for the next request. */
+  #shortRequests = 0
   #isFlushScheduled = false
+  #isClosing = false
   #hasEnded = false
   /** The acquisition lock timeout, as of the last response. */
   lockTimeoutMs: number | undefined
 
-  constructor(cluster: Cluster, node: NodeInfo, member: { readonly groupId: string; readonly memberId: string }) {
+  /** `onEnded` is called once, when the session ends for any reason. Its locks are then lost. */
+  constructor(cluster: Cluster, node: NodeInfo, member: Member, onEnded: () => void) {
     this.#cluster = cluster
     this.#node = node
     this.#member = member
+    this.#onEnded = onEnded
     this.#lane = cluster.openLane()
   }
 
@@ -64,67 +85,65 @@ export class ClientShareSession {
     return this.#hasEnded
   }
 
-  /** Queues an acknowledgement. It goes with a fetch that starts in this event loop turn, or else in its own request. Never rejects. */
-  acknowledge(
-    partition: OwnedPartition,
-    range: { readonly firstOffset: number; readonly lastOffset: number },
-    type: AcknowledgeType,
-  ): Promise<AcknowledgeOutcome> {
-    if (this.#hasEnded) return Promise.resolve(ENDED)
+  /**
+   * Queues an acknowledgement. It goes with a fetch that starts in this event loop turn or the next, or else in its own request.
+   * Never rejects.
+   */
+  acknowledge(partition: OwnedPartition, range: AcknowledgedRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> {
+    if (this.#hasEnded || this.#isClosing) return Promise.resolve(ENDED)
     assert(this.#epoch !== ShareSessionEpoch.OPEN, 'an acknowledgement before the first fetch')
     const id = idOf(partition.topicId, partition.partition)
     const pending = getOrInsert(this.#pending, id, () => new PendingAcknowledgements(partition))
-    if (!this.#isFlushScheduled) {
-      this.#isFlushScheduled = true
-      this.#cluster.env.timers.soon(() => {
-        this.#isFlushScheduled = false
-        this.#inTurn(() => this.#flush()).catch((error: unknown) => {
-          // A request failure can be ignored, because `#send` has reported it in each acknowledgement's outcome.
-          if (!isRequestFailure(error)) throw error
-        })
-      })
-    }
+    this.#scheduleFlush()
     const message = 'another delivery of the record is being acknowledged'
-    return pending.add(range, type) ?? Promise.resolve({ kind: 'refused', message })
+    const added = pending.add(range, type) ?? Promise.resolve<AcknowledgeOutcome>({ kind: 'refused', message })
+    return added.then((outcome) => {
+      // One lost lock makes the broker refuse all acknowledgements of its partition, so repeat each of them alone.
+      if (outcome.kind !== 'refused' || outcome.error !== 'INVALID_RECORD_STATE' || pending.size === 1) return outcome
+      const alone = new PendingAcknowledgements(partition)
+      const repeated = alone.add(range, type)!
+      this.#sendInBackground(new Map([[id, alone]]))
+      return repeated
+    })
   }
 
-  /** `partitions` is the full set to fetch from this node from now on. Throws KafkaError, RequestError, ClientError. */
+  /**
+   * `partitions` is the full set to fetch from this node from now on. Only one fetch may be in progress. Throws KafkaError,
+   * RequestError, ClientError.
+   */
   fetch(partitions: readonly OwnedPartition[], limits: ShareFetchLimits): Promise<ShareSessionFetchResult[]> {
     const wanted = new Map(partitions.map((one) => [idOf(one.topicId, one.partition), one]))
-    return this.#inTurn(async () => {
-      // Send pending acknowledgements separately if the ShareFetch cannot carry them. Naming an unwanted partition would add it to
-      // the session, and a ShareFetch with a lock renewal returns no records.
-      const canCarry = [...this.#pending].every(([id, one]) => wanted.has(id) && !one.hasRenewal)
-      if (!canCarry) await this.#flush()
-      const carried: Pending = canCarry ? this.#takePending() : new Map()
-      return this.#send(carried, (connection) => this.#fetch(connection, wanted, carried, limits))
-    })
+    // Send pending acknowledgements separately if the ShareFetch cannot carry them. Naming an unwanted partition would add it to
+    // the session, and a ShareFetch with a lock renewal returns no records.
+    const canCarry = [...this.#pending].every(([id, one]) => wanted.has(id) && !one.hasRenewal)
+    if (!canCarry) this.#sendInBackground(this.#takePending())
+    const carried = this.#takePending()
+    // A long poll would delay the outcome of the acknowledgements that it carries.
+    const waitMs = carried.size > 0 ? 0 : limits.waitMs
+    const request: SessionRequest<ShareSessionFetchResult[]> = (connection, epoch) =>
+      this.#fetch(connection, epoch, wanted, carried, { ...limits, waitMs })
+    return this.#send(carried, request, waitMs > 0)
   }
 
   /** Sends the remaining acknowledgements and closes the session, so that the node releases all other records. Throws like `fetch`. */
   async close(): Promise<void> {
     try {
-      await this.#inTurn(async () => {
-        if (this.#hasEnded || this.#epoch === ShareSessionEpoch.OPEN) return
-        await this.#flush()
-        const none: Pending = new Map()
-        await this.#send(none, (to) => this.#acknowledge(to, none, ShareSessionEpoch.CLOSE))
-      })
+      if (this.#hasEnded || this.#epoch === ShareSessionEpoch.OPEN) return
+      this.#isClosing = true
+      this.#sendInBackground(this.#takePending())
+      const none: Pending = new Map()
+      await this.#send(none, (to) => this.#acknowledge(to, ShareSessionEpoch.CLOSE, none))
     } finally {
       this.end()
     }
   }
 
   end(): void {
+    if (this.#hasEnded) return
     this.#hasEnded = true
     for (const pending of this.#takePending().values()) pending.settle(ENDED)
     this.#cluster.closeLane(this.#lane)
-  }
-
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(run, run)
-    this.#last = result
-    return result
+    this.#onEnded()
   }
 
   #takePending(): Pending {
@@ -133,31 +152,58 @@ export class ClientShareSession {
     return pending
   }
 
-  async #flush(): Promise<void> {
-    if (this.#pending.size === 0) return
-    const pending = this.#takePending()
-    await this.#send(pending, (connection) => this.#acknowledge(connection, pending, this.#epoch))
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#shortRequests > 0) return
+    this.#isFlushScheduled = true
+    const { timers } = this.#cluster.env
+    const flush = (): void => {
+      this.#isFlushScheduled = false
+      if (this.#shortRequests === 0) this.#sendInBackground(this.#takePending())
+    }
+    // Two turns, because a worker waits one turn for more handlers to finish before it fetches.
+    timers.soon(() => timers.soon(flush))
+  }
+
+  #sendInBackground(pending: Pending): void {
+    if (pending.size === 0) return
+    this.#send(pending, (connection, epoch) => this.#acknowledge(connection, epoch, pending)).catch(
+      (error: unknown) => {
+        // A request failure can be ignored, because `#send` has reported it in each acknowledgement's outcome.
+        if (!isRequestFailure(error)) throw error
+      },
+    )
   }
 
   /** Runs `request`. Any acknowledgement in `pending` that gets no result from the response is then completed as refused or unknown. */
-  async #send<T>(pending: Pending, request: (connection: BrokerConnection) => Promise<T>): Promise<T> {
+  async #send<T>(pending: Pending, request: SessionRequest<T>, isLongPoll = false): Promise<T> {
     let outcome: AcknowledgeOutcome = { kind: 'unknown', message: 'missing from the response' }
+    if (!isLongPoll) this.#shortRequests++
     try {
-      if (this.#hasEnded) throw new RequestError('not-sent', 'the share session has ended')
-      const result = await request(await this.#cluster.connectionTo(this.#node, this.#lane))
-      this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
-      return result
+      const connection = this.#hasEnded ? undefined : await (this.#connection ??= this.#connect())
+      if (connection === undefined || this.#hasEnded) throw new RequestError('not-sent', 'the share session has ended')
+      const epoch = this.#epoch
+      this.#epoch = epoch === EPOCH_MAX ? 1 : epoch + 1
+      return await request(connection, epoch)
     } catch (error) {
       outcome = outcomeOfFailure(error)
       this.end()
       throw error
     } finally {
       for (const one of pending.values()) one.settle(outcome)
+      if (!isLongPoll) this.#shortRequests--
+      if (this.#pending.size > 0) this.#scheduleFlush()
     }
+  }
+
+  async #connect(): Promise<BrokerConnection> {
+    const connection = await this.#cluster.connectionTo(this.#node, this.#lane)
+    connection.onClosed(() => this.end())
+    return connection
   }
 
   async #fetch(
     connection: BrokerConnection,
+    epoch: number,
     wanted: ReadonlyMap<string, OwnedPartition>,
     pending: Pending,
     limits: ShareFetchLimits,
@@ -169,7 +215,7 @@ export class ClientShareSession {
       shareFetch,
       () => ({
         ...this.#member,
-        shareSessionEpoch: this.#epoch,
+        shareSessionEpoch: epoch,
         maxWaitMs: limits.waitMs,
         minBytes: 1,
         maxBytes: limits.bytesMax,
@@ -198,7 +244,7 @@ export class ClientShareSession {
     )
   }
 
-  async #acknowledge(connection: BrokerConnection, pending: Pending, epoch: number): Promise<void> {
+  async #acknowledge(connection: BrokerConnection, epoch: number, pending: Pending): Promise<void> {
     const all = [...pending.values()]
     const isRenewAck = all.some(({ hasRenewal }) => hasRenewal)
     if (isRenewAck && (connection.versionOf(shareAcknowledge) ?? 0) < RENEW_SINCE) {
