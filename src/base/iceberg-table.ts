@@ -24,6 +24,9 @@ export const ICEBERG_METADATA_BYTES_MAX = 16 * 1024 * 1024
 /** The built-in catalog serves a metadata file only if the table's location appears within this many bytes from its start. */
 export const ICEBERG_METADATA_HEAD_BYTES = 4096
 
+/** The kind of problem of a restored or promoted topic whose earlier table an operator has neither taken over nor given up. */
+export const ICEBERG_EARLIER_TABLE = 'earlier-table'
+
 export const ICEBERG_STATES = ['running', 'waiting', 'blocked', 'stopped', 'off', 'topic-deleted'] as const
 
 export interface IcebergTableRecord {
@@ -140,6 +143,27 @@ export const isWriterLive = (lease: IcebergWriterLease | undefined, nowMs: numbe
 /** The URL of the table's folder. */
 export const icebergLocationOf = ({ warehouse, folder }: Pick<IcebergTableRecord, 'warehouse' | 'folder'>): string =>
   `${warehouse}/${folder}`
+
+/** An object name can't begin with a dot, and `lease` holds the markers of the warehouse lease. */
+export const icebergTopicFolderOf = (topic: string): string =>
+  topic.startsWith('.') || topic === 'lease' ? `_${topic}` : topic
+
+/**
+ * The folder of a new table. The topic's name is there for people and bucket policies, and the table's id makes it unique. `originId`
+ * is the id of the topic that this one was restored or copied from.
+ */
+export function icebergFolderOf(ids: {
+  readonly clusterId: string
+  readonly topic: string
+  readonly tableId: string
+  readonly originId?: string | undefined
+}): string {
+  const origin = ids.originId === undefined ? '' : `.from.${ids.originId}`
+  return `${ids.clusterId}/${icebergTopicFolderOf(ids.topic)}/${ids.tableId}${origin}`
+}
+
+export const icebergOriginOf = ({ folder }: Pick<IcebergTableRecord, 'folder'>): string | undefined =>
+  /\.from\.([\w-]+)$/.exec(folder)?.[1]
 
 export const isIcebergMetadataName = (name: string): boolean => /^metadata\/\w[\w.-]{0,200}\.metadata\.json$/.test(name)
 

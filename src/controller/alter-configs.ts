@@ -12,6 +12,7 @@ import {
   validateTopicConfigs,
 } from '../base/config/validate.ts'
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
+import { ICEBERG_TABLES_MAX } from '../base/iceberg-table.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { isLinked, isDestinationOwnedConfig, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
 import { json } from '../protocol/json.ts'
@@ -29,6 +30,7 @@ import { configEntryJson } from './create-topics.ts'
 import { deadLetterNameProblem, checkConfiguredGroupLimit, checkConfigurableGroupId } from './group-config-rules.ts'
 import { type BatchCommandContext, defineBatchCommand } from './batch-command.ts'
 import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
+import { restoredTableRecords } from './iceberg/successor-tables.ts'
 import { whyTopicConfigIsImmutable } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
@@ -163,6 +165,7 @@ function decideEach<R extends NamedResource>(
   wantedOf: (resource: R, target: Resource) => Wanted | CommandResult,
 ): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   const changes: MetadataRecord[] = []
+  let newTables = 0
   let configuredGroups = state.groupConfigs.size
   const decideOne = (resource: R): CommandResult => {
     const { configs } = resource
@@ -185,6 +188,12 @@ function decideEach<R extends NamedResource>(
     }
     for (const [name, value] of wanted) {
       if ((target.current.get(name) ?? null) !== value) changes.push(target.record(name, value))
+    }
+    const topic = resource.resourceType === ResourceType.topic ? state.topics.get(resource.resourceName) : undefined
+    if (topic !== undefined && state.icebergTables.size + newTables < ICEBERG_TABLES_MAX) {
+      const tables = restoredTableRecords(state, topic, wanted, context)
+      newTables += tables.length
+      changes.push(...tables)
     }
     return COMMAND_OK
   }

@@ -32,6 +32,7 @@ export type AuditAction =
   | 'link.update'
   | 'link.promote'
   | 'iceberg.drop'
+  | 'iceberg.takeover'
   | 'cluster.balance'
   | 'cluster.scrub'
   | 'feature.upgrade'

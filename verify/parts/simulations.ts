@@ -113,6 +113,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(45, sim('--mode iceberg --bugs')), slot(40, node('verify/sim/features/iceberg/cases.ts'))],
   },
   {
+    name: 'iceberg-takeover',
+    what: 'an Iceberg table that failed-over clusters take over in the simulation: old writers stop, and no record is skipped or repeated',
+    seeds: { gate: 6, soak: 200 },
+    budgetSeconds: 20,
+    fixed: [slot(25, sim('--mode iceberg-takeover --bugs'))],
+  },
+  {
     name: 'sick',
     what: 'nodes that hang, crawl or flap in the simulation: they are demoted, and clients are served meanwhile',
     // Twelve consecutive seeds run every scenario.

@@ -4,7 +4,7 @@ import { Prng } from '../../src/env/sim/prng.ts'
 import { shuffled } from './faults/cluster-faults.ts'
 import { backup } from './features/backup/feature.ts'
 import { consumers } from './features/consumers/feature.ts'
-import { iceberg } from './features/iceberg/feature.ts'
+import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
@@ -33,6 +33,7 @@ export const FEATURES: readonly Feature[] = [
   operators,
   backup,
   iceberg,
+  icebergTakeover,
   link,
   replication,
   tiering,
@@ -95,6 +96,7 @@ export const PROFILES = {
   shards: { faults: 'own', features: [shards] },
   scrub: { faults: 'own', features: [scrub] },
   iceberg: { faults: 'own', features: [iceberg] },
+  'iceberg-takeover': { faults: 'own', features: [icebergTakeover] },
   sick: { faults: 'short', features: [sick] },
   scale: { faults: 'short', features: [scale] },
   combined: {

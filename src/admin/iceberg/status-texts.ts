@@ -1,6 +1,12 @@
 // What a node adds to a table's status from the cluster's metadata, which its writers do not know or cannot report.
 
-import type { IcebergOffset, IcebergProblem, IcebergReport, IcebergTableState } from '../../base/iceberg-table.ts'
+import {
+  type IcebergOffset,
+  icebergOriginOf,
+  type IcebergProblem,
+  type IcebergReport,
+  type IcebergTableState,
+} from '../../base/iceberg-table.ts'
 
 export type StatusText = Omit<IcebergProblem, 'isStopped'>
 
@@ -11,8 +17,13 @@ const isBound = (table: IcebergTableState | undefined): table is IcebergTableSta
   table !== undefined && table.committedAtMs >= 0
 
 export function noWriterProblem(table: IcebergTableState | undefined): StatusText {
+  const isRestored = table !== undefined && table.committedAtMs < 0 && icebergOriginOf(table) !== undefined
+  const takeover = isRestored
+    ? `; to continue the old cluster's table, run "chronik iceberg takeover ${table.topic}"`
+    : ''
   const option = isBound(table) && table.catalog !== null ? ` --catalog ${table.catalog}` : ''
-  return { kind: 'no-writer', message: 'no writer is running', remedy: `start one with "chronik iceberg run${option}"` }
+  const remedy = `start one with "chronik iceberg run${option}"${takeover}`
+  return { kind: 'no-writer', message: 'no writer is running', remedy }
 }
 
 export function unclaimedProblem(topic: string, table: IcebergTableState | undefined): StatusText {
@@ -47,15 +58,20 @@ export function reportedProblem(table: IcebergTableState, configured: string | u
 export const reportedWarnings = ({ warnings }: IcebergReport, { isNote }: { readonly isNote: boolean }): StatusText[] =>
   warnings.filter((one) => one.isNote === isNote).map(({ kind, message, remedy }) => ({ kind, message, remedy }))
 
-export function lateStartNote(starts: readonly IcebergOffset[], isCreated: boolean): StatusText {
+export function lateStartNote(starts: readonly IcebergOffset[], table: IcebergTableState | undefined): StatusText {
+  const origin = table && icebergOriginOf(table)
+  const isCreated = isBound(table)
   return {
     kind: 'late-start',
     message:
       `the table ${isCreated ? 'begins' : 'will begin'} at ${offsetsText(starts)}, ` +
       'because the earlier records were deleted before a writer created it',
     remedy:
-      'This is expected if they were deleted before chronik.iceberg.mode was turned on. Otherwise the table has missed them: ' +
-      'start a writer as soon as you turn the mode on.',
+      origin === undefined
+        ? 'This is expected if they were deleted before chronik.iceberg.mode was turned on. Otherwise the table has missed them: ' +
+          'start a writer as soon as you turn the mode on.'
+        : `The topic was restored or promoted, so the old cluster's table may have them. To continue that one, see ` +
+          '"After a restore or failover" in docs/operations/iceberg.md.',
   }
 }
 

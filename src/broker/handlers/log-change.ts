@@ -32,6 +32,7 @@ const CHANGES = {
   linkedTopicsCreated: ['topic.create', 'linked topics created', 'topics'],
   linkedTopicsUpdated: ['link.update', 'partitions and configs of linked topics copied', 'topics'],
   linkedTopicsPromoted: ['link.promote', 'linked topics promoted', 'topics'],
+  icebergTablesTakenOver: ['iceberg.takeover', 'Iceberg tables taken over', 'tables'],
   icebergTablesDropped: ['iceberg.drop', 'Iceberg tables dropped', 'tables'],
   featuresUpdated: ['feature.upgrade', 'features changed', 'features'],
 } as const satisfies Record<string, readonly [AuditAction, message: string, list: string]>

@@ -1,5 +1,6 @@
 // What `chronik restore` prints: its plan, its warnings and its summary.
 
+import { ICEBERG_MODE_CONFIG } from '../../base/config/iceberg-configs.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { TopicToRestore } from '../../restore/chosen-topics.ts'
 import type { TransactionAbortedByRestore } from '../../restore/finish-topic.ts'
@@ -28,6 +29,7 @@ export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): 
       ? ['transactions that are open at the end of the backup will be aborted, and listed']
       : []),
     ...[...plan.leftOut, ...leftOut].map((what) => `left out: ${what}`),
+    ...tableLines(plan),
     ...accessLines(plan),
     ...warningLines(plan),
   ])
@@ -72,10 +74,22 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `retention and limits are set as topic configs, because this cluster's defaults differ, for ${namesOf(pinned.map(nameOf))}`,
         ]),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
+    ...tableLines(plan),
     ...accessLines(plan),
     ...warningLines({ ...plan, skipped: restored.skipped }),
     ...abortedTransactionLines(restored.aborted),
   ])
+}
+
+function tableLines({ missing, begun }: RestorePlan): string[] {
+  const names = [...begun, ...missing]
+    .filter(({ name, formerName, configs }) => name === formerName && (configs[ICEBERG_MODE_CONFIG] ?? 'off') !== 'off')
+    .map(nameOf)
+  if (names.length === 0) return []
+  return [
+    `the Iceberg tables of ${namesOf(names)} stay with the old cluster: if this one replaces it, continue them with ` +
+      '"chronik iceberg takeover --all" after the restore, best before producers start',
+  ]
 }
 
 /** Names what stays removed, and what is added to a cluster that is in use, because an earlier version may have restored it before. */

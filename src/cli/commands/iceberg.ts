@@ -1,4 +1,4 @@
-// `chronik iceberg`: writes topics to Apache Iceberg tables, and inspects, verifies, rewrites and drops those tables.
+// `chronik iceberg`: writes topics to Apache Iceberg tables, and inspects, verifies, rewrites, takes over and drops those tables.
 
 import { Command, Option } from 'commander'
 import { addStoreConfigOptions } from '../backup/backup-store.ts'
@@ -12,6 +12,7 @@ import type { IcebergRewriteOptions } from '../iceberg/rewrite.ts'
 import type { IcebergRunOptions } from '../iceberg/run.ts'
 import { icebergStatusAction, type IcebergStatusOptions } from '../iceberg/status.ts'
 import type { TableAccessOptions } from '../iceberg/table-access.ts'
+import type { IcebergTakeoverOptions } from '../iceberg/takeover.ts'
 import { addRecordSchemaOptions } from '../schema/schema-options.ts'
 
 const helpEnd = `
@@ -44,6 +45,15 @@ Erased rows stay in older snapshots and their files until those expire, or until
 Examples:
   chronik iceberg rewrite orders
   chronik iceberg rewrite customers --erase-key 4711 --purge`
+
+const takeoverHelp = `
+Run it after a restore, promotion or failover, with the writer's options, and best before producers start. It compares the table with
+the topic, shows the result, fences the old cluster's writers, and turns chronik.iceberg.mode on. Rows of transactions that this cluster
+has aborted are removed. It can be repeated after an interruption. Never run it in a test beside the cluster that writes the table.
+
+Examples:
+  chronik iceberg takeover --all --dry-run
+  chronik iceberg takeover orders --lost-rows remove`
 
 const dropHelp = `
 The files stay in the warehouse. If the topic's chronik.iceberg.mode is still on, the writer starts a new table from the start of the
@@ -108,6 +118,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .action(async (topic: string, given: IcebergRewriteOptions, running: Command) =>
       (await import('../iceberg/rewrite.ts')).icebergRewriteAction(world(), topic, given, running),
     )
+  addTakeover(workingOnTables('takeover'), world)
   addAdminConnectionOptions(iceberg.command('drop'))
     .description('Removes a table from the catalog, and keeps its files.')
     .argument('<topic>', 'the topic, or the name that "chronik iceberg status" shows for the table of a deleted topic')
@@ -124,4 +135,27 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
       (await import('../iceberg/claim.ts')).icebergClaimAction(world(), given, running),
     )
   return iceberg
+}
+
+function addTakeover(takeover: Command, world: () => IcebergCliContext): void {
+  takeover
+    .description('Makes restored or promoted topics continue the tables of their old cluster.')
+    .argument('[topic...]', 'the topics')
+    .option('--all', 'all topics whose tables wait for a takeover')
+    .option(
+      '--from <table>',
+      "the table's location, or the id of its cluster, if the topic's origin does not decide it",
+    )
+    .addOption(
+      new Option(
+        '--lost-rows <what>',
+        'for rows whose records the topic has lost: keep them with a negative partition (default without transactions), or remove them',
+      ).choices(['keep', 'remove']),
+    )
+    .option('--dry-run', 'only show what would change')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .addHelpText('after', takeoverHelp)
+    .action(async (topics: string[], given: IcebergTakeoverOptions, running: Command) =>
+      (await import('../iceberg/takeover.ts')).icebergTakeoverAction(world(), topics, given, running),
+    )
 }

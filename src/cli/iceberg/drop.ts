@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
+import { ICEBERG_EARLIER_TABLE } from '../../base/iceberg-table.ts'
 import { AdminClient, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'
@@ -53,12 +54,19 @@ function selectTable(tables: readonly TableStatus[], name: string): TableStatus 
 }
 
 function consequencesOf(
-  { topic, catalog, location, metadataLocation, mode, state }: TableStatus,
+  { topic, catalog, location, metadataLocation, mode, state, problem }: TableStatus,
   warehouse: string | null,
 ): string[] {
+  if (problem?.kind === ICEBERG_EARLIER_TABLE) {
+    return [`The earlier table stays as it is. The writer starts a new one, with only the records that ${topic} has.`]
+  }
+  if (problem?.kind === 'taken-over' || problem?.kind === 'other-cluster') {
+    return ['Another cluster writes the table, so delete neither its files nor its entry in a catalog.']
+  }
   const files =
     catalog === null
-      ? `The files stay in ${location}, and Chronik no longer maintains them: delete them yourself when nobody needs them.`
+      ? `The files stay in ${location}, and Chronik no longer maintains them: ` +
+        'delete them yourself when nobody needs them, unless another cluster has taken the table over.'
       : `The table and its files stay in the catalog ${catalog}: drop or rename it there too.`
   const isOn = mode !== 'off' && state !== 'topic-deleted'
   const isElsewhere = catalog === null && warehouse !== null && location?.startsWith(`${warehouse}/`) === false

@@ -73,6 +73,9 @@ export async function icebergRewriteAction(
           cause: error,
         })
       }
+      if (error instanceof IcebergTableError && error.code === 'taken-over') {
+        throw new Failure(`cannot rewrite ${target.name}: ${error.message}; run the command there`, { cause: error })
+      }
       if (!EXPECTED_ERRORS.some((type) => error instanceof type)) throw error
       throw new Failure(`cannot rewrite ${target.name}: ${(error as Error).message}\n${RESUME}`, { cause: error })
     } finally {

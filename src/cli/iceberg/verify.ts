@@ -70,6 +70,7 @@ function textOf(findings: Findings, snapshotId: string | null): string {
     ],
     [notCompared.expired, 'row', 'whose records the topic has deleted'],
     [notCompared.compacted, 'row', 'whose records compaction has removed'],
+    [notCompared.lost, 'row', 'whose records the topic had lost when it took the table over'],
     [notCompared.dropped, 'record', 'whose rows chronik.iceberg.retention.ms has dropped'],
     [notCompared.erased, 'record', 'whose rows "chronik iceberg rewrite" has erased'],
     [notCompared.gaps, 'offset', 'in gaps: the topic deleted them before a writer read them'],

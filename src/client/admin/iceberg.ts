@@ -132,6 +132,17 @@ export async function commitIcebergTable(
   }
 }
 
+/** Replaces the topic's table by one that is in the warehouse. Returns false if it has a table with a commit other than `replaces`. */
+export function adoptIcebergTable(
+  cluster: Cluster,
+  adoption: Pick<IcebergTableState, 'topicId' | 'tableId' | 'folder' | 'metadata'> & {
+    readonly replaces: string | null
+    readonly offsets: readonly IcebergOffset[]
+  },
+): Promise<boolean> {
+  return alter(cluster, { action: IcebergAction.takeOver, ...adoption, adoptedFolder: adoption.folder })
+}
+
 /** Copies the offsets of a table in an external catalog, for the retention hold and the lag. Returns false if the claim is fenced. */
 export function recordIcebergOffsets(
   cluster: Cluster,

@@ -26,16 +26,3 @@ export function icebergConfigProblem(
 /** Whether a writer should copy the topic. The log of a topic that is being restored may still be discarded. */
 export const isReadyForIceberg = ({ configs }: Pick<TopicImage, 'configs'>): boolean =>
   icebergModeOf(configs) !== 'off' && configs.get('chronik.restoring')?.trim().toLowerCase() !== 'true'
-
-/**
- * The folder of a new table. The topic's name is there for people and bucket policies, and the table's id makes it unique. An object
- * name can't begin with a dot, and `lease` holds the markers of the warehouse lease.
- */
-export function icebergFolderOf(ids: {
-  readonly clusterId: string
-  readonly topic: string
-  readonly tableId: string
-}): string {
-  const word = ids.topic.startsWith('.') || ids.topic === 'lease' ? `_${ids.topic}` : ids.topic
-  return `${ids.clusterId}/${word}/${ids.tableId}`
-}

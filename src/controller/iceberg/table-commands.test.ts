@@ -3,14 +3,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
-import { EMPTY_ICEBERG_REPORT, ICEBERG_WRITERS_MAX, icebergLocationOf } from '../../base/iceberg-table.ts'
+import {
+  EMPTY_ICEBERG_REPORT,
+  ICEBERG_WRITERS_MAX,
+  icebergFolderOf,
+  icebergLocationOf,
+} from '../../base/iceberg-table.ts'
 import { isObjectName } from '../../base/object-name.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { type CommandResult, ResourceType } from '../commands.ts'
 import { UpgradeType } from '../levels.ts'
 import { metadataImageForBackup } from '../metadata/backup-image.ts'
 import { openController } from '../testing/controller-double.ts'
-import { icebergFolderOf } from './iceberg-rules.ts'
 
 const LEASE_MS = 30_000
 const MODE = 'chronik.iceberg.mode'
@@ -160,4 +164,21 @@ test('a table outlives its mode and its topic, but is not written then, and is n
   assert.deepEqual([await commit({}), table().topic], ['FENCED_STATE_EPOCH', 'orders'])
   const { icebergTables, icebergWriters } = metadataImageForBackup(controller.image)
   assert.deepEqual([icebergTables.size, icebergWriters.size], [0, 0])
+})
+
+test("a takeover replaces only the table that it names, and only by one of the topic's name", async () => {
+  const { renew, claim, table, ids, commit } = await open({ level: FeatureLevel.ICEBERG_WARNINGS })
+  await renew('a')
+  await claim('a', 1)
+  await commit({})
+  const before = ids()
+  const adoption = { tableId: 'A'.repeat(21) + 'g', generation: 0, replaces: before.tableId, folder: 'old/orders/t' }
+  for (const folder of ['old/secrets/t', 'old/orders/..', 'old/orders/t/u', '']) {
+    assert.equal(await commit({ ...adoption, folder }), 'INVALID_REQUEST', folder)
+  }
+  assert.equal(await commit({ ...adoption, replaces: null }), 'FENCED_STATE_EPOCH')
+  const offsets = [{ partition: 1, offset: 7 }]
+  assert.deepEqual([await commit({ ...adoption, offsets }), await commit({ ...adoption, offsets })], ['NONE', 'NONE'])
+  assert.deepEqual([icebergLocationOf(table()), table().offsets.get(1)], ['file:///lake/old/orders/t', 7])
+  assert.equal(await commit({ replaces: file(1), metadata: file(2) }, before), 'FENCED_STATE_EPOCH')
 })

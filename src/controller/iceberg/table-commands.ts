@@ -15,17 +15,21 @@ import {
   type IcebergReport,
   type IcebergTableRecord,
   type IcebergTableState,
+  icebergTopicFolderOf,
   isIcebergMetadataName,
   isLateStart,
   isWriterLive,
 } from '../../base/iceberg-table.ts'
+import { isObjectName } from '../../base/object-name.ts'
+import { isLinked } from '../../base/topic-link.ts'
 import { json } from '../../protocol/json.ts'
 import type { CommandContext } from '../commands.ts'
 import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 import { changed, defineIcebergCommand, type IcebergDecision, refused } from './iceberg-command.ts'
 import { icebergReport, splitIntoTableRecords } from './iceberg-records.ts'
-import { icebergFolderOf, isReadyForIceberg, WAREHOUSE_NEEDED } from './iceberg-rules.ts'
+import { isReadyForIceberg, WAREHOUSE_NEEDED } from './iceberg-rules.ts'
+import { newTableRecord, promotedOriginOf } from './successor-tables.ts'
 
 const optionalText = json.nullable(json.string)
 const TABLE = { topicId: json.string, tableId: json.string }
@@ -43,6 +47,8 @@ const commitJson = json.object({
   /** Null with an external catalog, which has made the commit already. */
   metadata: optionalText,
   offsets: json.array(json.object({ partition: json.integer, offset: json.integer })),
+  /** Only in a takeover. An older controller ignores it, and refuses the commit, because it does not know the table. */
+  folder: json.optional(json.string),
 })
 const reportJson = json.object({
   problem: json.nullable(
@@ -59,6 +65,11 @@ const reportJson = json.object({
 })
 
 const FENCED = refused('FENCED_STATE_EPOCH', 'Another writer has the table, or the table or its topic is gone.')
+const NO_WAREHOUSE = refused('INVALID_CONFIG', `An Iceberg table ${WAREHOUSE_NEEDED}.`)
+const TOO_MANY = refused(
+  'POLICY_VIOLATION',
+  `A cluster has at most ${ICEBERG_TABLES_MAX} Iceberg tables: remove those of deleted topics with "chronik iceberg drop".`,
+)
 
 const hasWarningsLevel = (state: MetadataState): boolean => activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
 
@@ -67,9 +78,10 @@ export const icebergTableCommands = {
   claimIcebergTable: defineIcebergCommand(claimJson, decideClaim),
 
   /** Returns INVALID_UPDATE_VERSION if the current metadata is not the one named in `replaces`. */
-  commitIcebergTable: defineIcebergCommand(commitJson, (state, commit, context) =>
-    (commit.generation === ICEBERG_UNCLAIMED ? decideRewrite : decideCommit)(state, commit, context),
-  ),
+  commitIcebergTable: defineIcebergCommand(commitJson, (state, commit, context) => {
+    if (commit.folder !== undefined) return decideAdoption(state, commit, context)
+    return (commit.generation === ICEBERG_UNCLAIMED ? decideRewrite : decideCommit)(state, commit, context)
+  }),
 
   reportIcebergTable: defineIcebergCommand(json.object({ ...CLAIM, report: reportJson }), (state, asked) => {
     const table = claimedTable(state, asked)
@@ -136,24 +148,53 @@ function decideClaim(
 const isCatalogUrl = (text: string): boolean =>
   text.length <= ICEBERG_TEXT_LENGTH_MAX && /^https?:\/\/[^\s\p{Cc}@?#/]+(\/[^\s\p{Cc}?#]*)?$/u.test(text)
 
-/** The controller chooses the location, so that a writer cannot point the catalog at other objects. */
 function create(
   state: MetadataState,
-  { id: topicId, name: topic }: TopicImage,
+  topic: TopicImage,
   claim: Pick<IcebergTableRecord, 'writerId' | 'generation' | 'catalog'>,
-  { broker, newId, nowMs }: CommandContext,
+  context: CommandContext,
 ): IcebergDecision {
-  const warehouse = warehouseUrlOf(broker['chronik.iceberg.warehouse'])
-  if (warehouse === undefined) return refused('INVALID_CONFIG', `An Iceberg table ${WAREHOUSE_NEEDED}.`)
-  if (state.icebergTables.size >= ICEBERG_TABLES_MAX) {
-    const remedy = 'remove those of deleted topics with "chronik iceberg drop"'
-    return refused('POLICY_VIOLATION', `A cluster has at most ${ICEBERG_TABLES_MAX} Iceberg tables: ${remedy}.`)
-  }
-  const tableId = newId()
-  const folder = icebergFolderOf({ clusterId: state.clusterId, topic, tableId })
-  const times = { createdAtMs: Math.floor(nowMs), committedAtMs: -1 }
-  return stored({ ...claim, ...times, tableId, topicId, topic, warehouse, folder, metadata: null })
+  const warehouse = warehouseUrlOf(context.broker['chronik.iceberg.warehouse'])
+  if (warehouse === undefined) return NO_WAREHOUSE
+  if (state.icebergTables.size >= ICEBERG_TABLES_MAX) return TOO_MANY
+  const originId = promotedOriginOf(state, topic)
+  return stored({ ...newTableRecord(state, topic, { warehouse, originId }, context), ...claim })
 }
+
+/** Gives the topic a table that is in the warehouse, in place of the one with the id in `replaces`, or of one without a commit. */
+function decideAdoption(
+  state: MetadataState,
+  { topicId, tableId, replaces, metadata, offsets, folder = '' }: json.Infer<typeof commitJson>,
+  { broker, nowMs }: CommandContext,
+): IcebergDecision {
+  const [topic, before] = [state.topicsById.get(topicId), state.icebergTables.get(topicId)]
+  const warehouse = warehouseUrlOf(broker['chronik.iceberg.warehouse'])
+  if (warehouse === undefined) return NO_WAREHOUSE
+  if (before?.tableId === tableId && before.folder === folder) return changed([])
+  if (topic === undefined || !hasWarningsLevel(state) || isLinked(state.links.get(topicId))) return FENCED
+  if (before !== undefined && before.committedAtMs >= 0 && before.tableId !== replaces) return FENCED
+  // ACLs go by the topic's name, so the catalog must not be pointed at the table of another name.
+  const words = folder.split('/')
+  const isOfTopic = isObjectName(folder) && words.length === 3 && words[1] === icebergTopicFolderOf(topic.name)
+  if (!isOfTopic || metadata === null || !isIcebergMetadataName(metadata) || !areOffsetsOf(topic, offsets)) {
+    return refused('INVALID_REQUEST', `A takeover names a table of '${topic.name}', its metadata and its offsets.`)
+  }
+  // The topic may have been deleted, and then restored into the same cluster.
+  const replaced = [...state.icebergTables.values()].filter(
+    (one) => one === before || (one.folder === folder && one.warehouse === warehouse),
+  )
+  if ([...state.icebergTables.values()].some((one) => one.tableId === tableId)) return FENCED
+  if (state.icebergTables.size - replaced.length >= ICEBERG_TABLES_MAX) return TOO_MANY
+  const atMs = Math.floor(nowMs)
+  const unclaimed = { catalog: null, generation: 0, writerId: null, createdAtMs: atMs, committedAtMs: atMs }
+  const table = { ...unclaimed, tableId, topicId, topic: topic.name, warehouse, folder, metadata }
+  const drops = replaced.map((one) => ({ type: 'icebergTableDropped', topicId: one.topicId }) as const)
+  return changed([...drops, ...stored(table, offsets).changes])
+}
+
+const areOffsetsOf = ({ partitions: { length } }: TopicImage, offsets: readonly IcebergOffset[]): boolean =>
+  new Set(offsets.map(({ partition }) => partition)).size === offsets.length &&
+  offsets.every(({ partition, offset }) => partition >= 0 && partition < length && offset >= 0)
 
 function decideCommit(
   state: MetadataState,
@@ -169,11 +210,7 @@ function decideCommit(
       'A table of the built-in catalog, and no other, names metadata/NAME.metadata.json.',
     )
   }
-  const { length } = state.topicsById.get(table.topicId)!.partitions
-  if (
-    new Set(offsets.map(({ partition }) => partition)).size !== offsets.length ||
-    offsets.some(({ partition, offset }) => partition < 0 || partition >= length || offset < 0)
-  ) {
+  if (!areOffsetsOf(state.topicsById.get(table.topicId)!, offsets)) {
     return refused('INVALID_REQUEST', `An offset of '${table.topic}' is repeated or out of bounds.`)
   }
   const moved = offsets.filter(({ partition, offset }) => table.offsets.get(partition) !== offset)

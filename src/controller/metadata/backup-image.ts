@@ -37,7 +37,7 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
     // Omit the links, so that a linked topic is restored as an ordinary topic.
     links: new Map(),
     linkReports: new Map(),
-    // A restored topic has another id, and may reuse offsets, so it must not continue the table.
+    // A restored topic has another id, and may reuse offsets, so it continues the table only after a takeover.
     icebergTables: new Map(),
     icebergWriters: new Map(),
     icebergRetiredNames: [],

@@ -19,6 +19,7 @@ import {
 import { IcebergTableError } from '../table/table-error.ts'
 import { isMissingObject, type Warehouse } from '../table/warehouse.ts'
 import type { CatalogOutcome, TableCatalog, TableDefinition, TableUpdate, TableVersion } from './catalog.ts'
+import { OWNER_CHECK_PROPERTY, type TableOwnership } from './table-owner.ts'
 
 /** The name of a table's current metadata file in the warehouse, which the controller holds. */
 export interface MetadataPointer {
@@ -38,6 +39,8 @@ export interface BuiltInCatalogOptions {
   readonly folder: string
   readonly pointer: MetadataPointer
   readonly random: Random
+  /** Asked before every load and commit. Every deletion follows a load. Undefined for a reader that changes nothing. */
+  readonly owner?: Pick<TableOwnership, 'check'> | undefined
 }
 
 /** Older schemas are dropped. Columns are never removed or renamed, so a later schema also reads the snapshots that used them. */
@@ -55,20 +58,25 @@ export class BuiltInCatalog implements TableCatalog {
     this.#options = options
   }
 
+  static async readVersion(warehouse: Warehouse, name: string): Promise<TableVersion> {
+    const metadataUrl = warehouse.urlOf(name)
+    const parsed = parseIcebergJson(await warehouse.store.get(name), metadataUrl)
+    return { metadata: checkIcebergMetadata(parsed, metadataUrl), metadataUrl }
+  }
+
   async load(): Promise<TableVersion | undefined> {
-    const { warehouse, pointer } = this.#options
+    const { warehouse, pointer, owner } = this.#options
     const name = await pointer.read()
     if (name === undefined) return undefined
-    const metadataUrl = warehouse.urlOf(name)
+    await owner?.check()
     try {
-      const parsed = parseIcebergJson(await warehouse.store.get(name), metadataUrl)
-      return { metadata: checkIcebergMetadata(parsed, metadataUrl), metadataUrl }
+      return await BuiltInCatalog.readVersion(warehouse, name)
     } catch (error) {
       if (!isMissingObject(error)) throw error
       // This process may have been paused for so long that a newer writer has replaced and deleted the file.
       if ((await pointer.read()) !== name)
         throw new IcebergTableError('unavailable', 'The table changed while it was loaded.')
-      throw new ObjectStoreError('not-found', `the table's metadata file ${metadataUrl} does not exist`)
+      throw new ObjectStoreError('not-found', `the table's metadata file ${warehouse.urlOf(name)} does not exist`)
     }
   }
 
@@ -120,10 +128,13 @@ export class BuiltInCatalog implements TableCatalog {
   }
 
   async #publish(
-    metadata: IcebergMetadata,
+    unchecked: IcebergMetadata,
     change: { replaces: string | undefined; commitCount: number; checkpoint: TableCheckpoint },
   ): Promise<CatalogOutcome> {
-    const { warehouse, folder, pointer, random } = this.#options
+    const { warehouse, folder, pointer, random, owner } = this.#options
+    await owner?.check()
+    const checked = owner && { [OWNER_CHECK_PROPERTY]: String(change.commitCount) }
+    const metadata = { ...unchecked, properties: { ...unchecked.properties, ...checked } }
     const bytes = Buffer.from(this.#print(metadata))
     if (bytes.length > ICEBERG_METADATA_BYTES_MAX) {
       const remedy = 'Lower chronik.iceberg.snapshot.retention.ms, or start a new table in mode raw.'

@@ -69,6 +69,19 @@ export function rowDifference(stored: RowDigest, expected: RowDigest): string | 
   return columns.length > 0 ? columns.join(', ') : undefined
 }
 
+/** Whether the row was made from this record. A value that was not kept is compared by its fields, if the record can be decoded. */
+export function isSameRecord(stored: RowDigest, expected: RowDigest): boolean {
+  const isOnlyInFields = stored.value === null && stored.schemaId !== null
+  const isDecoded = expected.schemaId !== null && !expected.hasError
+  return (
+    (stored.timestamp === expected.timestamp || (isDayOutOfRange(stored.day) && expected.day === null)) &&
+    stored.key === expected.key &&
+    stored.headers === expected.headers &&
+    (isOnlyInFields ? expected.value !== null : stored.value === expected.value) &&
+    !(isOnlyInFields && isDecoded && (stored.schemaId !== expected.schemaId || scalarsConflict(stored, expected)))
+  )
+}
+
 /** A row keeps its bytes if it has the defaults of later schemas. It then has all of the record's own values, and more. */
 function mayHaveDefaults(stored: RowDigest, expected: RowDigest): boolean {
   const own = stored.scalars.split(',')

@@ -90,7 +90,21 @@ export interface SplitRequest {
   readonly files: readonly ScatteredFile[]
 }
 
+export interface RowRange {
+  readonly partition: number
+  readonly from: number
+  /** Exclusive. */
+  readonly to: number
+}
+
 export type RowChange =
+  /** Removes the rows in some ranges, and gives those in others the partition `-(movedBy + partition)`. No ranges overlap. */
+  | {
+      readonly kind: 'offsets'
+      readonly removed: readonly RowRange[]
+      readonly moved: readonly RowRange[]
+      readonly movedBy: number
+    }
   /** The keys are in lower-case hex. */
   | { readonly kind: 'erase'; readonly keys: ReadonlySet<string> }
   /** In mode `raw`, a file is only brought to the current format. */

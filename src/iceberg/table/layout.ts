@@ -74,8 +74,11 @@ export class TableLayout {
   }
 }
 
-/** `name` is relative to the table's folder. Returns 0 unless Chronik gave it. */
-export const commitOfMetadataName = (name: string): number => Number(NAME.exec(name)?.[2] ?? 0)
+/** `name` is relative to the table's folder. Returns undefined unless Chronik gave it. */
+export function commitOfMetadataName(name: string): number | undefined {
+  const digits = NAME.exec(name)?.[2]
+  return digits === undefined ? undefined : Number(digits)
+}
 
 /** The folder has no `=`, because some readers would take it for a Hive partition and add a column. */
 function dayFolderOf(day: number | null): string {

@@ -29,6 +29,8 @@ import { checkNotRolledBack, currentSchemaOf, findDaySpec } from './table-checks
 import type { Warehouse } from './warehouse.ts'
 
 export const DROPPED_BEFORE_DAY_PROPERTY = 'chronik.dropped-before-day'
+/** A fenced cluster may still write a few metadata files into the folder. None of them must pass for the table's latest version. */
+const TAKEOVER_COMMITS_SKIPPED = 1_000_000
 
 export interface TableContext {
   readonly catalog: TableCatalog
@@ -46,6 +48,8 @@ export interface TableContents {
 export interface TableChange extends TableContents, SnapshotChange {
   readonly expiredSnapshotIds: readonly bigint[]
   readonly oldestPendingCommit: number
+  /** Only then may the checkpoint name another topic, and move back. */
+  readonly isTakeover?: boolean
 }
 
 /**
@@ -82,6 +86,10 @@ export class IcebergTable {
   static async load(context: TableContext): Promise<IcebergTable | undefined> {
     const version = await context.catalog.load()
     return version === undefined ? undefined : new IcebergTable(context, version)
+  }
+
+  static of(context: TableContext, version: TableVersion): IcebergTable {
+    return new IcebergTable(context, version)
   }
 
   /** Creates a table without snapshots. The catalog may renumber the fields, so write with the returned table's schema. */
@@ -233,11 +241,14 @@ export class IcebergTable {
   /** Makes one attempt. If it throws, reload the table, as after a conflict. */
   async commit(change: TableChange): Promise<TableCommitOutcome> {
     const { catalog, warehouse, env } = this.context
-    const { checkpoint, oldestPendingCommit, expiredSnapshotIds } = change
-    assert(isCheckpointSuccessor(this.checkpoint, checkpoint), 'the checkpoint moves back, or to another topic')
+    const { checkpoint, oldestPendingCommit, expiredSnapshotIds, isTakeover = false } = change
+    assert(
+      isTakeover || isCheckpointSuccessor(this.checkpoint, checkpoint),
+      'the checkpoint moves back, or to another topic',
+    )
     assert(oldestPendingCommit >= this.state.oldestPendingCommit, 'orphans could be committed again')
     if (!change.addedFiles.every((file) => this.#commitOf(file) >= oldestPendingCommit)) return { kind: 'stale' }
-    const commitCount = this.commitCount + 1
+    const commitCount = this.commitCount + (isTakeover && catalog.isExclusive ? TAKEOVER_COMMITS_SKIPPED : 1)
     const sequenceNumber = this.version.metadata['last-sequence-number'] + 1
     const schema = this.#schemaUpdateOf(change.schema)
     const parent = this.ancestry.at(-1)

@@ -88,7 +88,19 @@ export class MemoryConverter implements Converter {
     const hexOf = ({ key }: JsonRow): string => (key === null ? '-' : Buffer.from(key, 'base64').toString('hex'))
     const isErased = (row: JsonRow): boolean => change.kind === 'erase' && change.keys.has(hexOf(row))
     const remarks = new Remarks()
-    let after = before.filter((row) => !isErased(row))
+    const isIn = (ranges: 'removed' | 'moved', row: JsonRow): boolean =>
+      change.kind === 'offsets' &&
+      change[ranges].some(
+        ({ partition, from, to }) => partition === row.partition && from <= row.offset && row.offset < to,
+      )
+    let after = before
+      .filter((row) => !isErased(row) && !isIn('removed', row))
+      .map((row) =>
+        change.kind === 'offsets' && isIn('moved', row)
+          ? { ...row, partition: -(change.movedBy + row.partition) }
+          : row,
+      )
+    const hasMoved = before.some((row) => isIn('removed', row) || isIn('moved', row))
     let { schema } = request
     if (change.kind === 'decode' && change.mode === 'schema') {
       const records = before.map((row) => ({
@@ -113,7 +125,8 @@ export class MemoryConverter implements Converter {
       .filter(isErased)
       .map((row) => ({ partition: row.partition, offset: row.offset, key: hexOf(row) }))
     const result = { remarks, erased, addedErrors: errorsIn(after) - errorsIn(before) }
-    if (erased.length === 0 && result.addedErrors === 0) return { ...result, schema: request.schema, files: undefined }
+    if (!hasMoved && erased.length === 0 && result.addedErrors === 0)
+      return { ...result, schema: request.schema, files: undefined }
     return { ...result, schema, files: after.length === 0 ? [] : [this.#file(schema, day, after)] }
   }
 

@@ -22,6 +22,8 @@ export class Findings {
     expired: 0,
     /** Rows whose records compaction has removed. */
     compacted: 0,
+    /** Rows whose records the topic had lost when it took the table over. */
+    lost: 0,
     /** Records without a row, whose day is beyond the table's own retention. */
     dropped: 0,
     /** Records whose rows `chronik iceberg rewrite` has erased. */

@@ -20,18 +20,22 @@ export interface PartitionToRead {
   readonly partition: number
   /** The table's next offset. */
   readonly end: number
+  /** Default: 0. */
+  readonly start?: number
+  /** If true, a chunk's `expected` includes the aborted records. */
+  readonly withAborted?: boolean
 }
 
 const FETCH_BYTES = 4 * 1024 * 1024
 
-/** Yields chunks that cover the offsets from 0 up to `end`. Throws Failure if the log ends before, and the client's errors. */
+/** Yields chunks that cover the offsets from `start` up to `end`. Throws Failure if the log ends before, and the client's errors. */
 export async function* readLogChunks(
   cluster: Cluster,
   wanted: PartitionToRead,
   rowsOf: (run: CommittedRun) => AsyncIterable<readonly RowDigest[]>,
 ): AsyncGenerator<LogChunk> {
   const { topic, partition, end } = wanted
-  for (let next = 0; next < end;) {
+  for (let next = wanted.start ?? 0; next < end;) {
     const fetched = await fetchAt(cluster, wanted, next)
     if (fetched !== undefined) {
       const { to, batches, excluded } = splitBatches(fetched, wanted, next)
@@ -53,7 +57,8 @@ export async function* readLogChunks(
   }
 }
 
-function splitBatches({ bytes, aborted }: FetchedBatches, { topic, partition, end }: PartitionToRead, from: number) {
+function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRead, from: number) {
+  const { topic, partition, end, withAborted = false } = wanted
   const filter = new AbortedBatchFilter(aborted)
   const committed: Uint8Array[] = []
   const excluded: ExcludedOffsets[] = []
@@ -64,8 +69,9 @@ function splitBatches({ bytes, aborted }: FetchedBatches, { topic, partition, en
       throw new Failure(`the batch at offset ${to} of partition ${partition} of ${topic} arrived with a wrong CRC`)
     }
     const span = { from: baseOffsetAt(batch, 0), to: nextOffsetAt(batch, 0) }
-    if (filter.isAborted(batch, 0) || isControlAt(batch, 0)) excluded.push(span)
-    else committed.push(batch)
+    const isAborted = filter.isAborted(batch, 0)
+    if (isAborted || isControlAt(batch, 0)) excluded.push(span)
+    if (!isControlAt(batch, 0) && (withAborted || !isAborted)) committed.push(batch)
     to = Math.min(Math.max(to, span.to), end)
   }
   if (to === from)

@@ -13,6 +13,7 @@ import type { RowDigest } from '../convert/converter.ts'
 import { storedBody } from '../convert/stored-body.ts'
 import { loadErasedOffsets } from '../rewrite/erased-offsets.ts'
 import type { DataFileRef } from '../table/data-file.ts'
+import { isLostPartition } from '../table/lineage.ts'
 import type { IcebergSchema } from '../table/schema.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 import { IcebergTable } from '../table/table.ts'
@@ -134,6 +135,13 @@ async function compareTable(
     return comparePartition({ partition, log, rows, findings, mayBeDropped, isErased })
   }
   try {
+    for (
+      let row;
+      (row = await rows.peek()) !== undefined && isLostPartition(row.partition);
+      findings.notCompared.lost++
+    ) {
+      await rows.takeBefore(row.partition, Infinity)
+    }
     // Rows of a partition that the topic lacks are compared with an empty log.
     for (let partition = 0; ;) {
       const ofNextRow = (await rows.peek())?.partition
@@ -148,7 +156,7 @@ async function compareTable(
   return { snapshotId: table.snapshotId?.toString() ?? null, findings }
 }
 
-async function* readStoredRows(
+export async function* readStoredRows(
   { converter, topic, signal, onProgress }: VerifyOptions,
   {
     schema,

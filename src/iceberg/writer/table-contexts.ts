@@ -6,6 +6,7 @@ import { commitIcebergTable, describeIceberg } from '../../client/admin/iceberg.
 import type { Cluster } from '../../client/cluster.ts'
 import { BuiltInCatalog, type MetadataPointer } from '../catalog/built-in-catalog.ts'
 import { RestCatalog } from '../catalog/rest/rest-catalog.ts'
+import { TableOwnership } from '../catalog/table-owner.ts'
 import type { TableCheckpoint } from '../table/checkpoint.ts'
 import type { TableContext } from '../table/table.ts'
 import { Warehouse } from '../table/warehouse.ts'
@@ -44,9 +45,13 @@ export class TableContexts {
     const { env } = cluster
     const { folder, topic } = record
     const warehouse = await this.#warehouseAt(record.warehouse)
+    const builtIn = {
+      pointer: new ControllerPointer(cluster, record),
+      owner: new TableOwnership(warehouse.store, record),
+    }
     const catalog =
       externalCatalog === undefined
-        ? new BuiltInCatalog({ warehouse, folder, pointer: new ControllerPointer(cluster, record), random: env.random })
+        ? new BuiltInCatalog({ warehouse, folder, ...builtIn, random: env.random })
         : new RestCatalog({ client: externalCatalog.client, warehouse, folder, topic })
     return { catalog, warehouse, env }
   }

@@ -2,6 +2,7 @@
 
 import type { TopicDefaults } from '../../backup/topic-defaults.ts'
 import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
+import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { parseConfig } from '../../base/config/parse.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { configDefinitionOf } from '../../base/config/validate.ts'
@@ -51,6 +52,7 @@ export function translateConfigs(
   if (usesTiering(entries) && !keepsTiering) {
     dropped.push('remote.storage.enable=true: this cluster has no tiered storage, so its disks must hold all records')
   }
+  dropped.push(...droppedTableConfigs(entries))
   for (const { name, value, source } of withTimestampLimits(entries)) {
     if (value === null || SOURCE_ONLY.test(name) || (TIERING.test(name) && !keepsTiering)) continue
     const refusal = refusalOf(name, value)
@@ -61,6 +63,16 @@ export function translateConfigs(
     }
   }
   return { configs, dropped }
+}
+
+/** A table has one writer, so it stays with the source until an operator takes it over. */
+function droppedTableConfigs(entries: readonly Entry[]): string[] {
+  if (!entries.some(enablesIceberg)) return []
+  const own = entries.filter(({ name, source }) => name.startsWith('chronik.iceberg.') && source === 'topic')
+  const configs = own.map(({ name, value }) => `${name}=${value}`).join(', ')
+  return [
+    `${configs}: the source writes the Iceberg table; after a promotion or failover, continue it with "chronik iceberg takeover"`,
+  ]
 }
 
 function refusalOf(name: string, value: string): string | undefined {

@@ -8,7 +8,7 @@ import { alterIcebergApi, describeIcebergApi } from './iceberg.ts'
 
 const APIS: readonly AnyApi[] = [describeIcebergApi, alterIcebergApi]
 /** Later fields, which older builds ignore. */
-const TAGGED = new Set(['warnings', 'deleteRetentionMs'])
+const TAGGED = new Set(['adoptedFolder', 'warnings', 'deleteRetentionMs'])
 
 test('the keys and the wire format of the Iceberg APIs do not change', () => {
   const text = readFileSync(new URL('fixtures/iceberg-v0.json', import.meta.url), 'utf8')

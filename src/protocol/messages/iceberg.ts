@@ -88,6 +88,8 @@ export const IcebergAction = {
   drop: 5,
   /** `warehouseLease`. */
   changeWarehouseLease: 6,
+  /** `topicId`, a new `tableId`, `adoptedFolder`, `metadata`, `offsets`, and in `replaces` the id of the topic's current table. */
+  takeOver: 7,
 } as const
 
 const leaseChange = struct([field('replaces', nullable(string)), field('generation', int64), field('id', string)])
@@ -108,6 +110,7 @@ export const alterIcebergApi = defineApi({
     field('offsets', offsets, { default: [] }),
     field('report', nullable(icebergReportType), { default: null }),
     field('warehouseLease', nullable(leaseChange), { default: null }),
+    field('adoptedFolder', string, { tag: 0, default: '' }),
   ]),
   response: struct([THROTTLE, field('errorCode', int16), field('errorMessage', nullable(string))]),
 })

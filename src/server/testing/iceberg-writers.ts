@@ -13,24 +13,27 @@ import type { WriterOptions } from '../../iceberg/writer/writer-types.ts'
 import { SimCluster, type SimClusterOptions, type SimTopicOptions } from './sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS } from './transaction-script.ts'
 
-const NO_SCHEMAS = { byId: () => Promise.resolve('no such schema'), versions: () => Promise.resolve([]) }
+export const NO_SCHEMAS = { byId: () => Promise.resolve('no such schema'), versions: () => Promise.resolve([]) }
 
 export class IcebergCluster {
   readonly nodes: SimCluster
   readonly client: Cluster
   readonly store: MemoryObjectStore
+  readonly #hostPrefix: string
   #processes = 0
 
-  private constructor(nodes: SimCluster) {
+  private constructor(nodes: SimCluster, hostPrefix: string, store: MemoryObjectStore | undefined) {
+    this.#hostPrefix = hostPrefix
     this.nodes = nodes
-    this.client = nodes.client()
-    this.store = new MemoryObjectStore(this.client.env.clock)
+    this.client =
+      hostPrefix === '' ? nodes.client() : nodes.client(nodes.simulation.host(`${hostPrefix}-program`).boot())
+    this.store = store ?? new MemoryObjectStore(this.client.env.clock)
   }
 
-  /** It has a single node by default. */
-  static async start(options: SimClusterOptions = {}): Promise<IcebergCluster> {
+  /** It has a single node by default. `store` is the warehouse of another cluster in the same simulation. */
+  static async start(options: SimClusterOptions = {}, store?: MemoryObjectStore): Promise<IcebergCluster> {
     const config = { ...SMALL_INTERNAL_TOPICS, 'chronik.iceberg.warehouse': 'file:///lake', ...options.config }
-    return new IcebergCluster(await SimCluster.start({ nodes: 1, ...options, config }))
+    return new IcebergCluster(await SimCluster.start({ nodes: 1, ...options, config }), options.hostPrefix ?? '', store)
   }
 
   readonly settle = <T>(promise: Promise<T>): Promise<T> => this.nodes.settle(promise, 90_000)
@@ -42,7 +45,7 @@ export class IcebergCluster {
   }
 
   startWriter(overrides: (env: Env) => Partial<WriterOptions> = () => ({})) {
-    const host = this.nodes.simulation.host(`writer-${++this.#processes}`)
+    const host = this.nodes.simulation.host(`${this.#hostPrefix}writer-${++this.#processes}`)
     const env = host.boot()
     const options = {
       cluster: this.nodes.client(env),

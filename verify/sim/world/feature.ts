@@ -5,7 +5,7 @@ import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { BuildMix } from '../cluster/builds.ts'
 import type { ForcedPlanChoices, Plan, PlanOverrides } from '../cluster/plan.ts'
 import type { ForcedConsumerChoices } from '../features/consumers/feed.ts'
-import type { ForcedIcebergChoices } from '../features/iceberg/plan.ts'
+import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/iceberg/plan.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
@@ -22,7 +22,8 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedOperatorChoices &
   ForcedProducerChoices &
   ForcedSickChoices &
-  ForcedIcebergChoices
+  ForcedIcebergChoices &
+  ForcedSuccessionChoices
 
 /** The inputs from which a seed's plans are drawn. */
 export interface SeedSpec {

@@ -107,7 +107,7 @@ function notesOf({ topic, image, table }: IcebergEntry, bounds: ByPartition<Part
         }))
         .filter(({ offset }) => offset > 0)
   return [
-    ...(starts.length > 0 ? [lateStartNote(starts, isCreated)] : []),
+    ...(starts.length > 0 ? [lateStartNote(starts, table)] : []),
     ...(image === undefined && table !== undefined ? [deletedTopicNote(icebergOffsetsOf(table))] : []),
   ]
 }

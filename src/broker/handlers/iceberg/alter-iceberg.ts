@@ -1,5 +1,6 @@
 // AlterIceberg: a writer's leases, claims, commits and reports.
 
+import { ICEBERG_UNCLAIMED } from '../../../base/iceberg-table.ts'
 import { type CommandResult, commandError } from '../../../controller/commands.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import { type alterIcebergApi, IcebergAction } from '../../../protocol/messages/iceberg.ts'
@@ -19,7 +20,7 @@ export function alterIcebergHandler(
   catchUp: () => Promise<boolean>,
 ): ApiHandler<Request, Response> {
   return {
-    notes: "A claim or a commit needs Read on the table's topic, and a drop needs Delete.",
+    notes: "A claim or a commit needs Read on the table's topic, and a drop or a takeover needs Delete.",
     failed: (_request, errorCode) => ({ errorCode, errorMessage: null }),
     async handle(context, request) {
       const { controller } = services
@@ -45,10 +46,10 @@ function checkAccess(
   // A writer that has lost its ACL must still be able to say so, and to hand the table on.
   if (action === IcebergAction.report || action === IcebergAction.release) return undefined
   const topic = controller.image.topicsById.get(topicId)
-  const isDrop = action === IcebergAction.drop
+  const isDrop = action === IcebergAction.drop || action === IcebergAction.takeOver
   const operation = isDrop ? AclOperation.delete : AclOperation.read
   if (topic === undefined || authorizer.allows(context, operation, AclResource.topic, topic.name)) return undefined
-  const needs = isDrop ? 'Dropping a table needs the Delete ACL' : 'A writer needs the Read ACL'
+  const needs = isDrop ? 'Dropping or taking over a table needs the Delete ACL' : 'A writer needs the Read ACL'
   return commandError('TOPIC_AUTHORIZATION_FAILED', `${needs} on the topic.`)
 }
 
@@ -68,6 +69,19 @@ async function changeTable(services: Services, context: RequestContext, request:
     case IcebergAction.drop: {
       const result = await controller.dropIcebergTable({ topicId, tableId })
       auditRequestItems(services, context, 'icebergTablesDropped', [[tableId, result.errorCode]])
+      return result
+    }
+    case IcebergAction.takeOver: {
+      const adoption = {
+        ...claim,
+        generation: ICEBERG_UNCLAIMED,
+        replaces,
+        metadata,
+        offsets,
+        folder: request.adoptedFolder,
+      }
+      const result = await controller.commitIcebergTable(adoption)
+      auditRequestItems(services, context, 'icebergTablesTakenOver', [[tableId, result.errorCode]])
       return result
     }
     default:

@@ -10,7 +10,7 @@ import { TABLE_DAY_MS } from '../../table/layout.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
 import { avroRecord, testBatch, type TestRecord, TestRegistry } from '../../testing/test-records.ts'
 import { BASE_SCHEMA } from '../base-schema.ts'
-import type { Converter, RowChange, ScratchFile } from '../converter.ts'
+import type { Converter, RowRange, RowChange, ScratchFile } from '../converter.ts'
 import type { openDatabase } from './database.ts'
 import { writeParquet } from './parquet.ts'
 
@@ -78,6 +78,35 @@ describe('the DuckDB converter on stored rows', { skip: await skipWithoutDuckDb(
     assert.deepEqual([erased.map(({ offset, key }) => `${offset} ${key}`), addedErrors], [['0 ', '2 ff', '4 ff'], -2])
     assert.equal((await erase(files![0]!, 'ff')).files, undefined)
     assert.deepEqual((await erase((await convert(new TestRegistry(), [records[0]!])).file, '')).files, [])
+  })
+
+  test('removes and moves the rows of exactly the given offsets, and can still erase and decode a moved one', async () => {
+    const registry = new TestRegistry()
+    const { schema, file } = await convert(registry, [
+      '{"n":0}',
+      '{"n":1}',
+      '{"n":2}',
+      { key: Buffer.of(7), value: Buffer.from('{"n":3}') },
+    ])
+    const range = (from: number, to: number, partition = 0) => ({ partition, from, to })
+    const change = (removed: RowRange[], moved: RowRange[]) =>
+      rewrite(schema, file, { kind: 'offsets', removed, moved, movedBy: 1_000_000 })
+    const { files, addedErrors } = await change([range(1, 2), range(0, 9, 1)], [range(2, 9)])
+    const moved = files![0]!
+    assert.deepEqual(
+      [await select(moved, '_kafka_partition, _kafka_offset'), addedErrors],
+      [['0 | 0', '-1000000 | 2', '-1000000 | 3'], -1],
+    )
+    assert.deepEqual(
+      [(await change([], [range(4, 9)])).files, (await change([range(0, 4)], [])).files],
+      [undefined, []],
+    )
+    assert.equal(
+      (await rewrite(schema, moved, { kind: 'erase', keys: new Set(['07']) })).erased[0]!.partition,
+      -1_000_000,
+    )
+    registry.add('JSON', { properties: integers('n') })
+    assert.deepEqual(await select((await rewrite(schema, moved, decoding(registry))).files![0]!, 'n'), ['0', '2', '3'])
   })
 
   test('decodes kept bytes again, loses no value, and then leaves the file alone', async () => {

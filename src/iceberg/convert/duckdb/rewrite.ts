@@ -1,4 +1,4 @@
-// Rewrites one data file: without the rows of some keys, or with its kept bytes decoded again. Every other row keeps its record.
+// Rewrites one data file: without the rows of some keys or offsets, or with its kept bytes decoded again. Every other row keeps its record.
 
 import type { DuckDBBlobValue, DuckDBListValue, DuckDBStructValue, DuckDBValue } from '@duckdb/node-api'
 import { quoteIdentifier } from '../../../query/sql-text.ts'
@@ -40,6 +40,7 @@ export async function rewriteFile(job: FileJob, request: RewriteRequest, convert
   const input = { ...request, path: await job.download(request.file) }
   await checkFieldIds(job.connection, [input.path], { fields: columnsOf(request.schema).fields, isExhaustive: true })
   const { change } = request
+  if (change.kind === 'offsets') return changeOffsets(job, input, change)
   return change.kind === 'erase' ? erase(job, input, change.keys) : decode(job, input, { ...change, converter })
 }
 
@@ -67,6 +68,46 @@ async function erase(
   if (cells.length === recordCount) return { ...result, files: [] }
   const files = await job.write(fields, [{ from: rows('ANTI'), day, recordCount: recordCount - cells.length }])
   await checkSameRows(job, { before: rows('ANTI'), after: parquetSource([files[0]!.path], fields), fields })
+  return { ...result, files }
+}
+
+async function changeOffsets(
+  job: FileJob,
+  { path, schema, day, recordCount }: Input,
+  { removed, moved, movedBy }: Extract<RowChange, { kind: 'offsets' }>,
+): Promise<Rewritten> {
+  const { connection } = job
+  const { fields, alias } = columnsOf(schema)
+  const [partition, offset] = [alias('partition'), alias('offset')]
+  const ranges = [removed, moved].flatMap((some, i) => some.map((one) => `${one.partition} ${one.from} ${one.to} ${i}`))
+  await connection.run(
+    `CREATE TABLE ranges AS SELECT r[1] AS part, r[2] AS first, r[3] AS beyond, r[4] = 1 AS is_kept
+     FROM (SELECT string_split(unnest(string_split($1, ',')), ' ')::BIGINT[] AS r)`,
+    [ranges.join()],
+  )
+  const stored = parquetSource([path], fields)
+  // A join on ranges would buffer whole rows, so it gets only their positions.
+  await connection.run(
+    `CREATE TABLE hits AS SELECT part, ${offset} AS position, is_kept, has_error
+     FROM (SELECT ${partition}, ${offset}, ${alias('error')} IS NOT NULL AS has_error FROM ${stored})
+     JOIN ranges ON ${partition} = part AND ${offset} >= first AND ${offset} < beyond`,
+  )
+  const counts = await connection.runAndReadAll(
+    'SELECT count(*), count(*) FILTER (NOT is_kept), count(*) FILTER (NOT is_kept AND has_error) FROM hits',
+  )
+  const [hits, gone, errors] = counts.getRows()[0]!.map(Number) as [number, number, number]
+  const result = { schema, remarks: new Remarks(), erased: [], addedErrors: 0 - errors }
+  if (hits === 0) return { ...result, files: undefined }
+  if (gone === recordCount) return { ...result, files: [] }
+  const columns = fields
+    .map(columnAlias)
+    .map((name) =>
+      name === partition ? `CASE WHEN is_kept THEN -(${movedBy} + ${name}) ELSE ${name} END AS ${name}` : name,
+    )
+  const from = `(SELECT ${columns.join()} FROM ${stored}
+    LEFT JOIN hits ON ${partition} = part AND ${offset} = position WHERE is_kept IS NOT FALSE)`
+  const files = await job.write(fields, [{ from, day, recordCount: recordCount - gone }])
+  await checkSameRows(job, { before: from, after: parquetSource([files[0]!.path], fields), fields })
   return { ...result, files }
 }
 

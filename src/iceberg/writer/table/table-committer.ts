@@ -1,14 +1,18 @@
 // Loads a table and commits to it, under one claim. The table is the only checkpoint: whenever the outcome of a commit is in doubt,
 // the committer reloads it and believes what it says.
 
-import type { IcebergTableState } from '../../../base/iceberg-table.ts'
+import { ICEBERG_EARLIER_TABLE, icebergOriginOf, type IcebergTableState } from '../../../base/iceberg-table.ts'
+import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { isMissingObject } from '../../table/warehouse.ts'
+import { takenOverText } from '../../catalog/table-owner.ts'
 import { BASE_SCHEMA } from '../../convert/base-schema.ts'
 import { isSameCheckpoint, type TableCheckpoint, type TablePosition } from '../../table/checkpoint.ts'
+import { topicIdsOf } from '../../table/lineage.ts'
 import { unsupportedSettingsText } from '../../table/owner-settings.ts'
 import { isSameIcebergSchema } from '../../table/schema.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
 import { IcebergTable, type TableContext } from '../../table/table.ts'
+import { findTableFolders } from '../../takeover/earlier-tables.ts'
 import { lateStartProperties } from '../table-ledger.ts'
 import type { CommitDraft } from './commit-draft.ts'
 import { TableStopped } from './table-problems.ts'
@@ -27,6 +31,14 @@ export class NewerGeneration extends Error {
   }
 }
 
+/** A bucket policy may confine a writer to its cluster's folder. */
+function stopIfRefused(error: unknown): never {
+  if (!(error instanceof ObjectStoreError) || error.code !== 'refused') throw error
+  const message =
+    "the topic was restored or promoted, and the writer may not search the warehouse's other folders for its earlier table"
+  throw new TableStopped(ICEBERG_EARLIER_TABLE, `${message}: ${error.message}`)
+}
+
 export class TableCommitter {
   readonly context: TableContext
   readonly claim: IcebergTableState
@@ -36,6 +48,8 @@ export class TableCommitter {
   caughtUpMs = -Infinity
   readonly #clusterId: string
   #hasExisted: boolean
+  /** The locations of other tables of this name, once the warehouse has been searched. */
+  #earlierTables: readonly string[] | undefined
 
   constructor(context: TableContext, claim: IcebergTableState, clusterId: string) {
     this.context = context
@@ -51,7 +65,8 @@ export class TableCommitter {
     if (table === undefined && this.#hasExisted) {
       throw new TableStopped('table-missing', 'the catalog no longer has the table')
     }
-    if (table !== undefined) this.checkOwnership(table.checkpoint)
+    if (table === undefined) await this.#checkNoEarlierTable()
+    else this.checkOwnership(table)
     const unsupported = table?.unsupportedSettings.filter(({ isTuning }) => !isTuning) ?? []
     if (unsupported.length > 0) throw new TableStopped('unsupported-setting', unsupportedSettingsText(unsupported))
     this.#hasExisted ||= table !== undefined
@@ -76,10 +91,29 @@ export class TableCommitter {
     }
   }
 
+  /** A new table would hide the history of a restored or promoted topic, so an operator must choose between the two. */
+  async #checkNoEarlierTable(): Promise<void> {
+    const { claim, context } = this
+    if (icebergOriginOf(claim) === undefined) return
+    this.#earlierTables ??= (await findTableFolders(context.warehouse.store, claim.topic).catch(stopIfRefused))
+      .filter((folder) => folder !== claim.folder)
+      .map((folder) => context.warehouse.urlOf(folder))
+    if (this.#earlierTables.length === 0) return
+    const message = 'the topic was restored or promoted, and the warehouse has an earlier table of its name'
+    throw new TableStopped(ICEBERG_EARLIER_TABLE, `${message}: ${this.#earlierTables.join(', ')}`)
+  }
+
   /** Offsets of another cluster or topic mean other records, so continuing from them would skip records or repeat them. */
-  checkOwnership({ clusterId, topicId, generation }: TableCheckpoint): void {
+  checkOwnership({ checkpoint, properties, location }: IcebergTable): void {
+    const { clusterId, topicId, generation } = checkpoint
+    if (topicId !== this.claim.topicId && topicIdsOf(properties).includes(this.claim.topicId)) {
+      throw new IcebergTableError('taken-over', takenOverText(clusterId))
+    }
     if (clusterId !== this.#clusterId) {
-      throw new TableStopped('other-cluster', `the table holds the records of another cluster, ${clusterId}`)
+      throw new TableStopped(
+        'other-cluster',
+        `the table holds the records of another cluster, ${clusterId}, in ${location}`,
+      )
     }
     if (topicId !== this.claim.topicId) {
       throw new TableStopped(

@@ -2,7 +2,7 @@
 
 import { messageOfError } from '../../../base/error-text.ts'
 import { Failure } from '../../../base/failure.ts'
-import type { IcebergProblem, IcebergTableRecord } from '../../../base/iceberg-table.ts'
+import { ICEBERG_EARLIER_TABLE, type IcebergProblem, type IcebergTableRecord } from '../../../base/iceberg-table.ts'
 import { ClientError, KafkaError, RequestError } from '../../../client/client-error.ts'
 import { DiskError } from '../../../env/disk.ts'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
@@ -31,7 +31,13 @@ const PARTITIONS_NAMED_MAX = 5
 /** Ends a round with a problem that needs an operator. */
 export class TableStopped extends Error {
   override readonly name = 'TableStopped'
-  readonly kind: typeof DIVERGED | 'other-cluster' | 'other-topic' | 'table-missing' | 'unsupported-setting'
+  readonly kind:
+    | typeof DIVERGED
+    | typeof ICEBERG_EARLIER_TABLE
+    | 'other-cluster'
+    | 'other-topic'
+    | 'table-missing'
+    | 'unsupported-setting'
   constructor(kind: TableStopped['kind'], message: string) {
     super(message)
     this.kind = kind
@@ -45,7 +51,7 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     mayPass: false,
     kind,
     message,
-    remedy: startAgainRemedy(table),
+    remedy: stopRemedy(kind, table),
   })
   const blocked = (kind: string, mayPass: boolean, remedy: string): TableProblem => ({
     isStopped: false,
@@ -54,13 +60,11 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     message,
     remedy,
   })
-  if (error instanceof TableStopped) {
-    const isSetting = error.kind === 'unsupported-setting'
-    return isSetting ? { ...stopped(error.kind), remedy: UNSUPPORTED_SETTINGS_REMEDY } : stopped(error.kind)
-  }
+  if (error instanceof TableStopped) return stopped(error.kind)
   if (error instanceof UnusableTableError) return stopped('unusable-schema')
   if (error instanceof IcebergTableError) {
-    if (error.code === 'rolled-back' || error.code === 'invalid') return stopped(error.code)
+    if (error.code === 'rolled-back' || error.code === 'invalid' || error.code === 'taken-over')
+      return stopped(error.code)
     const remedy =
       table.catalog === null
         ? 'The writer keeps trying.'
@@ -108,6 +112,23 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     )
   }
   return blocked(UNEXPECTED, false, "The writer's log has the details. It keeps trying, and the table is intact.")
+}
+
+function stopRemedy(kind: string, table: Table): string {
+  const { topic, catalog } = table
+  const takeover = `"chronik iceberg takeover ${topic}${catalog === null ? '' : ` --catalog ${catalog}`}"`
+  const replaces = `If this cluster replaces the one that wrote the table, continue the table with ${takeover}, which fences that one.`
+  const remedies: Readonly<Record<string, string>> = {
+    'unsupported-setting': UNSUPPORTED_SETTINGS_REMEDY,
+    [ICEBERG_EARLIER_TABLE]: `${replaces} In a test, or to start a new table beside it, run "chronik iceberg drop ${topic}".`,
+    'other-cluster': `${replaces} In a test, leave the table alone, and give the writer another namespace in --catalog-config.`,
+    'other-topic': `If the topic was restored from a backup of that one, continue the table with ${takeover}. ${startAgainRemedy(table)}`,
+    'taken-over':
+      `Do not delete the table or its files. If that is another cluster, and it has replaced this one, set chronik.iceberg.mode=off. ` +
+      `To continue the table here, run ${takeover}.`,
+    [DIVERGED]: `To continue the table with the log as it is now, run ${takeover}. ${startAgainRemedy(table)}`,
+  }
+  return remedies[kind] ?? startAgainRemedy(table)
 }
 
 function startAgainRemedy({ topic, catalog }: Table): string {

@@ -1,6 +1,7 @@
 // Runs a table's maintenance between its rounds.
 
 import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
+import { TableOwnership } from '../../catalog/table-owner.ts'
 import { storedBody } from '../../convert/stored-body.ts'
 import type { DeletionFence } from '../../maintenance/deletion-queue.ts'
 import { TableMaintenance } from '../../maintenance/table-maintenance.ts'
@@ -50,8 +51,9 @@ export class TableUpkeep {
     const { cluster, counts } = this.#services
     const committer = this.#committer
     try {
-      // Notice the settings that the owner of an idle table has changed.
+      // Notice the settings that the owner of an idle table has changed, and a takeover.
       if (this.isDue && !committer.context.catalog.isExclusive) committer.table = undefined
+      else if (this.isDue) await new TableOwnership(committer.context.warehouse.store, committer.claim).check()
       const table = await committer.load()
       // A run that is not due follows a commit, which has made this check.
       if (table === undefined || (this.isDue && !(await committer.isIntact(table)))) return

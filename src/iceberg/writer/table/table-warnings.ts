@@ -8,6 +8,7 @@ import { innerFieldsOf } from '../../convert/columns/match-fields.ts'
 import { erasureOf, isErasureUnfinished } from '../../maintenance/erasure.ts'
 import { snapshotCapOf } from '../../maintenance/expiry.ts'
 import type { MaintenanceLimits } from '../../maintenance/limits.ts'
+import { LOST_ROWS_PROPERTY, UNPROVEN_PARTITIONS_PROPERTY } from '../../table/lineage.ts'
 import { ownerRetentionOf, UNSUPPORTED_SETTINGS_REMEDY, unsupportedSettingsText } from '../../table/owner-settings.ts'
 import type { IcebergField } from '../../table/schema.ts'
 import type { IcebergTable } from '../../table/table.ts'
@@ -21,12 +22,14 @@ export function warningsOf(table: IcebergTable, topic: IcebergTopic, limits: Mai
     divertedColumns(fields),
     unprovenSchemas(table, topic),
     missedTombstones(table),
+    unprovenTakeover(table),
     ignoredSettings(table),
     snapshotCap(table, topic, limits),
     missingDefaults(table),
     renamedColumns(fields),
     omittedFields(table, topic),
     erasure(table),
+    lostRows(table),
   ].filter((warning) => warning !== undefined)
 }
 
@@ -136,6 +139,31 @@ function missedTombstones(table: IcebergTable): IcebergWarning | undefined {
     remedy:
       'Erase the keys that the topic no longer has with "chronik iceberg rewrite --erase-keys". To prevent it, keep a writer ' +
       'running, and raise chronik.iceberg.hold.ms or delete.retention.ms.',
+  }
+}
+
+function unprovenTakeover({ properties }: IcebergTable): IcebergWarning | undefined {
+  const partitions = properties[UNPROVEN_PARTITIONS_PROPERTY]?.split(',')
+  if (partitions === undefined) return undefined
+  return {
+    isNote: false,
+    kind: 'unproven-takeover',
+    message:
+      `the table may lack records of partition ${listed(partitions)} that were written between a restore or failover and its ` +
+      'takeover, because their offsets had been deleted from the topic or erased from the table',
+    remedy: 'Nothing adds them. Next time, take the table over before producers start.',
+  }
+}
+
+function lostRows({ properties }: IcebergTable): IcebergWarning | undefined {
+  const count = properties[LOST_ROWS_PROPERTY]
+  if (count === undefined || count === '0') return undefined
+  return {
+    isNote: true,
+    kind: 'lost-rows',
+    message: `a takeover has kept rows whose records the topic had lost, ${count} in all; their _kafka_partition is negative`,
+    remedy:
+      'If a producer has sent such a record again, it has a second row. To see only the topic, filter by _kafka_partition >= 0.',
   }
 }
 

@@ -7,6 +7,7 @@ import { type IcebergTopic, recordIcebergOffsets, reportIcebergTable } from '../
 import { MAINTENANCE_LIMITS } from '../../maintenance/limits.ts'
 import type { WarehouseFence } from '../../maintenance/warehouse-fence.ts'
 import { commitOfMetadataName } from '../../table/layout.ts'
+import { IcebergTableError } from '../../table/table-error.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import type { TopicReader } from '../reading/topic-reader.ts'
 import { ClaimLost, offsetsOf } from '../table-contexts.ts'
@@ -113,7 +114,7 @@ export class TableWriter {
 
   /** Takes the name of the table's current metadata. If a rewrite has committed it, the next round reloads the table at once. */
   noteMetadata(metadata: string | null | undefined): void {
-    this.#announcedCommit = commitOfMetadataName(metadata ?? '')
+    this.#announcedCommit = commitOfMetadataName(metadata ?? '') ?? 0
     this.#reloadIfBehind()
   }
 
@@ -241,6 +242,7 @@ export class TableWriter {
       this.#maintenanceProblem = failure && maintenanceProblem(problemOfError(failure, this.claim))
     } catch (error) {
       if (error instanceof ClaimLost || error instanceof NewerGeneration) throw error
+      if (error instanceof IcebergTableError && error.code === 'taken-over') throw error
       this.#maintenanceProblem = maintenanceProblem(this.#problemOf(error))
     }
   }

@@ -2,9 +2,12 @@
 
 import { AbortedBatchFilter } from '../../../../src/client/consumer/aborted-batch-filter.ts'
 import { FetchSession } from '../../../../src/client/consumer/fetch-session.ts'
+import { TableOwnership } from '../../../../src/iceberg/catalog/table-owner.ts'
 import { DeletionQueue } from '../../../../src/iceberg/maintenance/deletion-queue.ts'
 import { TableRewrite } from '../../../../src/iceberg/rewrite/table-rewrite.ts'
+import type { TableCheckpoint } from '../../../../src/iceberg/table/checkpoint.ts'
 import { IcebergTable } from '../../../../src/iceberg/table/table.ts'
+import { RowFates } from '../../../../src/iceberg/takeover/reconcile.ts'
 import { CachedSchemas } from '../../../../src/iceberg/writer/cached-schemas.ts'
 import { PartitionCursor } from '../../../../src/iceberg/writer/reading/partition-cursor.ts'
 import { TopicReader } from '../../../../src/iceberg/writer/reading/topic-reader.ts'
@@ -134,3 +137,42 @@ export const ICEBERG_BUGS: readonly Bug[] = [
       ),
   },
 ]
+
+export const TAKEOVER_BUGS: readonly Bug[] = [
+  {
+    name: 'takeover-fences-nobody',
+    what: "the old cluster's writer goes on committing and deleting",
+    needs: { isExternal: false },
+    plant: () => replaceMethod(TableOwnership.prototype, 'check', () => Promise.resolve()),
+  },
+  {
+    name: 'takeover-keeps-offsets',
+    what: 'the table continues at its own offsets, so new records below them get no rows',
+    plant: () =>
+      replaceMethod(IcebergTable.prototype, 'commit', (self, commit, [change]) =>
+        commit(change.isTakeover === true ? { ...change, checkpoint: atOwnOffsets(self, change.checkpoint) } : change),
+      ),
+  },
+  {
+    name: 'takeover-keeps-aborted',
+    what: 'rows of transactions that the failover has aborted stay',
+    plant: () =>
+      replaceMethod(RowFates.prototype, 'add', (_self, add, [row, fate]) =>
+        add(row, fate === 'aborted' ? undefined : fate),
+      ),
+  },
+  {
+    name: 'takeover-repeats-recovered',
+    what: 'a lost row stays although a later copy has its record',
+    needs: { lostRows: 'keep' },
+    plant: () =>
+      replaceMethod(RowFates.prototype, 'add', (_self, add, [row, fate]) =>
+        add(row, row.partition < 0 ? undefined : fate),
+      ),
+  },
+]
+
+function atOwnOffsets(table: IcebergTable, checkpoint: TableCheckpoint): TableCheckpoint {
+  const own = Array.from(table.checkpoint.partitions, ([index, one]) => [index, { ...one, lastEpoch: -1 }] as const)
+  return { ...checkpoint, partitions: new Map(own) }
+}

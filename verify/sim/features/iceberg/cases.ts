@@ -20,6 +20,7 @@ import { type AclBinding, PatternType, Permission } from '../../../../src/securi
 import { AclOperation, AclResource } from '../../../../src/security/acl-operations.ts'
 import { IcebergCluster } from '../../../../src/server/testing/iceberg-writers.ts'
 import { rewriteResponses, writeBatch } from '../../../../src/server/testing/linked.ts'
+import './takeover-cases.ts'
 import './warning-cases.ts'
 
 const A = { topic: 'a', partition: 0 }

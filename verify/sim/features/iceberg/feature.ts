@@ -3,9 +3,10 @@
 // of the other features' topics.
 
 import type { Feature } from '../../world/feature.ts'
-import { ICEBERG_BUGS } from './bugs.ts'
+import { ICEBERG_BUGS, TAKEOVER_BUGS } from './bugs.ts'
 import { inMainCluster } from './in-main-cluster.ts'
 import { inOwnCluster } from './in-own-cluster.ts'
+import { inSuccession } from './in-succession.ts'
 import { WAREHOUSE_CONFIGS } from './warehouse.ts'
 
 export const iceberg: Feature = {
@@ -32,4 +33,12 @@ export const iceberg: Feature = {
   ],
   configs: () => WAREHOUSE_CONFIGS,
   create: (world) => (world.hasCluster ? inMainCluster(world) : inOwnCluster(world)),
+}
+
+export const icebergTakeover: Feature = {
+  name: 'iceberg-takeover',
+  bugs: TAKEOVER_BUGS,
+  isStandalone: true,
+  counters: ['tables taken over', 'takeovers killed', 'aborted rows', 'lost rows', 'repeated rows', 'objects deleted'],
+  create: inSuccession,
 }

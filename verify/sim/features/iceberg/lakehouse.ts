@@ -5,9 +5,12 @@ import { describeIceberg, dropIcebergTable } from '../../../../src/client/admin/
 import { ClientError, KafkaError, RequestError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { Env, Logger } from '../../../../src/env/env.ts'
+import type { OutgoingHttp } from '../../../../src/env/outgoing-http.ts'
 import { sleepFor } from '../../../../src/env/retry.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
+import { RestCatalogClient } from '../../../../src/iceberg/catalog/rest/rest-client.ts'
+import { answerOf, FAKE_CATALOG_URL, type FakeRestCatalog } from '../../../../src/iceberg/testing/fake-rest-catalog.ts'
 import { MemoryConverter } from '../../../../src/iceberg/testing/memory-converter.ts'
 import { IcebergWriter } from '../../../../src/iceberg/writer/iceberg-writer.ts'
 import { ControllerPointer } from '../../../../src/iceberg/writer/table-contexts.ts'
@@ -17,7 +20,7 @@ import { RESTART_CHECK_INTERVAL_MS } from '../../cluster/side-cluster.ts'
 import { formatErrorStack, type ProblemName } from '../../world/problems.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
-import { type IcebergFault, type IcebergPlan, TRIMMED } from './plan.ts'
+import { type IcebergFault, type IcebergPlan, ORDERS, TRIMMED } from './plan.ts'
 import { SCHEMAS } from './records.ts'
 import { SimWarehouse } from './warehouse.ts'
 
@@ -34,11 +37,20 @@ export interface WriterProcess {
   readonly ended: Promise<void>
 }
 
+/** For one of several clusters that use the same warehouse. */
+export interface SharedLake {
+  readonly name: string
+  readonly warehouse: SimWarehouse | undefined
+  readonly catalog: FakeRestCatalog | undefined
+}
+
 export class Lakehouse {
   readonly world: World
   readonly plan: IcebergPlan
   readonly chance: Prng
   readonly cluster: ClusterHandle
+  /** The operator's. */
+  readonly env: Env
   readonly client: Cluster
   readonly warehouse: SimWarehouse
   /** Without those that were killed or told to stop. */
@@ -47,17 +59,20 @@ export class Lakehouse {
   readonly droppable: string[] = []
   /** The process that wrote each object. */
   readonly #authors = new Map<string, WriterProcess>()
+  readonly #shared: SharedLake | undefined
   #registryOutages = 0
   #processes = 0
 
-  constructor(world: World, plan: IcebergPlan, cluster: ClusterHandle) {
-    const env = world.simulation.host('lake-operator').boot()
+  constructor(world: World, plan: IcebergPlan, cluster: ClusterHandle, shared?: SharedLake) {
+    const env = world.simulation.host(`${shared?.name ?? 'lake'}-operator`).boot()
+    this.#shared = shared
+    this.env = env
     this.world = world
     this.plan = plan
-    this.chance = world.simulation.chance.split('iceberg')
+    this.chance = world.simulation.chance.split(shared?.name ?? 'iceberg')
     this.cluster = cluster
     this.client = this.cluster.client(env, CLIENT)
-    this.warehouse = new SimWarehouse(world, env)
+    this.warehouse = shared?.warehouse ?? new SimWarehouse(world, env)
   }
 
   report(name: ProblemName, where: string, text: string): void {
@@ -96,16 +111,14 @@ export class Lakehouse {
 
   startWriter(): void {
     const { world, plan } = this
-    const host = world.simulation.host(`writer-${++this.#processes}`)
+    const host = world.simulation.host(`${this.#shared?.name ?? ''}writer-${++this.#processes}`)
     const env = host.boot()
     const converter = new MemoryConverter({ bytesMax: plan.conversionBytesMax })
     const writer = new IcebergWriter({
-      cluster: this.cluster.client(env, CLIENT),
+      ...this.accessOf(env, { onPut: (name) => this.#authors.set(name, process) }),
       log: this.#logOf(host.name, env.log),
       name: host.name,
       converter,
-      registry: this.#registryOf(env),
-      openWarehouse: () => this.warehouse.storeOf(env, (name) => this.#authors.set(name, process)),
       limits: plan.limits,
       maintenanceLimits: plan.maintenanceLimits,
     })
@@ -115,6 +128,30 @@ export class Lakehouse {
     const process: WriterProcess = { host, env, writer, converter, ended }
     this.writers.add(process)
     world.operations += 1
+  }
+
+  /** How a process reaches the cluster, the registry, the warehouse and the catalog. */
+  accessOf(env: Env, hooks: { onPut?: (name: string) => void; onRequest?: () => void } = {}) {
+    const catalog = this.#shared?.catalog
+    const pause = (): Promise<unknown> => sleepFor(env.timers, this.chance.below(20))
+    const send: OutgoingHttp['send'] = async (request) => {
+      hooks.onRequest?.()
+      await pause()
+      const response = await catalog!.send(request)
+      await pause()
+      const isCommit = request.body !== undefined && request.url.endsWith(ORDERS)
+      return isCommit && this.chance.chance(0.1) ? answerOf(503, {}) : response
+    }
+    const url = FAKE_CATALOG_URL
+    return {
+      cluster: this.cluster.client(env, CLIENT),
+      registry: this.#registryOf(env),
+      openWarehouse: () => this.warehouse.storeOf(env, hooks.onPut ?? (() => undefined), hooks.onRequest),
+      externalCatalog: catalog && {
+        url,
+        client: new RestCatalogClient({ env: { clock: env.clock, outgoingHttp: { send } }, url, properties: {} }),
+      },
+    }
   }
 
   /** Stops the writer as a signal would. */

@@ -4,6 +4,7 @@
 import type { NewTopic } from '../../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { MaintenanceLimits } from '../../../../src/iceberg/maintenance/limits.ts'
+import type { LostRowsChoice } from '../../../../src/iceberg/takeover/takeover-change.ts'
 import type { WriterLimits } from '../../../../src/iceberg/writer/writer-types.ts'
 import type { Plan } from '../../cluster/plan.ts'
 
@@ -45,6 +46,12 @@ export interface ForcedIcebergChoices {
   readonly losesLog?: boolean
   /** The probability that a commit is hit: its response is lost, it arrives late, or its writer is killed or paused. */
   readonly commitFaults?: number
+}
+
+/** The choices of the profile `iceberg-takeover`. */
+export interface ForcedSuccessionChoices {
+  readonly isExternal?: boolean
+  readonly lostRows?: LostRowsChoice
 }
 
 export interface IcebergFault {

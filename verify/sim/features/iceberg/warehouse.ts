@@ -32,9 +32,10 @@ export class SimWarehouse {
   }
 
   /** The store as one process sees it. Requests wait on the process's timers, so they stop when it is killed or paused. */
-  storeOf({ timers }: Pick<Env, 'timers'>, onPut: (name: string) => void): ObjectStore {
+  storeOf({ timers }: Pick<Env, 'timers'>, onPut: (name: string) => void, onRequest?: () => void): ObjectStore {
     const { faults } = this
     const request = async <T>(execute: () => Promise<T>): Promise<T> => {
+      onRequest?.()
       const latencyMs = faults.slow > 0 ? LATENCY_MS.slow : LATENCY_MS.usual
       await sleepFor(timers, faults.down > 0 ? TIMEOUT_MS : this.#chance.below(latencyMs))
       if (faults.down > 0) throw new ObjectStoreError('unavailable', 'the store is down')

@@ -1,0 +1,50 @@
+// The tables of restored and promoted topics, which may have an earlier table in the warehouse (decision 0110).
+
+import { warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
+import { icebergFolderOf, type IcebergTableRecord } from '../../base/iceberg-table.ts'
+import { LinkPhase } from '../../base/topic-link.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import type { CommandContext } from '../commands.ts'
+import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'
+import type { MetadataRecord } from '../metadata/metadata-records.ts'
+import type { MetadataState } from '../metadata/metadata-state.ts'
+import { isReadyForIceberg } from './iceberg-rules.ts'
+
+type Context = Pick<CommandContext, 'broker' | 'newId' | 'nowMs'>
+
+/** A table without a claim or a commit. The controller chooses the location, so that a writer cannot point the catalog at other objects. */
+export function newTableRecord(
+  { clusterId }: MetadataState,
+  { id: topicId, name: topic }: TopicImage,
+  { warehouse, originId }: { readonly warehouse: string; readonly originId: string | undefined },
+  { newId, nowMs }: Context,
+): IcebergTableRecord {
+  const tableId = newId()
+  const folder = icebergFolderOf({ clusterId, topic, tableId, originId })
+  const unused = { catalog: null, generation: 0, writerId: null, metadata: null, committedAtMs: -1 }
+  return { ...unused, tableId, topicId, topic, warehouse, folder, createdAtMs: Math.floor(nowMs) }
+}
+
+/** The source of a promoted topic, unless an operator has dropped a table of this name, and so asked for a new one. */
+export function promotedOriginOf(state: MetadataState, { id, name }: TopicImage): string | undefined {
+  const link = state.links.get(id)
+  const remembersDrops = activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
+  if (link?.phase !== LinkPhase.promoted || link.sourceTopicId === ZERO_UUID || !remembersDrops) return undefined
+  return state.icebergRetiredNames.includes(name) ? undefined : link.sourceTopicId
+}
+
+/** Creates the table of a topic that a change of its configs releases from a restore, because the topic then forgets its origin. */
+export function restoredTableRecords(
+  state: MetadataState,
+  topic: TopicImage,
+  changes: ReadonlyMap<string, string | null>,
+  context: Context,
+): MetadataRecord[] {
+  const originId = /^[\w-]{22}(?= |$)/.exec(topic.configs.get('chronik.restored.from') ?? '')?.[0]
+  const warehouse = warehouseUrlOf(context.broker['chronik.iceberg.warehouse'])
+  if (originId === undefined || warehouse === undefined || !topic.configs.has('chronik.restoring')) return []
+  const configs = new Map([...new Map([...topic.configs, ...changes])].filter((entry) => entry[1] !== null))
+  if (!isReadyForIceberg({ configs: configs as Map<string, string> }) || state.icebergTables.has(topic.id)) return []
+  return [{ type: 'icebergTable', ...newTableRecord(state, topic, { warehouse, originId }, context), offsets: [] }]
+}

@@ -1,0 +1,60 @@
+// Finds the tables that a warehouse has for a topic's name, and their latest versions, without the clusters that wrote them.
+
+import { icebergTopicFolderOf } from '../../base/iceberg-table.ts'
+import { isObjectName } from '../../base/object-name.ts'
+import type { ObjectStore } from '../../objects/object-store.ts'
+import { BuiltInCatalog } from '../catalog/built-in-catalog.ts'
+import type { TableVersion } from '../catalog/catalog.ts'
+import { objectsInFolder } from '../maintenance/bulk-reads.ts'
+import { ERASED_COMMIT_PROPERTY } from '../maintenance/erasure.ts'
+import { EXPIRY_COMMIT_PROPERTY } from '../maintenance/orphans.ts'
+import { commitOfMetadataName } from '../table/layout.ts'
+import type { Warehouse } from '../table/warehouse.ts'
+
+/**
+ * Several files may be named for the latest commit, and only a lost controller knows which one became current. Each is a consistent
+ * version. The one that is highest in these properties is chosen, because such a commit allows deletions that the others don't expect.
+ */
+const PREFERENCE = [
+  ERASED_COMMIT_PROPERTY,
+  'chronik.oldest-pending-commit',
+  EXPIRY_COMMIT_PROPERTY,
+  'chronik.generation',
+]
+
+/** Returns the folders of all clusters' tables of this name. Fails with ObjectStoreError. */
+export async function findTableFolders(store: ObjectStore, topic: string): Promise<string[]> {
+  const found: string[] = []
+  for (const cluster of await foldersIn(store, '')) {
+    found.push(...(await foldersIn(store, `${cluster}/${icebergTopicFolderOf(topic)}/`)))
+  }
+  return found
+}
+
+/** A store lists no folders, so this skips the rest of a folder after each page. */
+async function foldersIn(store: ObjectStore, prefix: string): Promise<string[]> {
+  const folders = new Set<string>()
+  const folderOf = (name: string): string => name.slice(0, Math.max(0, name.indexOf('/', prefix.length)))
+  for (let after: string | undefined; ;) {
+    const { objects, more } = await store.list(prefix, after)
+    for (const { name } of objects) folders.add(folderOf(name))
+    if (!more) return [...folders].filter(isObjectName)
+    const { name } = objects.at(-1)!
+    const beyond = `${folderOf(name)}/zzzz`
+    after = folderOf(name) !== '' && beyond > name ? beyond : name
+  }
+}
+
+/** Returns undefined unless the built-in catalog has written to the folder. Fails with ObjectStoreError or IcebergTableError. */
+export async function loadLatestVersion(warehouse: Warehouse, folder: string): Promise<TableVersion | undefined> {
+  let latest = { commit: -1, names: [] as string[] }
+  for await (const { name } of objectsInFolder(warehouse.store, `${folder}/metadata/`)) {
+    const commit = commitOfMetadataName(name.slice(folder.length + 1)) ?? -1
+    if (commit > latest.commit) latest = { commit, names: [] }
+    if (commit === latest.commit && commit >= 0) latest.names.push(name)
+  }
+  const versions: TableVersion[] = []
+  for (const name of latest.names) versions.push(await BuiltInCatalog.readVersion(warehouse, name))
+  const rank = ({ metadata }: TableVersion, property: string): number => Number(metadata.properties?.[property] ?? 0)
+  return versions.toSorted((a, b) => PREFERENCE.reduce((order, one) => order || rank(b, one) - rank(a, one), 0))[0]
+}

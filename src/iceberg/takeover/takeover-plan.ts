@@ -1,0 +1,159 @@
+// Works out what a takeover must change in one version of a table. It only reads.
+
+import { Failure } from '../../base/failure.ts'
+import { isLateStart } from '../../base/iceberg-table.ts'
+import { findOffsets } from '../../client/partition-offsets.ts'
+import { poll } from '../../env/retry.ts'
+import { hasValueColumns } from '../convert/base-schema.ts'
+import { expectedRows } from '../convert/compare-rows.ts'
+import type { RowDigest } from '../convert/converter.ts'
+import { loadErasedOffsets } from '../rewrite/erased-offsets.ts'
+import { isLostPartition, LOST_PARTITION_STEP } from '../table/lineage.ts'
+import type { IcebergSchema } from '../table/schema.ts'
+import type { IcebergTable } from '../table/table.ts'
+import type { LogChunk } from '../verify/compare-partition.ts'
+import { Findings } from '../verify/findings.ts'
+import { readLogChunks } from '../verify/log-chunks.ts'
+import { RowCursor } from '../verify/row-cursor.ts'
+import { readStoredRows, type VerifyOptions } from '../verify/verify-table.ts'
+import { reportedLedgerOf } from '../writer/table-ledger.ts'
+import { type FatedRows, findRecoveredRows, PartitionReconciliation, type RowFate } from './reconcile.ts'
+
+export interface TakeoverTopic {
+  readonly topicId: string
+  readonly partitionCount: number
+}
+
+interface Comparison {
+  /** Includes the partitions that only the table has. */
+  readonly partitions: readonly PartitionReconciliation[]
+  readonly ranges: readonly FatedRows[]
+  /** The rows that earlier takeovers have kept in lost partitions, and that stay there. */
+  readonly earlierLostRows: number
+  /** For the rows that this takeover keeps in lost partitions (`RowChange`). */
+  readonly movedBy: number
+}
+
+type PartitionFlag = 'hasTransactions' | 'isUnproven' | 'endsWithErasedRows' | 'mayReviveErasedRows'
+
+const POLL_MS = 500
+
+export class TakeoverPlan {
+  readonly table: IcebergTable
+  readonly comparison: Comparison
+
+  private constructor(table: IcebergTable, comparison: Comparison) {
+    this.table = table
+    this.comparison = comparison
+  }
+
+  /** Reads the whole table, and the log up to the table's offsets. Throws Failure, and the errors of the warehouse and the client. */
+  static async of(table: IcebergTable, topic: TakeoverTopic, options: VerifyOptions): Promise<TakeoverPlan> {
+    const { schema, context, checkpoint } = table
+    const { files } = await table.dataFiles()
+    const excuses = await excusesOf(table)
+    const findings = new Findings()
+    const rows = new RowCursor(readStoredRows(options, { schema, files, store: context.warehouse.store }), findings)
+    const logOf = (partition: number, start: number, end: number) =>
+      readLog({ ...topic, partition, start, end }, schema, options)
+    const partitions: PartitionReconciliation[] = []
+    const recovered: FatedRows[][] = []
+    let [lostRows, movedBy] = [0, LOST_PARTITION_STEP]
+    try {
+      for (
+        let row;
+        (row = await rows.peek()) !== undefined && isLostPartition(row.partition);
+        lostRows = findings.rows
+      ) {
+        const { partition, offset } = row
+        const own = -partition % LOST_PARTITION_STEP
+        movedBy = Math.max(movedBy, -partition - own + LOST_PARTITION_STEP)
+        recovered.push(await findRecoveredRows({ partition, rows, log: logOf(own, offset, Infinity) }))
+      }
+      // Only another engine inserts rows with other negative partitions, or without one.
+      for (let row; (row = await rows.peek()) !== undefined && row.partition < 0;)
+        await rows.takeBefore(row.partition, Infinity)
+      for (let partition = 0; partition < topic.partitionCount || (await rows.peek()) !== undefined; partition++) {
+        if (partition >= topic.partitionCount) partition = (await rows.peek())!.partition
+        const log = logOf(partition, 0, checkpoint.partitions.get(partition)?.nextOffset ?? 0)
+        partitions.push(await new PartitionReconciliation({ partition, log, rows, ...excuses }).run())
+      }
+    } finally {
+      await rows.close()
+    }
+    if (findings.duplicated > 0) throw new Failure(`the table can't be continued, because ${findings.problems[0]}`)
+    // Such a row may go only if the writer will read its record.
+    const gone = recovered
+      .flat()
+      .filter(
+        ({ partition, from, fate }) =>
+          fate === 'aborted' || from >= partitions[-partition % LOST_PARTITION_STEP]!.nextOffset,
+      )
+    const ranges = [...gone, ...partitions.flatMap(({ fates }) => fates.ranges)]
+    return new TakeoverPlan(table, { partitions, ranges, movedBy, earlierLostRows: lostRows - rowsIn(gone) })
+  }
+
+  /** The same plan for a version that has the same rows and offsets. */
+  on(table: IcebergTable): TakeoverPlan {
+    return new TakeoverPlan(table, this.comparison)
+  }
+
+  rangesOf(...fates: readonly RowFate[]): FatedRows[] {
+    return this.comparison.ranges.filter(({ fate }) => fates.includes(fate))
+  }
+
+  rowsOf(...fates: readonly RowFate[]): number {
+    return rowsIn(this.rangesOf(...fates))
+  }
+
+  countOf(name: 'matchedRows' | 'keptRows' | 'differentRows'): number {
+    return this.comparison.partitions.reduce((sum, one) => sum + one[name], 0)
+  }
+
+  partitionsWith(...flags: readonly PartitionFlag[]): number[] {
+    return this.comparison.partitions.filter((one) => flags.some((flag) => one[flag])).map(({ partition }) => partition)
+  }
+}
+
+const rowsIn = (ranges: readonly FatedRows[]): number => ranges.reduce((sum, { rows }) => sum + rows, 0)
+
+/** The reasons for which a record that the table covers may have no row. */
+async function excusesOf(table: IcebergTable) {
+  const { gaps, gapCount } = reportedLedgerOf(table.properties)
+  // Another engine may have deleted any row, and a gap that is only counted may be anywhere.
+  const mayLackAnyRow =
+    gapCount > gaps.filter((gap) => !isLateStart(gap)).length ||
+    (await table.manifests()).some((one) => table.manifestStore.ownNameOf(one.manifest_path) === undefined)
+  return {
+    mayBeSkipped: ({ partition, offset }: RowDigest) =>
+      mayLackAnyRow || gaps.some((gap) => gap.partition === partition && gap.from <= offset && offset < gap.to),
+    isDropped: ({ day }: RowDigest) => day !== null && day < (table.droppedBeforeDay ?? -Infinity),
+    isErased: await loadErasedOffsets(table),
+  }
+}
+
+/** Reads up to `end` or the end of the log, whichever is lower, once every transaction below that is decided. */
+async function* readLog(
+  wanted: TakeoverTopic & { readonly partition: number; readonly start: number; readonly end: number },
+  schema: IcebergSchema,
+  { cluster, topic, converter, registry, signal }: VerifyOptions,
+): AsyncGenerator<LogChunk> {
+  const { partition } = wanted
+  if (partition >= wanted.partitionCount || wanted.end === 0) return
+  const { requestTimeoutMs: timeoutMs } = cluster
+  const endOf = async (isolation: 'read_committed' | 'read_uncommitted'): Promise<number> =>
+    (await findOffsets(cluster, [{ topic, partition, at: 'end' }], timeoutMs, isolation))[0]!.offset
+  const end = Math.min(wanted.end, await endOf('read_uncommitted'))
+  const until = (offset: number): boolean => offset >= end
+  const stable = await poll(cluster.env, { delay: POLL_MS, timeoutMs, signal, until }, () => endOf('read_committed'))
+  if (stable < end) {
+    throw new Failure(
+      `a transaction is open at offset ${stable} of partition ${partition}, so later records can't be compared with the ` +
+        `table; wait for it, or find it with "chronik transaction list --topic ${topic}"`,
+    )
+  }
+  const request = { topic, schema, registry, mode: hasValueColumns(schema) ? 'schema' : 'raw' } as const
+  yield* readLogChunks(cluster, { ...wanted, topic, end, withAborted: true }, (run) =>
+    expectedRows(converter, { ...request, runs: [run] }, signal),
+  )
+}

@@ -1,0 +1,221 @@
+// Takeovers after real restores, and the cases that the profile `iceberg-takeover` does not reach. `cases.ts` runs this file.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
+import { describeIceberg, dropIcebergTable } from '../../../../src/client/admin/iceberg.ts'
+import { deleteRecordsBefore, deleteTopic } from '../../../../src/client/admin/topics.ts'
+import type { Env } from '../../../../src/env/env.ts'
+import { OWNER_CHECK_PROPERTY } from '../../../../src/iceberg/catalog/table-owner.ts'
+import { TableTakeover, type TakeoverOptions } from '../../../../src/iceberg/takeover/table-takeover.ts'
+import { MemoryConverter } from '../../../../src/iceberg/testing/memory-converter.ts'
+import { SIM_S3_CONFIGS, SimS3 } from '../../../../src/objects/testing/sim-s3.ts'
+import { BackedUpCluster } from '../../../../src/server/testing/backed-up.ts'
+import { IcebergCluster, NO_SCHEMAS } from '../../../../src/server/testing/iceberg-writers.ts'
+import { writeBatch } from '../../../../src/server/testing/linked.ts'
+import { copyBackupStore, newRestoreRun } from '../../../../src/server/testing/restored.ts'
+import { initTransactionalProducer, runScriptedTransaction } from '../../../../src/server/testing/transaction-script.ts'
+
+const A = { topic: 'a', partition: 0 }
+const backups = new Map<IcebergCluster, BackedUpCluster>()
+let clusters = 0
+
+/** Writes the values, and gives a writer the time to commit them. */
+async function write(lake: IcebergCluster, ...values: string[]): Promise<void> {
+  for (const value of values) await lake.settle(writeBatch(lake.client, A, [value]))
+  await lake.nodes.pass(4_000)
+}
+
+async function production(...values: string[]) {
+  const lake = await IcebergCluster.start()
+  await lake.create('a')
+  const writer = lake.startWriter()
+  await write(lake, ...values)
+  return { lake, writer }
+}
+
+async function backUp(lake: IcebergCluster): Promise<MemoryStore> {
+  const backedUp = backups.get(lake) ?? (await BackedUpCluster.of(lake.nodes))
+  backups.set(lake, backedUp)
+  await lake.settle(backedUp.backup().once())
+  return copyBackupStore(backedUp)
+}
+
+async function restore(backup: MemoryStore, lake: IcebergCluster, topics?: string[]): Promise<IcebergCluster> {
+  const run = await newRestoreRun(lake.nodes, backup, { topics })
+  await lake.settle(run.run(await lake.settle(run.plan())))
+  return lake
+}
+
+const beside = ({ nodes: { simulation }, store }: IcebergCluster) =>
+  IcebergCluster.start({ simulation, hostPrefix: `new${++clusters}` }, store)
+
+async function takeOver(lake: IcebergCluster, options: Partial<TakeoverOptions> = {}) {
+  const access = { cluster: lake.client, converter: new MemoryConverter(), registry: NO_SCHEMAS }
+  const { signal } = new AbortController()
+  const all = {
+    ...access,
+    openWarehouse: () => lake.store,
+    topic: 'a',
+    onProgress: () => undefined,
+    signal,
+    ...options,
+  }
+  const takeover = await lake.settle(TableTakeover.open(all))
+  await lake.settle(takeover.plan())
+  return lake.settle(takeover.run())
+}
+
+const rowsOf = async (lake: IcebergCluster): Promise<string[]> =>
+  (await lake.rowsOf(await lake.tableOf('a'))).map(
+    (row) => `${row.partition}@${row.offset} ${Buffer.from(row.value!).toString()}`,
+  )
+const problemOf = async (lake: IcebergCluster) => (await lake.stateOf('a')).report.problem
+const trim = (lake: IcebergCluster, offset: number) => lake.settle(deleteRecordsBefore(lake.client, [{ ...A, offset }]))
+
+test('a test restore waits, starts a table of its own after a drop, and never touches the original', async () => {
+  const { lake } = await production('x')
+  const copy = await restore(await backUp(lake), await beside(lake))
+  const { folder } = await lake.stateOf('a')
+  const names = () => [...lake.store.objects.keys()].filter((name) => name.startsWith(folder))
+  const before = names()
+  copy.startWriter()
+  await write(copy, 'test')
+  assert.deepEqual(
+    [(await problemOf(copy))?.kind, (await problemOf(copy))?.message.endsWith(folder)],
+    ['earlier-table', true],
+  )
+  await copy.settle(dropIcebergTable(copy.client, await copy.stateOf('a')))
+  await copy.nodes.pass(8_000)
+  assert.deepEqual([await copy.valuesOf('a'), names(), await takeOver(copy)], [['x', 'test'], before, undefined])
+  await write(lake, 'y')
+  assert.deepEqual(await lake.valuesOf('a'), ['x', 'y'])
+})
+
+test('a second restore from a later backup, and a fail-back, keep every record once', async () => {
+  const { lake } = await production('0', '1')
+  await trim(lake, 1)
+  const early = await backUp(lake)
+  await write(lake, '2')
+  const late = await backUp(lake)
+  await write(lake, '3')
+  const second = await restore(early, await beside(lake))
+  await write(second, 'new')
+  await takeOver(second)
+  second.startWriter()
+  await write(second)
+  assert.deepEqual(await rowsOf(second), ['-1000000@2 2', '-1000000@3 3', '0@0 0', '0@1 1', '0@2 new'])
+  await write(lake, '4')
+  assert.equal((await problemOf(lake))?.kind, 'taken-over')
+
+  const third = await restore(late, await beside(lake))
+  await takeOver(third)
+  third.startWriter()
+  await write(third)
+  assert.deepEqual(await rowsOf(third), ['-2000000@2 new', '-1000000@3 3', '0@0 0', '0@1 1', '0@2 2'])
+
+  await takeOver(lake)
+  await write(lake)
+  assert.deepEqual(await rowsOf(lake), ['-2000000@2 new', '0@0 0', '0@1 1', '0@2 2', '0@3 3', '0@4 4'])
+  assert.deepEqual((await lake.stateOf('a')).report.warnings.at(-1)?.kind, 'lost-rows')
+})
+
+test('the rows of a transaction that the restore aborts are removed, and lost ones need a choice', async () => {
+  const { lake } = await production('plain')
+  const producer = await lake.settle(initTransactionalProducer(lake.client, 'p'))
+  await lake.settle(runScriptedTransaction(producer, { topic: 'a', values: ['torn'], end: 'open' }))
+  const backup = await backUp(lake)
+  await lake.settle(runScriptedTransaction(producer, { topic: 'a', values: ['beyond'], end: 'commit' }))
+  await write(lake)
+  const next = await restore(backup, await beside(lake))
+  await assert.rejects(takeOver(next), /--lost-rows remove/)
+  await write(lake, 'still written')
+  assert.equal((await lake.valuesOf('a')).length, 4)
+  await takeOver(next, { lostRows: 'remove' })
+  next.startWriter()
+  await write(next, 'torn', 'beyond')
+  assert.deepEqual(await next.valuesOf('a'), ['plain', 'torn', 'beyond'])
+})
+
+test('a table behind the restored log has a gap, and one whose reused offsets are deleted has a warning', async () => {
+  const { lake, writer } = await production('0')
+  await writer.stop()
+  await write(lake, '1', '2')
+  await trim(lake, 2)
+  const backup = await backUp(lake)
+  const second = await restore(backup, await beside(lake))
+  await takeOver(second)
+  second.startWriter()
+  await write(second, '3', '4')
+  const { gaps } = (await second.stateOf('a')).report
+  assert.deepEqual([await second.valuesOf('a'), gaps], [['0', '2', '3', '4'], [{ partition: 0, from: 1, to: 2 }]])
+
+  const third = await restore(backup, await beside(lake))
+  await write(third, 'deleted', 'kept')
+  await trim(third, 4)
+  await takeOver(third)
+  third.startWriter()
+  await write(third)
+  assert.ok((await third.stateOf('a')).report.warnings.some(({ kind }) => kind === 'unproven-takeover'))
+})
+
+test('the table of an unrelated topic is refused, also when it is named', async () => {
+  const { lake } = await production('x')
+  const other = await beside(lake)
+  await other.create('a')
+  await write(other, 'y')
+  await assert.rejects(takeOver(other), /nothing proves/)
+  await assert.rejects(takeOver(other, { from: (await lake.tableOf('a')).location }), /nothing proves/)
+  await write(lake, 'z')
+  assert.deepEqual(await lake.valuesOf('a'), ['x', 'z'])
+})
+
+test('a deleted topic that is restored into its own cluster gets its table back', async () => {
+  const { lake } = await production('0', '1')
+  await trim(lake, 1)
+  const backup = await backUp(lake)
+  await lake.settle(deleteTopic(lake.client, 'a'))
+  await takeOver(await restore(backup, lake, ['a']))
+  await write(lake, '2')
+  assert.deepEqual(
+    [await lake.valuesOf('a'), (await lake.settle(describeIceberg(lake.client))).tables.length],
+    [['0', '1', '2'], 1],
+  )
+})
+
+test('a writer that does not look for owners is fenced by the lease of its cluster', async () => {
+  const { lake, writer } = await production('0')
+  await writer.stop()
+  await lake.create('b')
+  const next = await restore(await backUp(lake), await beside(lake))
+  const { folder, metadata } = await lake.stateOf('a')
+  const { bytes, modifiedMs } = lake.store.objects.get(`${folder}/${metadata}`)!
+  const released = Buffer.from(Buffer.from(bytes).toString().replace(OWNER_CHECK_PROPERTY, 'other'))
+  lake.store.objects.set(`${folder}/${metadata}`, { bytes: released, modifiedMs })
+  await takeOver(next)
+  lake.startWriter()
+  await lake.nodes.pass(4_000)
+  assert.equal((await lake.stateOf('b')).report.problem?.kind, 'fenced')
+})
+
+test('a table in a bucket is found, fenced and continued', async () => {
+  const config = { ...SIM_S3_CONFIGS, 'chronik.object.store': '', 'chronik.iceberg.warehouse': 's3://bucket' }
+  const lake = await IcebergCluster.start({ config })
+  const { simulation } = lake.nodes
+  const s3 = new SimS3(simulation)
+  const inBucket = (env: Env) => ({ openWarehouse: () => s3.storeOf(env) })
+  await lake.create('a')
+  lake.startWriter(inBucket)
+  await write(lake, '0')
+  const next = await restore(await backUp(lake), await IcebergCluster.start({ config, simulation, hostPrefix: 'next' }))
+  await write(lake, '1')
+  const plan = await takeOver(next, inBucket(simulation.host('operator').boot()))
+  next.startWriter(inBucket)
+  await write(next, 'x', 'y')
+  await write(lake, '2')
+  const { offsets, report } = await next.stateOf('a')
+  assert.deepEqual(
+    [plan!.rowsOf('lost'), offsets.get(0), report.problem, (await problemOf(lake))?.kind],
+    [1, 3, null, 'taken-over'],
+  )
+})
