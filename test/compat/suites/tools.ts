@@ -247,7 +247,7 @@ async function features(context: SuiteContext): Promise<void> {
   check(refused.status !== 0 && `${refused.out}${refused.err}`.includes('supports levels'), refused.out)
 }
 
-/** Writes several segments with small and large batches, then checks every file with DumpLogSegments. */
+/** Writes several segments with small and large batches and a transaction, then checks every file with DumpLogSegments. */
 async function dump(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-dump')
   const configEntries = [{ name: 'segment.bytes', value: '1048576' }]
@@ -255,6 +255,13 @@ async function dump(context: SuiteContext): Promise<void> {
   await context.send(topic, 1, 0, 50)
   const load = ['--num-records', '6000', '--record-size', '1000', '--throughput', '-1', ...at(context)]
   await tool(context, 'performance', ['--topic', topic, ...load])
+  // One transaction, whose commit marker has a longer value than Kafka's.
+  const transactional = ['--transactional-id', topic, '--transaction-duration-ms', '60000']
+  await tool(context, 'performance', ['--topic', topic, ...load.with(1, '9'), ...transactional])
+  await waitFor('the commit marker', 15_000, async () => {
+    const { out } = await tool(context, 'offsets', ['--topic', topic, ...at(context)])
+    return out.includes(':6060') ? true : undefined
+  })
   // Stop the server first, because the active segment's files are only guaranteed to match the log after a clean shutdown.
   await context.server.stop()
   try {
@@ -272,7 +279,7 @@ async function dumpFiles(context: SuiteContext, topic: string): Promise<void> {
   const segments = readdirSync(directory).filter((name) => name.endsWith('.log'))
   check(segments.length >= 5, `${segments.length} segments`)
   const offsets = await dumpSegmentOffsets(context.java, directory)
-  equal(offsets.length, 6050, 'records dumped')
+  equal(offsets.length, 6060, 'records dumped')
   check(
     offsets.every((offset, i) => offset === i),
     'the offsets run from 0 without a hole',
