@@ -1,7 +1,13 @@
 // The entry point for all HTTP requests. It listens from startup, and serves health checks before the node has joined its cluster.
 
 import { stackOfError } from '../base/error-text.ts'
-import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpResponse } from '../env/http.ts'
+import {
+  type AnswerHttp,
+  type BodyRules,
+  HTTP_CONNECTIONS_MAX,
+  type HttpRequest,
+  type HttpResponse,
+} from '../env/http.ts'
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
 import type { Staleness } from '../health/verdict.ts'
@@ -18,6 +24,7 @@ import { AclOperation } from '../security/acl-operations.ts'
 import type { Router } from './api/router.ts'
 import type { ApiContext } from './api/context.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
+import { PRODUCE_BODY_BYTES_MAX } from './api/record-limits.ts'
 import { seriesFilter } from './api/visible.ts'
 import {
   API_PATH,
@@ -37,7 +44,7 @@ import { serveHealthCheck, type ReadinessCriteria } from './health.ts'
 import { asCatalogResponse } from './iceberg/catalog-entry.ts'
 import type { ServeCatalog } from './iceberg/catalog-http.ts'
 import { METRICS_PATH } from './metrics-page.ts'
-import { serveRegistryRequest, asRegistryResponse } from './registry-http.ts'
+import { serveRegistryRequest, asRegistryResponse, REGISTRY_BODY_RULES } from './registry-http.ts'
 import { httpsConsoleUrl, type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 
 export interface HttpApiOptions {
@@ -93,7 +100,14 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
   }
 }
 
-export const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
+const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
+const PRODUCE_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records(/batch)?$`)
+
+/** See `HttpListenOptions.bodyRules`. */
+export function bodyRulesOf(path: string): BodyRules | undefined {
+  if (isRegistryPath(path)) return REGISTRY_BODY_RULES
+  return PRODUCE_PATH.test(path) ? { bytesMax: PRODUCE_BODY_BYTES_MAX, requiresUtf8: true } : undefined
+}
 
 /**
  * The handler for the schema registry's dedicated port. It accepts clients from any address and under any host name, such as a load
@@ -275,6 +289,7 @@ const STEPS: readonly (() => Promise<unknown>)[] = [
   () => import('./api/operations/groups.ts'),
   () => import('./api/operations/cluster.ts'),
   () => import('./api/operations/records.ts'),
+  () => import('./api/operations/produce.ts'),
   () => import('./api/operations/watch.ts'),
   () => import('./api/operations.ts'),
   () => import('./api/handlers.ts'),

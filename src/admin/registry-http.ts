@@ -1,6 +1,6 @@
 // The schema registry over HTTP: the same guard, authentication and quotas as the rest of the API, with Confluent's error bodies.
 
-import type { HttpRequest, HttpResponse, LargeBodies } from '../env/http.ts'
+import type { BodyRules, HttpRequest, HttpResponse } from '../env/http.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import { registryErrorResponse } from '../schema-registry/rest/responses.ts'
 import type { Requester } from '../security/authorizer.ts'
@@ -37,9 +37,7 @@ export async function serveRegistryRequest(
 /** Enough for the largest schema, escaped as a JSON string. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024
 
-export function registryBodyLimits(applies: LargeBodies['applies']): LargeBodies {
-  return { applies, bytesMax: BODY_BYTES_MAX, refusal: registryErrorResponse }
-}
+export const REGISTRY_BODY_RULES: BodyRules = { bytesMax: BODY_BYTES_MAX, refusal: registryErrorResponse }
 
 export function asRegistryResponse({ status, message, headers }: ApiError): HttpResponse {
   return { ...registryErrorResponse(status, message), headers }

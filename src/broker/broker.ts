@@ -6,6 +6,7 @@
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
+import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
@@ -77,6 +78,8 @@ export interface BrokerOptions {
   readonly health?: NodeHealthView | undefined
   /** RPCs to and from the other nodes. Absent on a single node. */
   readonly calls?: RpcTransport | undefined
+  /** What another node has reported of its build. Absent on a single node. */
+  readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   /** Absent: this node has no object store. */
   readonly olderRecordsOf?: RemoteLogFactory | undefined
   /** Whether the data directory is a file-level copy, for Iceberg writers. Absent: it is not. */

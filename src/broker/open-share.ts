@@ -21,6 +21,7 @@ import { PartitionShareSource, type ShareSourceServices } from './share-source.t
 export interface CreateShareManagerOptions
   extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
   readonly calls?: ShareCluster['calls']
+  readonly buildOf?: ShareCluster['buildOf'] | undefined
   readonly metrics?: Metrics | undefined
 }
 
@@ -62,6 +63,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
   return {
     nodeId: host.nodeId,
     calls,
+    buildOf: (node) => options.buildOf?.(node),
     stateTopic,
     statePartitionOf: offsetsPartitionForGroup,
     pausablePeers: () => {

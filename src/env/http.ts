@@ -14,7 +14,8 @@ export interface Http {
 
 export interface HttpListenOptions {
   readonly tls?: ListenTls | undefined
-  readonly largeBodies?: LargeBodies | undefined
+  /** Returns undefined for a path whose bodies are limited to HTTP_BODY_BYTES_MAX. */
+  readonly bodyRules?: ((path: string) => BodyRules | undefined) | undefined
   /** Absent: unsent responses have no limit. */
   readonly memory?: HttpMemory | undefined
 }
@@ -28,11 +29,13 @@ export interface HttpMemory {
   onEvicted(): void
 }
 
-/** Allows bodies above HTTP_BODY_BYTES_MAX on some paths. Each listener buffers at most HTTP_LARGE_BODIES_BYTES_MAX of them. */
-export interface LargeBodies {
-  readonly applies: (path: string) => boolean
+/** The rules for the request bodies of a path. Each listener buffers at most HTTP_LARGE_BODIES_BYTES_MAX of large bodies. */
+export interface BodyRules {
   readonly bytesMax: number
-  readonly refusal: (status: number, message: string) => HttpResponse
+  /** Refuses a body that is not UTF-8. Otherwise malformed bytes become replacement characters. */
+  readonly requiresUtf8?: boolean
+  /** Builds the error response. Default: that of the HTTP API. */
+  readonly refusal?: (status: number, message: string) => HttpResponse
 }
 
 export type AnswerHttp = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
@@ -45,7 +48,7 @@ export interface HttpRequest {
   readonly query: string
   /** Keyed by lower-case header name. */
   readonly headers: Readonly<Record<string, string | undefined>>
-  /** At most HTTP_BODY_BYTES_MAX bytes of UTF-8, or what `LargeBodies` allows. A longer body is rejected before the handler is called. */
+  /** At most HTTP_BODY_BYTES_MAX bytes of UTF-8, or what `BodyRules` allows. A longer body is rejected before the handler is called. */
   readonly body: string
   /** The peer's address, which is that of the last proxy if there is one. */
   readonly remoteHost: string

@@ -29,6 +29,7 @@ export const RpcMethodId = {
   HEALTH: 25,
   DISCARD_PERMIT: 26,
   SCRUB: 27,
+  SHARE_RECEIPTS: 28,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

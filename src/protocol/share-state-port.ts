@@ -22,6 +22,12 @@ export function shareGroupIdProblem(groupId: string): string | undefined {
 }
 
 /**
+ * The client id with which a node joins a share group for its HTTP callers. Such a member reads every partition, but only while it has
+ * callers, so the assignor takes no partition from the other members for it.
+ */
+export const HTTP_RECEIVER_CLIENT_ID = 'chronik-http-receiver'
+
+/**
  * A share partition, with the creation time of the state that `summarize` returned. A change applies only if that time still matches.
  * The state epoch alone cannot fence a late call, because it restarts when a group is deleted and recreated.
  */

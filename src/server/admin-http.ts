@@ -2,21 +2,18 @@
 
 import type { ApiContext } from '../admin/api/context.ts'
 import type { NodeQuotas } from '../admin/api/quota-meter.ts'
+import { ApiError } from '../admin/errors.ts'
 import { ChaosReports } from '../admin/chaos-reports.ts'
 import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
 import { type UserAccounts, HttpAuthenticator } from '../admin/callers/callers.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
-import {
-  type HttpApiOptions,
-  createHttpApiHandler,
-  isRegistryPath,
-  createRegistryPortHandler,
-} from '../admin/http-api.ts'
+import { type HttpApiOptions, bodyRulesOf, createHttpApiHandler, createRegistryPortHandler } from '../admin/http-api.ts'
 import { lazyIcebergCatalog } from '../admin/iceberg/catalog-entry.ts'
 import type { ServeCatalog } from '../admin/iceberg/catalog-http.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
-import { registryBodyLimits } from '../admin/registry-http.ts'
+import type { HttpQueues } from '../admin/queues/http-queues.ts'
+import { REGISTRY_BODY_RULES } from '../admin/registry-http.ts'
 import { SqlMetrics } from '../admin/sql/sql-metrics.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { parseHostPort } from '../base/hosts.ts'
@@ -25,7 +22,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env, Timers } from '../env/env.ts'
-import type { AnswerHttp, HttpMemory, LargeBodies } from '../env/http.ts'
+import type { AnswerHttp, HttpListenOptions, HttpMemory } from '../env/http.ts'
 import type { NetAddress, NetListener } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { NodeHealthView } from '../health/verdict.ts'
@@ -39,7 +36,11 @@ import { unauthenticatedHostPredicate } from './unauthenticated-listeners.ts'
 import { type ChronikOptions, OptionsError } from './options.ts'
 import { listenWhenResolvable } from './host-name-wait.ts'
 
+/** Loads the service on first use. Fails with ApiError unless the node serves. */
+export type OpenHttpQueues = () => Promise<HttpQueues>
+
 interface HttpEndpoints {
+  readonly queues: OpenHttpQueues
   readonly http: NetAddress | undefined
   readonly registryAddress: NetAddress | undefined
   readonly readiness: (when?: ReadinessCriteria) => Readiness
@@ -51,6 +52,8 @@ export class AdminHttp {
   readonly #state: State
   readonly #listener: NetListener | undefined
   readonly #registryListener: NetListener | undefined
+  #loadQueues: (() => Promise<HttpQueues>) | undefined
+  #loadedQueues: Promise<HttpQueues> | undefined
   #leave: (() => Promise<void>) | undefined
 
   private constructor(listener: NetListener | undefined, state: State, registry?: NetListener) {
@@ -69,6 +72,7 @@ export class AdminHttp {
     const state: State = {
       readiness: () => ({ ready: false, reason: 'it is loading its data' }),
       timers: env.timers,
+      memory: parts.memory,
       isWatched: options.http !== undefined || options.shard !== undefined,
       reportsDirectory: options.chaosReportsDir,
     }
@@ -115,16 +119,16 @@ export class AdminHttp {
       track: (usedBytes) => parts.memory.track('http', usedBytes),
       onEvicted: () => evictions++,
     }
-    const open = async (at: NetAddress, answer: AnswerHttp, isLarge: LargeBodies['applies']) => {
-      const largeBodies = registryBodyLimits(isLarge)
-      const listen = () => new NodeHttp().listen(at, answer, { tls, largeBodies, memory })
+    const open = async (at: NetAddress, answer: AnswerHttp, bodyRules: HttpListenOptions['bodyRules']) => {
+      const listen = () => new NodeHttp().listen(at, answer, { tls, bodyRules, memory })
       const listener = await (options.cluster ? listenWhenResolvable(env, at, listen) : listen())
       certificates.http?.onListening(listener)
       return listener
     }
-    const listener = await open(http, createHttpApiHandler(api), isRegistryPath)
+    const listener = await open(http, createHttpApiHandler(api), bodyRulesOf)
     try {
-      const own = registryAddress && (await open(registryAddress, createRegistryPortHandler(api), () => true))
+      const own =
+        registryAddress && (await open(registryAddress, createRegistryPortHandler(api), () => REGISTRY_BODY_RULES))
       return new AdminHttp(listener, state, own)
     } catch (error) {
       await listener.close()
@@ -136,6 +140,7 @@ export class AdminHttp {
   get shown(): HttpEndpoints {
     return {
       http: this.address,
+      queues: () => this.#queues(),
       registryAddress: this.#registryListener?.address,
       readiness: (when) => this.#state.readiness(when),
     }
@@ -165,7 +170,7 @@ export class AdminHttp {
   /** Enables the full admin API. From now on, `readiness` determines whether the node is ready. */
   serve(
     options: NodeMonitoringOptions &
-      Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry' | 'sqlMetrics'> &
+      Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry' | 'sqlMetrics' | 'queues'> &
       ServedBy,
     readiness: (when?: ReadinessCriteria) => Readiness,
   ): void {
@@ -182,7 +187,12 @@ export class AdminHttp {
       refusalDelayMs: () => controller.brokerConfigs()['connection.failed.authentication.delay.ms'],
     }
     const sqlMetrics = new SqlMetrics(options.metrics)
+    this.#loadQueues = async () => {
+      const { openHttpQueues } = await options.env.host.compute(() => import('./open-http-queues.ts'))
+      return openHttpQueues({ ...options, leaders: broker.share.receipts, memory: this.#state.memory })
+    }
     if (!this.#state.isWatched) return
+    const queues = () => this.#queues()
     this.#state.nodes = () => options.admin.view().nodes.flatMap(({ http }) => http ?? [])
     const watching = new NodeMonitoring(options)
     const reports = new ChaosReports(options.env.disk, this.#state.reportsDirectory)
@@ -191,7 +201,14 @@ export class AdminHttp {
       // Load the Kafka client lazily, on the first API request.
       loading ??= import('./kafka-access.ts').then(
         (module) =>
-          new module.LazyAdminKafkaClient({ ...options, watching, reports, registry: broker.registry, sqlMetrics }),
+          new module.LazyAdminKafkaClient({
+            ...options,
+            watching,
+            reports,
+            registry: broker.registry,
+            sqlMetrics,
+            queues,
+          }),
       )
       const kafka = await loading
       return kafka.here
@@ -210,7 +227,15 @@ export class AdminHttp {
     this.#state.here = undefined
     this.#state.registry = undefined
     this.#state.catalog = undefined
+    this.#loadQueues = undefined
+    // Ignore a failed import, as in `#leave`.
+    await (await this.#loadedQueues?.catch(() => undefined))?.close()
     await this.#leave?.()
+  }
+
+  async #queues(): Promise<HttpQueues> {
+    if (this.#loadQueues === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')
+    return (this.#loadedQueues ??= this.#loadQueues())
   }
 
   async close(): Promise<void> {
@@ -234,6 +259,7 @@ interface State {
   /** True if a web console can show this node's statistics, either through the node's own HTTP port or through shard 0. */
   readonly isWatched: boolean
   readonly timers: Timers
+  readonly memory: MemoryBudget
   readonly reportsDirectory: string | undefined
   readiness: (when?: ReadinessCriteria) => Readiness
   here?: (() => Promise<ApiContext>) | undefined
@@ -259,7 +285,7 @@ interface HttpParts {
 interface ServedBy {
   readonly directoryId: string
   readonly health: NodeHealthView
-  readonly broker: Pick<Broker, 'passwords' | 'quotas' | 'registry'>
+  readonly broker: Pick<Broker, 'passwords' | 'quotas' | 'registry' | 'share'>
   readonly controller: MetadataView
 }
 

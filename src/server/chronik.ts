@@ -23,7 +23,7 @@ import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import type { ClusterScrub } from '../admin/scrub/cluster-scrub.ts'
 import { EventLog } from '../admin/watch/event-log.ts'
 import { createAuthorizer } from './access-control.ts'
-import { AdminHttp } from './admin-http.ts'
+import { AdminHttp, type OpenHttpQueues } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
 import { CleanupStack } from './cleanup-stack.ts'
 import type { EmbeddedNodeHost } from './embedded/node-host.ts'
@@ -82,6 +82,7 @@ interface Parts {
   readonly admin: ClusterAdmin
   readonly losses: DataLossAdmin
   readonly scrub: Pick<ClusterScrub, 'ask'>
+  readonly queues: OpenHttpQueues
   readonly metrics: Metrics
   readonly tiers: TierAdmin | undefined
   readonly readiness: (when?: ReadinessCriteria) => Readiness
@@ -121,6 +122,8 @@ export class Chronik {
   readonly losses: DataLossAdmin
   /** Starts scrubs on all nodes, and reports on them. */
   readonly scrub: Pick<ClusterScrub, 'ask'>
+  /** What the HTTP API receives and acknowledges with, without its ACLs and quotas. */
+  readonly queues: OpenHttpQueues
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
   /** Whether the node can serve clients, as reported by `/readyz`. */
@@ -147,6 +150,7 @@ export class Chronik {
     this.admin = parts.admin
     this.losses = parts.losses
     this.scrub = parts.scrub
+    this.queues = parts.queues
     this.tiers = parts.tiers
     this.metrics = parts.metrics
     this.readiness = (when) => embedded?.whyNotReady() ?? parts.readiness(when)
@@ -353,6 +357,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const broker = newBroker(options, certificates.listeners, {
     ...shared,
     calls,
+    buildOf: (peer) => node.cluster.buildOf(peer),
     runsOnCopy,
     health,
     memory: member.memory,

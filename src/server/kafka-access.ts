@@ -30,6 +30,7 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
   readonly scrub: ApiContext['scrub']
   readonly registry: NonNullable<ApiContext['registry']> & SqlRegistry
   readonly sqlMetrics: SqlMetrics
+  readonly queues: ApiContext['queues']
   readonly cleaner?: ApiContext['cleaner']
 }
 
@@ -58,6 +59,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     const sql = () => this.#openSql()
     return {
       sql,
+      queues: this.#options.queues,
       links,
       iceberg: this.#iceberg,
       admin,
@@ -86,6 +88,8 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
       deliveryTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
       requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
       autoCreateTopics: false,
+      // All callers share this producer's batches.
+      isolatesRefusals: true,
     })
     return this.#producer
   }

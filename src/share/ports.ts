@@ -3,6 +3,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { NodeId } from '../base/brand.ts'
+import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
@@ -77,6 +78,8 @@ export interface ShareCluster {
   readonly nodeId: NodeId
   /** Undefined if there are no other nodes. */
   readonly calls: RpcTransport | undefined
+  /** Undefined if the node has not reported its build. */
+  buildOf(node: NodeId): PeerBuild | undefined
   /** The other live nodes, which can be asked to pause a member. Empty below feature level `FeatureLevel.SHARE_PAUSES`. */
   pausablePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs

@@ -12,6 +12,8 @@ import type { LongPollTimer } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import type { ShareCluster } from './ports.ts'
+import { ReceiptLocks } from './receipts/receipt-locks.ts'
+import { ReceiptRpc } from './receipts/receipt-rpc.ts'
 import { sharePartitionStatsOf, type ShareGroupStats } from './share-stats.ts'
 import {
   declareAcknowledgementMetric,
@@ -36,6 +38,9 @@ export class ShareManager {
   /** The group coordinator's interface to share state. */
   readonly state: ShareStateAdmin
   readonly coordinator: ShareCoordinator
+  /** Reaches the leaders' locks for this node's HTTP callers. */
+  readonly receipts: ReceiptRpc
+  readonly #receiptLocks: ReceiptLocks
   readonly #cluster: ShareCluster
   readonly #client: ShareStateClient
   readonly #leaders: ShareLeaderRpc
@@ -51,14 +56,23 @@ export class ShareManager {
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
     const deadLetters = new DeadLetterTopics(env, cluster, this.#leaders)
     this.#partitions = new SharePartitions({ env, cluster, client: this.#client, cache: this.#cache, deadLetters })
+    const onAcknowledged = metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics)
     this.requests = new ShareRequestHandler({
       env,
       cluster,
       longPoll,
       partitions: this.#partitions,
       bounds: new BoundLog(env),
-      onAcknowledged: metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics),
+      onAcknowledged,
     })
+    this.#receiptLocks = new ReceiptLocks({
+      env,
+      cluster,
+      partitions: this.#partitions,
+      announceRecords: (to, queue) => this.receipts.announceRecords(to, queue),
+      onAcknowledged,
+    })
+    this.receipts = new ReceiptRpc(cluster, this.#receiptLocks)
   }
 
   get readCacheBytes(): number {
@@ -111,6 +125,7 @@ export class ShareManager {
   /** Call this after the client connections are closed. */
   close(): void {
     this.requests.close()
+    this.#receiptLocks.close()
     this.#partitions.close()
     this.#client.close()
     this.coordinator.close()

@@ -13,6 +13,7 @@ const SUBJECTS: readonly ApiDocsSection[] = [
   'Records',
   'SQL',
   'Consumer groups',
+  'Queues',
   'Transactions',
   'Configuration',
   'Users, ACLs and quotas',
@@ -68,7 +69,7 @@ const intro = [
   '  last page.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',
   '  give the name in the query, as in `/groups/-?id=..`. Any other name can be given in the query in the same way.',
-  '- A request body is limited to 64 KiB. Unknown parameters and fields are rejected.',
+  '- A request body is limited to 64 KiB, except when producing. Unknown parameters and fields are rejected.',
   `- \`GET ${API_PATH}/openapi.json\` returns this reference as OpenAPI.`,
 ].join('\n')
 

@@ -1,6 +1,8 @@
 // Generates the table of non-configurable limits in docs/reference/configuration.md from the program's constants.
 
 import { EVENT_STREAM_READERS_MAX } from '../../src/admin/watch/feed.ts'
+import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '../../src/admin/api/record-limits.ts'
+import { RECEIVES_MAX } from '../../src/admin/queues/limits.ts'
 import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '../../src/env/http.ts'
 import { BATCH_BYTES_MAX } from '../../src/records/batch-header.ts'
 import { UNCOMPRESSED_BYTES_MAX } from '../../src/records/codecs.ts'
@@ -29,6 +31,16 @@ export function fixedLimitsTable(): string {
         'Connections beyond the limit can request only `/livez` and `/readyz`; other requests get status 503 `TOO_MANY_CONNECTIONS`.',
       ],
       ['The body of an HTTP request', `${HTTP_BODY_BYTES_MAX / 1024} KiB`, 'The request is rejected with status 413.'],
+      [
+        'An HTTP request that produces',
+        `${PRODUCE_BODY_BYTES_MAX / MIB} MiB, ${PRODUCE_RECORDS_MAX} records, ${BODY_VALUES_MAX} JSON values`,
+        'The request is rejected with status 413 or 400.',
+      ],
+      [
+        'HTTP receives in progress on a node',
+        String(RECEIVES_MAX),
+        'A further one gets status 503 `TOO_MANY_RECEIVES`.',
+      ],
       [
         "Clients of a node's event stream, including open consoles",
         String(EVENT_STREAM_READERS_MAX),

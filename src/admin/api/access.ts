@@ -78,12 +78,15 @@ export function authorizationError(operation: AclOperation, resource: AclResourc
   }
 }
 
+/** Throws ApiError unless the caller has the permission. */
+export function requirePermission(may: IsAuthorized, ...permission: Parameters<IsAuthorized>): void {
+  if (!may(...permission)) throw authorizationError(...permission)
+}
+
 /** Throws ApiError if the configs turn a topic's Iceberg table on, and the caller may not read the topic. */
 export function requireReadForIceberg(may: IsAuthorized, topic: string, configs: Iterable<[string, string]>): void {
   const isEnabled = [...configs].some(([name, value]) => enablesIceberg({ name, value }))
-  if (isEnabled && !may(AclOperation.read, AclResource.topic, topic)) {
-    throw authorizationError(AclOperation.read, AclResource.topic, topic)
-  }
+  if (isEnabled) requirePermission(may, AclOperation.read, AclResource.topic, topic)
 }
 
 /** Yields the chunks of a streamed response for as long as the caller stays authenticated and authorized. */

@@ -12,6 +12,7 @@ import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { IcebergTables } from '../iceberg/iceberg-tables.ts'
 import type { LinkedTopics } from '../linked-topics.ts'
 import type { DataLossAdmin } from '../loss-admin.ts'
+import type { HttpQueues } from '../queues/http-queues.ts'
 import type { ClusterScrub } from '../scrub/cluster-scrub.ts'
 import type { SqlService } from '../sql/sql-service.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
@@ -42,6 +43,8 @@ export interface ApiContext {
   readonly reports: ChaosReports
   /** Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes. */
   readonly scans: Limiter
+  /** Loads its code on first use. */
+  readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge'>>
   /** Loads the query code on first use. */
   readonly sql: () => Promise<Pick<SqlService, 'run'>>
 }
@@ -81,6 +84,7 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
     losses,
     timers,
     sql: refuse,
+    queues: refuse,
     get admin() {
       return refuse()
     },

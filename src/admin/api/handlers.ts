@@ -7,6 +7,8 @@ import { configHandlers } from './handlers/configs.ts'
 import { groupHandlers } from './handlers/groups.ts'
 import { icebergHandlers } from './handlers/iceberg.ts'
 import { linkHandlers } from './handlers/links.ts'
+import { produceHandlers } from './handlers/produce.ts'
+import { queueHandlers } from './handlers/queues.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
 import { scrubHandlers } from './handlers/scrub.ts'
@@ -30,8 +32,10 @@ export const handlers: Handlers<Operations> = {
   ...linkHandlers,
   ...icebergHandlers,
   ...recordHandlers,
+  ...produceHandlers,
   ...sqlHandlers,
   ...groupHandlers,
+  ...queueHandlers,
   ...transactionHandlers,
   ...configHandlers,
   ...securityHandlers,

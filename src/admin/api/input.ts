@@ -4,6 +4,7 @@ import type * as z from 'zod/mini'
 import type { HttpRequest } from '../../env/http.ts'
 import { ApiError } from '../errors.ts'
 import type { FieldsSchema } from './operation.ts'
+import { BODY_VALUES_MAX } from './record-limits.ts'
 import { jsonSchemaOf, describeAcceptedValues } from './accepted-values.ts'
 
 /** Throws ApiError `BAD_REQUEST`. */
@@ -33,7 +34,25 @@ export function parseRequestBody(schema: FieldsSchema | undefined, { body }: Htt
   return checked(schema, value, 'field')
 }
 
+/** Counts the commas and opening brackets outside strings, without building any value. */
+function hasTooManyValues(text: string): boolean {
+  const token = /[",[{]/g
+  const endOfString = /["\\]/g
+  for (let count = 0, found; (found = token.exec(text)) !== null;) {
+    if (found[0] !== '"') {
+      if (++count > BODY_VALUES_MAX) return true
+      continue
+    }
+    endOfString.lastIndex = token.lastIndex
+    while (endOfString.test(text) && text[endOfString.lastIndex - 1] === '\\') endOfString.lastIndex++
+    if (endOfString.lastIndex === 0) return false
+    token.lastIndex = endOfString.lastIndex
+  }
+  return false
+}
+
 function parsed(text: string): unknown {
+  if (hasTooManyValues(text)) throw bad(`the body has more than ${BODY_VALUES_MAX} JSON values; split the request`)
   try {
     return JSON.parse(text, (name, value: unknown) => {
       // Reject `__proto__` here, because schema validation would silently ignore that key.

@@ -101,6 +101,7 @@ export type ApiDocsSection =
   | 'Records'
   | 'SQL'
   | 'Consumer groups'
+  | 'Queues'
   | 'Transactions'
   | 'Configuration'
   | 'Users, ACLs and quotas'

@@ -8,6 +8,8 @@ import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
 import { icebergOperations } from './operations/iceberg.ts'
 import { linkOperations } from './operations/links.ts'
+import { produceOperations } from './operations/produce.ts'
+import { queueOperations } from './operations/queues.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
 import { scrubOperations } from './operations/scrub.ts'
@@ -28,8 +30,10 @@ export const operations = {
   ...linkOperations,
   ...icebergOperations,
   ...recordOperations,
+  ...produceOperations,
   ...sqlOperations,
   ...groupOperations,
+  ...queueOperations,
   ...transactionOperations,
   ...configOperations,
   ...securityOperations,

@@ -1,8 +1,10 @@
 // Turns the key and value of a produce request into bytes: as given, in a primitive format, or with a schema of the registry.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { encodePrimitive } from '../../base/primitive-formats.ts'
+import { tryDecodeUtf8 } from '../../base/try-parse.ts'
+import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
-import type { RecordHeader } from '../../records/record-cursor.ts'
 import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { LoadedRegistry } from '../../schema-registry/load.ts'
@@ -14,89 +16,126 @@ import type { Requester } from '../../security/authorizer.ts'
 import { ApiError } from '../errors.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { ApiContext } from './context.ts'
+import { requirePartitionsExist } from './leaders.ts'
 import type { OperationInput } from './operation.ts'
-import type { recordOperations } from './operations/records.ts'
-import { decodeRequestBytes } from './record-json.ts'
+import type { produceOperations } from './operations/produce.ts'
+import {
+  decodeRequestBytes,
+  decodeRequestRecordHeaders,
+  type RequestBytes,
+  type RequestRecordHeader,
+} from './record-json.ts'
 
-type Body = OperationInput<(typeof recordOperations)['produce']>['body']
-
-interface EncodedRecord {
-  key: Uint8Array | null
-  value: Uint8Array | null
-  headers: readonly RecordHeader[]
-  readonly warnings: string[]
+/** The fields of a request that apply to all of its records. */
+type Encoding = Omit<OperationInput<(typeof produceOperations)['produceBatch']>['body'], 'records'> & {
+  readonly base64?: boolean
 }
+
+export interface RequestRecord {
+  readonly partition?: number | undefined
+  readonly key?: RequestBytes | undefined
+  readonly value: RequestBytes
+  readonly headers?: readonly RequestRecordHeader[] | undefined
+}
+
+type LatestSchema = Awaited<ReturnType<typeof latestSchema>>
 
 /** The timeout for checking whether the topic has a subject. It is short, because the result is only used for a warning. */
 const WARNING_MS_MAX = 1000
 
 const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
 
-/** Throws ApiError. */
-export async function encodeProduceRecord(
-  here: ApiContext,
-  requester: Requester | undefined,
-  { topic, body, headers }: { readonly topic: string; readonly body: Body; readonly headers: readonly RecordHeader[] },
-): Promise<EncodedRecord> {
-  const record: EncodedRecord = { key: null, value: null, headers, warnings: [] }
-  for (const part of RECORD_PARTS) {
-    const [text, format, subject] = [body[part], body[`${part}Format`], body[`${part}Schema`]]
-    if ([body.base64, format, subject].filter(Boolean).length > 1) {
-      throw bad(`give only one of base64, ${part}Format and ${part}Schema`)
-    }
-    if (subject === undefined && body[`${part}Message`] !== undefined) {
-      throw bad(`${part}Message needs ${part}Schema`)
-    }
-    if (text === null || text === undefined) continue
-    record[part] = decodeRequestBytes(text, { base64: body.base64, field: part })
-    if (subject !== undefined) {
-      record[part] = await withSchema(here, requester, { part, subject, text, message: body[`${part}Message`] })
-      // Remove any schema id header, because deserializers would use it instead of the id just written into the payload.
-      record.headers = record.headers.filter(({ key }) => !isSchemaIdHeader(key, part))
-    } else if (format !== undefined && format !== 'string') {
-      const bytes = encodePrimitive(text, format)
-      if (typeof bytes === 'string') throw bad(`the ${part} ${bytes}`)
-      record[part] = bytes
-    } else if (
-      format === undefined &&
-      !hasSchemaIdFraming(record, part) &&
-      (await hasSubject(here, requester, `${topic}-${part}`))
-    ) {
-      record.warnings.push(
-        `the ${part} was written without a schema, although the subject ${topic}-${part} exists, so its consumers may fail on it; ` +
-          `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
-      )
+/** Encodes the records of one request. It asks the registry once for the keys, and once for the values. */
+export class RecordEncoder {
+  readonly #here: ApiContext
+  readonly #requester: Requester | undefined
+  readonly #topic: string
+  readonly #encoding: Encoding
+  readonly #schemas = new Map<RecordPart, Promise<LatestSchema>>()
+  /** The parts that were written without a schema, and whether the topic has a subject for them. */
+  readonly #hasSubject = new Map<RecordPart, boolean>()
+
+  /** Throws ApiError. */
+  constructor(here: ApiContext, requester: Requester | undefined, topic: string, encoding: Encoding) {
+    this.#here = here
+    this.#requester = requester
+    this.#topic = topic
+    this.#encoding = encoding
+    for (const part of RECORD_PARTS) {
+      const [format, subject] = [encoding[`${part}Format`], encoding[`${part}Schema`]]
+      if ([encoding.base64, format, subject].filter(Boolean).length > 1) {
+        throw bad(`give only one of base64, ${part}Format and ${part}Schema`)
+      }
+      if (subject === undefined && encoding[`${part}Message`] !== undefined) {
+        throw bad(`${part}Message needs ${part}Schema`)
+      }
     }
   }
-  return record
+
+  /** The response's field, if the records so far deserve a warning. */
+  get warnings(): { readonly warnings?: string[] } {
+    const warnings = RECORD_PARTS.filter((part) => this.#hasSubject.get(part) === true).map(
+      (part) =>
+        `the ${part} was written without a schema, although the subject ${this.#topic}-${part} exists, so its consumers may fail on it; ` +
+        `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
+    )
+    return warnings.length > 0 ? { warnings } : {}
+  }
+
+  /** Throws ApiError. */
+  async encode({ partition, headers = [], ...given }: RequestRecord): Promise<ProducerRecord> {
+    const topic = this.#topic
+    const { base64 = false } = this.#encoding
+    if (partition !== undefined) requirePartitionsExist(this.#here, topic, [partition])
+    const record = {
+      key: decodeRequestBytes(given.key, { base64, field: 'key' }),
+      value: decodeRequestBytes(given.value, { base64, field: 'value' }),
+      headers: decodeRequestRecordHeaders(headers, base64),
+    }
+    for (const part of RECORD_PARTS) {
+      const [bytes, format, subject] = [record[part], this.#encoding[`${part}Format`], this.#encoding[`${part}Schema`]]
+      if (bytes === null) continue
+      if (subject !== undefined) {
+        record[part] = await this.#withSchema(part, subject, textOf(bytes, part))
+        // Remove any schema id header, because deserializers would use it instead of the id just written into the payload.
+        record.headers = record.headers.filter(({ key }) => !isSchemaIdHeader(key, part))
+      } else if (format !== undefined && format !== 'string') {
+        const encoded = encodePrimitive(textOf(bytes, part), format)
+        if (typeof encoded === 'string') throw bad(`the ${part} ${encoded}`)
+        record[part] = encoded
+      } else if (format === undefined && !this.#hasSubject.has(part) && !hasSchemaIdFraming(record, part)) {
+        this.#hasSubject.set(part, await hasSubject(this.#here, this.#requester, `${topic}-${part}`))
+      }
+    }
+    return { topic, ...(partition === undefined ? {} : { partition }), ...record }
+  }
+
+  async #withSchema(part: RecordPart, subject: string, text: string): Promise<Uint8Array> {
+    const { registry } = this.#here
+    const requester = this.#requester
+    const message = this.#encoding[`${part}Message`]
+    if (registry === undefined || requester === undefined) {
+      throw new ApiError('NOT_READY', 'the schema registry is not available')
+    }
+    const loaded = await registry.load()
+    const schema = await getOrInsert(this.#schemas, part, () => latestSchema(loaded, requester, subject))
+    if (message !== undefined && schema.type !== 'PROTOBUF') {
+      throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
+    }
+    // A key that is a string needs no quotes.
+    const inputs = part === 'key' && !/^\s*[{["]/.test(text) ? [text, JSON.stringify(text)] : [text]
+    const job = await loaded.codecs.encode(schema, inputs, message)
+    if (!job.ok) throw bad(`cannot encode with ${subject}: ${job.problem.message}`)
+    const result = job.value.find(({ ok }) => ok) ?? job.value.at(-1)!
+    if (result.ok) return frameWithSchemaId(schema.id, result.value)
+    throw bad(`the ${part} does not match ${subject} version ${schema.version}: ${result.error}`)
+  }
 }
 
-async function withSchema(
-  { registry }: ApiContext,
-  requester: Requester | undefined,
-  given: {
-    readonly part: RecordPart
-    readonly subject: string
-    readonly text: string
-    readonly message: string | undefined
-  },
-): Promise<Uint8Array> {
-  const { part, subject, text, message } = given
-  if (registry === undefined || requester === undefined) {
-    throw new ApiError('NOT_READY', 'the schema registry is not available')
-  }
-  const loaded = await registry.load()
-  const schema = await latestSchema(loaded, requester, subject)
-  if (message !== undefined && schema.type !== 'PROTOBUF') {
-    throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
-  }
-  // A key that is a string needs no quotes.
-  const inputs = part === 'key' && !/^\s*[{["]/.test(text) ? [text, JSON.stringify(text)] : [text]
-  const job = await loaded.codecs.encode(schema, inputs, message)
-  if (!job.ok) throw bad(`cannot encode with ${subject}: ${job.problem.message}`)
-  const result = job.value.find(({ ok }) => ok) ?? job.value.at(-1)!
-  if (result.ok) return frameWithSchemaId(schema.id, result.value)
-  throw bad(`the ${part} does not match ${subject} version ${schema.version}: ${result.error}`)
+function textOf(bytes: Uint8Array, part: RecordPart): string {
+  const text = tryDecodeUtf8(bytes)
+  if (text === undefined) throw bad(`the ${part} must be text, to be encoded with a schema or a format`)
+  return text
 }
 
 async function latestSchema(

@@ -1,6 +1,7 @@
 // Records as JSON: text where the bytes are text, else base64.
 
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
+import type { LogRecord } from '../../records/read.ts'
 import type { RecordHeader } from '../../records/record-cursor.ts'
 import { ApiError } from '../errors.ts'
 import type { OperationResponse } from './operation.ts'
@@ -50,15 +51,31 @@ export function plainTextOf(bytes: Uint8Array): string | undefined {
   return text.includes('\ufffd') ? tryDecodeUtf8(bytes) : text
 }
 
-/** Converts a request's key, value or header value from text or base64 to bytes. Throws ApiError. */
+/** The size of the record's key, value and headers. */
+export function recordBytes({ key, value, headers }: LogRecord): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
+  return bytes
+}
+
+/** A key, value or header value of a request. A plain string is text, unless the request says that it is base64. */
+export type RequestBytes = string | { readonly text: string } | { readonly base64: string } | null
+
+/** Throws ApiError. */
 export function decodeRequestBytes(
-  text: string | null | undefined,
+  given: RequestBytes | undefined,
   { base64, field }: { readonly base64: boolean; readonly field: string },
 ): Uint8Array | null {
-  if (text === null || text === undefined) return null
-  if (!base64) return utf8Of(text, field)
+  if (given === null || given === undefined) return null
+  if (typeof given === 'string') return base64 ? bytesOfBase64(given, field) : utf8Of(given, field)
+  return 'text' in given ? utf8Of(given.text, field) : bytesOfBase64(given.base64, field)
+}
+
+function bytesOfBase64(text: string, field: string): Uint8Array {
   const bytes = Buffer.from(text, 'base64')
-  if (bytes.toString('base64').replace(/=+$/, '') === text.replace(/=+$/, '')) return bytes
+  const canonical = bytes.toString('base64')
+  const digits = Math.ceil((bytes.length * 4) / 3)
+  if (text.startsWith(canonical.slice(0, digits)) && /^=*$/.test(text.slice(digits))) return bytes
   throw new ApiError('BAD_REQUEST', `${field}: this is not base64`)
 }
 
@@ -67,12 +84,15 @@ function utf8Of(text: string, field: string): Uint8Array {
   throw new ApiError('BAD_REQUEST', `${field}: this is not well-formed Unicode`)
 }
 
-export function decodeRequestRecordHeaders(
-  headers: readonly { readonly key: string; readonly value: string | null }[],
-  base64: boolean,
-): RecordHeader[] {
-  return headers.map(({ key, value }, i) => ({
-    key: utf8Of(key, `headers.${i}.key`),
+export interface RequestRecordHeader {
+  readonly key: string
+  readonly keyBase64?: string | undefined
+  readonly value: RequestBytes
+}
+
+export function decodeRequestRecordHeaders(headers: readonly RequestRecordHeader[], base64: boolean): RecordHeader[] {
+  return headers.map(({ key, keyBase64, value }, i) => ({
+    key: keyBase64 === undefined ? utf8Of(key, `headers.${i}.key`) : bytesOfBase64(keyBase64, `headers.${i}.keyBase64`),
     value: decodeRequestBytes(value, { base64, field: `headers.${i}.value` }),
   }))
 }

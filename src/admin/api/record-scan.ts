@@ -13,12 +13,9 @@ import { codecIdAt, completeBatchSizeAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import type { LogRecord } from '../../records/read.ts'
 import type { ApiContext } from './context.ts'
-import {
-  RECORDS_RESPONSE_BYTES_MAX,
-  BATCH_RECORDS_AND_HEADERS_MAX,
-  SCAN_BYTES_MAX,
-  SCAN_MS_MAX,
-} from './operations/records.ts'
+import { RECORDS_RESPONSE_BYTES_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
+import { recordBytes } from './record-json.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from './record-limits.ts'
 import type { FilterableRecord } from './record-filter.ts'
 
 export interface MatchedRecord extends LogRecord {
@@ -147,7 +144,7 @@ class Scan {
     const oldest = this.#heads.pop()
     const record = oldest?.found[0]
     if (oldest === undefined || record === undefined) return false
-    const bytes = bytesOf(record)
+    const bytes = recordBytes(record)
     const full =
       this.#records.length >= this.#request.limit ||
       (this.#records.length > 0 && this.#responseBytes + bytes > RECORDS_RESPONSE_BYTES_MAX)
@@ -168,7 +165,7 @@ class Scan {
   #takeNewest(): void {
     this.#keepNewest()
     for (const { record } of this.#newest.toReversed()) {
-      this.#responseBytes += bytesOf(record)
+      this.#responseBytes += recordBytes(record)
       if (this.#records.length > 0 && this.#responseBytes > RECORDS_RESPONSE_BYTES_MAX) break
       this.#records.push(record)
     }
@@ -279,7 +276,7 @@ class Scan {
         seen = await decode(records.slice(at, at + DECODED_AT_ONCE), this.#untilMs)
       }
       for await (const content of this.#turns.each(seen)) {
-        if (decode !== undefined) await this.#turns.take(bytesOf(content) / STEP_BYTES)
+        if (decode !== undefined) await this.#turns.take(recordBytes(content) / STEP_BYTES)
         this.#testRecord(progress, records[at++]!, content, compression)
       }
     }
@@ -309,10 +306,4 @@ const KEPT_MORE = 200
 
 function headMs({ found: [head] }: Progress): number {
   return head?.timestampMs ?? Infinity
-}
-
-function bytesOf({ key, value, headers }: LogRecord): number {
-  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
-  return bytes
 }

@@ -29,6 +29,8 @@ export interface ProducerOptions {
   readonly requestBytes: number
   /** Whether metadata requests ask the brokers to create missing topics. */
   readonly autoCreateTopics: boolean
+  /** Splits a batch that is refused for an invalid record, until only the invalid records fail. Not for transactions. */
+  readonly isolatesRefusals: boolean
 }
 
 /**
@@ -60,6 +62,7 @@ export const PRODUCER_DEFAULTS: ProducerOptions = {
   bufferBytes: 32 * 1024 * 1024,
   requestBytes: 4 * 1024 * 1024,
   autoCreateTopics: true,
+  isolatesRefusals: false,
 }
 
 export function retryBackoffOf(options: ProducerOptions, random: Random): BackoffPolicy {

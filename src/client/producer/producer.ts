@@ -26,6 +26,13 @@ import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } fr
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
 
+/** The errors with which a broker refuses a whole batch because of one record. */
+const RECORD_REFUSALS: ReadonlySet<ErrorName | undefined> = new Set([
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'POLICY_VIOLATION',
+])
+
 export class Producer {
   readonly #cluster: Cluster
   readonly #options: ProducerOptions
@@ -269,15 +276,24 @@ export class Producer {
         batch.uncertain ||= outcome.uncertain
         queue.remove(batch)
         this.#identity.invalidate(batch.identity)
-        if (outcome.error === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.uncertain) this.#split(queue, batch)
-        else batch.fail(outcome.message, outcome.error)
+        if (this.#maySucceedInParts(outcome.error) && batch.count > 1 && !batch.uncertain) {
+          if (outcome.error === 'MESSAGE_TOO_LARGE')
+            queue.batchBytesMax = Math.min(queue.batchBytesMax, batch.bytes / 2)
+          this.#split(queue, batch)
+        } else {
+          batch.fail(outcome.message, outcome.error)
+        }
         break
     }
     this.#pumpLater()
   }
 
+  #maySucceedInParts(error: ErrorName | undefined): boolean {
+    return error === 'MESSAGE_TOO_LARGE' || (this.#options.isolatesRefusals && RECORD_REFUSALS.has(error))
+  }
+
   /**
-   * Splits an oversized batch. In a transaction the producer id cannot be replaced, so the parts take over the original batch's
+   * Splits a refused batch. In a transaction the producer id cannot be replaced, so the parts take over the original batch's
    * sequence numbers.
    */
   #split(queue: ProduceQueue, batch: ProduceBatch): void {

@@ -3,6 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { HTTP_RECEIVER_CLIENT_ID } from '../../protocol/share-state-port.ts'
 import type { Group } from '../group.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
@@ -60,8 +61,9 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
     const topics = this.statePartitions.initializedTopics.filter(
       ({ topicId }) => !isMetadataCurrent || metadata.topicName(topicId) !== undefined,
     )
-    const members = Array.from(this.members, ([memberId, { subscribedTopicNames }]) => ({
+    const members = Array.from(this.members, ([memberId, { subscribedTopicNames, clientId }]) => ({
       memberId,
+      readsAll: clientId === HTTP_RECEIVER_CLIENT_ID,
       subscribedTopicNames,
       previous: this.target(memberId),
     }))

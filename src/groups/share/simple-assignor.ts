@@ -12,6 +12,8 @@ export const SHARE_ASSIGNOR_NAME = 'simple'
 export interface AssignableShareMember {
   readonly memberId: string
   readonly subscribedTopicNames: readonly string[]
+  /** The member gets every partition of its topics, and the others are balanced as if it did not exist. */
+  readonly readsAll?: boolean
   /** The member's previous target assignment. */
   readonly previous: Assignment
 }
@@ -35,7 +37,9 @@ export function assignSharePartitions(
   topics: readonly NamedTopicPartitions[],
 ): Map<string, Assignment> {
   const assigned = new Map(members.map((member) => [member, new Array<Slot>()]))
-  for (const pool of poolsOf(members, topics)) {
+  const balanced = members.filter(({ readsAll }) => readsAll !== true)
+  const alone = members.filter(({ readsAll }) => readsAll === true).map((member) => [member])
+  for (const pool of [balanced, ...alone].flatMap((some) => [...poolsOf(some, topics)])) {
     for (const [member, slots] of balance(pool)) {
       for (const slot of slots) assigned.get(member)!.push(slot)
     }

@@ -115,7 +115,8 @@ function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
   if (to.state === ACQUIRED) assert(to.dueMs > 0, 'a lock never expires')
   if (from.state === ACQUIRED) {
     assert(to.state !== ACQUIRED || to.memberId === from.memberId, 'a lock changes its holder')
-    assert(isDeliveryDone(to.state) || to.count === from.count, 'a held record changes its delivery count')
+    const isUndone = to.state === AVAILABLE && to.count === from.count - 1
+    assert(isDeliveryDone(to.state) || isUndone || to.count === from.count, 'a held record changes its delivery count')
   } else if (from.state === ARCHIVING) {
     assert(to.state === ARCHIVED, 'a record that is owed a dead letter is not archived next')
   } else if (to.state === ACQUIRED) {

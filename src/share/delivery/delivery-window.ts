@@ -3,6 +3,7 @@
 //
 //   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
 //                        → AVAILABLE                    released, lock expired or session closed; perhaps after a back-off
+//                        → AVAILABLE                    never sent to the consumer; the delivery is not counted
 //                        → ARCHIVED                     rejected, or out of attempts
 //                        → ARCHIVING → ARCHIVED         the same with a dead-letter topic, once the dead letter is committed
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
@@ -104,6 +105,10 @@ export class DeliveryWindow {
     return this.#ranges.all.some(({ delivery }) => delivery.memberId === memberId)
   }
 
+  isHeldBy(memberId: string, offset: number): boolean {
+    return this.#ranges.find(offset, offset, (of) => of.state === ACQUIRED && of.memberId === memberId) !== undefined
+  }
+
   /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
     const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax
@@ -190,6 +195,19 @@ export class DeliveryWindow {
     this.#ranges.update(EVERYTHING, (part) =>
       part.delivery.memberId === memberId ? this.#failed(part, now) : undefined,
     )
+  }
+
+  /**
+   * Makes the member's records from `fromOffset` on available as if they had not been acquired. The caller guarantees that no consumer
+   * has seen them. Nothing has to be stored, because an acquisition is not stored either.
+   */
+  undoAcquire(memberId: string, fromOffset: number): void {
+    this.#ranges.update({ ...EVERYTHING, firstOffset: fromOffset }, (part) => {
+      const { state, count, memberId: holder } = part.delivery
+      if (state !== ACQUIRED || holder !== memberId) return undefined
+      if (count > 1) this.#totals.redelivered -= spanSize(part)
+      return { ...UNDELIVERED, count: count - 1 }
+    })
   }
 
   /** Expires locks and ends back-offs. Also shortens running back-offs if the configured back-off was lowered. */

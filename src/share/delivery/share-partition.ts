@@ -76,6 +76,7 @@ export class SharePartition {
   #isLoading = false
   #loadProblem = SHARE_SUCCESS
   #loadFailures = 0
+  #startsAtEarliest = false
   #sessions = 0
   #verifiedMs = 0
   #wakeTimer: Timer | undefined
@@ -119,6 +120,15 @@ export class SharePartition {
 
   hasLocksOf(memberId: string): boolean {
     return this.isOpen && this.#loaded?.window.hasLocksOf(memberId) === true
+  }
+
+  isHeldBy(memberId: string, offset: number): boolean {
+    return this.#loaded?.window.isHeldBy(memberId, offset) === true
+  }
+
+  /** If the group has no start offset here yet, it will be the log start offset, whatever `share.auto.offset.reset` says. */
+  startAtEarliestIfNew(): void {
+    this.#startsAtEarliest = true
   }
 
   /** Registers a session. The share partition stays in memory until every session has called `detach`. */
@@ -215,6 +225,12 @@ export class SharePartition {
     this.#scheduleFlushAndTimer()
   }
 
+  /** See `DeliveryWindow.undoAcquire`. */
+  undoAcquire(memberId: string, fromOffset: number): void {
+    this.#loaded?.window.undoAcquire(memberId, fromOffset)
+    this.#afterChange()
+  }
+
   /** Applies the acknowledgements immediately, so that other consumers can proceed. Resolves once they are durable. */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareErrorStatus> {
     assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
@@ -280,7 +296,8 @@ export class SharePartition {
     this.#isLoading = true
     const { env, client } = this.#context
     const { id, leaderEpoch, source } = this
-    const load = { id, leaderEpoch, source, client, configs: this.#configs, nowMs: env.clock.nowMs() }
+    const configs = { ...this.#configs, ...(this.#startsAtEarliest && { 'share.auto.offset.reset': 'earliest' }) }
+    const load = { id, leaderEpoch, source, client, configs, nowMs: env.clock.nowMs() }
     void loadShareState(load).then((result) => {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)

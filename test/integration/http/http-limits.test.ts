@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { API_PATH, CONSOLE_HEADER } from '../../../src/admin/api-path.ts'
+import { API_PATH, CONSOLE_HEADER, HTTP_CLIENT_ID } from '../../../src/admin/api-path.ts'
 import type { Operation } from '../../../src/admin/api/operation.ts'
 import { type OperationName, operations } from '../../../src/admin/api/operations.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
@@ -41,7 +41,7 @@ before(async () => {
     authorizer,
     httpMetrics: 'rights',
     http: { host: '127.0.0.1', port: 0 },
-    config: { 'offsets.topic.num.partitions': '1' },
+    config: { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' },
   })
   api = new ApiCaller(node.http)
   kafka = await RawClient.connect(env.network, node.listeners[0]!.advertisedPort)
@@ -60,9 +60,10 @@ after(async () => {
 
 const get = (path: string) => callHttp(node.http!, { method: 'GET', path, timeoutMs: HANG_MS })
 
-/** Sets a quota for the user while `act` runs. */
-async function withQuota(key: string, value: number, act: () => Promise<void>): Promise<void> {
-  const entity = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
+const USER = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
+
+/** Sets a quota while `act` runs. */
+async function withQuota(key: string, value: number, act: () => Promise<void>, entity = USER): Promise<void> {
   const alter = async (remove: boolean): Promise<void> => {
     // Open a new connection, because the previous one may be throttled.
     const client = await RawClient.connect(env.network, node.listeners[0]!.advertisedPort)
@@ -90,7 +91,8 @@ test('every operation declares the right quota, and audits no secret', () => {
     if (onTopic === AclOperation.read) assert.equal(quota, 'fetch', name)
     if (onTopic === AclOperation.write) assert.equal(quota, 'produce', name)
     assert.equal(quota === 'none', path === '/session', name)
-    if (audit === 'none') assert.ok(quota === 'none' || quota === 'produce', name)
+    if (audit === 'none')
+      assert.ok(quota === 'none' || quota === 'produce' || ['receive', 'acknowledge'].includes(name), name)
     if (typeof audit !== 'object') continue
     // As in Kafka, the mutation quota counts partitions that are created or deleted, not those that move.
     const changesPartitions = /^(topic\.|partitions\.add)/.test(audit.action)
@@ -177,6 +179,18 @@ test('a read is charged for the bytes scanned, even if a filter matches nothing'
     assert.match(await refused.text(), /consumer_byte_rate=100 is exceeded/)
     assert.ok(Number(refused.headers.get('retry-after')) > 400)
   })
+})
+
+test('received records are charged to the fetch quota, and a throttled receive locks nothing', async () => {
+  const asked = { params: { id: 'workers' }, body: { topic: 'hidden-topic' } }
+  await api.call('produce', { params: { name: 'hidden-topic' }, body: { value: 'second' } })
+  const receiveTwice = async (): Promise<void> => {
+    assert.equal((await api.call('receive', asked)).records.length, 1)
+    await assertThrottled('receive', asked)
+  }
+  // Use the quota of the client id, because the user's is still exhausted.
+  await withQuota('consumer_byte_rate', 100, receiveTwice, [{ entityType: 'client-id', entityName: HTTP_CLIENT_ID }])
+  assert.equal((await api.call('receive', asked)).records[0]?.deliveryCount, 1)
 })
 
 test('partitions are charged to the mutation quota, unless the request is rejected', async () => {

@@ -74,6 +74,10 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
     'the metrics keep groups with members first': ['chronik.metrics.group.series.max', 'series in /metrics'],
   },
   'src/groups/share/share-group.test.ts': { 'too many members': ['group.share.max.size'] },
+  'test/integration/groups/http-queues.test.ts': {
+    'receives and memberships are limited': ['HTTP receives in progress on a node'],
+  },
+  'test/integration/http/queues.test.ts': { 'a produce request is limited': ['An HTTP request that produces'] },
   'src/share/share-metrics.test.ts': { 'newest share partitions have series': ['share partitions in /metrics'] },
   'src/share/delivery/delivery-window.test.ts': { 'the lock limit counts': ['share.partition.max.record.locks'] },
   'test/integration/groups/share-poison.test.ts': { 'with a delivery limit of two': ['share.delivery.count.limit'] },

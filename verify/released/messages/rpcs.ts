@@ -23,6 +23,12 @@ import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from '../../../src/share/leader-rpc.ts'
+import {
+  ACKNOWLEDGE_RPC,
+  ACQUIRE_RPC,
+  RECORDS_AVAILABLE_RPC,
+  UNDO_ACQUIRE_RPC,
+} from '../../../src/share/receipts/receipt-rpc.ts'
 import { newStateCommand, SHARE_STATE_RPC, StateCommandKind } from '../../../src/share/state/state-commands.ts'
 import {
   TRANSACTION_LOOKUP_RPC,
@@ -40,6 +46,7 @@ import { encodeAndCheckRoundTrip, type WireMessageSample } from './sample.ts'
 type MethodName = keyof typeof RpcMethodId
 
 const [one, four] = [asNodeId(1), asNodeId(4)]
+const queue = { groupId: 'workers', topicId: 'AAECAwQFBgcICQoLDA0ODw' }
 const leader = { nodeId: four, epoch: asLeaderEpoch(1) }
 
 /** A transport that routes calls to the handler registered last. `sent` collects each request and its response. */
@@ -246,6 +253,34 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     { appends: [], describes: [], resumes: [sharePartition] },
     { appended: [], described: [] },
   ),
+  exchange(
+    ACQUIRE_RPC,
+    {
+      ...queue,
+      partitions: [1, 0],
+      holder: 'h',
+      membership: 'm/1',
+      maxRecords: 2,
+      maxBytes: 3,
+      startsAtEarliest: true,
+    },
+    {
+      acquired: [
+        { partition: 1, leaderEpoch: 2, bytes: 3, spans: [{ firstOffset: 4, lastOffset: 5, deliveryCount: 1 }] },
+      ],
+      unavailable: [{ partition: 0, errorCode: 6, errorMessage: null }],
+    },
+  ),
+  exchange(
+    ACKNOWLEDGE_RPC,
+    {
+      groupId: 'workers',
+      records: [{ topicId: queue.topicId, partition: 1, offset: 4, leaderEpoch: 2, holder: 'h', type: 1 }],
+    },
+    { results: [{ errorCode: 121, errorMessage: 'stale' }] },
+  ),
+  exchange(UNDO_ACQUIRE_RPC, { ...queue, holder: 'h', partitions: [{ partition: 1, fromOffset: 5 }] }, null),
+  exchange(RECORDS_AVAILABLE_RPC, queue, null),
   exchange(SHARE_PAUSE_RPC, { groupId: 'workers', memberId: 'm', durationMs: 3000 }, { isIdle: true }),
   exchange(
     SCHEMA_REGISTRY_RPC,

@@ -39,7 +39,7 @@ const textOf = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).to
 /** The length of the schema registry's value prefix: a zero byte and a schema id. */
 export const SCHEMA_PREFIX_BYTES = 5
 
-const tokenOf = (value: Uint8Array | null): string =>
+export const tokenOf = (value: Uint8Array | null): string =>
   textOf(value?.[0] === 0 ? value.subarray(SCHEMA_PREFIX_BYTES) : value).split('\n', 1)[0]!
 
 export function parseBatches(bytes: Uint8Array): Batch[] {

@@ -14,7 +14,7 @@ export type BuildMix = 'one' | 'two' | ReleasedVersion
 /** The interface that the simulation needs from a node of any build. */
 export type RunningNode = Pick<Chronik, 'admin' | 'losses' | 'stop'> &
   /** Optional, because older releases lack these members. */
-  Partial<Pick<Chronik, 'leave' | 'registry' | 'tiers'>>
+  Partial<Pick<Chronik, 'leave' | 'queues' | 'registry' | 'tiers'>>
 export interface ServerBuild {
   start(options: ChronikOptions): Promise<RunningNode>
 }

@@ -69,6 +69,8 @@ export const problemMeanings = {
   redelivered: 'A share group delivered a record after its acceptance or rejection was confirmed.',
   'delivered-early': 'A share group delivered a record before its back-off had passed.',
   'too-many-deliveries': "A record's delivery count exceeded the group's limit.",
+  'attempt-lost': "A record's delivery count included an attempt that reached no consumer and was not lost on the way.",
+  'stale-receipt': 'A node confirmed a receipt whose record had already been acknowledged.',
   'record-dropped': 'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',

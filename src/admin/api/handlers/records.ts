@@ -1,6 +1,5 @@
-// Handlers for the message browser: reading and filtering records, and producing a record.
+// Handlers for the message browser: reading and filtering records.
 
-import { isLedgerTopic } from '../../../base/link-status.ts'
 import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
@@ -17,9 +16,8 @@ import {
 } from '../leaders.ts'
 import type { OperationInput } from '../operation.ts'
 import { RECORDS_PER_PAGE_DEFAULT, type recordOperations } from '../operations/records.ts'
-import { decodeRequestRecordHeaders, recordJson } from '../record-json.ts'
+import { recordJson } from '../record-json.ts'
 import { RecordBrowserDecoder } from '../record-decoding.ts'
-import { encodeProduceRecord } from '../record-encoding.ts'
 import { RecordFilter } from '../record-filter.ts'
 import { parseOffsets, offsetsText, backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
 import { scanRecords } from '../record-scan.ts'
@@ -67,26 +65,6 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       ...(decoding !== undefined && decoding.undecoded > 0 && { undecoded: decoding.undecoded }),
       ...filter.report(),
     }
-  },
-
-  produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
-    const { partition, base64, headers = [] } = body
-    if (isLedgerTopic(topic)) {
-      throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
-    }
-    requirePartitionsExist(here, topic, partition === undefined ? [] : [partition])
-    const { warnings, ...content } = await encodeProduceRecord(here, requester, {
-      topic,
-      body,
-      headers: decodeRequestRecordHeaders(headers, base64),
-    })
-    const produced = await here.kafka.producer.send({
-      topic,
-      ...(partition === undefined ? {} : { partition }),
-      ...content,
-    })
-    const { offset, timestampMs } = produced
-    return { partition: produced.partition, offset, timestampMs, ...(warnings.length > 0 && { warnings }) }
   },
 }
 

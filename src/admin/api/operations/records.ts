@@ -1,4 +1,4 @@
-// Operations that produce records, and read them by offset, timestamp or content.
+// Operations that read records by offset, timestamp or content.
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
@@ -12,6 +12,7 @@ import {
   integerField,
 } from '../fields.ts'
 import type { Operation } from '../operation.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../record-limits.ts'
 import { unframedFields } from '../unframed-fields.ts'
 
 const MIB = 1024 * 1024
@@ -21,8 +22,6 @@ export const RECORDS_PER_PAGE_MAX = 500
 export const RECORDS_RESPONSE_BYTES_MAX = 4 * MIB
 /** The maximum number of bytes that one request scans. */
 export const SCAN_BYTES_MAX = 32 * MIB
-/** The maximum number of records plus headers in one batch. A few compressed kilobytes can expand to millions of objects. */
-export const BATCH_RECORDS_AND_HEADERS_MAX = 500_000
 export const SCAN_MS_MAX = 2_000
 /** The maximum total length of the decoded keys and values in one response. */
 export const DECODED_CHARACTERS_MAX = 16 * MIB
@@ -31,7 +30,8 @@ const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength
 
 const offsets = (): z.ZodMiniString => z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
 
-const format = (description: string) => withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
+export const primitiveFormatField = (description: string) =>
+  withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
 
 const header = z.strictObject({
   key: z.string(),
@@ -45,7 +45,7 @@ const decoded = namedSchema(
     id: withDescription('The schema id that the record names.', z.optional(integerField())),
     guid: withDescription('The schema GUID that the record names instead of an id.', z.optional(z.string())),
     type: z.optional(z.enum(['AVRO', 'PROTOBUF', 'JSON'])),
-    format: format('The format that was asked for, instead of a schema.'),
+    format: primitiveFormatField('The format that was asked for, instead of a schema.'),
     subject: withDescription('A subject that has the schema.', z.optional(z.string())),
     version: z.optional(integerField()),
     message: withDescription('The full name of the Protobuf message.', z.optional(z.string())),
@@ -55,25 +55,25 @@ const decoded = namedSchema(
   }),
 )
 
+export const storedRecordFields = {
+  partition: nodeIdOrPartitionField(),
+  offset: integerField(),
+  timestampMs: withDescription('Milliseconds since 1970; -1 if the record has no timestamp.', z.int()),
+  exactTimestamp: withDescription(
+    'The digits of a timestamp beyond 2^53, for which `timestampMs` is the nearest safe integer.',
+    z.optional(z.string()),
+  ),
+  key: jsonBytesSchema,
+  value: jsonBytesSchema,
+  headers: z.array(header),
+  compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
+  keyBytes: integerField(),
+  valueBytes: integerField(),
+}
+
 const record = namedSchema(
   'Record',
-  z.strictObject({
-    partition: nodeIdOrPartitionField(),
-    offset: integerField(),
-    timestampMs: withDescription('Milliseconds since 1970; -1 if the record has no timestamp.', z.int()),
-    exactTimestamp: withDescription(
-      'The digits of a timestamp beyond 2^53, for which `timestampMs` is the nearest safe integer.',
-      z.optional(z.string()),
-    ),
-    key: jsonBytesSchema,
-    value: jsonBytesSchema,
-    headers: z.array(header),
-    compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
-    keyBytes: integerField(),
-    valueBytes: integerField(),
-    keyDecoded: z.optional(decoded),
-    valueDecoded: z.optional(decoded),
-  }),
+  z.strictObject({ ...storedRecordFields, keyDecoded: z.optional(decoded), valueDecoded: z.optional(decoded) }),
 )
 
 export const recordOperations = {
@@ -166,11 +166,11 @@ export const recordOperations = {
           'filters apply to its JSON. The caller needs Read on a subject that has the schema, and on the subjects that it references.',
         z.optional(z.enum(['true', 'false'])),
       ),
-      keyFormat: format(
+      keyFormat: primitiveFormatField(
         "Decodes keys that one of Kafka's standard serializers wrote, as `keyDecoded`, instead of using the registry. The filters " +
           'apply to the result. With `string`, keys are not decoded.',
       ),
-      valueFormat: format('The same for values.'),
+      valueFormat: primitiveFormatField('The same for values.'),
       ...unframedFields(),
     }),
     answer: z.strictObject({
@@ -228,58 +228,5 @@ export const recordOperations = {
       ),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
-  },
-  produce: {
-    method: 'POST',
-    path: '/topics/{name}/records',
-    quota: 'produce',
-    audit: 'none',
-    needs: { named: { topic: AclOperation.write } },
-    subject: 'Records',
-    summary: 'Produces a record',
-    details:
-      'The record is durable when the response arrives. A request is limited to 64 KiB; use a Kafka client for larger records.',
-    body: z.strictObject({
-      partition: withDescription(
-        'By default, the partition is chosen by the record key.',
-        z.optional(nodeIdOrPartitionField()),
-      ),
-      key: z.optional(z.nullable(z.string())),
-      value: withDescription(
-        'A null value is a tombstone, which deletes the key in a compacted topic.',
-        z.nullable(z.string()),
-      ),
-      headers: z.optional(z.array(z.strictObject({ key: z.string(), value: z.nullable(z.string()) }))),
-      base64: withDescription(
-        'The key, the value and the header values are base64 instead of text.',
-        z._default(z.boolean(), false),
-      ),
-      valueSchema: withDescription(
-        'Encodes the value, which is JSON text, with the latest version of this subject. The caller needs Read on the subject.',
-        z.optional(textField(1000)),
-      ),
-      valueMessage: withDescription(
-        'The Protobuf message; by default, the first of the schema.',
-        z.optional(textField(1000)),
-      ),
-      valueFormat: format(
-        "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is.",
-      ),
-      keySchema: withDescription('As `valueSchema`. A string key needs no quotes.', z.optional(textField(1000))),
-      keyMessage: z.optional(textField(1000)),
-      keyFormat: format('As `valueFormat`.'),
-    }),
-    answer: z.strictObject({
-      partition: nodeIdOrPartitionField(),
-      offset: integerField(),
-      timestampMs: z.int(),
-      warnings: withDescription(
-        'Present if the key or value was written with neither a schema nor a format, although the registry has the subject ' +
-          '`TOPIC-key` or `TOPIC-value`.',
-        z.optional(z.array(z.string())),
-      ),
-    }),
-    status: 201,
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

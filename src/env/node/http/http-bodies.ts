@@ -1,27 +1,35 @@
 // Reads HTTP request bodies for one listener. Memory use is capped, because bodies are read before authentication.
 
+import { isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
-import { HTTP_BODY_BYTES_MAX, HTTP_LARGE_BODIES_BYTES_MAX, type HttpResponse, type LargeBodies } from '../../http.ts'
+import {
+  HTTP_BODY_BYTES_MAX,
+  HTTP_LARGE_BODIES_BYTES_MAX,
+  type BodyRules,
+  type HttpListenOptions,
+  type HttpResponse,
+} from '../../http.ts'
 
-const SMALL: Omit<LargeBodies, 'applies'> = {
+const DEFAULT_RULES: Required<BodyRules> = {
   bytesMax: HTTP_BODY_BYTES_MAX,
+  requiresUtf8: false,
   refusal: (status, message) => ({
     status,
     contentType: 'application/json',
-    body: JSON.stringify({ error: { code: 'TOO_LARGE', message } }),
+    body: JSON.stringify({ error: { code: status === 400 ? 'BAD_REQUEST' : 'TOO_LARGE', message } }),
   }),
 }
 
 export class RequestBodies {
-  readonly #large: LargeBodies | undefined
+  readonly #rules: HttpListenOptions['bodyRules']
   /** The buffered bytes beyond HTTP_BODY_BYTES_MAX, per request and in total. */
   readonly #held = new Map<IncomingMessage, number>()
   #heldBytes = 0
   readonly #heldBytesMax: number
 
-  constructor(large: LargeBodies | undefined, heldBytesMax = Infinity) {
-    this.#large = large
-    this.#heldBytesMax = Math.min(HTTP_LARGE_BODIES_BYTES_MAX, Math.max(heldBytesMax, large?.bytesMax ?? 0))
+  constructor(rules: HttpListenOptions['bodyRules'], heldBytesMax = Infinity) {
+    this.#rules = rules
+    this.#heldBytesMax = Math.min(HTTP_LARGE_BODIES_BYTES_MAX, heldBytesMax)
   }
 
   get bytes(): number {
@@ -29,8 +37,8 @@ export class RequestBodies {
   }
 
   /** The size limit and the error format of a path. */
-  rulesOf(path: string): Omit<LargeBodies, 'applies'> {
-    return this.#large?.applies(path) === true ? this.#large : SMALL
+  rulesOf(path: string): Required<BodyRules> {
+    return { ...DEFAULT_RULES, ...this.#rules?.(path) }
   }
 
   /**
@@ -38,7 +46,7 @@ export class RequestBodies {
    * afterwards.
    */
   read(request: IncomingMessage, path: string): Promise<{ text: string } | HttpResponse | 'gone'> {
-    const { bytesMax, refusal } = this.rulesOf(path)
+    const { bytesMax, requiresUtf8, refusal } = this.rulesOf(path)
     return new Promise((resolve) => {
       const chunks: Uint8Array[] = []
       let bytes = 0
@@ -51,11 +59,15 @@ export class RequestBodies {
       const onData = (chunk: Uint8Array): void => {
         bytes += chunk.length
         if (bytes > bytesMax) refuse(413, `the request body exceeds the limit of ${bytesMax} bytes`)
-        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX)) chunks.push(chunk)
+        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX, bytesMax)) chunks.push(chunk)
         else refuse(503, 'too many large requests are in progress; try again')
       }
       request.on('data', onData)
-      request.on('end', () => resolve({ text: Buffer.concat(chunks.splice(0)).toString('utf8') }))
+      request.on('end', () => {
+        const body = Buffer.concat(chunks.splice(0))
+        if (requiresUtf8 && !isUtf8(body)) resolve(refusal(400, 'the body is not UTF-8; send other bytes as base64'))
+        else resolve({ text: body.toString('utf8') })
+      })
       request.on('close', () => resolve('gone'))
       request.on('error', () => resolve('gone'))
     })
@@ -66,10 +78,11 @@ export class RequestBodies {
     this.#held.delete(request)
   }
 
-  #hold(request: IncomingMessage, bytes: number): boolean {
+  /** The limit is at least one body of the largest size, however small the memory budget is. */
+  #hold(request: IncomingMessage, bytes: number, bodyBytesMax: number): boolean {
     if (bytes <= 0) return true
     this.#heldBytes += bytes - (this.#held.get(request) ?? 0)
     this.#held.set(request, bytes)
-    return this.#heldBytes <= this.#heldBytesMax
+    return this.#heldBytes <= Math.max(this.#heldBytesMax, bodyBytesMax)
   }
 }

@@ -39,11 +39,11 @@ export class NodeHttp implements Http {
   async listen(
     address: NetAddress,
     answer: AnswerHttp,
-    { tls, largeBodies, memory }: HttpListenOptions = {},
+    { tls, bodyRules, memory }: HttpListenOptions = {},
   ): Promise<NetListener> {
     // Use `getBuiltinModule`, because an `import` would also load Node's WebSocket client, which costs 10 MB of memory.
     const { createServer } = process.getBuiltinModule('node:http')
-    const bodies = new RequestBodies(largeBodies, memory?.bytesMax)
+    const bodies = new RequestBodies(bodyRules, memory?.bytesMax)
     const unsent = memory && new UnsentBodies(memory)
     memory?.track(() => bodies.bytes + (unsent?.bytes ?? 0))
     const pipelined = new WeakMap<Socket, number>()

@@ -84,4 +84,20 @@ export const QUEUE_BUGS: readonly Bug[] = [
         return refusal
       }),
   },
+  {
+    name: 'stale-receipt-accepted',
+    what: 'a receipt is confirmed although its holder no longer has the lock',
+    plant: () => replaceMethod(DeliveryWindow.prototype, 'isHeldBy', () => true),
+  },
+  {
+    name: 'disconnect-costs-attempt',
+    what: 'records that were acquired for a caller that has gone are released as failed',
+    plant: () =>
+      replaceMethod(DeliveryWindow.prototype, 'undoAcquire', (self, _original, [holder]) => {
+        const { rules } = self
+        self.rules = { ...rules, backoffMs: 0 }
+        self.release(holder, { monotonicMs: 0, wallMs: 0 })
+        self.rules = rules
+      }),
+  },
 ]

@@ -48,6 +48,7 @@ test('a record ends accepted, dead-lettered, or archived for a reason', () => {
 test('wrong deliveries are found', () => {
   assert.deepEqual(findings([delivery(1, 0, 'accept'), delivery(1, 60, 'release')]), ['redelivered'])
   assert.deepEqual(findings([delivery(1, 0, 'release'), delivery(2, 10, 'accept')]), ['delivered-early'])
-  assert.deepEqual(findings([delivery(3, 0, 'accept')]), ['too-many-deliveries'])
+  assert.deepEqual(findings([delivery(3, 0, 'accept')], { lost: 2 }), ['too-many-deliveries'])
+  assert.deepEqual(findings([delivery(2, 0, 'accept')]), ['attempt-lost'])
   assert.deepEqual(findings([delivery(1, 0, 'accept')], { fate: 'abort' }), ['aborted-read'])
 })

@@ -66,6 +66,7 @@ export function checkShareGroupHistory(history: QueueHistory, isDrained: boolean
     const deliveries = byToken.get(job.token) ?? []
     const findings = [
       ...checkDeliveries(history.settings, job, deliveries),
+      ...checkAttempts(history, job, deliveries),
       ...(isDrained ? checkEnd(history, job, deliveries) : []),
     ]
     const where = `${job.token} at ${job.offset ?? deliveries[0]?.offset} of partition ${job.partition}`
@@ -98,6 +99,11 @@ function* checkDeliveries(
       }
     }
   }
+}
+
+function* checkAttempts(history: QueueHistory, job: QueuedRecord, deliveries: readonly Delivery[]): Iterable<Finding> {
+  const attemptsMax = deliveries.length + (history.lostFetches[job.partition] ?? 0)
+  if (deliveries.some(({ count }) => count > attemptsMax)) yield ['attempt-lost', deliveries.map(describe).join('; ')]
 }
 
 function* checkEnd(history: QueueHistory, job: QueuedRecord, deliveries: readonly Delivery[]): Iterable<Finding> {

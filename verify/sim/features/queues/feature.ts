@@ -19,6 +19,7 @@ import {
   SHARE_GROUP,
   ShareMember,
 } from './share-member.ts'
+import { HttpWorker, UnseenAcquisitions } from './http-worker.ts'
 import { StaleShareLeaderFault, withStaleLeader } from './stale-leader.ts'
 import { GROUP_RESOURCE_TYPE, addPartitionsLater, setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { groupTimeoutConfigs } from '../../client/group-timers.ts'
@@ -27,6 +28,7 @@ import { QUEUE_BUGS } from './bugs.ts'
 const DEAD_LETTERS = { topic: 'dlq.jobs', partition: 0 }
 const PARTITIONS_MAX = 2
 const MEMBERS = 3
+const HTTP_WORKERS = 2
 
 export const queues: Feature = {
   name: 'queues',
@@ -44,6 +46,9 @@ export const queues: Feature = {
     'dead letters',
     'aborted transactions',
     'fetches from a deposed leader',
+    'deliveries over HTTP',
+    'undone acquisitions',
+    'stale receipts',
   ],
   configs: ({ seed }) => ({
     ...groupTimeoutConfigs('share', seed),
@@ -123,6 +128,7 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
       // Sometimes start the consumers late, so that records are compacted or tiered before they are delivered.
       await client.sleep(client.chance.pick([0, 0, 1_500]))
       for (let slot = 0; slot < MEMBERS; slot++) this.#fill(slot)
+      if (world.simulation.chance.split('http workers').chance(0.5)) this.#startHttpWorkers()
       if (this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
       await addPartitionsLater(client, SHARE_TOPIC, PARTITIONS_MAX)
       this.#partitions = PARTITIONS_MAX
@@ -163,6 +169,13 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
       if (this.#world.problems.length === 0 && !this.isChecked) this.#fill(slot)
     }
     void this.#world.spawn(`share-${slot}`, (client) => new ShareMember(client, this).run(), again).then(again)
+  }
+
+  #startHttpWorkers(): void {
+    const acquisitions = new UnseenAcquisitions(this.#world, this.history)
+    for (let i = 0; i < HTTP_WORKERS; i++) {
+      void this.#world.spawn(`http-${i}`, (client) => new HttpWorker(client, this, acquisitions).run())
+    }
   }
 
   async #configure(client: Client): Promise<void> {

@@ -43,7 +43,11 @@ interface Session {
 
 type FetchedPartition = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
 
-const TYPES = { accept: AcknowledgeType.ACCEPT, release: AcknowledgeType.RELEASE, reject: AcknowledgeType.REJECT }
+export const ACKNOWLEDGE_TYPES = {
+  accept: AcknowledgeType.ACCEPT,
+  release: AcknowledgeType.RELEASE,
+  reject: AcknowledgeType.REJECT,
+}
 /** How often to fetch from a stale leader. The first fetches may only return unfinished records, which reveal nothing. */
 const STALE_FETCHES = 6
 const errorOf = ({ errorCode }: { readonly errorCode: number }): number => errorCode
@@ -249,14 +253,9 @@ export class ShareMember {
     const held = session.held.splice(0)
     for (const { delivery } of held) {
       if (delivery === undefined) continue
-      delivery.acknowledgement = { verdict: this.#verdictOn(delivery), sentMs: this.#client.world.nowMs }
+      delivery.acknowledgement = { verdict: verdictOn(this.#client, delivery), sentMs: this.#client.world.nowMs }
     }
     return held
-  }
-
-  #verdictOn({ token }: Delivery): AcknowledgementKind {
-    if (token.endsWith('invalid')) return 'reject'
-    return token.endsWith('poison') || this.#client.misbehaves(0.1) ? 'release' : 'accept'
   }
 
   #settle(held: readonly Held[], partition: number, errorCode: number): void {
@@ -304,9 +303,14 @@ export class ShareMember {
   }
 }
 
+export function verdictOn(client: Client, { token }: Delivery): AcknowledgementKind {
+  if (token.endsWith('invalid')) return 'reject'
+  return token.endsWith('poison') || client.misbehaves(0.1) ? 'release' : 'accept'
+}
+
 function typeOf({ delivery }: Held): number {
   const verdict = delivery?.acknowledgement?.verdict
-  return verdict === undefined ? AcknowledgeType.GAP : TYPES[verdict]
+  return verdict === undefined ? AcknowledgeType.GAP : ACKNOWLEDGE_TYPES[verdict]
 }
 
 /** Builds a partition's acknowledgement batches in offset order, merging consecutive offsets into one batch. */

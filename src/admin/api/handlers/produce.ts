@@ -1,0 +1,64 @@
+// Handlers for producing one record or a list.
+
+import { isLedgerTopic } from '../../../base/link-status.ts'
+import { ProduceError } from '../../../client/producer/produce-batch.ts'
+import type { ProducerRecord } from '../../../client/producer/record-partitioner.ts'
+import { Turns } from '../../../env/turns.ts'
+import { ApiError } from '../../errors.ts'
+import { apiErrorOfClientError } from '../client-errors.ts'
+import type { ApiContext, Handlers } from '../context.ts'
+import { requirePartitionsExist } from '../leaders.ts'
+import type { OperationResponse } from '../operation.ts'
+import type { produceOperations } from '../operations/produce.ts'
+import { RecordEncoder } from '../record-encoding.ts'
+
+type Result = OperationResponse<(typeof produceOperations)['produceBatch']>['results'][number]
+
+export const produceHandlers: Handlers<typeof produceOperations> = {
+  produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
+    checkTopic(here, topic)
+    const encoder = new RecordEncoder(here, requester, topic, body)
+    const { partition, offset, timestampMs } = await here.kafka.producer.send(await encoder.encode(body))
+    return { partition, offset, timestampMs, ...encoder.warnings }
+  },
+
+  produceBatch: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
+    checkTopic(here, topic)
+    const encoder = new RecordEncoder(here, requester, topic, body)
+    const encoded: (ProducerRecord | Result)[] = []
+    for await (const record of new Turns(here.timers).each(body.records)) {
+      encoded.push(await encoder.encode(record).catch(resultOfError))
+    }
+    // Send all records in one event loop turn, so that they share batches.
+    const results = await Promise.all(encoded.map(async (one) => ('status' in one ? one : send(here, one))))
+    const count = (status: Result['status']): number => results.filter((one) => one.status === status).length
+    return {
+      stored: count('stored'),
+      refused: count('refused'),
+      unknown: count('unknown'),
+      results,
+      ...encoder.warnings,
+    }
+  },
+}
+
+function checkTopic(here: ApiContext, topic: string): void {
+  if (isLedgerTopic(topic)) throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
+  requirePartitionsExist(here, topic, [])
+}
+
+function send({ kafka }: ApiContext, record: ProducerRecord): Promise<Result> {
+  return kafka.producer
+    .send(record)
+    .then(
+      ({ partition, offset, timestampMs }): Result => ({ status: 'stored', partition, offset, timestampMs }),
+      resultOfError,
+    )
+}
+
+function resultOfError(error: unknown): Result {
+  const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
+  if (refusal === undefined) throw error
+  const isUnknown = error instanceof ProduceError && error.outcome === 'unknown'
+  return { status: isUnknown ? 'unknown' : 'refused', code: refusal.code, message: refusal.message }
+}

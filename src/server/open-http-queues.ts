@@ -1,0 +1,14 @@
+// Assembles the service with which HTTP callers receive from share groups. It is loaded on first use.
+
+import { HttpQueues, type HttpQueuesOptions } from '../admin/queues/http-queues.ts'
+import { HTTP_RECEIVER_CLIENT_ID } from '../protocol/share-state-port.ts'
+import { NodeClient, type NodeClientOptions } from './node-client.ts'
+
+export function openHttpQueues(
+  options: NodeClientOptions & Pick<HttpQueuesOptions, 'controller' | 'leaders' | 'memory'>,
+): HttpQueues {
+  const { controller, leaders, memory } = options
+  const client = new NodeClient(options)
+  const cluster = client.open(HTTP_RECEIVER_CLIENT_ID)
+  return new HttpQueues({ cluster, controller, leaders, memory, addressOf: (nodeId) => client.addressOf(nodeId) })
+}

@@ -1,0 +1,165 @@
+// Tests batch produce, receive and acknowledge over real HTTP: exact bytes, limits, ACLs, quotas and disconnects.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { API_PATH } from '../../../src/admin/api-path.ts'
+import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '../../../src/admin/api/record-limits.ts'
+import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
+import { eventually } from '../../../src/env/node/testing/event-loop.ts'
+import type { Authorizer } from '../../../src/security/authorizer.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+
+let node: Chronik
+let api: ApiCaller
+let denied = ''
+const checked: string[] = []
+const authorizer: Authorizer = {
+  allows: ({ principal }, _operation, _resource, name) =>
+    principal.type === 'Node' || (checked.push(name) > 0 && name !== denied),
+  allowsAny: () => true,
+}
+
+before(async () => {
+  node = await Chronik.start({
+    authorizer,
+    http: { host: '127.0.0.1', port: 0 },
+    config: { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' },
+  })
+  api = new ApiCaller(node.http)
+})
+after(() => node.stop())
+
+const post = (path: string, body: string | Uint8Array<ArrayBuffer>, signal?: AbortSignal) =>
+  fetch(`http://127.0.0.1:${node.http!.port}${API_PATH}${path}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+    signal: signal ?? null,
+  })
+const add = (name: string, records: readonly object[]) =>
+  api.call('produceBatch', { params: { name }, body: { records } })
+const asGroup = (topic: string, body: object) => ({ params: { id: `${topic}-workers` }, body })
+const receive = async (topic: string, more: object = {}) =>
+  (await api.call('receive', asGroup(topic, { topic, limit: 100, ...more }))).records
+
+test('bytes survive exactly, and a stale receipt gets 409 without failing the others', async () => {
+  await api.call('createTopic', { body: { name: 'exact' } })
+  const records = [
+    { key: { base64: '/wA=' }, value: { text: '\ufeff{"id": 9007199254740993}' }, headers: [] },
+    {
+      key: null,
+      value: { base64: 'gICA' },
+      headers: [{ key: '\ufffd', keyBase64: '/w==', value: { base64: 'AAAAAAAAAAE=' } }],
+    },
+    {
+      key: { text: '' },
+      value: null,
+      headers: [
+        { key: 'a', value: null },
+        { key: 'a', value: { text: '"\\' } },
+      ],
+    },
+  ]
+  assert.equal((await add('exact', records)).stored, 3)
+  const received = await receive('exact')
+  assert.deepEqual(
+    received.map(({ key, value, headers }) => ({ key, value, headers })),
+    records,
+  )
+  const [a, b, c] = received.map(({ receipt }) => receipt)
+  await api.call('acknowledge', asGroup('exact', { accept: [a], renew: [b] }))
+  const refused = await api.refused('acknowledge', asGroup('exact', { accept: [a], release: [b], reject: [c] }))
+  const { results } = refused as unknown as { results: { status: string }[] }
+  assert.deepEqual([refused.status, results.map(({ status }) => status)], [409, ['stale', 'done', 'done']])
+  const [again, ...others] = await receive('exact')
+  assert.deepEqual([again?.offset, again?.deliveryCount, others], [1, 2, []])
+  for (const body of [{ accept: ['x'] }, { accept: [a], renew: [a] }]) {
+    assert.equal((await api.refused('acknowledge', asGroup('exact', body))).status, 400)
+  }
+  await api.call('deleteTopic', { params: { name: 'exact' } })
+  assert.equal((await api.refused('acknowledge', asGroup('exact', { accept: [again!.receipt] }))).status, 409)
+})
+
+test('one bad record stops no other, and the others keep their order', async () => {
+  const configs = { 'cleanup.policy': 'compact', 'max.message.bytes': '200000' }
+  await api.call('createTopic', { body: { name: 'mixed', configs } })
+  const bad = [
+    { value: 'no key' },
+    { key: 'k', value: 'x'.repeat(200_000) },
+    { key: { base64: '?' }, value: '' },
+    { key: 'k', value: '', partition: 1 },
+  ]
+  const good = (i: number) => ({ key: `k${i}`, value: 'x'.repeat(i === 0 ? 150_000 : 1) })
+  const { results, stored, refused } = await add(
+    'mixed',
+    [...bad, bad[0]!].flatMap((record, i) => [record, good(i)]),
+  )
+  assert.deepEqual([stored, refused], [5, 5])
+  assert.deepEqual(
+    results.map(({ code, offset }) => code ?? offset),
+    [
+      'INVALID_RECORD',
+      0,
+      'MESSAGE_TOO_LARGE',
+      1,
+      'BAD_REQUEST',
+      2,
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      3,
+      'INVALID_RECORD',
+      4,
+    ],
+  )
+  await api.call('produce', { params: { name: 'mixed' }, body: good(0) })
+})
+
+test('a produce request is limited in bytes, records and JSON values, and must be UTF-8', async () => {
+  await api.call('createTopic', { body: { name: 'limits' } })
+  const path = '/topics/limits/records/batch'
+  const many = (count: number) =>
+    JSON.stringify({ records: Array.from({ length: count }, () => ({ value: '\\",[{'.repeat(30) })) })
+  const headers = Array.from({ length: BODY_VALUES_MAX / 3 + 1 }, () => ({ key: '', value: '' }))
+  const bodies = [
+    many(PRODUCE_RECORDS_MAX),
+    many(PRODUCE_RECORDS_MAX + 1),
+    JSON.stringify({ records: [{ value: '', headers }] }),
+    Buffer.from('{"records":[{"value":"\xe9"}]}', 'latin1'),
+    many(1).padEnd(PRODUCE_BODY_BYTES_MAX),
+    many(1).padEnd(PRODUCE_BODY_BYTES_MAX + 1),
+  ]
+  const statuses: number[] = []
+  for (const body of bodies) statuses.push((await post(path, body)).status)
+  assert.deepEqual(statuses, [200, 400, 400, 400, 200, 413])
+})
+
+test('ACLs apply to both calls, also if they end during a long poll; a disconnect costs no attempt', async () => {
+  await api.call('createTopic', { body: { name: 'guarded' } })
+  await add('guarded', [{ value: 'a' }])
+  const [first] = await receive('guarded')
+  for (denied of ['guarded', 'guarded-workers']) {
+    assert.equal((await api.refused('receive', asGroup('guarded', { topic: 'guarded' }))).status, 403)
+    assert.equal((await api.refused('acknowledge', asGroup('guarded', { accept: [first!.receipt] }))).status, 403)
+  }
+  denied = ''
+  const poll = async (signal?: AbortSignal) => {
+    checked.length = 0
+    const response = post('/groups/guarded-workers/receive', '{"topic":"guarded","waitMs":20000}', signal)
+    await eventually(() => checked.filter((name) => name === 'guarded').length >= 3)
+    return { response }
+  }
+  const revoked = await poll()
+  denied = 'guarded'
+  assert.equal((await revoked.response).status, 403)
+  denied = ''
+  const caller = new AbortController()
+  const abandoned = await poll(caller.signal)
+  caller.abort()
+  await assert.rejects(abandoned.response)
+  await api.call('topics')
+  await add('guarded', [{ value: 'b' }])
+  const records = await receive('guarded', { waitMs: 20_000 })
+  assert.deepEqual(
+    records.map(({ offset, deliveryCount }) => [offset, deliveryCount]),
+    [[1, 1]],
+  )
+})
