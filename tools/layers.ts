@@ -9,7 +9,7 @@ export const layers: readonly (readonly string[])[] = [
   ['peers'],
   ['replication', 'health'],
   ['replicated-log'],
-  ['partition', 'controller', 'groups', 'transactions', 'share', 'schema-registry', 'tiering'],
+  ['partition', 'controller', 'groups', 'transactions', 'share', 'schedule', 'schema-registry', 'tiering'],
   ['broker', 'backup', 'query'],
   ['restore'],
   ['link', 'iceberg'],

@@ -404,6 +404,21 @@ tests:
           - { labels: '{alertname="ChronikQueueLagGrowing", group="growing-ill"}', value: 1 }
           - { labels: '{alertname="ChronikDeadLettersStuck", group="stuck-ill"}', value: 1 }
 
+  - name: overdue schedules
+    interval: 1m
+    input_series:
+      - { series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="brief"}', values: 0x10 90x3 0x20 }
+      - { series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="busy"}', values: 2x30 }
+      - { series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="late-ill"}', values: 0x10 60+60x20 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="ChronikSchedulesOverdue", topic="late-ill"}', value: 1 }
+
   - name: clients wait or are refused
     interval: 1m
     input_series:

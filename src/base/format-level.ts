@@ -78,9 +78,11 @@ export const FeatureLevel = {
   ICEBERG_WARNINGS: 19,
   /** Commit markers carry a stamp, and coordinators take part in cuts (law R13). */
   CUTS: 20,
+  /** Topics may have the configs of scheduled delivery (law R14). */
+  SCHEDULES: 21,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.CUTS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SCHEDULES }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

@@ -22,6 +22,14 @@ export function replicasMaxOf(bytes: number, heapBytesMax = Infinity): number {
   return Math.floor(replicaBytesMax / REPLICA_BYTES)
 }
 
+/** The memory of one pending schedule on one replica, including the spare room of its index. */
+const SCHEDULE_BYTES = 80
+/** Like replicas, schedules have no share, so that a cluster without them loses no memory. New ones are refused beyond this part. */
+const SCHEDULES_FRACTION_OF_BUDGET = 1 / 8
+
+export const schedulesMaxOf = (bytes: number): number =>
+  Math.floor((bytes * SCHEDULES_FRACTION_OF_BUDGET) / SCHEDULE_BYTES)
+
 interface ShareRule {
   /** Of the budget without the runtime's reserve. */
   readonly percent: number

@@ -26,6 +26,7 @@ import { servedApis } from './api-table.ts'
 import { cutApi } from './api-tables/transaction.ts'
 import { icebergApis } from './api-tables/iceberg.ts'
 import { linkApis } from './api-tables/link.ts'
+import { scheduleApis } from './api-tables/schedules.ts'
 import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
 import { declareConnectionMetrics } from './connection/connection-metrics.ts'
@@ -40,6 +41,7 @@ import { ListenerSaslRegistry } from './login/listener-logins.ts'
 import { createLoginFactory } from './login/logins.ts'
 import { openProducerMemory } from './open-producer-memory.ts'
 import { openSchemaRegistryService } from './open-registry.ts'
+import { openScheduleService } from './open-schedules.ts'
 import { createShareManager, applyMetadataToShareManager } from './open-share.ts'
 import { PasswordVerifier } from './login/password-verifier.ts'
 import { RevokedSessionCloser } from './login/revocations.ts'
@@ -138,6 +140,7 @@ export class Broker {
     const apis = [
       ...servedApis(this.#services),
       ...linkApis(this.#services),
+      ...scheduleApis(this.#services),
       ...icebergApis(this.#services, options.runsOnCopy),
       cutApi(this.#services),
     ]
@@ -317,6 +320,7 @@ function openServices(
   const { env, host, controller, groups, authorizer } = options
   const producerIds = new ProducerIds(controller, env.clock)
   const waits = { deadlines: new RequestDeadlineTimer(env), longPolls: new RequestDeadlineTimer(env) }
+  const registry = openSchemaRegistryService({ ...options, partitions })
   return {
     env,
     authorizer,
@@ -331,7 +335,8 @@ function openServices(
     cluster,
     ...waits,
     share: createShareManager({ ...options, ...waits, partitions, cluster }),
-    registry: openSchemaRegistryService({ ...options, partitions }),
+    registry,
+    scheduler: openScheduleService({ ...options, ...waits, partitions, cluster, registry }),
     fetchSessions: new FetchSessions({
       clock: env.clock,
       timers: env.timers,

@@ -5,6 +5,7 @@ import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { stackOfError } from '../base/error-text.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
   partitionDirectoryName,
@@ -18,6 +19,7 @@ import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { TurnQueue } from '../env/turn-queue.ts'
 import { Partition, type PartitionOptions, type TopicTraffic } from '../partition/partition.ts'
+import type { PartitionSchedules } from '../partition/produce.ts'
 import type { ProducerMemory } from '../partition/producers/producer-memory.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
@@ -90,6 +92,7 @@ export class Partitions {
       isDiskShort: this.#host.isShortOfDisk(log.voters),
     }),
   }
+  #openSchedules: ((partition: Partition) => PartitionSchedules) | undefined
   #stopListening: (() => void) | undefined
   #closed = false
 
@@ -108,6 +111,11 @@ export class Partitions {
   /** Gives the local replicas of an internal topic to its coordinator. Call it before `start`. */
   host(topic: string, owner: InternalTopicOwner): void {
     this.#owners.set(topic, owner)
+  }
+
+  /** Passes each local replica of a schedule topic to `open`. Call it before `start`. */
+  hostSchedules(open: (partition: Partition) => PartitionSchedules): void {
+    this.#openSchedules = open
   }
 
   /** The topic's coordinator, if any. Checks `isInternal`, because a user topic may predate an internal topic of the same name. */
@@ -367,6 +375,8 @@ export class Partitions {
       return this.#drop(topic.image, index)
     }
     this.#host.configure(log.id, topic.logConfig)
+    // Only a new topic can become a schedule topic, so a config change never has to do this.
+    if (topic.config[SCHEDULE_TARGET_CONFIG] !== '') partition.schedules = this.#openSchedules?.(partition)
     topic.partitions[index] = partition
     this.#ownerOf(topic.image)?.addPartition(index, log)
     this.#reconcileAgain(topic, index)

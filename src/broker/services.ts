@@ -4,6 +4,7 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
+import type { ScheduleService } from '../schedule/schedule-service.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
@@ -35,6 +36,7 @@ export interface Services {
   readonly longPolls: RequestDeadlineTimer
   readonly share: ShareManager
   readonly registry: RegistryService
+  readonly scheduler: ScheduleService
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly producerIdThrottle: ProducerIdThrottle

@@ -8,7 +8,7 @@ import type { Connection, NetAddress } from '../env/network.ts'
 import type { Timer } from '../env/env.ts'
 import type { ConnectTls } from '../env/tls.ts'
 import { VERSION } from '../base/version.ts'
-import { CUT_API_KEYS, ICEBERG_API_KEYS, LINK_API_KEYS } from '../protocol/api-keys.ts'
+import { CUT_API_KEYS, ICEBERG_API_KEYS, LINK_API_KEYS, SCHEDULE_API_KEYS } from '../protocol/api-keys.ts'
 import { ErrorCode, errorMessage, errorName } from '../protocol/error-codes.ts'
 import { FrameSplitter } from '../protocol/frames.ts'
 import { peekCorrelationId } from '../protocol/headers.ts'
@@ -275,6 +275,7 @@ export class BrokerConnection {
       ...(level >= FeatureLevel.LINK ? Object.values(LINK_API_KEYS) : []),
       ...(level >= FeatureLevel.ICEBERG ? Object.values(ICEBERG_API_KEYS) : []),
       ...(level >= FeatureLevel.CUTS ? Object.values(CUT_API_KEYS) : []),
+      ...(level >= FeatureLevel.SCHEDULES ? Object.values(SCHEDULE_API_KEYS) : []),
     ]
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),

@@ -35,6 +35,7 @@ import { whyTopicConfigIsImmutable } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
+import { scheduleConfigProblem } from './schedule-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 
@@ -252,6 +253,7 @@ function resourceOf(
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? compactionLagProblem(after) : undefined) ??
         restoreConfigProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
+        scheduleConfigProblem(state, topic, topic.configs, after) ??
         icebergConfigProblem(state, { ...topic, before: topic.configs, after }, broker) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
       record: (name, value) => ({ type: 'topicConfig', topicId: topic.id, name, value }),

@@ -17,6 +17,7 @@ import { checkAssignments, machineCount, oddQuorumSize, type Placement, type Pla
 import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
+import { scheduleConfigProblem } from './schedule-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from './topic-names.ts'
@@ -164,6 +165,7 @@ function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchC
   const ruleError =
     restoreConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
     schemaValidationProblem(state, after) ??
+    scheduleConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
     icebergConfigProblem(state, asked, context.broker)
   if (ruleError !== undefined) return refused(topic, commandError('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)

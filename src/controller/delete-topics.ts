@@ -1,5 +1,6 @@
 // Decides DeleteTopics and CreatePartitions.
 
+import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { isLinked, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -149,6 +150,12 @@ function decideOne(
   }
   if (isLinked(state.links.get(topic.id))) {
     return commandError('POLICY_VIOLATION', `Partitions can't be added: ${linkedTopicReadOnlyMessage(name)}.`)
+  }
+  if (scheduleTargetOf(topic.configs) !== '') {
+    return commandError(
+      'POLICY_VIOLATION',
+      `Partitions can't be added to the schedule topic '${name}': a cancellation must reach the partition of its schedule.`,
+    )
   }
   const has = topic.partitions.length
   if (count <= has) {

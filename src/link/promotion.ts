@@ -18,6 +18,7 @@ import {
   PromotionUnfinished,
 } from './link-types.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
+import { findMissingCopies } from './switchover/missing-copies.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
 import {
   findLastingPromotionObstacles,
@@ -41,7 +42,10 @@ export async function failover(options: FailoverOptions): Promise<PromotionResul
     ...NOTHING_COPIED,
     ...released,
     alreadyPromoted: inPhase(links, LinkPhase.promoted),
-    problems: distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
+    problems: [
+      ...distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
+      ...(await findMissingCopies(options.destination, released.promoted)),
+    ],
   })
 }
 

@@ -25,7 +25,7 @@ import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
 import { PartitionLogger } from './partition-logger.ts'
 import { SegmentRetention } from './retention/segment-retention.ts'
-import { appendProducedBatch, type ProduceRequest, type ProduceResult } from './produce.ts'
+import { appendProducedBatch, type PartitionSchedules, type ProduceRequest, type ProduceResult } from './produce.ts'
 import type { ProducerMemory } from './producers/producer-memory.ts'
 import { ProducerTracker } from './producers/producer-tracker.ts'
 import { isSameRetention } from './retention/retention.ts'
@@ -78,6 +78,8 @@ export class Partition implements LogObserver {
   readonly log: ReplicatedLog
   readonly older: RemoteLog | undefined
   config: TopicConfigs
+  /** Set on the partitions of a schedule topic, before they are used. */
+  schedules: PartitionSchedules | undefined
   readonly producers: ProducerTracker
   readonly stable: ReadCommittedView
   readonly formatLevel: () => number
@@ -171,13 +173,15 @@ export class Partition implements LogObserver {
   }
 
   #newCompactor(): Compactor {
-    const { log, stable, producers, formatLevel } = this
+    const { log, stable, producers, formatLevel, schedules } = this
     const index = this.#abortedIndex
     return new Compactor(log, { clock: this.#clock, log: this.#logger }, formatLevel, {
       get cleanableEnd() {
         const end = stable.lastStableOffset
         // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
-        return end === undefined ? end : asOffset(Math.min(end, index.firstOpenOffset ?? end))
+        return end === undefined
+          ? end
+          : asOffset(Math.min(end, index.firstOpenOffset ?? end, schedules?.appliedTo ?? end))
       },
       abortedIn: (from, to) => stable.abortedIn(from, to),
       isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
@@ -411,6 +415,7 @@ export class Partition implements LogObserver {
   close(): void {
     if (this.#closed) return
     this.#closed = true
+    this.schedules?.close()
     this.#abortedIndex.close()
     this.producers.close()
     this.#stopObserving()

@@ -55,7 +55,17 @@ export interface ProduceRequest {
   readonly throttle?: { admitsProducer(producerId: number): boolean }
 }
 
+/** What a partition of a schedule topic has in addition. */
+export interface PartitionSchedules {
+  /** Compaction stops here. */
+  readonly appliedTo: Offset
+  /** Returns undefined if this valid batch, which is not a duplicate, may be appended. */
+  check(batch: Uint8Array): Omit<ProduceRefused, 'kind'> | undefined
+  close(): void
+}
+
 export interface ProduceTarget {
+  readonly schedules?: PartitionSchedules | undefined
   readonly log: ReplicatedLog
   readonly config: TopicConfigs
   readonly producers: ProducerTracker
@@ -154,7 +164,12 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
   if (tooLarge !== undefined) return tooLarge
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
-  return checkProducer(target, batch, request) ?? append(target, batch, nowMs)
+  return checkProducer(target, batch, request) ?? checkSchedules(target, stored) ?? append(target, batch, nowMs)
+}
+
+function checkSchedules({ schedules }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
+  const refusal = schedules?.check(records)
+  return refusal && { kind: 'refused', ...refusal }
 }
 
 function rulesFor(

@@ -30,6 +30,8 @@ export const RpcMethodId = {
   DISCARD_PERMIT: 26,
   SCRUB: 27,
   SHARE_RECEIPTS: 28,
+  SCHEDULE_STATUS: 29,
+  SCHEDULE_COPY: 30,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

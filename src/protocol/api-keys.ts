@@ -122,7 +122,7 @@ export const CUT_API_KEYS = { TakeCut: { key: 25_006, flexibleSince: 0 } } as co
   Record<string, ApiInfo>
 >
 
-/** Unlisted too. A node serves them if it supports scheduled delivery. */
+/** Unlisted too. A node serves them if it supports `FeatureLevel.SCHEDULES`. */
 export const SCHEDULE_API_KEYS = {
   ListScheduleTopics: { key: 25_010, flexibleSince: 0 },
   DescribeSchedules: { key: 25_011, flexibleSince: 0 },

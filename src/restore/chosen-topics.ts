@@ -1,6 +1,8 @@
 // Chooses the topics that a restore creates, and adapts their settings from the backup to the target cluster.
 
+import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
+import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
 import { isTopicIncludedInBackup } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 
@@ -58,6 +60,7 @@ export function chooseTopics(
         configs: {
           ...Object.fromEntries(configs),
           ...(isInternal ? {} : topicConfigs),
+          ...scheduleConfigs(scheduleTargetOf(configs), renames),
           [RESTORED_FROM_CONFIG_NAME]: id,
           [RESTORING_CONFIG_NAME]: 'true',
         },
@@ -74,6 +77,12 @@ export function chooseTopics(
     ),
   ]
   return { chosen, problems }
+}
+
+/** A restored schedule topic is paused, because a drill must not deliver its jobs (law R14). */
+function scheduleConfigs(target: string, renames: ReadonlyMap<string, string>): Record<string, string> {
+  if (target === '') return {}
+  return { [SCHEDULE_TARGET_CONFIG]: renames.get(target) ?? target, [SCHEDULE_PAUSED_CONFIG]: 'true' }
 }
 
 export const withConfigs = (topic: TopicToRestore, configs: Readonly<Record<string, string>>): TopicToRestore => ({

@@ -24,6 +24,7 @@ import { forEachPipelined } from './pipelined.ts'
 import { findTopicsWithMissingObjects } from './preflight.ts'
 import { isPerItemRestoreError, type RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
+import { describeRestoredSchedules } from './restored-schedules.ts'
 import { findUnresumableTopics } from './resumed-records.ts'
 import { splitIntoRestoreRounds } from './topic-rounds.ts'
 
@@ -67,6 +68,8 @@ export interface RestoredCluster {
   /** Topics that were not restored because the cluster has other topics with their names. */
   readonly skipped: readonly TopicToRestore[]
   readonly leftOut: readonly string[]
+  /** What the operator must know about the restored schedule topics. */
+  readonly schedules: readonly string[]
 }
 
 export interface RestoreProgress {
@@ -160,6 +163,7 @@ export class RestoreRun {
       groupConfigs,
       aborted: this.#aborted,
       settings,
+      schedules: await describeRestoredSchedules(cluster, backup, metadata, [...done, ...complete]),
       skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
       leftOut: [
         ...plan.leftOut,

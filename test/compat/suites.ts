@@ -29,6 +29,7 @@ import { quickstartSuite } from './suites/quickstart.ts'
 import { reassignmentsSuite } from './suites/reassignments.ts'
 import { registrySuite } from './suites/registry.ts'
 import { responseParitySuite } from './suites/responses.ts'
+import { schedulesSuite } from './suites/schedules.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
 import { icebergDevSuite } from './suites/iceberg-dev.ts'
@@ -49,6 +50,7 @@ export const suites: readonly Suite[] = [
   transactionsSuite,
   consumerProtocolSuite,
   shareConsumersSuite,
+  schedulesSuite,
   responseParitySuite,
   compactionSuite,
   debianIndexRoundTripSuite,

@@ -335,6 +335,14 @@ const queues: Row = {
       'Stays above zero while the dead-letter topic cannot be written.',
       byQueue(`chronik_share_awaiting_dead_letter_records{${ofQueues}}`),
     ),
+    chart('Pending schedules', 'short', 'Scheduled records that have not been delivered yet.', {
+      expr: `sum by (topic) (chronik_schedule_pending{job="$job"})`,
+      legend: '{{topic}}',
+    }),
+    chart('Overdue schedules', 's', 'How long the oldest pending schedule has been due.', {
+      expr: `max by (topic) (chronik_schedule_overdue_seconds{job="$job"})`,
+      legend: '{{topic}}',
+    }),
   ],
 }
 

@@ -45,7 +45,7 @@ function growingPart(seed: number): Part {
 
 const MAIN_CLIENTS = 'kcat confluent kafka-python kafkajs platformatic java'
 const CLIENT_SUITES = [
-  'groups compaction packages',
+  'groups compaction packages schedules',
   'tools share-tools reassignments responses codec configs access acls delegation-tokens quotas logins',
   'transactions consumer-protocol share-consumers',
   'registry sql sql-kafka',

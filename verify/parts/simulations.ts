@@ -67,6 +67,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(25, sim('--mode groups --bugs'))],
   },
   {
+    name: 'schedules',
+    what: 'scheduled delivery under failovers, clock jumps, compaction and transactions in the simulation',
+    seeds: { gate: 40, soak: 500 },
+    budgetSeconds: 20,
+    fixed: [slot(20, sim('--mode schedules --bugs --recorded'))],
+  },
+  {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
     seeds: { gate: 70, soak: 1000 },

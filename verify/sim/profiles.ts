@@ -12,6 +12,7 @@ import { queues } from './features/queues/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
 import { scale } from './features/scale/feature.ts'
+import { schedules } from './features/schedules/feature.ts'
 import { scrub } from './features/scrub/feature.ts'
 import { shards } from './features/shards/feature.ts'
 import { sick } from './features/sick/feature.ts'
@@ -29,6 +30,7 @@ export const FEATURES: readonly Feature[] = [
   transactions,
   consumers,
   queues,
+  schedules,
   registry,
   operators,
   backup,
@@ -52,6 +54,8 @@ export interface Profile {
   readonly features: readonly Feature[]
   /** If set, only this feature supplies fault triggers and coverage counters. The other features just add load and checks. */
   readonly focus?: Feature
+  /** The coverage counters of aimed faults that this profile's features can't reach. */
+  readonly unreached?: readonly string[]
   /** Selects the features for one seed. By default, all of the profile's features run. */
   choose?(seed: number, bug: Bug | undefined): readonly Feature[]
   needs?(seed: number): SeedConstraints
@@ -92,6 +96,12 @@ export const PROFILES = {
   },
   membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
   registry: { faults: 'aimed', features: [registry] },
+  schedules: {
+    faults: 'aimed',
+    features: [schedules],
+    unreached: ['trims', 'installs', 'tiered segments'],
+    needs: () => ({ clockJumps: true }),
+  },
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },
   scrub: { faults: 'own', features: [scrub] },

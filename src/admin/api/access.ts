@@ -1,6 +1,8 @@
 // Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
+import { scheduleTargetOf, scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
+import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import { aclOperationName } from '../../security/acl-binding.ts'
 import { type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
@@ -83,10 +85,27 @@ export function requirePermission(may: IsAuthorized, ...permission: Parameters<I
   if (!may(...permission)) throw authorizationError(...permission)
 }
 
-/** Throws ApiError if the configs turn a topic's Iceberg table on, and the caller may not read the topic. */
-export function requireReadForIceberg(may: IsAuthorized, topic: string, configs: Iterable<[string, string]>): void {
-  const isEnabled = [...configs].some(([name, value]) => enablesIceberg({ name, value }))
-  if (isEnabled) requirePermission(may, AclOperation.read, AclResource.topic, topic)
+/**
+ * Throws ApiError unless the caller may send the topic's records where the configs say. An Iceberg table and a schedule's target need
+ * Read on the topic, and a target needs Write on it.
+ */
+export function requireAclsForConfigs(may: IsAuthorized, topic: string, configs: Iterable<[string, string]>): void {
+  const entries = Array.from(configs, ([name, value]) => ({ name, value }))
+  const targets = scheduleTargetsIn(entries)
+  if (targets.length > 0 || entries.some(enablesIceberg))
+    requirePermission(may, AclOperation.read, AclResource.topic, topic)
+  for (const target of targets) requirePermission(may, AclOperation.write, AclResource.topic, target)
+}
+
+/** Call it before producing for a caller, because the node's own client has every permission. Throws ApiError. */
+export function requireWriteOnScheduleTarget(
+  may: IsAuthorized,
+  { topics }: Pick<MetadataImage, 'topics'>,
+  topic: string,
+): void {
+  const configs = topics.get(topic)?.configs
+  const target = configs === undefined ? '' : scheduleTargetOf(configs)
+  if (target !== '') requirePermission(may, AclOperation.write, AclResource.topic, target)
 }
 
 /** Yields the chunks of a streamed response for as long as the caller stays authenticated and authorized. */

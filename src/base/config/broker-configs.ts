@@ -23,6 +23,7 @@ import { authenticationConfigs } from './authentication-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
 import { reassignmentConfigs } from './reassignment-configs.ts'
+import { scheduleBrokerConfigs } from './schedule-configs.ts'
 import { scrubConfigs } from './scrub-configs.ts'
 import { replicaSelectorConfigs } from './replica-selector-configs.ts'
 import { superusersProblem } from './superusers.ts'
@@ -419,6 +420,7 @@ export const brokerConfigs = {
   ...quotaConfigs,
   ...reassignmentConfigs,
   ...scrubConfigs,
+  ...scheduleBrokerConfigs,
   ...objectStoreConfigs,
   ...tieredUploadConfigs,
   ...tieredReadConfigs,

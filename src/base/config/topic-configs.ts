@@ -15,6 +15,7 @@ import {
 } from './definition.ts'
 import { icebergTopicConfigs } from './iceberg-configs.ts'
 import { throttledReplicasConfig } from './reassignment-configs.ts'
+import { scheduleTopicConfigs } from './schedule-configs.ts'
 import { schemaValidationConfigs } from './schema-registry-configs.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
@@ -270,6 +271,7 @@ export const topicConfigs = {
   }),
   ...schemaValidationConfigs,
   ...icebergTopicConfigs,
+  ...scheduleTopicConfigs,
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:

@@ -7,7 +7,7 @@ import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { handleAuthorizedItems } from './authorized-items.ts'
-import { alterConfigsAuthorizationError, ICEBERG_NEEDS_READ, maySetIcebergMode } from './config-authorization.ts'
+import { alterConfigsAuthorizationError, missingAclForConfigs } from './config-authorization.ts'
 import { auditConfigChange } from './log-change.ts'
 
 type Request = RequestOf<typeof alterConfigs>
@@ -26,10 +26,11 @@ export async function changeConfigs<Changed extends Resource>(
       const error = alterConfigsAuthorizationError(services.authorizer, context, resource)
       if (error !== undefined) return refused(resource, error)
       const { resourceType, resourceName, configs } = resource
-      return resourceType !== ResourceType.topic ||
-        maySetIcebergMode(services.authorizer, context, resourceName, configs)
+      if (resourceType !== ResourceType.topic) return undefined
+      const missing = missingAclForConfigs(services.authorizer, context, resourceName, configs)
+      return missing === undefined
         ? undefined
-        : { ...refused(resource, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: ICEBERG_NEEDS_READ }
+        : { ...refused(resource, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: missing }
     },
     act: (allowed) => change(allowed, { validateOnly }),
   })

@@ -1,6 +1,7 @@
 // Authorization for describing and altering configs. Broker and client metrics configs are authorized against the cluster resource.
 
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
+import { scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
@@ -59,17 +60,26 @@ export function alterConfigsAuthorizationError(
   return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
 }
 
-export const ICEBERG_NEEDS_READ = 'Setting chronik.iceberg.mode to raw or schema needs the Read ACL on the topic.'
+const ICEBERG_NEEDS_READ = 'Setting chronik.iceberg.mode to raw or schema needs the Read ACL on the topic.'
+const SCHEDULE_NEEDS =
+  'Setting chronik.schedule.target.topic needs the Read ACL on the topic, and the Write ACL on the target.'
 
 /**
- * A table copies the topic's records to where Chronik's ACLs do not reach. An unchanged mode needs the ACL too, because this node's
- * metadata may be stale.
+ * Returns the message for a missing ACL, if the configs make the topic's records go elsewhere: into an Iceberg table, where Chronik's
+ * ACLs do not reach, or into the target of a schedule topic. An unchanged value needs the ACLs too, because this node's metadata may
+ * be stale.
  */
-export function maySetIcebergMode(
+export function missingAclForConfigs(
   authorizer: Authorizer,
   requester: Requester,
   topic: string,
   configs: AlteredResource['configs'],
-): boolean {
-  return !configs.some(enablesIceberg) || authorizer.allows(requester, AclOperation.read, AclResource.topic, topic)
+): string | undefined {
+  const may = (operation: AclOperation, name: string): boolean =>
+    authorizer.allows(requester, operation, AclResource.topic, name)
+  if (configs.some(enablesIceberg) && !may(AclOperation.read, topic)) return ICEBERG_NEEDS_READ
+  const isAllowed = scheduleTargetsIn(configs).every(
+    (target) => may(AclOperation.read, topic) && may(AclOperation.write, target),
+  )
+  return isAllowed ? undefined : SCHEDULE_NEEDS
 }

@@ -11,7 +11,7 @@ import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { ICEBERG_NEEDS_READ, maySetIcebergMode } from './config-authorization.ts'
+import { missingAclForConfigs } from './config-authorization.ts'
 import { auditRequestItems } from './log-change.ts'
 import { handleAuthorizedItems } from './authorized-items.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
@@ -43,8 +43,9 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
         if (!anyName && !authorizer.allows(context, create, AclResource.topic, name)) {
           return refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         }
-        if (!maySetIcebergMode(authorizer, context, name, topic.configs)) {
-          return { ...refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: ICEBERG_NEEDS_READ }
+        const missing = missingAclForConfigs(authorizer, context, name, topic.configs)
+        if (missing !== undefined) {
+          return { ...refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: missing }
         }
         return validateOnly || this.#mayCreate(context, topic)
           ? undefined

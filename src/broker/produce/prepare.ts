@@ -8,7 +8,8 @@ import type { Services } from '../services.ts'
 import { isTransactionalBatch, ProduceTransactionVerifier } from './joins.ts'
 import type { ProduceEntry } from './produce-entry.ts'
 import type { PreAppendCheckResults, ProduceOperation } from './produce-operation.ts'
-import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
+import { beginTargetCheck, validatingTargetOf } from './schedule-target.ts'
+import { mayBeAppended, SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 
 /** Whether the batch is part of a live transaction. Batches written by a restore never are. */
 export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry): boolean =>
@@ -17,6 +18,7 @@ export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry
 export function mayWaitBeforeAppend(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
+  if (target.schedules !== undefined) return true
   return !target.producers.isLoaded || validatesSchemaIds(target.config) || isTransactionalProduceEntry(batch)
 }
 
@@ -38,13 +40,15 @@ export function prepareProduce<Result>(
   }
   return after(whenLoaded(services, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
-    return after(checks?.answered, localCommitTimeoutMs(timeoutMs), () => {
+    const targetChecks = checkTargetSchemaIds(services, batches)
+    const answers = [checks?.answered, targetChecks?.answered].filter((answer) => answer !== undefined)
+    return after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
       const joins = new ProduceTransactionVerifier(services.transactions, { transactionalId, version: context.version })
       for (const { target, records, isRestore } of batches) {
         if (typeof target === 'number' || isRestore) continue
         if (isTransactionalBatch(records)) joins.begin(target, records)
       }
-      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () => append({ joins, checks }))
+      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () => append({ joins, checks, targetChecks }))
     })
   })
 }
@@ -70,6 +74,19 @@ function checkSchemaIds({ registry }: Services, batches: readonly ProduceEntry[]
     if (typeof target === 'number' || isRestore || !validatesSchemaIds(target.config)) continue
     checks ??= new SchemaIdChecks(registry)
     checks.begin(target, records)
+  }
+  return checks
+}
+
+/** Checks the batches of schedule topics by the rules of their targets. */
+function checkTargetSchemaIds(services: Services, batches: readonly ProduceEntry[]): SchemaIdChecks | undefined {
+  let checks: SchemaIdChecks | undefined
+  for (const { target: partition, records, isRestore } of batches) {
+    if (typeof partition === 'number' || isRestore) continue
+    const target = validatingTargetOf(services, partition)
+    if (target === undefined || !mayBeAppended(partition, records)) continue
+    checks ??= new SchemaIdChecks(services.registry)
+    beginTargetCheck(checks, target, records)
   }
   return checks
 }

@@ -21,6 +21,7 @@ import type { Services } from '../services.ts'
 import type { ProduceHoldQueues } from './holds.ts'
 import { PRODUCE_TRANSACTION_V2_SINCE, type ProduceTransactionVerifier } from './joins.ts'
 import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveProducePartitions } from './produce-entry.ts'
+import { scheduleTargetRefusal } from './schedule-target.ts'
 import { type SchemaIdChecks, schemaIdValidationError } from './schema-ids.ts'
 
 type Response = ResponseInputOf<typeof produce>
@@ -37,6 +38,8 @@ export interface ProduceServices {
 export interface PreAppendCheckResults {
   readonly joins?: ProduceTransactionVerifier | undefined
   readonly checks?: SchemaIdChecks | undefined
+  /** For the targets of schedule topics. */
+  readonly targetChecks?: SchemaIdChecks | undefined
 }
 
 const ZSTD_SINCE = 7
@@ -137,6 +140,8 @@ export class ProduceOperation {
   #produce(i: number, partition: Partition, records: Uint8Array | null): void {
     const { version } = this.context
     const result =
+      (partition.schedules &&
+        scheduleTargetRefusal(this.#shared.services, this.context, partition, records, this.#prepared?.targetChecks)) ??
       schemaIdValidationError(partition, records, this.#prepared?.checks) ??
       partition.produce({
         records,

@@ -18,6 +18,11 @@ const UNCHECKED: SchemaIdValidationResult = {
 export const validatesSchemaIds = (config: TopicConfigs): boolean =>
   config['confluent.value.schema.validation'] || config['confluent.key.schema.validation']
 
+export interface ValidatingTopic {
+  readonly topic: string
+  readonly config: TopicConfigs
+}
+
 export class SchemaIdChecks {
   readonly #registry: RegistryService
   readonly #verdicts = new WeakMap<Uint8Array, SchemaIdValidationResult>()
@@ -33,13 +38,21 @@ export class SchemaIdChecks {
   }
 
   begin(partition: Partition, batch: Uint8Array | null): void {
-    if (!needsCheck(partition, batch)) return
+    if (validatesSchemaIds(partition.config) && mayBeAppended(partition, batch)) this.beginFor(partition, batch, batch)
+  }
+
+  /** Checks `records` by the rules of `topic`, and keeps the verdict as that of `batch`. */
+  beginFor(topic: ValidatingTopic, records: Uint8Array, batch: Uint8Array): void {
     const verdict =
       this.#registry.loaded === undefined
-        ? this.#registry.load().then(({ validator }) => validator.check(partition, batch))
-        : this.#registry.loaded.validator.check(partition, batch)
+        ? this.#registry.load().then(({ validator }) => validator.check(topic, records))
+        : this.#registry.loaded.validator.check(topic, records)
     if (!(verdict instanceof Promise)) this.#verdicts.set(batch, verdict)
     else this.#pending.push(verdict.then((given) => void this.#verdicts.set(batch, given)))
+  }
+
+  pass(batch: Uint8Array): void {
+    this.#verdicts.set(batch, null)
   }
 
   verdictOf(batch: Uint8Array): SchemaIdValidationResult | undefined {
@@ -53,7 +66,16 @@ export function schemaIdValidationError(
   batch: Uint8Array | null,
   checks: SchemaIdChecks | undefined,
 ): ProduceRefused | undefined {
-  if (!needsCheck(partition, batch)) return undefined
+  return validatesSchemaIds(partition.config) ? refusalByVerdict(partition, batch, checks) : undefined
+}
+
+/** Like `schemaIdValidationError`, for a batch that needs a verdict whatever its own topic's configs are. */
+export function refusalByVerdict(
+  partition: Partition,
+  batch: Uint8Array | null,
+  checks: SchemaIdChecks | undefined,
+): ProduceRefused | undefined {
+  if (!mayBeAppended(partition, batch)) return undefined
   const given = checks?.verdictOf(batch)
   const verdict = given === undefined ? UNCHECKED : given
   if (verdict === null) return undefined
@@ -66,11 +88,7 @@ export function schemaIdValidationError(
   return { kind: 'refused', ...verdict }
 }
 
-/**
- * Whether to check the batch's schema ids. Not for a truncated header or on a follower, since the partition rejects those batches
- * anyway.
- */
-function needsCheck(partition: Partition, batch: Uint8Array | null): batch is Uint8Array {
-  if (!validatesSchemaIds(partition.config)) return false
+/** False for a truncated header and on a follower. The partition rejects those batches anyway, so they need no verdict. */
+export function mayBeAppended(partition: Partition, batch: Uint8Array | null): batch is Uint8Array {
   return partition.isLeader && batch !== null && batch.length >= BATCH_HEADER_BYTES
 }

@@ -73,6 +73,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
       : [
           `retention and limits are set as topic configs, because this cluster's defaults differ, for ${namesOf(pinned.map(nameOf))}`,
         ]),
+    ...restored.schedules.map((note) => `schedules: ${note}`),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...tableLines(plan),
     ...accessLines(plan),

@@ -25,8 +25,9 @@ export interface TranslatedTopicConfigs {
 /** Kafka 3.6 split this config into one limit for the past and one for the future (KIP-937). */
 const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
 const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
-/** Configs that name the source's brokers, or concern record formats that no linked topic has. */
-const SOURCE_ONLY = /\.throttled\.replicas$|^chronik\.|^message\.(format\.version|downconversion\.enable)$/
+/** Configs that name the source's brokers or its own state, or concern record formats that no linked topic has. */
+const SOURCE_ONLY =
+  /\.throttled\.replicas$|^chronik\.(?!schedule\.(?!paused$))|^message\.(format\.version|downconversion\.enable)$/
 const TIERING = /^(remote|local\.retention)\./
 
 const valueIn = (entries: readonly Entry[], name: string): string | undefined =>

@@ -163,3 +163,23 @@ test('ACLs apply to both calls, also if they end during a long poll; a disconnec
     [[1, 1]],
   )
 })
+
+test('naming a target, and producing to its schedule topic, need the Write ACL on the target', async () => {
+  const configs = { 'cleanup.policy': 'compact', 'chronik.schedule.target.topic': 'mails' }
+  const params = { name: 'timed' }
+  const cancellation = { key: 'a', value: null }
+  await api.call('createTopic', { body: { name: 'timed', configs } })
+  assert.equal((await add('timed', [cancellation])).stored, 1)
+  denied = 'mails'
+  const refusals = [
+    await api.refused('createTopic', { body: { name: 'other', configs } }),
+    await api.refused('changeTopicConfigs', { params, body: { set: configs } }),
+    await api.refused('produce', { params, body: cancellation }),
+    await api.refused('produceBatch', { params, body: { records: [cancellation] } }),
+  ]
+  denied = ''
+  assert.deepEqual(
+    refusals.map(({ status }) => status),
+    [403, 403, 403, 403],
+  )
+})

@@ -78,6 +78,13 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
     'receives and memberships are limited': ['HTTP receives in progress on a node'],
   },
   'test/integration/http/queues.test.ts': { 'a produce request is limited': ['An HTTP request that produces'] },
+  'test/integration/schedules/refusals.test.ts': {
+    'the delay, the id and the copy have limits': ['chronik.schedule.delay.max.ms'],
+    'at the pending limit only new ids are refused': [
+      'chronik.schedule.pending.max',
+      'chronik.schedule.node.pending.max',
+    ],
+  },
   'src/share/share-metrics.test.ts': { 'newest share partitions have series': ['share partitions in /metrics'] },
   'src/share/delivery/delivery-window.test.ts': { 'the lock limit counts': ['share.partition.max.record.locks'] },
   'test/integration/groups/share-poison.test.ts': { 'with a delivery limit of two': ['share.delivery.count.limit'] },

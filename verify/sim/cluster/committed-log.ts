@@ -2,12 +2,14 @@
 
 import { batchPositionsIn } from '../../../src/records/batch-header.ts'
 import { recordsOf } from '../../../src/records/read.ts'
+import type { RecordHeader } from '../../../src/records/record-cursor.ts'
 import { parseBatches } from '../client/fetch.ts'
 import { type LoggedRecord, withTransactionOutcomes } from '../client/log-copy.ts'
 
 export interface CommittedRecord extends Pick<LoggedRecord, 'offset' | 'endedAt'> {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
+  readonly headers: readonly RecordHeader[]
   readonly fate: LoggedRecord['fate'] | 'marker'
 }
 
@@ -29,9 +31,9 @@ export class CommittedLog {
     const outcomes = new Map(withTransactionOutcomes(parseBatches(batches)).map((one) => [one.offset, one]))
     this.records = [...batchPositionsIn(batches)]
       .flatMap((at) => [...recordsOf(batches, at)])
-      .map(({ offset, key, value }) => {
+      .map(({ offset, key, value, headers }) => {
         const { fate, endedAt } = outcomes.get(offset) ?? ({ fate: 'marker', endedAt: -1 } as const)
-        return { offset, key, value, fate, endedAt }
+        return { offset, key, value, headers, fate, endedAt }
       })
     this.logStart = logStart
     this.#advances = advances

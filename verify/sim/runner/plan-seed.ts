@@ -50,7 +50,7 @@ export function planSeed(chance: Prng, options: SeedOptions): SeedPlan {
   const focus = isProfile && profile.focus !== undefined ? [profile.focus] : features
   const counters = [
     ...focus.flatMap((one) => one.counters ?? []),
-    ...(faults === 'aimed' ? TARGETED_FAULT_COUNTERS : []),
+    ...(faults === 'aimed' ? TARGETED_FAULT_COUNTERS.filter((name) => profile.unreached?.includes(name) !== true) : []),
   ]
   if (faults === 'own') return { spec, features, counters, plan: withoutCluster(chance) }
 

@@ -10,6 +10,7 @@ import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
 import type { ForcedProducerChoices } from '../features/replication/clients/short-lived-producers.ts'
+import type { ForcedScheduleChoices } from '../features/schedules/clients.ts'
 import type { ForcedSickChoices } from '../features/sick/plan.ts'
 import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
@@ -21,6 +22,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedMembershipChoices &
   ForcedOperatorChoices &
   ForcedProducerChoices &
+  ForcedScheduleChoices &
   ForcedSickChoices &
   ForcedIcebergChoices &
   ForcedSuccessionChoices

@@ -74,6 +74,11 @@ export const problemMeanings = {
   'record-dropped': 'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
+  'job-lost': 'A schedule was ended without its copy, or was neither delivered nor pending.',
+  'job-early': 'A schedule was delivered before its due time.',
+  'job-withdrawn':
+    'A schedule was delivered or kept although it was aborted, or replaced or cancelled before its due time.',
+  'job-stuck': 'After the faults had ended, due schedules stayed pending.',
   'id-reused': 'A schema id stood for two schemas.',
   'version-reused': 'A version of a subject had two ids without a permanent deletion in between.',
   'schema-lost': 'A node did not find a schema whose registration had been acknowledged.',

@@ -391,6 +391,15 @@ groups:
             their record locks, so the partition eventually stops delivering.
           runbook: docs/operations/alerts.md#chronikdeadlettersstuck
 
+      - alert: ChronikSchedulesOverdue
+        expr: max by (job, topic) (chronik_schedule_overdue_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: schedules of {{ $labels.topic }} are overdue"
+          description: The oldest has been due for {{ $value | humanizeDuration }}. Nothing is lost.
+          runbook: docs/operations/alerts.md#chronikschedulesoverdue
+
       - alert: ChronikThrottling
         expr: sum by (job, instance, listener) (rate(chronik_throttled_seconds_total[5m])) > 0.2
         for: 10m

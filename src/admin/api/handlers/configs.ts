@@ -10,7 +10,7 @@ import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import type { ResponseOf } from '../../../protocol/message.ts'
 import { describeConfigs } from '../../../protocol/messages/describe-configs.ts'
 import { ApiError } from '../../errors.ts'
-import { requireReadForIceberg } from '../access.ts'
+import { requireAclsForConfigs } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import type { OperationResponse } from '../operation.ts'
@@ -24,7 +24,7 @@ export const configHandlers: Handlers<typeof configOperations> = {
   topicConfigs: ({ params: { name } }, here) => ofTopic(here, name),
 
   changeTopicConfigs: async ({ params: { name }, body }, here, may) => {
-    requireReadForIceberg(may, name, Object.entries(body.set ?? {}))
+    requireAclsForConfigs(may, name, Object.entries(body.set ?? {}))
     await alterConfig(here.kafka.cluster, { type: 'topic', name }, changesOf(body))
     return ofTopic(here, name)
   },

@@ -5,25 +5,26 @@ import { ProduceError } from '../../../client/producer/produce-batch.ts'
 import type { ProducerRecord } from '../../../client/producer/record-partitioner.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
+import { requireWriteOnScheduleTarget } from '../access.ts'
 import { apiErrorOfClientError } from '../client-errors.ts'
 import type { ApiContext, Handlers } from '../context.ts'
 import { requirePartitionsExist } from '../leaders.ts'
-import type { OperationResponse } from '../operation.ts'
+import type { IsAuthorized, OperationResponse } from '../operation.ts'
 import type { produceOperations } from '../operations/produce.ts'
 import { RecordEncoder } from '../record-encoding.ts'
 
 type Result = OperationResponse<(typeof produceOperations)['produceBatch']>['results'][number]
 
 export const produceHandlers: Handlers<typeof produceOperations> = {
-  produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
-    checkTopic(here, topic)
+  produce: async ({ params: { name: topic }, body }, here, may, _visit, _meter, requester) => {
+    checkTopic(here, may, topic)
     const encoder = new RecordEncoder(here, requester, topic, body)
     const { partition, offset, timestampMs } = await here.kafka.producer.send(await encoder.encode(body))
     return { partition, offset, timestampMs, ...encoder.warnings }
   },
 
-  produceBatch: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
-    checkTopic(here, topic)
+  produceBatch: async ({ params: { name: topic }, body }, here, may, _visit, _meter, requester) => {
+    checkTopic(here, may, topic)
     const encoder = new RecordEncoder(here, requester, topic, body)
     const encoded: (ProducerRecord | Result)[] = []
     for await (const record of new Turns(here.timers).each(body.records)) {
@@ -42,7 +43,8 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
   },
 }
 
-function checkTopic(here: ApiContext, topic: string): void {
+function checkTopic(here: ApiContext, may: IsAuthorized, topic: string): void {
+  requireWriteOnScheduleTarget(may, here.controller.image, topic)
   if (isLedgerTopic(topic)) throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
   requirePartitionsExist(here, topic, [])
 }

@@ -7,7 +7,7 @@ import { Turns } from '../../../env/turns.ts'
 import { isOffline, isUnderReplicated, type PartitionView, type TieredPartitionView } from '../../cluster-admin.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
-import { authorizationError, requireReadForIceberg } from '../access.ts'
+import { authorizationError, requireAclsForConfigs } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import {
   allPartitions,
@@ -53,7 +53,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
       const message = `${name} is an internal topic; the cluster creates it with the right configs when it is needed`
       throw new ApiError('INVALID_TOPIC_EXCEPTION', message)
     }
-    requireReadForIceberg(may, name, Object.entries(configs ?? {}))
+    requireAclsForConfigs(may, name, Object.entries(configs ?? {}))
     meter.mutates(partitions ?? 1)
     await createTopic(here.kafka.cluster, {
       name,

@@ -9,7 +9,7 @@ import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { maySetIcebergMode } from '../config-authorization.ts'
+import { missingAclForConfigs } from '../config-authorization.ts'
 import { auditRequestItems } from '../log-change.ts'
 
 type Request = RequestOf<typeof alterLinksApi>
@@ -23,7 +23,9 @@ const AUDITED = [
 
 const DENIED = {
   errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  errorMessage: 'A link needs the Create and Write ACLs on the topic, and Read to set chronik.iceberg.mode.',
+  errorMessage:
+    'A link needs the Create and Write ACLs on the topic, and Read to set chronik.iceberg.mode. ' +
+    'For a schedule topic it needs Read too, and Write on its target.',
 }
 
 export function alterLinksHandler(services: Services): ApiHandler<Request, Response> {
@@ -52,7 +54,7 @@ function isAllowed({ authorizer }: Services, context: RequestContext, { action, 
   const { write, create } = AclOperation
   if (action === LinkAction.reportProblems) return true
   if (!authorizer.allows(context, write, AclResource.topic, name)) return false
-  if (!maySetIcebergMode(authorizer, context, name, configs)) return false
+  if (missingAclForConfigs(authorizer, context, name, configs) !== undefined) return false
   return (
     action !== LinkAction.create ||
     allowsOnCluster(withoutDenialLogging(authorizer), context, create) ||

@@ -1,0 +1,53 @@
+// What a batch for a schedule topic needs from that topic's target: the Write ACL, and valid schema ids.
+
+import { SCHEDULE_TARGET_CONFIG } from '../../base/schedule-terms.ts'
+import type { Partition } from '../../partition/partition.ts'
+import type { ProduceRefused } from '../../partition/produce.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { BadBatchError, TooManyPartsError } from '../../records/read.ts'
+import { asTargetBatch } from '../../schedule/schedule-check.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
+import type { Requester } from '../../security/authorizer.ts'
+import type { Services } from '../services.ts'
+import { type SchemaIdChecks, refusalByVerdict, type ValidatingTopic, validatesSchemaIds } from './schema-ids.ts'
+
+type TargetServices = Pick<Services, 'controller' | 'authorizer'>
+
+/** The target of a schedule topic, if it validates schema ids. */
+export function validatingTargetOf(
+  { controller }: Pick<Services, 'controller'>,
+  partition: Partition,
+): ValidatingTopic | undefined {
+  if (partition.schedules === undefined) return undefined
+  const target = controller.image.topics.get(partition.config[SCHEDULE_TARGET_CONFIG])
+  const config = target && controller.topicConfigs(target)
+  return config !== undefined && validatesSchemaIds(config) ? { topic: target!.name, config } : undefined
+}
+
+export function beginTargetCheck(checks: SchemaIdChecks, target: ValidatingTopic, batch: Uint8Array): void {
+  try {
+    const copies = asTargetBatch(batch)
+    if (copies === undefined) checks.pass(batch)
+    else checks.beginFor(target, copies, batch)
+  } catch (error) {
+    if (!(error instanceof BadBatchError || error instanceof TooManyPartsError)) throw error
+    // The partition refuses such a batch with the proper error. If it repairs it instead, the delivery checks the schema ids.
+    checks.pass(batch)
+  }
+}
+
+/** For a partition of a schedule topic. Returns undefined if the batch may go on to the partition's own checks. */
+export function scheduleTargetRefusal(
+  services: TargetServices,
+  requester: Requester,
+  partition: Partition,
+  batch: Uint8Array | null,
+  checks: SchemaIdChecks | undefined,
+): ProduceRefused | undefined {
+  const target = partition.config[SCHEDULE_TARGET_CONFIG]
+  if (!services.authorizer.allows(requester, AclOperation.write, AclResource.topic, target)) {
+    const message = `writing to a schedule topic also needs the Write ACL on its target, topic ${target}`
+    return { kind: 'refused', error: ErrorCode.TOPIC_AUTHORIZATION_FAILED, message, recordErrors: [] }
+  }
+  return validatingTargetOf(services, partition) && refusalByVerdict(partition, batch, checks)
+}

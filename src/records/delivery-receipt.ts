@@ -1,0 +1,29 @@
+// The header of the tombstone that ends a delivered schedule. It says where the copy is, so that a restore or a failover can tell
+// whether the copy has survived too (law R14).
+
+import type { RecordHeader } from './record-cursor.ts'
+
+export interface DeliveryReceipt {
+  /** The offset of the schedule, in the tombstone's own partition. */
+  readonly scheduleOffset: number
+  /** The place of the copy. */
+  readonly topicId: string
+  readonly partition: number
+  readonly offset: number
+}
+
+const NAME = Buffer.from('chronik-delivered')
+
+export function receiptHeader({ scheduleOffset, topicId, partition, offset }: DeliveryReceipt): RecordHeader {
+  return { key: NAME, value: Buffer.from(`${scheduleOffset} ${topicId}/${partition}/${offset}`) }
+}
+
+export const isReceiptHeader = ({ key }: RecordHeader): boolean => NAME.equals(key)
+
+/** Undefined for a cancellation. */
+export function receiptIn(headers: readonly RecordHeader[]): DeliveryReceipt | undefined {
+  const text = Buffer.from(headers.find(isReceiptHeader)?.value ?? []).toString()
+  const [, scheduleOffset, topicId, partition, offset] = /^(\d+) (.+)\/(\d+)\/(\d+)$/.exec(text) ?? []
+  if (topicId === undefined) return undefined
+  return { scheduleOffset: Number(scheduleOffset), topicId, partition: Number(partition), offset: Number(offset) }
+}

@@ -1,0 +1,32 @@
+// What an operator must know about restored schedule topics: they are paused, and the backup may lack the last copies.
+
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
+import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
+import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import type { Cluster } from '../client/cluster.ts'
+import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
+import { describeMissingCopies } from './missing-copies.ts'
+
+/** `metadata` is that of the backup. */
+export async function describeRestoredSchedules(
+  cluster: Cluster,
+  backup: Pick<PointInTimeBackupView, 'pieces'>,
+  metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
+  restored: readonly TopicToRestore[],
+): Promise<string[]> {
+  const notes: string[] = []
+  for (const { name: topic, formerId, partitions, configs } of restored) {
+    const target = configs[SCHEDULE_TARGET_CONFIG] ?? ''
+    if (target === '') continue
+    notes.push(`${topic} is paused; delete its config ${SCHEDULE_PAUSED_CONFIG} to deliver its schedules to ${target}`)
+    const formerTarget = metadata.topics.get(scheduleTargetOf(metadata.topicsById.get(formerId)!.configs))
+    if (formerTarget === undefined) continue
+    const pieces = await backup.pieces(new Set([formerTarget.id]))
+    const ends = new Map(Array.from(pieces.values(), ({ partition, next }) => [partition, next]))
+    const endOf = (topicId: string, partition: number): number | undefined =>
+      topicId === formerTarget.id ? (ends.get(partition) ?? 0) : undefined
+    notes.push(...(await describeMissingCopies(cluster, { topic, partitions }, endOf)))
+  }
+  return notes
+}

@@ -1,0 +1,63 @@
+// What scheduled delivery needs from the rest of a node. The broker implements it (`broker/open-schedules.ts`).
+
+import type { NodeId, Offset } from '../base/brand.ts'
+import type { TopicConfigs } from '../base/config/topic-configs.ts'
+import type { RpcTransport } from '../peers/rpc.ts'
+import type { ErrorCode } from '../protocol/error-codes.ts'
+import type { AbortedRange } from '../replicated-log/remote-log.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { LogReadResult } from '../storage/store.ts'
+
+/** A local replica of a schedule topic. */
+export interface ScheduleReplica {
+  readonly topic: string
+  readonly index: number
+  readonly log: ReplicatedLog
+  readonly config: TopicConfigs
+  /** True while a restore or a cluster link writes to it. */
+  readonly isReadOnly: boolean
+  /** What a `read_committed` consumer may read. */
+  readonly stable: {
+    readonly readableEnd: Offset | undefined
+    load(): Promise<void>
+    abortedOf(from: Offset, read: LogReadResult): readonly AbortedRange[] | Promise<readonly AbortedRange[]>
+  }
+}
+
+export interface TargetTopic {
+  readonly topicId: string
+  readonly partitionCount: number
+  /** The same object until a config changes. */
+  readonly config: TopicConfigs
+  /** Why it takes no copies now. */
+  readonly problem: string | undefined
+}
+
+export interface CopyBatch {
+  readonly topicId: string
+  readonly partition: number
+  readonly batch: Uint8Array
+}
+
+export interface CopyOutcome {
+  /** NONE once the batch is committed. After another code, it may still be in the log. */
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+  readonly baseOffset: number
+}
+
+export interface ScheduleCluster {
+  readonly nodeId: NodeId
+  /** Absent on a single node. */
+  readonly calls: RpcTransport | undefined
+  /** The most schedules that this node's replicas may hold together. */
+  readonly nodePendingMax: number
+  /** Undefined if there is no such topic. */
+  target(name: string): TargetTopic | undefined
+  partitionCountOf(topic: string): number
+  leaderOf(topicId: string, partition: number): NodeId | undefined
+  /** Appends to a partition that this node leads, with the checks of a produce request other than ACLs and quotas. */
+  append(copy: CopyBatch): Promise<CopyOutcome>
+  /** Resolves when the transfer has succeeded or failed. */
+  transferLeadership(log: ReplicatedLog, to: NodeId): Promise<unknown>
+}

@@ -1,0 +1,371 @@
+// Delivers the due schedules of one partition during one leadership (law R14). A round takes due schedules from the index, reads
+// their records and passes a read barrier. Each batch of copies then goes its own way: it is appended to the target, and once that
+// is acknowledged, a tombstone ends every schedule that is still the newest record of its id.
+
+import { assert } from '../base/assert.ts'
+import type { LeaderEpoch } from '../base/brand.ts'
+import { isRestoring } from '../base/config/topic-configs.ts'
+import { stackOfError } from '../base/error-text.ts'
+import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG, type SchedulePartitionState } from '../base/schedule-terms.ts'
+import type { Env, Timer } from '../env/env.ts'
+import type { QuietLog } from '../env/quiet-log.ts'
+import { backoffMs, RetryLoop } from '../env/retry.ts'
+import { ErrorCode, errorMessage, isRetriable } from '../protocol/error-codes.ts'
+import { buildBatch, type RecordToAppend } from '../records/build.ts'
+import { receiptHeader } from '../records/delivery-receipt.ts'
+import type { CopySender } from './copy-sender.ts'
+import { CLOCK_SKEW_MS_MAX, type PeerStatus } from './peer-status.ts'
+import type { ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
+import { readSchedules } from './read-schedules.ts'
+import type { ScheduleIndex, ScheduleRef } from './schedule-index.ts'
+import { batchBytesMaxOf, bytesInBatch, copyOfSchedule, splitBySize } from './schedule-record.ts'
+
+/** Counted from the start of a round to the commit of the tombstone, so it bounds the duplicates of one leader change. */
+export const COPIES_IN_FLIGHT_MAX = 1000
+/** A round may exceed this by one record, and the others may be exceeded by one round. */
+const BYTES_MAX = { round: 1024 * 1024, partition: 8 * 1024 * 1024, node: 32 * 1024 * 1024 }
+/** How often the leader looks at its clock, configs and target while nothing is due. */
+const CHECK_MS = 1000
+/** The delay after a round that could not begin, or a tombstone that could not be appended. */
+const PAUSE_MS = 50
+const BACKOFF = { transient: { firstMs: 50, maxMs: 5000 }, refused: { firstMs: 1000, maxMs: 60_000 } }
+/** The most failed schedules whose error message is kept. The others keep their error code. */
+const REASONS_MAX = 1000
+/** These errors may be the fault of one record in the batch. */
+const RECORD_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+])
+
+/** What the deliveries of a node share. */
+export interface DeliveryServices {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
+  readonly log: QuietLog
+  readonly cluster: ScheduleCluster
+  readonly peers: PeerStatus
+  readonly sender: CopySender
+  readonly inFlight: { bytes: number }
+}
+
+export interface DeliveryOptions {
+  readonly services: DeliveryServices
+  readonly replica: ScheduleReplica
+  readonly index: ScheduleIndex
+  readonly epoch: LeaderEpoch
+  /** Whether the index knows the newest record of every id. */
+  readonly isIndexComplete: () => boolean
+  readonly counts: { delivered: number; failed: number }
+}
+
+interface Due {
+  readonly ref: ScheduleRef
+  readonly id: Uint8Array
+  readonly copy: RecordToAppend
+  readonly bytes: number
+}
+
+interface Destination {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+}
+
+export class ScheduleDelivery {
+  readonly epoch: LeaderEpoch
+  readonly #options: DeliveryOptions
+  readonly #services: DeliveryServices
+  readonly #stop = new AbortController()
+  readonly #inFlight = { count: 0, bytes: 0 }
+  /** By offset, oldest first. */
+  readonly #reasons = new Map<number, string>()
+  #lastReason: string | null = null
+  #timer: { readonly timer: Timer; readonly atMs: number } | undefined
+  /** True while a round is being prepared. */
+  #isBusy = false
+  #isSkewed = false
+  /** As of the last round, to notice what may end a back-off. */
+  #seen: { readonly wallMs: number; readonly target: TargetTopic['config'] | undefined } | undefined
+
+  constructor(options: DeliveryOptions) {
+    this.epoch = options.epoch
+    this.#options = options
+    this.#services = options.services
+  }
+
+  get state(): SchedulePartitionState {
+    const { config, isReadOnly } = this.#options.replica
+    if (isReadOnly) return isRestoring(config) ? 'restoring' : 'linked'
+    if (config[SCHEDULE_PAUSED_CONFIG]) return 'paused'
+    return this.#isSkewed ? 'clock-skew' : 'active'
+  }
+
+  /** Why the target takes no copies at all. */
+  get targetProblem(): string | undefined {
+    const name = this.#options.replica.config[SCHEDULE_TARGET_CONFIG]
+    const target = this.#services.cluster.target(name)
+    return target === undefined ? `the target topic ${name} does not exist` : target.problem
+  }
+
+  get lastReason(): string | null {
+    return this.#lastReason
+  }
+
+  reasonOf(offset: number, errorCode: number): string {
+    return this.#reasons.get(offset) ?? errorMessage(errorCode)
+  }
+
+  /** Sets the timer for the next round. It only reads, so a log's observer may call it. */
+  wake(delayMsMin = 0): void {
+    const { index } = this.#options
+    // Clocks are compared only while there are schedules.
+    if (index.size === 0) this.#isSkewed = false
+    if (this.#isBusy || this.#isStopped || index.size === 0) return
+    const { clock, timers } = this.#services.env
+    const mayDeliver =
+      this.state === 'active' && this.#inFlight.count < COPIES_IN_FLIGHT_MAX && this.targetProblem === undefined
+    const delayMs = Math.max(delayMsMin, Math.min(mayDeliver ? index.nextWakeMs - clock.nowMs() : Infinity, CHECK_MS))
+    const atMs = clock.monotonicMs() + delayMs
+    if (this.#timer !== undefined && this.#timer.atMs <= atMs + 1) return
+    this.#timer?.timer.cancel()
+    const run = (): void => void this.#run()
+    this.#timer = { timer: delayMs > 0 ? timers.after(delayMs, run) : timers.soon(run), atMs }
+  }
+
+  /** The index must forget its leader state too, because attempts that are under way no longer touch it. */
+  stop(): void {
+    this.#stop.abort()
+    this.#timer?.timer.cancel()
+  }
+
+  get #isStopped(): boolean {
+    return this.#stop.signal.aborted
+  }
+
+  async #run(): Promise<void> {
+    this.#timer = undefined
+    this.#isBusy = true
+    const delayMs = await this.#round().catch((error: unknown) => {
+      this.#logBug(error)
+      return CHECK_MS
+    })
+    this.#isBusy = false
+    this.wake(delayMs)
+  }
+
+  /** Resolves to the least delay before the next round. */
+  async #round(): Promise<number> {
+    const { replica, isIndexComplete } = this.#options
+    const { cluster, inFlight } = this.#services
+    if (!(await this.#hasSoundClock())) return this.#isSkewed ? CHECK_MS : PAUSE_MS
+    if (this.#isStopped || this.state !== 'active') return 0
+    const name = replica.config[SCHEDULE_TARGET_CONFIG]
+    const target = cluster.target(name)
+    this.#endBackoffsIfChanged(target)
+    if (target === undefined || target.problem !== undefined) return this.#reportTarget()
+    if (this.#inFlight.bytes >= BYTES_MAX.partition || inFlight.bytes >= BYTES_MAX.node) return PAUSE_MS
+    if (!isIndexComplete()) return PAUSE_MS
+    const taken = this.#takeDue()
+    if (taken.length === 0) return 0
+    // Reserve the round's memory while it reads, because many partitions may begin a round at once.
+    this.#count(taken.length, BYTES_MAX.round)
+    let due: Due[] = []
+    try {
+      // The barrier begins after the due times, so no other leader has acknowledged a cancellation before them.
+      const barrier = replica.log.readBarrier()
+      due = await this.#read(taken)
+      const isLeader = (await barrier).kind === 'committed'
+      this.#count(due.length, bytesOf(due))
+      if (!isLeader) {
+        for (const one of due) this.#putBack(one)
+        return PAUSE_MS
+      }
+    } finally {
+      this.#count(-taken.length, -BYTES_MAX.round)
+    }
+    for (const { partition, items } of this.#services.sender.batchesOf(due, target)) {
+      this.#deliver(items, { topic: name, topicId: target.topicId, partition }).catch((error: unknown) =>
+        this.#logBug(error),
+      )
+    }
+    return 0
+  }
+
+  async #hasSoundClock(): Promise<boolean> {
+    const { replica } = this.#options
+    const { peers, cluster, log } = this.#services
+    peers.refresh(replica.log.voterSet)
+    const verdict = await peers.check(replica.log.voterSet)
+    this.#isSkewed = verdict === 'skewed'
+    if (!this.#isSkewed || this.#isStopped) return verdict === 'agrees'
+    const successor = peers.soundVoter(replica.log.voterSet)
+    const fields = { topic: replica.topic, partition: replica.index, limitMs: CLOCK_SKEW_MS_MAX, successor }
+    log.warn("this node's clock differs from the majority's, so it delivers no schedules; correct the clocks", fields)
+    if (successor !== undefined) await cluster.transferLeadership(replica.log, successor)
+    return false
+  }
+
+  /** A back-off ends early if the target's configs have changed, or if the wall clock that it refers to was set back. */
+  #endBackoffsIfChanged(target: TargetTopic | undefined): void {
+    const seen = { wallMs: this.#services.env.clock.nowMs(), target: target?.config }
+    const before = this.#seen ?? seen
+    this.#seen = seen
+    if (this.#lastReason === null) return
+    if (seen.target !== before.target || seen.wallMs < before.wallMs - CHECK_MS) this.#options.index.retryAll()
+  }
+
+  #reportTarget(): number {
+    if (this.#options.index.nextWakeMs <= this.#services.env.clock.nowMs()) this.#warn(this.targetProblem)
+    return CHECK_MS
+  }
+
+  #takeDue(): ScheduleRef[] {
+    const nowMs = this.#services.env.clock.nowMs()
+    const taken: ScheduleRef[] = []
+    while (this.#inFlight.count + taken.length < COPIES_IN_FLIGHT_MAX) {
+      const ref = this.#options.index.take(nowMs)
+      if (ref === undefined) break
+      taken.push(ref)
+    }
+    return taken
+  }
+
+  /** Returns the copies in due order, and releases the schedules that could not be read or did not fit into the round. */
+  async #read(taken: readonly ScheduleRef[]): Promise<Due[]> {
+    const { replica, index } = this.#options
+    const due = new Map<ScheduleRef, Due | undefined>()
+    let roundBytes = 0
+    await readSchedules(replica.log, this.#services.env.timers, taken, (ref, read) => {
+      if (this.#isStopped) return false
+      if (typeof read !== 'object' || read.key === null) {
+        const reason = typeof read === 'string' ? read : 'it is not in the log'
+        this.#retryLater(ref, ErrorCode.KAFKA_STORAGE_ERROR, `the schedule could not be read: ${reason}`)
+        due.set(ref, undefined)
+        return true
+      }
+      const source = { topic: replica.topic, partition: replica.index, offset: ref.offset, dueMs: ref.dueMs }
+      const copy = copyOfSchedule(read, source, 0)
+      const bytes = bytesInBatch(copy)
+      due.set(ref, { ref, id: read.key, copy, bytes })
+      return (roundBytes += bytes) < BYTES_MAX.round
+    })
+    if (this.#isStopped) return []
+    for (const ref of taken) if (!due.has(ref)) index.release(ref)
+    return taken.flatMap((ref) => due.get(ref) ?? [])
+  }
+
+  async #deliver(batch: readonly Due[], to: Destination): Promise<void> {
+    const timestampMs = this.#services.env.clock.nowMs()
+    const items = this.#stillDue(batch, to, timestampMs)
+    if (items.length === 0) return
+    const records = items.map(({ copy }) => ({ ...copy, timestampMs }))
+    const { topicId, partition } = to
+    const outcome = await this.#services.sender.send({ topicId, partition, batch: buildBatch(records) })
+    if (outcome.errorCode === ErrorCode.NONE) return this.#finish(items, to, outcome.baseOffset)
+    if (items.length > 1 && RECORD_ERRORS.has(outcome.errorCode)) {
+      await this.#deliver(items.slice(0, items.length >> 1), to)
+      return this.#deliver(items.slice(items.length >> 1), to)
+    }
+    const reason = `${to.topic}-${partition}: ${outcome.errorMessage ?? errorMessage(outcome.errorCode)}`
+    for (const { ref } of items) this.#retryLater(ref, outcome.errorCode, reason)
+    this.#settle(items)
+  }
+
+  /** The last check before a copy is sent. It puts back the schedules that fail it. */
+  #stillDue(batch: readonly Due[], to: Destination, nowMs: number): Due[] {
+    const { replica, index, isIndexComplete } = this.#options
+    const mayDeliver =
+      !this.#isStopped &&
+      this.state === 'active' &&
+      replica.config[SCHEDULE_TARGET_CONFIG] === to.topic &&
+      isIndexComplete() &&
+      this.#services.peers.agrees(replica.log.voterSet)
+    return batch.filter((one) => {
+      const isDue = mayDeliver && one.ref.dueMs <= nowMs && index.isNewest(one.ref)
+      if (!isDue) this.#putBack(one)
+      return isDue
+    })
+  }
+
+  /** Appends the tombstones of delivered schedules. They stay in flight until then, or a full disk would repeat their copies. */
+  async #finish(items: readonly Due[], to: Destination, baseOffset: number): Promise<void> {
+    const { replica, counts } = this.#options
+    const { env } = this.#services
+    assert(baseOffset >= 0, 'an acknowledged copy has an offset')
+    counts.delivered += items.length
+    const tombstones = items.map((one, i) => {
+      this.#reasons.delete(one.ref.offset)
+      const receipt = { ...to, scheduleOffset: one.ref.offset, offset: baseOffset + i }
+      const record = { key: one.id, value: null, headers: [receiptHeader(receipt)], timestampMs: env.clock.nowMs() }
+      return { ref: one.ref, record, bytes: bytesInBatch(record) }
+    })
+    const commits: Promise<unknown>[] = []
+    for (const batch of splitBySize(tombstones, batchBytesMaxOf(replica.config))) {
+      const loop = new RetryLoop(env, { delay: PAUSE_MS, signal: this.#stop.signal })
+      let committed = this.#appendTombstones(batch)
+      while (committed === undefined && (await loop.again())) committed = this.#appendTombstones(batch)
+      if (committed !== undefined) commits.push(committed)
+    }
+    await Promise.all(commits)
+    this.#settle(items)
+  }
+
+  /**
+   * Synchronous, so that no record comes between the check and the append. A tombstone behind a newer record of its id would erase
+   * that record. Returns the commit, or undefined if the append must be repeated.
+   */
+  #appendTombstones(batch: readonly { ref: ScheduleRef; record: RecordToAppend }[]): Promise<unknown> | undefined {
+    const { replica, index, isIndexComplete } = this.#options
+    if (this.#isStopped || !isIndexComplete()) return undefined
+    const records = batch.filter(({ ref }) => index.isNewest(ref)).map(({ record }) => record)
+    const result =
+      records.length === 0 ? undefined : replica.log.append(buildBatch(records), { expectedEpoch: this.epoch })
+    if (result?.kind === 'rejected') return undefined
+    for (const { ref } of batch) index.release(ref)
+    return result === undefined ? Promise.resolve() : replica.log.whenCommitted(result.end)
+  }
+
+  #retryLater(ref: ScheduleRef, errorCode: ErrorCode, reason: string): void {
+    if (this.#isStopped) return
+    const { index, counts } = this.#options
+    const policy = isRetriable(errorCode) ? BACKOFF.transient : BACKOFF.refused
+    const delayMs = backoffMs(policy, ref.failures + 1)
+    index.release(ref, { errorCode, retryAtMs: this.#services.env.clock.nowMs() + delayMs })
+    counts.failed++
+    this.#lastReason = reason
+    this.#reasons.delete(ref.offset)
+    this.#reasons.set(ref.offset, reason)
+    if (this.#reasons.size > REASONS_MAX) this.#reasons.delete(this.#reasons.keys().next().value!)
+    // Short failures are normal during a leader election.
+    if (delayMs >= CHECK_MS) this.#warn(reason)
+  }
+
+  #putBack(one: Due): void {
+    if (!this.#isStopped) this.#options.index.release(one.ref)
+    this.#settle([one])
+  }
+
+  #settle(items: readonly Due[]): void {
+    this.#count(-items.length, -bytesOf(items))
+    this.wake()
+  }
+
+  #count(count: number, bytes: number): void {
+    this.#inFlight.count += count
+    this.#inFlight.bytes += bytes
+    this.#services.inFlight.bytes += bytes
+  }
+
+  #warn(reason: string | undefined): void {
+    const { topic, index: partition } = this.#options.replica
+    this.#services.log.warn('schedules could not be delivered; they are kept and retried', { topic, partition, reason })
+  }
+
+  #logBug(error: unknown): void {
+    const { topic, index: partition } = this.#options.replica
+    const fields = { topic, partition, error: stackOfError(error) }
+    this.#services.env.log.error('scheduled delivery failed unexpectedly; please report this', fields)
+  }
+}
+
+const bytesOf = (items: readonly Due[]): number => items.reduce((sum, { bytes }) => sum + bytes, 0)

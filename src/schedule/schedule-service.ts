@@ -1,0 +1,110 @@
+// Scheduled delivery on one node: its replicas of schedule topics, what they share, and their metrics. Without such a replica it has
+// no timer and sends nothing.
+
+import type { Metrics } from '../base/metrics/registry.ts'
+import type { Env } from '../env/env.ts'
+import { QuietLog } from '../env/quiet-log.ts'
+import { CopySender } from './copy-sender.ts'
+import { PeerStatus } from './peer-status.ts'
+import type { ScheduleCluster, ScheduleReplica } from './ports.ts'
+import type { DeliveryServices } from './schedule-delivery.ts'
+import { SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from './schedule-rpc.ts'
+import { ScheduledPartition } from './scheduled-partition.ts'
+
+const LOG_INTERVAL_MS = 60_000
+
+export class ScheduleService {
+  readonly #env: Pick<Env, 'clock' | 'timers' | 'log' | 'random'>
+  readonly #services: DeliveryServices
+  readonly #partitions = new Map<ScheduleReplica, ScheduledPartition>()
+  readonly #node = { rows: 0 }
+
+  constructor(env: Pick<Env, 'clock' | 'timers' | 'log' | 'random'>, cluster: ScheduleCluster, metrics?: Metrics) {
+    this.#env = env
+    this.#services = {
+      env,
+      cluster,
+      log: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
+      peers: new PeerStatus(env.clock, cluster),
+      sender: new CopySender(cluster),
+      inFlight: { bytes: 0 },
+    }
+    SCHEDULE_STATUS_RPC.serve(cluster.calls, () => ({
+      nowMs: env.clock.nowMs(),
+      isFull: this.#node.rows >= cluster.nodePendingMax,
+    }))
+    // Copy the batch out of the RPC frame, because the log takes ownership of the bytes.
+    SCHEDULE_COPY_RPC.serve(cluster.calls, (copy) => cluster.append({ ...copy, batch: new Uint8Array(copy.batch) }))
+    if (metrics !== undefined) this.#declareMetrics(metrics)
+  }
+
+  /** Starts following the replica. The caller passes on its progress, and closes the result with it. */
+  open(replica: ScheduleReplica): ScheduledPartition {
+    const partition = new ScheduledPartition({
+      services: this.#services,
+      replica,
+      seed: this.#env.random.below(2 ** 31),
+      node: this.#node,
+      onClosed: () => this.#partitions.delete(replica),
+    })
+    this.#partitions.set(replica, partition)
+    return partition
+  }
+
+  get(replica: ScheduleReplica): ScheduledPartition | undefined {
+    return this.#partitions.get(replica)
+  }
+
+  #declareMetrics(metrics: Metrics): void {
+    const nowMs = (): number => this.#env.clock.nowMs()
+    const byTopic = (
+      type: 'counter' | 'gauge',
+      name: string,
+      help: string,
+      add: (value: number, partition: ScheduledPartition) => number,
+    ): void =>
+      metrics.readEach(type, { name, help, labels: ['topic'] }, () => {
+        const counted = [...this.#partitions.values()].filter((one) => type === 'counter' || one.delivery !== undefined)
+        return Array.from(
+          Map.groupBy(counted, ({ replica }) => replica.topic),
+          ([topic, partitions]) => ({ labels: [topic], value: partitions.reduce(add, 0) }),
+        )
+      })
+    byTopic(
+      'gauge',
+      'chronik_schedule_pending',
+      'Pending schedules in the partitions that this node leads',
+      (sum, { index }) => sum + index.liveCount,
+    )
+    byTopic(
+      'gauge',
+      'chronik_schedule_overdue_seconds',
+      'How long the oldest schedule that this node leads has been due; 0 while the topic is linked or being restored',
+      (most, { index, replica }) =>
+        replica.isReadOnly ? most : Math.max(most, (nowMs() - index.totals(nowMs()).oldestDueMs) / 1000),
+    )
+    byTopic(
+      'counter',
+      'chronik_schedule_delivered_total',
+      'Copies of schedules that their target has acknowledged',
+      (sum, { counts }) => sum + counts.delivered,
+    )
+    byTopic(
+      'counter',
+      'chronik_schedule_failures_total',
+      'Failed attempts to deliver a schedule, which is then retried',
+      (sum, { counts }) => sum + counts.failed,
+    )
+    const { cluster } = this.#services
+    const node = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
+    node('chronik_schedule_entries', 'Pending schedules in all replicas of this node', () => this.#node.rows)
+    node(
+      'chronik_schedule_entries_max',
+      'The pending schedules beyond which this node refuses new ones',
+      () => cluster.nodePendingMax,
+    )
+    node('chronik_schedule_memory_bytes', "The memory of this node's pending schedules", () =>
+      [...this.#partitions.values()].reduce((sum, { index }) => sum + index.bytes, 0),
+    )
+  }
+}

@@ -1,0 +1,205 @@
+// One local replica of a schedule topic: its index, the checks of produced batches, the list of pending schedules, and, while it
+// leads, their delivery.
+
+import type { Offset } from '../base/brand.ts'
+import {
+  SCHEDULE_ID_BYTES_MAX,
+  SCHEDULE_PENDING_MAX_CONFIG,
+  SCHEDULE_TARGET_CONFIG,
+  type ScheduleState,
+} from '../base/schedule-terms.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../protocol/message.ts'
+import type { describeSchedulesApi } from '../protocol/messages/schedules.ts'
+import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
+import type { ScheduleReplica } from './ports.ts'
+import { readSchedules, type ScheduleRead } from './read-schedules.ts'
+import { checkSchedules, growthBy, type ScheduleRefusal } from './schedule-check.ts'
+import { type DeliveryServices, ScheduleDelivery } from './schedule-delivery.ts'
+import { type ListedSchedule, ScheduleIndex } from './schedule-index.ts'
+import { targetKeyOf } from './schedule-record.ts'
+import { ScheduleTracker } from './schedule-tracker.ts'
+
+type ListRequest = RequestOf<typeof describeSchedulesApi>
+export type ScheduleListing = Omit<ResponseInputOf<typeof describeSchedulesApi>, 'errorCode' | 'errorMessage'>
+
+export interface ScheduledPartitionOptions {
+  readonly services: DeliveryServices
+  readonly replica: ScheduleReplica
+  readonly seed: number
+  /** The rows of all of the node's indexes. */
+  readonly node: { rows: number }
+  readonly onClosed: () => void
+}
+
+const LIST_WAIT_MS = 5000
+const LOADING: ScheduleRefusal = {
+  error: ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  message: 'the schedules are still being loaded',
+  recordErrors: [],
+}
+
+export class ScheduledPartition {
+  readonly replica: ScheduleReplica
+  readonly index: ScheduleIndex
+  /** Since this replica was opened. */
+  readonly counts = { delivered: 0, failed: 0 }
+  readonly #options: ScheduledPartitionOptions
+  readonly #tracker: ScheduleTracker
+  #delivery: ScheduleDelivery | undefined
+
+  constructor(options: ScheduledPartitionOptions) {
+    const { services, replica } = options
+    this.#options = options
+    this.replica = replica
+    this.index = new ScheduleIndex(options.seed, options.node)
+    this.#tracker = new ScheduleTracker({
+      env: services.env,
+      log: services.log,
+      replica,
+      index: this.index,
+      onChanged: () => this.#onChanged(),
+      onResigned: () => {
+        this.#delivery?.stop()
+        this.#delivery = undefined
+      },
+    })
+  }
+
+  /** Compaction must not pass this offset, or it could remove a record that the index has noted but not applied. */
+  get appliedTo(): Offset {
+    return this.#tracker.appliedTo
+  }
+
+  /** Undefined unless this replica leads and has loaded its schedules. */
+  get delivery(): ScheduleDelivery | undefined {
+    return this.#delivery
+  }
+
+  /** The replica's stable end or role may have changed. */
+  onProgress(): void {
+    this.#tracker.advance()
+  }
+
+  close(): void {
+    this.#tracker.close()
+    this.#options.onClosed()
+  }
+
+  /** Leader only. Returns undefined if a producer's valid batch may be appended. */
+  check(batch: Uint8Array): ScheduleRefusal | undefined {
+    const { replica } = this
+    const { cluster, env } = this.#options.services
+    const checked = checkSchedules(batch, {
+      replica,
+      partitionCount: cluster.partitionCountOf(replica.topic),
+      target: cluster.target(replica.config[SCHEDULE_TARGET_CONFIG]),
+      nowMs: env.clock.nowMs(),
+    })
+    if (typeof checked !== 'number') return checked
+    if (checked === 0) return undefined
+    if (this.#tracker.leaderEpoch === undefined) return LOADING
+    if (this.#limitPassedBy({ added: checked, net: checked }) === undefined) return undefined
+    const limit = this.#limitPassedBy(growthBy(batch, this.index))
+    if (limit === undefined) return undefined
+    const message = `${limit}; new ids are refused until some are delivered or cancelled`
+    return { error: ErrorCode.POLICY_VIOLATION, message, recordErrors: [] }
+  }
+
+  /** Leader only, after a read barrier. Undefined if this replica has not loaded its schedules, or no longer leads. */
+  async list(request: ListRequest): Promise<ScheduleListing | undefined> {
+    const { env } = this.#options.services
+    const { log, stable } = this.replica
+    const delivery = (await this.#tracker.caughtUp(LIST_WAIT_MS)) ? this.#delivery : undefined
+    if (delivery === undefined) return undefined
+    const nowMs = env.clock.nowMs()
+    const { oldestDueMs, ...totals } = this.index.totals(nowMs)
+    const { state, targetProblem, lastReason } = delivery
+    const isBlocked = state === 'active' && targetProblem !== undefined
+    const stableEnd = stable.readableEnd ?? log.highWatermark
+    const status = {
+      ...totals,
+      state,
+      retrying: isBlocked ? totals.overdue : totals.retrying,
+      oldestDueMs: oldestDueMs === Infinity ? -1 : oldestDueMs,
+      heldBackFrom: stableEnd < log.highWatermark ? stableEnd : -1,
+      heldBackOffsets: log.highWatermark - stableEnd,
+      problem: targetProblem ?? (totals.retrying > 0 ? lastReason : null),
+    }
+    const found = this.#select(request)
+    const page = found.slice(0, request.limit)
+    const described = new Map<ListedSchedule, ScheduleListing['schedules'][number]>()
+    await readSchedules(log, env.timers, page, (one, read) => {
+      const isDue = one.dueMs <= nowMs
+      const failure = one.errorCode === 0 ? null : delivery.reasonOf(one.offset, one.errorCode)
+      described.set(one, describe(one, read, isDue, isBlocked && isDue ? targetProblem : failure))
+      return true
+    })
+    return { ...status, hasMore: found.length > page.length, schedules: page.map((one) => described.get(one)!) }
+  }
+
+  /** Returns one more than the limit if there are more. */
+  #select({ id, limit, afterDueMs, afterOffset }: ListRequest): ListedSchedule[] {
+    if (limit === 0) return []
+    if (id === null) return this.index.list({ dueMs: afterDueMs, offset: afterOffset }, limit + 1)
+    const digest = new Int32Array(KEY_DIGEST_WORDS)
+    digestKey(id, digest)
+    const found = this.index.get(digest)
+    return found === undefined ? [] : [found]
+  }
+
+  /** A cancelled id counts no longer towards the partition's limit, but keeps its memory until its tombstone is applied. */
+  #limitPassedBy({ added, net }: { readonly added: number; readonly net: number }): string | undefined {
+    const { services, node } = this.#options
+    const { cluster, peers } = services
+    const pendingMax = this.replica.config[SCHEDULE_PENDING_MAX_CONFIG]
+    if (net > 0 && this.index.liveCount + net > pendingMax) {
+      return `the partition would have more than ${pendingMax} pending schedules (${SCHEDULE_PENDING_MAX_CONFIG})`
+    }
+    if (added === 0) return undefined
+    const full =
+      node.rows + added > cluster.nodePendingMax ? cluster.nodeId : peers.fullVoter(this.replica.log.voterSet)
+    if (full === undefined) return undefined
+    return `node ${full} has no memory for more pending schedules (chronik.schedule.node.pending.max)`
+  }
+
+  #onChanged(): void {
+    const epoch = this.#tracker.leaderEpoch
+    if (epoch !== undefined) {
+      this.#delivery ??= new ScheduleDelivery({
+        services: this.#options.services,
+        replica: this.replica,
+        index: this.index,
+        epoch,
+        isIndexComplete: () => this.#tracker.leaderEpoch === epoch,
+        counts: this.counts,
+      })
+    }
+    this.#delivery?.wake()
+  }
+}
+
+/** A schedule that can't be read is listed without its id, so that it hides no other. */
+function describe(
+  one: ListedSchedule,
+  read: ScheduleRead,
+  isDue: boolean,
+  failure: string | null,
+): ScheduleListing['schedules'][number] {
+  const record = typeof read === 'object' ? read : undefined
+  const reason = typeof read === 'string' ? `the schedule could not be read: ${read}` : failure
+  let state: ScheduleState = isDue ? 'due' : 'waiting'
+  if (one.hasNewerRecord) state = 'held-back'
+  else if (failure !== null) state = 'retrying'
+  else if (one.isInFlight) state = 'delivering'
+  const targetKey = record && targetKeyOf(record)
+  return {
+    id: record?.key ?? new Uint8Array(0),
+    offset: one.offset,
+    dueMs: one.dueMs,
+    state,
+    reason,
+    targetKey: targetKey?.slice(0, SCHEDULE_ID_BYTES_MAX) ?? null,
+    valueBytes: record?.value?.length ?? 0,
+  }
+}

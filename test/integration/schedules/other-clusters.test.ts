@@ -1,0 +1,86 @@
+// Schedule topics in a restored cluster and at the end of a cluster link.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { listSchedules } from '../../../src/client/admin/schedules.ts'
+import type { Cluster } from '../../../src/client/cluster.ts'
+import { failover } from '../../../src/link/promotion.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { LinkedClusters } from '../../../src/server/testing/linked.ts'
+import {
+  JOBS,
+  produceAll,
+  readCopies,
+  SCHEDULED,
+  scheduleConfigs,
+  scheduleOf,
+} from '../../../src/server/testing/schedules.ts'
+
+const valuesIn = async (client: Cluster, topic = JOBS) => (await readCopies(client, topic)).map(({ value }) => value)
+
+test('a linked schedule topic delivers only after its promotion, and a failover names the missing copies', async () => {
+  const pair = await LinkedClusters.start()
+  const { source, from, to, settle } = pair
+  await source.create(JOBS)
+  await source.create(SCHEDULED, { configs: scheduleConfigs() })
+  const inMs = (ms: number) => from.env.clock.nowMs() + ms
+  await settle(produceAll(from, scheduleOf('copied', inMs(0)), scheduleOf('missing', inMs(6000))))
+  await settle(produceAll(from, scheduleOf('pending', inMs(14_000))))
+  await pair.linkFor(5000)
+  // This link copies the tombstone of the second schedule, but not its copy.
+  const { host } = pair.link({ includesTopic: (name) => name === SCHEDULED })
+  await source.pass(8000)
+  host.kill()
+  await source.pass(3000)
+  assert.deepEqual(await settle(valuesIn(from)), ['copied', 'missing', 'pending'])
+  const { partitions, overdue } = await settle(listSchedules(to, SCHEDULED))
+  assert.deepEqual([partitions[0]?.state, overdue], ['linked', 1])
+  const { problems } = await settle(failover(pair.process()))
+  assert.deepEqual(
+    problems.map(({ message }) => message),
+    ['schedule missing (jobs-scheduled-0, offset 1) counts as delivered, but its copy is missing'],
+  )
+  await source.pass(2000)
+  assert.deepEqual(await settle(valuesIn(to)), ['copied', 'pending'])
+})
+
+test('a restored schedule topic is paused and follows its renamed target, and the restore names the missing copies', async () => {
+  const old = await SimCluster.start({ nodes: 1 })
+  await old.create(JOBS)
+  await old.create(SCHEDULED, { configs: scheduleConfigs() })
+  const backedUp = await BackedUpCluster.of(old)
+  const inMs = (ms: number) => backedUp.nowMs + ms
+  const records = [
+    scheduleOf('copied', inMs(0)),
+    scheduleOf('missing', inMs(20_000)),
+    scheduleOf('pending', inMs(200_000)),
+  ]
+  await old.settle(produceAll(backedUp.client(), ...records))
+  await old.pass(100)
+  await old.settle(backedUp.backup().once(), 15_000)
+  await old.pass(20_000)
+  // The second run can't read the target.
+  const partly = backedUp.client()
+  const leaderOf = partly.leaderOf.bind(partly)
+  partly.leaderOf = (topic, partition) => (topic === JOBS ? undefined : leaderOf(topic, partition))
+  await assert.rejects(old.settle(backedUp.backup({ cluster: partly, fetchTimeoutMs: 5000 }).once(), 120_000), /jobs-0/)
+  const copy = await copyBackupStore(backedUp)
+
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.pass(200_000 + 1000)
+  const run = await newRestoreRun(cluster, copy, { renames: new Map([[JOBS, 'renamed']]) })
+  const { schedules } = await cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
+  assert.deepEqual(schedules, [
+    'jobs-scheduled is paused; delete its config chronik.schedule.paused to deliver its schedules to renamed',
+    'schedule missing (jobs-scheduled-0, offset 1) counts as delivered, but its copy is missing',
+  ])
+  const client = cluster.client()
+  await cluster.pass(3000)
+  assert.deepEqual(await cluster.settle(valuesIn(client, 'renamed')), ['copied'])
+  await cluster.settle(alterConfig(client, { type: 'topic', name: SCHEDULED }, { 'chronik.schedule.paused': null }))
+  await cluster.pass(1500)
+  assert.deepEqual(await cluster.settle(valuesIn(client, 'renamed')), ['copied', 'pending'])
+})

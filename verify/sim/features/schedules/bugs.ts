@@ -1,0 +1,61 @@
+// Planted bugs of scheduled delivery.
+
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
+import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
+import { CopySender } from '../../../../src/schedule/copy-sender.ts'
+import { PeerStatus } from '../../../../src/schedule/peer-status.ts'
+import { ScheduleIndex } from '../../../../src/schedule/schedule-index.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replaceMethod } from '../../world/replace.ts'
+
+export const SCHEDULE_BUGS: readonly Bug[] = [
+  {
+    name: 'tombstone-unconditional',
+    what: 'a delivered schedule gets its tombstone although its id has a newer record',
+    nodes: 3,
+    plant: () => replaceMethod(ScheduleIndex.prototype, 'isNewest', () => true),
+  },
+  {
+    name: 'held-back-records-ignored',
+    what: 'a leader does not know the records behind an open transaction',
+    nodes: 1,
+    plant: () =>
+      replaceMethod(ScheduleIndex.prototype, 'note', (_self, original, args) => {
+        const [, , , isTransactional] = args
+        if (!isTransactional) original(...args)
+      }),
+  },
+  {
+    name: 'aborted-record-cancels',
+    what: 'a record of an aborted transaction removes the schedule of its id',
+    nodes: 1,
+    plant: () =>
+      replaceMethod(ScheduleIndex.prototype, 'skip', (self, _original, [digest, offset]) =>
+        self.apply(digest, offset, undefined),
+      ),
+  },
+  {
+    name: 'unacknowledged-copy-counts',
+    what: 'a schedule gets its tombstone although the append of its copy has failed',
+    nodes: 3,
+    plant: () =>
+      replaceMethod(CopySender.prototype, 'send', async (_self, original, args) => {
+        const { baseOffset } = await original(...args)
+        return { errorCode: ErrorCode.NONE, errorMessage: null, baseOffset: Math.max(0, baseOffset) }
+      }),
+  },
+  {
+    name: 'clock-not-compared',
+    what: "a leader delivers by its own clock, however far that is from the majority's",
+    nodes: 3,
+    needs: { clockJumps: true },
+    plant: () => replaceMethod(PeerStatus.prototype, 'agrees', () => true),
+  },
+  {
+    name: 'delivery-without-barrier',
+    what: 'a leader delivers without confirming that it still leads',
+    nodes: 3,
+    needs: { faults: ['pause-leader'] },
+    plant: () => replaceMethod(RaftLog.prototype, 'readBarrier', () => Promise.resolve({ kind: 'committed' })),
+  },
+]

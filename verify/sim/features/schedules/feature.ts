@@ -1,0 +1,151 @@
+// Scheduled delivery: clients schedule, replace and cancel a few ids, also in transactions and at the moment of their delivery, while
+// the schedule topic is compacted and clocks jump.
+
+import { listSchedules } from '../../../../src/client/admin/schedules.ts'
+import { createTopic, type NewTopic } from '../../../../src/client/admin/topics.ts'
+import { isTransient, KafkaError } from '../../../../src/client/client-error.ts'
+import { scheduleConfigs } from '../../../../src/server/testing/schedules.ts'
+import { type Client, ignoreTransientError } from '../../client/client.ts'
+import { PartitionBatchArchive } from '../../client/log-copy.ts'
+import type { CommittedLogs } from '../../cluster/committed-logs.ts'
+import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
+import type { World } from '../../world/world.ts'
+import { SCHEDULE_BUGS } from './bugs.ts'
+import { checkScheduleHistory } from './check.ts'
+import { DELAY_MS_MAX, ScheduleClients, SCHEDULES, TARGET } from './clients.ts'
+
+const TARGET_PARTITIONS = 2
+/** How far the clocks that count as correct are off. */
+const SOUND_SKEW_MS_MAX = 40
+
+export const schedules: Feature = {
+  name: 'schedules',
+  bugs: SCHEDULE_BUGS,
+  releases: 'recent',
+  moments: ['due', 'due', 'due', 'schedule done'],
+  counters: [
+    'schedules delivered',
+    'duplicate copies',
+    'schedules superseded in time',
+    'schedules replaced during delivery',
+    'aborted schedules',
+    'compacted schedule records',
+  ],
+  create: (world) => new ScheduleWorkload(world),
+}
+
+class ScheduleWorkload implements FeatureHooks {
+  readonly topics: readonly FeatureTopic[]
+  readonly #world: World
+  readonly #topic: NewTopic
+  readonly #logs: CommittedLogs
+  readonly #clients: ScheduleClients
+  #exists: boolean
+  #stopped: Promise<unknown> = Promise.resolve()
+  #skewMsMax = 0
+
+  constructor(world: World) {
+    const chance = world.simulation.chance.split('schedules')
+    const compaction = {
+      'segment.ms': '300',
+      'min.cleanable.dirty.ratio': '0.01',
+      'delete.retention.ms': String(chance.pick([0, 300])),
+    }
+    this.#topic = { name: SCHEDULES.topic, partitions: 1, configs: { ...scheduleConfigs(TARGET), ...compaction } }
+    // While a released build runs, the feature level is too low for a schedule topic.
+    this.#exists = world.plan.builds === undefined
+    const target = { name: TARGET, partitions: TARGET_PARTITIONS, configs: { 'retention.ms': '-1' } }
+    this.topics = this.#exists ? [target, this.#topic] : [target]
+    this.#world = world
+    this.#logs = world.recordCommittedLogs()
+    this.#clients = new ScheduleClients(world)
+  }
+
+  start(): void {
+    const created = this.#world.spawn('schedule-admin', (client) => this.#create(client))
+    this.#stopped = created.then(() => (this.#exists ? this.#clients.run() : undefined))
+  }
+
+  /** One node's clock jumps by much more than the limit, and the others' by a little. A single node's only goes back. */
+  async disturb(): Promise<void> {
+    const world = this.#world
+    const chance = world.simulation.chance.split('clock jumps')
+    if (world.spec.needs.clockJumps !== true || chance.chance(0.4)) return
+    const { nodes } = world.cluster
+    const leader = await world.courier.locate(SCHEDULES)
+    const wild = (chance.chance(0.7) ? nodes.find(({ id }) => id === leader) : undefined) ?? chance.pick(nodes)
+    this.#skewMsMax = SOUND_SKEW_MS_MAX
+    for (let jump = 0; jump < 4; jump++) {
+      await world.sleep(chance.between(100, world.plan.durationMs / 4))
+      for (const { host } of nodes) host.skewMs = chance.between(-SOUND_SKEW_MS_MAX, SOUND_SKEW_MS_MAX)
+      const sign = nodes.length === 1 ? -1 : chance.pick([1, 1, -1])
+      wild.host.skewMs = sign * chance.pick([0, 7000, 600_000])
+      world.note(`fault: the clock of node ${wild.id} is off by ${wild.host.skewMs} ms`)
+      world.count('clock jumps')
+      world.featureFaults += 1
+    }
+  }
+
+  heal(): Promise<unknown> {
+    if (this.#skewMsMax > 0) for (const { host } of this.#world.cluster.nodes) host.skewMs = 0
+    return Promise.resolve()
+  }
+
+  async check(): Promise<void> {
+    const world = this.#world
+    if (!(await world.stage(this.#stopped, 'the scheduling clients')) || !this.#exists) return
+    const check = (): Promise<boolean> =>
+      world.stage(
+        world.spawn('schedule-checker', (client) => this.#check(client)),
+        () => ({ name: 'job-stuck', where: SCHEDULES.topic, text: 'due schedules are still pending' }),
+      )
+    if (!(await check()) || world.spec.needs.clockJumps !== true || !world.plan.lastCut) return
+    // Cut the power, so that each replica builds its index from the compacted log.
+    for (const node of world.cluster.nodes) node.powerCut(20)
+    await check()
+  }
+
+  async #create(client: Client): Promise<void> {
+    const world = this.#world
+    const topic = { ...this.#topic, replicationFactor: Math.min(3, world.plan.nodes) }
+    while (!this.#exists && world.phase !== 'ending') {
+      const error = await createTopic(client.cluster, topic).then(
+        () => undefined,
+        (thrown: unknown) => thrown,
+      )
+      const name = error instanceof KafkaError ? error.error : undefined
+      this.#exists = error === undefined || name === 'TOPIC_ALREADY_EXISTS'
+      if (this.#exists) return
+      if (name !== 'INVALID_CONFIG' && !isTransient(error)) throw error
+      await client.sleep(300)
+    }
+  }
+
+  async #check(client: Client): Promise<void> {
+    const world = this.#world
+    await world.until(() => world.cluster.isServing && world.heldBack === 0)
+    const listed = await this.#whenDrained(client)
+    const problems = checkScheduleHistory({
+      schedules: this.#logs.of(SCHEDULES),
+      targets: Array.from({ length: TARGET_PARTITIONS }, (_, partition) => this.#logs.of({ topic: TARGET, partition })),
+      listed,
+      skewMsMax: this.#skewMsMax,
+      count: (name) => world.count(name),
+    })
+    for (const problem of problems) world.report(problem)
+    const log = new PartitionBatchArchive(SCHEDULES)
+    await log.catchUp(client)
+    world.count('compacted schedule records', log.nextOffset - log.batches.flatMap(({ entries }) => entries).length)
+  }
+
+  /** Resolves to the offsets of the pending schedules, once only those of the far future are left. */
+  async #whenDrained(client: Client): Promise<number[]> {
+    for (;;) {
+      const list = await ignoreTransientError(listSchedules(client.cluster, SCHEDULES.topic, { limit: 1000 }))
+      const { oldestDueMs = 0, heldBackFrom } = list?.partitions[0] ?? {}
+      const isDrained = heldBackFrom === null && (oldestDueMs ?? Infinity) > client.env.clock.nowMs() + DELAY_MS_MAX
+      if (list !== undefined && isDrained) return list.schedules.map(({ offset }) => offset)
+      await client.sleep(200)
+    }
+  }
+}
