@@ -5,7 +5,7 @@ import type { Clock, Logger } from '../env/env.ts'
 import type { BackupProblem } from './backup-problems.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
-import { FollowedPartition } from './followed-partition.ts'
+import { FollowedPartition, type FollowedPartitionId } from './followed-partition.ts'
 import { type BrokerPartitionFetcherOptions, UnreadablePartition } from './node-reader.ts'
 import type { BackupPositions } from './positions.ts'
 
@@ -36,7 +36,8 @@ interface BackupFollowerOptions extends Pick<
   'cluster' | 'fetchTimeoutMs' | 'room' | 'failed'
 > {
   readonly log: Logger
-  take(piece: FetchedRecordRange): void
+  /** `readUpToMs` is the partition's `upToMs` before this piece. */
+  take(piece: FetchedRecordRange, of: FollowedPartitionId, readUpToMs: number): void
 }
 
 export class BackupFollower {
@@ -58,9 +59,12 @@ export class BackupFollower {
       job: 'backup',
       limits: LIMITS,
       take: (partition, fetched, askedMs) => {
-        if (fetched.isOther) return this.#copyAgain(partition, Math.max(0, fetched.logStart))
+        const continuity = fetched.isOther ? 'diverges' : partition.checkContinuity(fetched)
+        if (continuity === 'diverges') return this.#copyAgain(partition, Math.max(0, fetched.logStart))
+        if (continuity === 'fetch-again') return
+        const { upToMs } = partition
         const piece = partition.take(fetched, askedMs)
-        if (piece !== undefined) options.take(piece)
+        if (piece !== undefined) options.take(piece, partition, upToMs)
       },
       outOfRange: (partition, { logStart }) => {
         if (!partition.skipToLogStart(logStart)) this.#copyAgain(partition, logStart)
@@ -68,6 +72,7 @@ export class BackupFollower {
       },
       unauthorized: (topic) => void this.#deniedMs.set(topic, this.#clock.monotonicMs()),
       unassigned: (partition) => {
+        partition.reconnected()
         const failingMs = partition.failed(this.#clock.monotonicMs())
         if (failingMs < options.fetchTimeoutMs) return
         const hasLeader = options.cluster.leaderOf(partition.topic, partition.partition) !== undefined

@@ -65,6 +65,16 @@ export class BackupRun {
       help: 'Partitions, groups and metadata that the backup cannot read at the moment; the process names them once a minute',
     }
     metrics.read('gauge', problems, () => this.problems.length)
+    const cutAge = {
+      name: 'chronik_backup_cut_age_seconds',
+      help:
+        'How much older the last consistent cut is than the newest records in the backup. A restore aborts the transactions after it. ' +
+        'Absent without transactions, and until this process has stored a cut',
+    }
+    metrics.read('gauge', cutAge, () => {
+      const ageMs = this.#bases[0]?.cutAgeMs
+      return ageMs === undefined ? undefined : ageMs / 1000
+    })
     const followed = { name: 'chronik_backup_partitions', help: 'Partitions that are being backed up' }
     metrics.read('gauge', followed, () => this.#bases[0]?.partitions ?? 0)
     const held = {

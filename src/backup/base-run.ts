@@ -26,6 +26,8 @@ import {
   readBootIds,
 } from './cluster-state.ts'
 import { type Coverage, recordsUpToMsOf, shapeOf, stalePartitionsOf, toStaleTopics } from './coverage.ts'
+import { CutGate } from './cuts/cut-gate.ts'
+import { CutPoller } from './cuts/cut-poller.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
 import { keyChangeWarning, readEarlierOffsets } from './earlier-runs.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
@@ -61,6 +63,8 @@ export interface BackupBaseOptions {
   readonly counts: BackupCounters
   /** A partition or the group offsets become a persistent problem after being unreadable for this long. If absent, they never do. */
   readonly fetchTimeoutMs?: number
+  /** For tests. */
+  readonly cutIntervalMs?: number
 }
 
 export class BackupBaseRun {
@@ -72,6 +76,8 @@ export class BackupBaseRun {
   readonly #retrier: StoreRetrier
   readonly #parts: PendingClusterState
   readonly #gate: OffsetsGate
+  readonly #cutGate: CutGate
+  readonly #cuts: CutPoller
   /** Rate-limits warnings about transient failures, which repeat while the failure lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
@@ -90,6 +96,9 @@ export class BackupBaseRun {
   #hasStoredOwnOffsets = false
   /** The coverage in the last chunk. */
   #storedCoverage: Coverage | null
+  /** When the last complete cut in the store was taken, and when the last records were written. */
+  #storedCutMs: number | undefined
+  #storedRecordsMs = -Infinity
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
   #hasDefaults: boolean
@@ -108,6 +117,7 @@ export class BackupBaseRun {
     this.#parts = new PendingClusterState(options.sealer, env.random)
     this.#storedCoverage = tail?.head.index.coverage ?? null
     this.#gate = new OffsetsGate(this.#parts, this.#storedCoverage)
+    this.#cutGate = new CutGate(writer.positions)
     this.#retrier = new StoreRetrier(env, () => counts.storeFailures.add())
     this.#metadataOffset = first.offset
     this.#failure.promise.catch(() => undefined)
@@ -116,9 +126,9 @@ export class BackupBaseRun {
       log: env.log,
       fetchTimeoutMs: options.fetchTimeoutMs ?? Infinity,
       room: () => this.#bufferSpace.until(() => this.#isEnding || this.#draft.bytes < CHUNK_BYTES),
-      take: (piece) => {
+      take: (piece, of, readUpToMs) => {
         counts.missed.add(piece.missed)
-        this.#draft.take(piece)
+        this.#cutGate.take(of, { ...piece, ...this.#draft.take(piece) }, readUpToMs - STALE_MS)
         if (this.#draft.bytes >= CHUNK_BYTES) this.#due.wake()
       },
       failed: (error) => this.#failure.reject(error),
@@ -141,6 +151,14 @@ export class BackupBaseRun {
       topicIds: () => this.#topicIds,
       readStored: () => readEarlierOffsets(options.store, options.name, tail),
       take: (reading) => this.#gate.hold(reading, clock.monotonicMs()),
+      failed: (error) => this.#failure.reject(error),
+    })
+    this.#cuts = new CutPoller({
+      cluster,
+      gate: this.#cutGate,
+      intervalMs: options.cutIntervalMs,
+      offsets: this.#offsets,
+      fetchedUpToMs: () => this.#follower.progress().currentMs,
       failed: (error) => this.#failure.reject(error),
     })
     const sinceMsOf = (upToMs: number): number =>
@@ -191,7 +209,13 @@ export class BackupBaseRun {
     const text = `new topics and configs are not backed up, because the metadata can't be read: ${failure}`
     const metadata = failure === undefined ? [] : [{ text, isLasting: false }]
     const groups = new Map([...this.#offsets.problems, ...this.#gate.skipped].map((one) => [one.text, one]))
-    return [...metadata, ...groups.values(), ...this.#follower.problems]
+    return [...metadata, ...groups.values(), ...this.#follower.problems, ...this.#cuts.problems]
+  }
+
+  /** How much older the last stored cut is than the last stored records. Undefined if this run needs no cut, or has stored none. */
+  get cutAgeMs(): number | undefined {
+    if (!this.#cuts.isNeeded || this.#storedCutMs === undefined) return undefined
+    return Math.max(0, this.#storedRecordsMs - this.#storedCutMs)
   }
 
   /** How long reading the groups' offsets has been failing. */
@@ -205,7 +229,8 @@ export class BackupBaseRun {
    */
   async run(untilMs = Infinity): Promise<void> {
     void this.#followMetadata()
-    void this.#offsets.run()
+    void this.#cuts.run()
+    void this.#cuts.untilStarted().then(() => this.#offsets.run())
     this.#defaults.start()
     try {
       await Promise.race([this.#write(untilMs), this.#failure.promise])
@@ -242,24 +267,26 @@ export class BackupBaseRun {
     this.#follower.close()
     this.#defaults.close()
     this.#offsets.close()
+    this.#cuts.close()
     for (const one of [this.#bufferSpace, this.#due, this.#ending, this.#written]) one.wake()
   }
 
   async #write(untilMs: number): Promise<void> {
     const { clock } = this.#options.env
     let writtenMs = clock.monotonicMs()
-    const isOver = (): boolean =>
-      this.#isEnding || (this.#gate.hasOwnSafe && this.#readUpToMs >= untilMs) || this.#isBlocked(untilMs)
+    const isDone = (): boolean =>
+      this.#gate.hasOwnSafe && this.#readUpToMs >= untilMs && !this.#cuts.isAwaited('complete')
+    const isOver = (): boolean => this.#isEnding || isDone() || this.#isBlocked(untilMs)
     let lasting: readonly BackupProblem[] = []
     for (let isLast = false; !isLast;) {
       const isFull = (): boolean => this.#draft.bytes >= CHUNK_BYTES
       await this.#due.until(() => isOver() || isFull(), INTERVAL_MS, this.#options.env)
-      this.#releaseOffsets()
+      this.#releaseOffsetsAndCuts()
       isLast = isOver()
       if (isLast && !this.#isEnding) lasting = this.problems.filter(({ isLasting }) => isLasting)
       const coverage = this.#coverage()
       const isReshaped = !this.#writer.isEmpty && shapeOf(coverage) !== shapeOf(this.#storedCoverage)
-      const isNews = !this.#draft.isEmpty || !this.#parts.isEmpty || isReshaped
+      const isNews = !this.#draft.isEmpty || !this.#parts.isEmpty || isReshaped || this.#cutGate.isNews
       if (!isNews && !isLast && clock.monotonicMs() - writtenMs < IDLE_MS) continue
       writtenMs = clock.monotonicMs()
       await this.#writeChunk(coverage)
@@ -274,11 +301,11 @@ export class BackupBaseRun {
     const { upToMs, readableUpToMs } = this.#follower
     const wantedMs = clock.monotonicMs() - (clock.nowMs() - untilMs) + STALE_MS
     if (Math.min(readableUpToMs, this.#topicsUpToMs) < wantedMs) return false
-    return this.#offsets.isRefused || (upToMs < wantedMs && this.#gate.hasOwnLatest)
+    return this.#offsets.isRefused || (upToMs < wantedMs && this.#gate.hasOwnLatest && !this.#cuts.isAwaited('any'))
   }
 
   async #writeChunk(coverage: Coverage): Promise<void> {
-    const { counts } = this.#options
+    const { counts, env } = this.#options
     const upToMs = this.#takenUpToMs
     const hasOwnOffsets = this.#gate.hasOwnSafe
     const draft = this.#draft
@@ -290,10 +317,14 @@ export class BackupBaseRun {
     // the older one, which the next process has continued meanwhile.
     const isSplit = this.#writer.isEmpty && Math.max(upToMs, coverage.recordsUpToMs) >= 0
     const whole = { upToMs, coverage, persist }
-    await this.#writer.write(draft, this.#parts.drain(), isSplit ? { upToMs: -1, persist } : whole)
+    const parts = { ...this.#parts.drain(), ...this.#cutGate.drain(), expectsCuts: this.#cuts.isSupported }
+    const sealedMs = env.clock.nowMs()
+    await this.#writer.write(draft, parts, isSplit ? { upToMs: -1, persist } : whole)
     if (isSplit) await this.#writer.write(new ChunkDraft(), {}, whole)
     this.#storedCoverage = coverage
     this.#hasStoredOwnOffsets = hasOwnOffsets
+    if (parts.cut?.isPartial === false) this.#storedCutMs = parts.cut.atMs
+    if (draft.bytes > 0) this.#storedRecordsMs = sealedMs
     this.#written.wake()
     counts.chunks.add(this.#writer.written - writtenBefore)
     counts.recordBytes.add(draft.bytes)
@@ -310,7 +341,9 @@ export class BackupBaseRun {
    */
   get #readUpToMs(): number {
     const hasOffsets = this.#gate.hasOwnSafe || this.#writer.state.offsets !== null
-    return hasOffsets && this.#hasDefaults ? this.#wallMsOf(this.#followedUpTo(this.#follower.upToMs)) : -1
+    // A complete copy hides the older ones, so it needs a cut first.
+    const lacksCut = this.#writer.upToMs < 0 && this.#cuts.isAwaited('complete')
+    return hasOffsets && this.#hasDefaults && !lacksCut ? this.#wallMsOf(this.#followedUpTo(this.#follower.upToMs)) : -1
   }
 
   /** Every record acknowledged before the returned monotonic time is buffered or in the store, for partitions read up to `fetchedMs`. */
@@ -329,7 +362,7 @@ export class BackupBaseRun {
     const upToMsOf = (fetchedMs: number): number => this.#wallMsOf(this.#followedUpTo(fetchedMs))
     const { offsets, latestOffsets } = this.#writer.state
     const hasOffsets = this.#gate.hasOwnLatest || (latestOffsets ?? offsets) !== null
-    const isRestorable = this.#hasDefaults && (hasOffsets || this.#offsets.isFailing)
+    const isRestorable = this.#hasDefaults && (hasOffsets || this.#offsets.isFailing) && !this.#cuts.isAwaited('any')
     const wasRestorable = (this.#storedCoverage?.recordsUpToMs ?? -1) >= 0
     return {
       recordsUpToMs: isRestorable || wasRestorable ? upToMsOf(currentMs) : -1,
@@ -340,13 +373,17 @@ export class BackupBaseRun {
     }
   }
 
-  #releaseOffsets(): void {
+  #releaseOffsetsAndCuts(): void {
     const { currentMs } = this.#follower.progress()
-    this.#gate.release({ allMs: this.#followedUpTo(this.#follower.upToMs), currentMs: this.#followedUpTo(currentMs) })
+    const progress = { allMs: this.#followedUpTo(this.#follower.upToMs), currentMs: this.#followedUpTo(currentMs) }
+    this.#gate.release(progress)
+    this.#cutGate.release(progress)
   }
 
   #takeMetadata(copied: BackedUpClusterMetadata, sinceMs: number, staleSinceMs?: ReadonlyMap<string, number>): void {
-    const topics = [...metadataFromSnapshotParts([copied.open]).topics.values()]
+    const metadata = metadataFromSnapshotParts([copied.open])
+    const topics = [...metadata.topics.values()]
+    this.#cuts.takeMetadata(metadata)
     this.#metadataOffset = copied.offset
     this.#parts.takeMetadata(copied)
     const followed = topics
@@ -380,7 +417,7 @@ export class BackupBaseRun {
         if (isNewer && !this.#isEnding) this.#takeMetadata(copied, this.#topicsUpToMs)
         if (copied === undefined || isNewer) this.#topicsUpToMs = askedMs
         this.#metadataFailure = undefined
-        this.#releaseOffsets()
+        this.#releaseOffsetsAndCuts()
         // Wake the writer, which may have been waiting only for this metadata read.
         this.#due.wake()
         if (askedMs - bootIdsMs >= BOOT_IDS_POLL_MS) {

@@ -5,12 +5,7 @@ import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
 import { type DecodedIndexPage, type ChainTail } from './chain.ts'
-import {
-  ConcatenatedObjectBody,
-  ChunkDraft,
-  type ClusterStateUpdate,
-  type ClusterStateLocations,
-} from './chunk-draft.ts'
+import { ConcatenatedObjectBody, ChunkDraft, type ClusterStateUpdate, type ChunkLocations } from './chunk-draft.ts'
 import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type EncodableBackupIndexPage } from './chunk-index.ts'
 import { listChunkIds } from './lists.ts'
 import { chunkFolder, newChunkId, indexPageFolder, parseChunkId, type ParsedChunkId } from './names.ts'
@@ -59,7 +54,7 @@ export class ChunkChainWriter {
   readonly positions: BackupPositions
   #number: number
   #previous: string | null
-  #state: ClusterStateLocations
+  #state: ChunkLocations
   #topicDefaults: ChunkIndex['topicDefaults']
   #earlierPages: string[]
   /** Chunks that are not in a page yet. */
@@ -84,8 +79,14 @@ export class ChunkChainWriter {
     this.#previous = word
     this.#witness = word
     this.#resumed = tail && { number: this.#number, atMs: options.env.clock.nowMs() }
-    const { metadata = null, secrets = null, offsets = null, latestOffsets = null } = index ?? {}
-    this.#state = { metadata, secrets: options.leavesOutSecrets === true ? null : secrets, offsets, latestOffsets }
+    const { metadata = null, secrets = null, offsets = null, latestOffsets = null, cutOffsets = null } = index ?? {}
+    this.#state = {
+      metadata,
+      secrets: options.leavesOutSecrets === true ? null : secrets,
+      offsets,
+      latestOffsets,
+      cutOffsets,
+    }
     this.#topicDefaults = index?.topicDefaults ?? null
     this.#earlierPages = pagesUpTo(tail?.page)
     this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({ ...chunk, index: encodeChunkIndex(chunk.index) }))
@@ -115,7 +116,7 @@ export class ChunkChainWriter {
   }
 
   /** The locations of the latest metadata, secrets and offsets, which the next chunk may refer to. */
-  get state(): ClusterStateLocations {
+  get state(): ChunkLocations {
     return this.#state
   }
 

@@ -5,12 +5,12 @@ import { binarySearchBoundary } from '../base/binary-search.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
-import { hasTransactionalBatch } from '../records/markers.ts'
 import { type ChunkIndex, encodeChunkIndex, type ChunkRecordRange, type ChunkByteRange } from './chunk-index.ts'
+import { type BatchTraits, traitsOfBatches } from './cuts/batch-traits.ts'
 import { encodeBackupTrailer } from './object-footer.ts'
 
 /** The data that one fetch returned for one partition. */
-export interface FetchedRecordRange extends Omit<ChunkRecordRange, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
+export interface FetchedRecordRange extends Omit<ChunkRecordRange, 'at' | 'bytes' | 'crc' | keyof BatchTraits> {
   readonly topicId: string
   /** Complete record batches. Empty if only the log start offset moved. */
   readonly batches: Uint8Array
@@ -24,8 +24,18 @@ interface DraftPiece {
 export type ClusterStateLocations = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets' | 'latestOffsets'>
 /** Null removes a part. */
 export type ClusterStateUpdate = { readonly [Part in keyof ClusterStateLocations]?: Uint8Array | null } & Partial<
-  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics' | 'bootIds'>
+  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics' | 'bootIds' | 'expectsCuts'> & {
+    readonly cut: CutUpdate
+  }
 >
+
+/** The locations that the next chunk may refer to. */
+export type ChunkLocations = ClusterStateLocations & Pick<ChunkIndex, 'cutOffsets'>
+
+interface CutUpdate extends Omit<NonNullable<ChunkIndex['cut']>, 'body'> {
+  readonly body: Uint8Array
+  readonly offsets: Uint8Array
+}
 
 export interface SealedChunk {
   readonly body: ObjectBody
@@ -47,16 +57,18 @@ export class ChunkDraft {
     return this.#topics.size === 0
   }
 
-  take({ topicId, batches, ...taken }: FetchedRecordRange): void {
+  take({ topicId, batches, ...taken }: FetchedRecordRange): BatchTraits {
     const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, DraftPiece[]>())
     const pieces = getOrInsert(partitions, taken.partition, () => [])
     const last = pieces.at(-1)
     this.#bytes += batches.length
-    const isTransactional = hasTransactionalBatch(batches)
+    const traits = traitsOfBatches(batches)
     if (last === undefined || last.piece.to !== taken.from || taken.missed > 0) {
-      pieces.push({ piece: { ...taken, crc: crc32c(batches), isTransactional }, batches: [batches] })
-      return
+      pieces.push({ piece: { ...taken, crc: crc32c(batches), ...traits }, batches: [batches] })
+      return traits
     }
+    const hasNoPlain = (one: BatchTraits, parts: readonly Uint8Array[]): boolean =>
+      one.hasOnlyTransactions || parts.every(({ length }) => length === 0)
     const { from, missed, crc, maxTimestampMs } = last.piece
     last.piece = {
       ...taken,
@@ -64,9 +76,15 @@ export class ChunkDraft {
       missed,
       maxTimestampMs: Math.max(maxTimestampMs, taken.maxTimestampMs),
       crc: crc32c(batches, crc),
-      isTransactional: isTransactional || last.piece.isTransactional,
+      isTransactional: traits.isTransactional || last.piece.isTransactional,
+      isCompacted: traits.isCompacted || last.piece.isCompacted,
+      hasOnlyTransactions:
+        (traits.hasOnlyTransactions || last.piece.hasOnlyTransactions) &&
+        hasNoPlain(traits, [batches]) &&
+        hasNoPlain(last.piece, last.batches),
     }
     last.batches.push(batches)
+    return traits
   }
 
   /**
@@ -75,7 +93,7 @@ export class ChunkDraft {
    */
   seal(
     word: string,
-    state: { readonly before: ClusterStateLocations; readonly parts: ClusterStateUpdate },
+    state: { readonly before: ChunkLocations; readonly parts: ClusterStateUpdate },
     facts: Pick<ChunkIndex, 'clusterId' | 'previous' | 'writtenMs' | 'upToMs' | 'topicDefaults' | 'coverage'>,
   ): SealedChunk {
     const body = new ConcatenatedObjectBody()
@@ -87,13 +105,15 @@ export class ChunkDraft {
         return { ...piece, at, bytes: body.bytes - at }
       }),
     }))
-    const placed = (part: keyof ClusterStateLocations): ChunkByteRange | null => {
-      const content = state.parts[part]
-      if (content === undefined) return state.before[part]
-      if (content === null) return null
+    const append = (content: Uint8Array): ChunkByteRange => {
       const at = body.bytes
       body.add(content)
       return { chunk: word, at, bytes: content.length, crc: crc32c(content) }
+    }
+    const placed = (part: keyof ClusterStateLocations): ChunkByteRange | null => {
+      const content = state.parts[part]
+      if (content === undefined) return state.before[part]
+      return content === null ? null : append(content)
     }
     const parts = {
       metadata: placed('metadata'),
@@ -101,12 +121,24 @@ export class ChunkDraft {
       offsets: placed('offsets'),
       latestOffsets: placed('latestOffsets'),
     }
+    const shared = (content: Uint8Array): ChunkByteRange => {
+      const crc = crc32c(content)
+      const earlier = [parts.offsets, parts.latestOffsets, state.before.offsets, state.before.cutOffsets]
+      return earlier.find((one) => one?.bytes === content.length && one.crc === crc) ?? append(content)
+    }
+    const { cut } = state.parts
     const index = {
       ...facts,
       ...parts,
+      cut:
+        cut === undefined
+          ? null
+          : { atMs: cut.atMs, closedAtMs: cut.closedAtMs, isPartial: cut.isPartial, body: append(cut.body) },
+      cutOffsets: cut === undefined ? state.before.cutOffsets : shared(cut.offsets),
       topics,
       hasShareGroups: state.parts.hasShareGroups ?? false,
       deletedTopics: state.parts.deletedTopics ?? [],
+      expectsCuts: state.parts.expectsCuts ?? false,
       bootIds: state.parts.bootIds ?? [],
     }
     const encodedIndex = encodeChunkIndex(index)

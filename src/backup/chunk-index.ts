@@ -55,6 +55,11 @@ const piece = struct([
   field('crc', uint32),
   /** True if the piece has transactional batches or transaction markers. */
   field('isTransactional', bool, { since: 1, default: false }),
+  /** See `BatchTraits`. Versions up to 0.3.0 write neither these tags nor the next one. */
+  field('isCompacted', bool, { tag: 0, default: false }),
+  field('hasOnlyTransactions', bool, { tag: 1, default: false }),
+  /** See `BackupPosition`. */
+  field('lastCrc', uint32, { tag: 2, default: 0 }),
 ])
 
 /** See `coverage.ts`. */
@@ -83,6 +88,15 @@ const coverage = struct([
       field('staleGroups', array(struct([field('group', string), field('readMs', int64)]))),
     ]),
   ),
+])
+
+/** See `BackupCut`. */
+const cut = struct([
+  field('atMs', int64),
+  field('closedAtMs', int64),
+  field('isPartial', bool),
+  /** A `storedCut`. */
+  field('body', place),
 ])
 
 export const chunkIndex = defineVersionedRecord({
@@ -116,6 +130,12 @@ export const chunkIndex = defineVersionedRecord({
     field('coverage', nullable(coverage), { tag: 3, default: null }),
     /** Offsets that may be ahead of the records of the stale partitions. Null if `offsets` are the latest. */
     field('latestOffsets', nullable(place), { tag: 4, default: null }),
+    /** A cut whose records are in this chunk and earlier ones. Null if the chunk adds none. */
+    field('cut', nullable(cut), { tag: 5, default: null }),
+    /** The reading of the offsets on which the last cut is based. It often shares its bytes with `offsets`. */
+    field('cutOffsets', nullable(place), { tag: 6, default: null }),
+    /** True if the writer knew that the cluster has cuts. The metadata does not show that, because it has the oldest possible level. */
+    field('expectsCuts', bool, { tag: 7, default: false }),
   ],
 })
 
@@ -135,6 +155,7 @@ const position = struct([
   field('next', int64),
   field('lastEpoch', int32),
   field('logStart', int64),
+  field('lastCrc', uint32, { tag: 0, default: 0 }),
 ])
 
 /** The indexes of many chunks in one object, so that a backup of months is opened with few requests. */

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { asNodeId } from '../base/brand.ts'
+import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
 import type { MetadataRecord } from '../controller/metadata/metadata-records.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
@@ -15,21 +15,34 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { peekVersion } from '../protocol/message.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { ATTRIBUTES_FIELD_POS, CONTROL_BIT, putInt16, TRANSACTIONAL_BIT } from '../records/batch-header.ts'
+import { fillerBatch } from '../records/filler.ts'
 import { setProducer } from '../records/rewrite.ts'
 import { SecretSealer } from '../security/sealed.ts'
+import { openChainTail } from './chain.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { encodeOffsets, PendingClusterState } from './cluster-state.ts'
+import { findCut } from './cuts/find-cut.ts'
 import { indexFromObjectTail } from './object-footer.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
+import { BackupPositions } from './positions.ts'
 import { readBootHistory } from './restarts.ts'
 import { listStaleItems } from './stale-items.ts'
+import { CutBackup } from './testing/cut-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import { collectAsync, openWriter, testRecordRange, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
+import { CLUSTER_ID, cutAt, markerBatch, rangeOfBatches, recordBatch } from './testing/transactions.ts'
+import {
+  collectAsync,
+  openWriter,
+  TEST_BACKUP_BASE_FOLDER,
+  testRecordRange,
+  TOPIC_ID,
+  writeChunk,
+  writerEnv,
+} from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', name)
 const KEY = 'a text that an operator keeps'
-const CLUSTER_ID = 'AAAAAAAAAAAAAAAAAAAAAg'
 
 const DELETED_ID = 'AAAAAAAAAAAAAAAAAAAAAw'
 
@@ -122,13 +135,40 @@ async function writePartial(store: ObjectStore): Promise<void> {
   await writeChunk(writer, [testRecordRange(0, 4)], { parts, coverage, upToMs: -1 })
 }
 
+const CHANGE = {
+  group: 'g',
+  topic: 'orders',
+  topicId: TOPIC_ID,
+  partition: 0,
+  offset: 1,
+  leaderEpoch: 3,
+  metadata: 'x',
+}
+const BEYOND_CUT = rangeOfBatches(2, [recordBatch(1), markerBatch(1, 5)])
+
+/** A cut, after which a transaction commits, and its input is deleted and compacted. */
+async function writeCut(store: ObjectStore): Promise<void> {
+  const backup = new CutBackup(store)
+  backup.take(rangeOfBatches(0, [recordBatch(1), markerBatch(1, 4)]))
+  backup.take(testRecordRange(0, 4, { partition: 1 }))
+  backup.cut(5, { changes: [CHANGE], inputs: [{ topicId: TOPIC_ID, partition: 1 }] })
+  backup.take(testRecordRange(4, 4, { partition: 1, logStart: 3 }))
+  await backup.write()
+  backup.take(BEYOND_CUT)
+  backup.take(
+    rangeOfBatches(4, [fillerBatch(asOffset(0), asOffset(0), asLeaderEpoch(3))], { partition: 1, logStart: 3 }),
+  )
+  await backup.write()
+}
+
 const wanted = process.env['CHRONIK_WRITE_FIXTURE'] ?? ''
 if (wanted.startsWith('backup-')) {
   test(`write the fixture ${wanted}`, () => {
     const directory = fixtureOf(wanted)
     assert.ok(!existsSync(directory), `${directory} is there, and fixtures never change`)
     mkdirSync(directory, { recursive: true })
-    return (wanted.endsWith('-partial') ? writePartial : write)(new DirectoryStore(directory, nodeEnv()))
+    const writer = wanted.endsWith('-cut') ? writeCut : wanted.endsWith('-partial') ? writePartial : write
+    return writer(new DirectoryStore(directory, nodeEnv()))
   })
 }
 
@@ -212,5 +252,27 @@ test('the fixture backup-v1-partial is read, with what is stale in it', async ()
       { kind: 'group', name: 'billing', upToMs: 10_000, behindMs: 80_000 },
     ])
     assert.deepEqual([...(await backup.safeOffsets())], [])
+  }
+})
+
+test('the fixture backup-v1-cut is read, with its cut and what followed it', async () => {
+  const written = new MemoryStore()
+  await writeCut(written)
+  for (const store of [new DirectoryStore(fixtureOf('backup-v1-cut'), nodeEnv()), written]) {
+    const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
+    assert.deepEqual((await verifyBackup(store, backup, {})).problems, [])
+    const found = await findCut(backup)
+    assert.ok(found.expectsCuts && found.cut !== undefined)
+    const { cut } = found
+    assert.deepEqual([cut.cut, cut.ageMs, cut.isPartial, cut.hasLaterTransactions], [cutAt(5), 2000, false, true])
+    const gap = { topicId: TOPIC_ID, partition: 1, logStart: 0, hasTransactions: false, hasHole: true, hasLoss: false }
+    assert.deepEqual(cut.gaps, [gap])
+    const [group] = await collectAsync(backup.withCut(cut).committedOffsets())
+    assert.deepEqual(group?.topics[0]?.partitions, [
+      { partition: 1, offset: 0, leaderEpoch: -1, metadata: null },
+      { partition: 0, offset: 1, leaderEpoch: 3, metadata: 'x' },
+    ])
+    const positions = BackupPositions.after(await openChainTail(store, TEST_BACKUP_BASE_FOLDER))
+    assert.equal(positions.of(TOPIC_ID, 0)?.lastCrc, BEYOND_CUT.lastCrc)
   }
 })

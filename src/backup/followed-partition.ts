@@ -11,18 +11,28 @@ import {
   nextOffsetAt,
   completeBatchSizeAt,
 } from '../records/batch-header.ts'
+import { isCompactedAt } from '../records/filter.ts'
 import { BadBatchError } from '../records/read.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import type { BackupPosition } from './positions.ts'
 
 const NO_EPOCH = -1
-const NOTHING: BackupPosition = { next: 0, lastEpoch: NO_EPOCH, logStart: 0 }
+const NO_CRC = 0
+
+const positionAt = (logStart: number): BackupPosition => ({
+  next: logStart,
+  lastEpoch: NO_EPOCH,
+  logStart,
+  lastCrc: NO_CRC,
+})
 
 export interface FollowedPartitionId {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
 }
+
+type StartPosition = Omit<BackupPosition, 'lastCrc'> & Partial<BackupPosition>
 
 /** All times are on the monotonic clock. */
 export class FollowedPartition implements FollowedPartitionId {
@@ -41,6 +51,11 @@ export class FollowedPartition implements FollowedPartitionId {
    * belong to a re-created topic, and a new leader may not have learned it.
    */
   #before: { readonly position: BackupPosition; readonly missed: number } | undefined
+  /**
+   * A node that restarts from a snapshot of its disk begins the same leader epoch again, so after a reconnect only the last batch shows
+   * that the log continues ours. It is fetched again (`comparing`) once there are new records, because it may be in tiered storage.
+   */
+  #continuity: 'known' | 'unknown' | 'comparing' = 'known'
   /** The high watermark in the last fetch response, or Infinity before the first. */
   #highWatermark = Infinity
   /** Once `offset` is reached, every record acknowledged before `atMs` has been read. */
@@ -58,11 +73,11 @@ export class FollowedPartition implements FollowedPartitionId {
   fetchedMs: number | undefined
 
   /** `position` is undefined if the backup has no data of the partition yet. `sinceMs` is the initial value of `upToMs`. */
-  constructor(of: FollowedPartitionId, position: BackupPosition | undefined, sinceMs: number) {
+  constructor(of: FollowedPartitionId, position: StartPosition | undefined, sinceMs: number) {
     this.topic = of.topic
     this.topicId = of.topicId
     this.partition = of.partition
-    this.#position = position ?? NOTHING
+    this.#position = { ...positionAt(0), ...position }
     this.#isNew = position === undefined
     this.#upToMs = sinceMs
   }
@@ -84,8 +99,29 @@ export class FollowedPartition implements FollowedPartitionId {
 
   place(leaderEpoch: number): SessionFetchPosition {
     const { topicId, partition } = this
-    const { next: offset, lastEpoch } = this.#position
-    return { topicId, partition, offset, lastEpoch, leaderEpoch }
+    const { next, lastEpoch } = this.#position
+    return { topicId, partition, offset: this.#continuity === 'comparing' ? next - 1 : next, lastEpoch, leaderEpoch }
+  }
+
+  /** Called before the first fetch from a leader, and after a failed one. */
+  reconnected(): void {
+    this.#continuity = this.#position.lastCrc === NO_CRC ? 'known' : 'unknown'
+  }
+
+  /** Checks a successful fetch response before `take`. After `fetch-again`, `place` says where. Throws BadBatchError. */
+  checkContinuity({ bytes, logStart }: SessionFetchResult): 'continues' | 'fetch-again' | 'diverges' {
+    const { next, lastCrc } = this.#position
+    const length = completeBatchSizeAt(bytes, 0)
+    if (this.#continuity === 'unknown' && length !== undefined) {
+      this.#continuity = logStart < next ? 'comparing' : 'known'
+      return logStart < next ? 'fetch-again' : 'continues'
+    }
+    if (this.#continuity !== 'comparing') return 'continues'
+    if (length === undefined) return 'fetch-again'
+    this.#scan(bytes.subarray(0, length))
+    this.#continuity = 'known'
+    const isSame = crcAt(bytes, 0) === lastCrc && nextOffsetAt(bytes, 0) === next
+    return isSame || isCompactedAt(bytes, 0) ? 'continues' : 'diverges'
   }
 
   /** Processes a successful fetch response. Returns the new data, or undefined if there is none. Throws BadBatchError. */
@@ -98,25 +134,25 @@ export class FollowedPartition implements FollowedPartitionId {
       return undefined
     }
     this.#before = undefined
-    const { length, next, lastEpoch, maxTimestampMs } = this.#scan(bytes)
+    const { start, length, next, lastEpoch, lastCrc, maxTimestampMs } = this.#scan(bytes)
     this.#clearFailure()
-    const isNews = length > 0 || this.#hasMoved || logStart !== this.#position.logStart
-    this.#position = { next, lastEpoch, logStart }
+    const isNews = length > start || this.#hasMoved || logStart !== this.#position.logStart
+    this.#position = { next, lastEpoch, logStart, lastCrc }
     this.#highWatermark = highWatermark
     this.caughtUp(askedMs)
     if (!isNews) return undefined
     const { topicId, partition } = this
-    const piece = { from, to: next, missed: this.#missed, logStart, lastEpoch, maxTimestampMs }
+    const piece = { from, to: next, missed: this.#missed, logStart, lastEpoch, lastCrc, maxTimestampMs }
     this.#missed = 0
     this.#hasMoved = false
     this.#isNew = false
-    return { topicId, partition, ...piece, batches: bytes.subarray(0, length) }
+    return { topicId, partition, ...piece, batches: bytes.subarray(start, length) }
   }
 
   /** Advances `upToMs`, given that a fetch sent at `askedMs` showed nothing beyond the known high watermark. */
   caughtUp(askedMs: number): void {
     const { next } = this.#position
-    if (this.#highWatermark === Infinity) return
+    if (this.#highWatermark === Infinity || this.#continuity === 'comparing') return
     if (askedMs > -Infinity) this.fetchedMs = askedMs
     if (next >= this.#highWatermark) {
       this.#clearFailure()
@@ -134,17 +170,21 @@ export class FollowedPartition implements FollowedPartitionId {
   /** Handles an out-of-range offset by skipping to `logStart`. Returns false if the log ends before the position, so it has diverged. */
   skipToLogStart(logStart: number): boolean {
     const { next } = this.#position
+    const wasComparing = this.#continuity === 'comparing'
+    this.#continuity = 'known'
+    if (wasComparing && logStart === next) return true
     if (!this.#isNew && logStart <= next) return false
     this.#before ??= { position: this.#position, missed: this.#missed }
     if (!this.#isNew) this.#missed += logStart - next
-    this.#position = { next: logStart, lastEpoch: NO_EPOCH, logStart }
+    this.#position = positionAt(logStart)
     this.#hasMoved = true
     return true
   }
 
   /** Restarts at `logStart` after the cluster accepted data loss. The records fetched from now on replace those read before. */
   restartAt(logStart: number): void {
-    this.#position = { next: logStart, lastEpoch: NO_EPOCH, logStart }
+    this.#position = positionAt(logStart)
+    this.#continuity = 'known'
     this.#highWatermark = Infinity
     this.#goal = undefined
     this.#hasMoved = true
@@ -167,25 +207,32 @@ export class FollowedPartition implements FollowedPartitionId {
   }
 }
 
-interface Scanned extends Pick<BackupPosition, 'next' | 'lastEpoch'> {
+interface Scanned extends Pick<BackupPosition, 'next' | 'lastEpoch' | 'lastCrc'> {
+  /** The size of the batch that was fetched again to compare it, or 0. */
+  readonly start: number
   /** The total size of the complete batches, in bytes. */
   readonly length: number
   readonly maxTimestampMs: number
 }
 
 function scan(bytes: Uint8Array, from: BackupPosition): Scanned {
-  let { next, lastEpoch } = from
+  let { next, lastEpoch, lastCrc } = from
+  let start = 0
   let maxTimestampMs = NO_TIMESTAMP
   let at = 0
   for (;;) {
     const length = completeBatchSizeAt(bytes, at)
-    if (length === undefined) return { length: at, next, lastEpoch, maxTimestampMs }
+    if (length === undefined) return { start, length: at, next, lastEpoch, lastCrc, maxTimestampMs }
     if (crc32c(bytes.subarray(at + ATTRIBUTES_FIELD_POS, at + length)) !== crcAt(bytes, at)) {
       throw new BadBatchError(`a batch at or after offset ${next} has a wrong CRC`)
     }
-    next = Math.max(next, nextOffsetAt(bytes, at))
-    lastEpoch = leaderEpochAt(bytes, at)
-    maxTimestampMs = Math.max(maxTimestampMs, maxTimestampAt(bytes, at))
+    if (nextOffsetAt(bytes, at) <= from.next) start = at + length
+    else {
+      next = Math.max(next, nextOffsetAt(bytes, at))
+      lastEpoch = leaderEpochAt(bytes, at)
+      lastCrc = isCompactedAt(bytes, at) ? NO_CRC : crcAt(bytes, at)
+      maxTimestampMs = Math.max(maxTimestampMs, maxTimestampAt(bytes, at))
+    }
     at += length
   }
 }

@@ -13,7 +13,13 @@ function gateWith(
   const gate = new OffsetsGate(parts, null)
   for (const { value, readMs, listedMs = readMs } of readings) {
     gate.hold(
-      { bytes: Uint8Array.of(value), hasShareGroups: false, skipped: [], age: { readMs, listedMs, staleGroups: [] } },
+      {
+        bytes: Uint8Array.of(value),
+        hasShareGroups: false,
+        skipped: [],
+        beganMs: readMs,
+        age: { readMs, listedMs, staleGroups: [] },
+      },
       readMs,
     )
   }

@@ -24,6 +24,8 @@ const isDenied = ({ error }: KafkaError): boolean => error === 'GROUP_AUTHORIZAT
 
 export interface OffsetsReading extends EncodedOffsets {
   readonly age: OffsetsAge
+  /** When the first request was sent, on the monotonic clock. */
+  readonly beganMs: number
   /** Names the groups that could not be read. */
   readonly skipped: readonly BackupProblem[]
 }
@@ -50,10 +52,15 @@ export class GroupOffsetsPoller {
   #groupsFailingSinceMs: ReadonlyMap<string, number> = new Map()
   /** Set while every read fails, for all groups or for those of one coordinator. `sinceMs` is monotonic. */
   #failure: (BackupProblem & { readonly sinceMs: number }) | undefined
+  #isDue = false
   #isClosed = false
 
   constructor(options: GroupOffsetsPollerOptions) {
     this.#options = options
+  }
+
+  get last(): OffsetsReading | undefined {
+    return this.#last
   }
 
   /** How long every read has been failing, for all groups or for one. */
@@ -82,9 +89,16 @@ export class GroupOffsetsPoller {
   async run(): Promise<void> {
     const { env } = this.#options.cluster
     while (!this.#isClosed) {
+      this.#isDue = false
       const waitMs = await this.#read().catch((error: unknown) => this.#failed(error))
-      await this.#closing.until(() => this.#isClosed, waitMs, env)
+      await this.#closing.until(() => this.#isClosed || this.#isDue, waitMs, env)
     }
+  }
+
+  /** Begins another read as soon as none is running. */
+  readNow(): void {
+    this.#isDue = true
+    this.#closing.wake()
   }
 
   close(): void {
@@ -96,7 +110,7 @@ export class GroupOffsetsPoller {
   async #read(): Promise<number> {
     const topicIds = this.#options.topicIds()
     const { cluster } = this.#options
-    const readMs = cluster.env.clock.nowMs()
+    const [readMs, beganMs] = [cluster.env.clock.nowMs(), cluster.env.clock.monotonicMs()]
     const unread = new Map<string, KafkaError>()
     const unlisted: unknown[] = []
     const onFailure = (group: string | null, error: unknown): void => {
@@ -127,7 +141,7 @@ export class GroupOffsetsPoller {
         : `the backup can't read the ${error.message}`,
       isLasting: true,
     }))
-    this.#last = { ...encodeOffsets(groups, topicIds, retained), age, skipped }
+    this.#last = { ...encodeOffsets(groups, topicIds, retained), age, beganMs, skipped }
     if (isListed) this.#failure = undefined
     else this.#failed(unlisted[0])
     this.#options.take(this.#last)

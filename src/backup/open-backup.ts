@@ -11,6 +11,9 @@ import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './c
 import type { OffsetsOfGroup, ChunkRecordRange, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
 import { type OffsetsAge, recordsUpToMsOf, type BackupStaleness, stalenessOf } from './coverage.ts'
+import type { BackupCut } from './cuts/find-cut.ts'
+import { applyOffsetChanges } from './cuts/offsets-replay.ts'
+import type { PartitionSinceCut } from './cuts/since-cut.ts'
 import { type GroupOffsetsToRestore, holdBackOffsets } from './held-back-offsets.ts'
 import { chunkFolder } from './names.ts'
 import { corruptBackupError } from './object-footer.ts'
@@ -65,10 +68,17 @@ export interface BackupSelector {
 export class PointInTimeBackupView {
   readonly #store: StoreReader
   readonly #tail: ChainTail
-  readonly #usesLatestOffsets: boolean
+  readonly usesLatestOffsets: boolean
+  /** If set, the view has the cut's group offsets and log start offsets, and a restore aborts the transactions beyond it. */
+  readonly cut: BackupCut | undefined
 
-  constructor(store: StoreReader, tail: ChainTail, { usesLatestOffsets = false } = {}) {
-    this.#usesLatestOffsets = usesLatestOffsets
+  constructor(
+    store: StoreReader,
+    tail: ChainTail,
+    { usesLatestOffsets = false, cut }: { readonly usesLatestOffsets?: boolean; readonly cut?: BackupCut } = {},
+  ) {
+    this.usesLatestOffsets = usesLatestOffsets
+    this.cut = cut
     this.#store = store
     this.#tail = tail
   }
@@ -95,6 +105,10 @@ export class PointInTimeBackupView {
   /** The same view with the latest group offsets, which may be ahead of the output in a stale partition. */
   withLatestOffsets(): PointInTimeBackupView {
     return new PointInTimeBackupView(this.#store, this.#tail, { usesLatestOffsets: true })
+  }
+
+  withCut(cut: BackupCut): PointInTimeBackupView {
+    return new PointInTimeBackupView(this.#store, this.#tail, { usesLatestOffsets: this.usesLatestOffsets, cut })
   }
 
   /** The id of the opened base. */
@@ -135,10 +149,16 @@ export class PointInTimeBackupView {
     return this.#tail.head.index.coverage?.latestOffsets
   }
 
+  /** When the offsets that a restore takes without a cut were read, or -1 if unknown. */
+  get offsetsReadMs(): number {
+    const { coverage } = this.#tail.head.index
+    return (this.holdsOffsetsBack ? coverage?.safeOffsetsMs : coverage?.latestOffsets.readMs) ?? -1
+  }
+
   /** True if `committedOffsets` gives older offsets than the latest, because partitions are stale. */
   get holdsOffsetsBack(): boolean {
     const { offsets, latestOffsets } = this.#tail.head.index
-    return !this.#usesLatestOffsets && offsets !== null && latestOffsets !== null
+    return !this.usesLatestOffsets && offsets !== null && latestOffsets !== null
   }
 
   /** The brokers' topic defaults, or undefined if they were not recorded. */
@@ -158,9 +178,9 @@ export class PointInTimeBackupView {
   async metadata(sealer?: SecretSealer): Promise<MetadataState> {
     const { metadata, secrets } = this.#tail.head.index
     if (metadata === null) throw corruptBackupError(this.#tail.folder)
-    const parts = [await this.#part(metadata)]
+    const parts = [await this.readPart(metadata)]
     if (sealer !== undefined && secrets !== null) {
-      parts.push(sealer.open(await this.#part(secrets), secretsEncryptionContext(this.clusterId)))
+      parts.push(sealer.open(await this.readPart(secrets), secretsEncryptionContext(this.clusterId)))
     }
     return metadataFromSnapshotParts(parts)
   }
@@ -207,15 +227,19 @@ export class PointInTimeBackupView {
     }
     const newestFirst = [...versions.values()].toReversed().slice(0, METADATA_SEARCHED_MAX)
     for (const { place, lastMs } of newestFirst) {
-      yield { state: metadataFromSnapshotParts([await this.#part(place)]), lastMs }
+      yield { state: metadataFromSnapshotParts([await this.readPart(place)]), lastMs }
     }
   }
 
   /** The offsets that a restore takes. */
   async *committedOffsets(): AsyncGenerator<GroupOffsetsToRestore> {
     const { latestOffsets } = this.#tail.head.index
-    if (latestOffsets === null) return yield* await this.safeOffsets()
-    const safe = this.#usesLatestOffsets ? [] : await this.safeOffsets()
+    const { cut } = this
+    const ofCut = cut && applyOffsetChanges(await this.#offsetsAt(cut.offsets), cut.changes)
+    // A later offset may be that of a transaction beyond the cut, so a group that has none in the cut gets none.
+    if (ofCut !== undefined && (cut!.hasLaterTransactions || this.usesLatestOffsets)) return yield* ofCut
+    if (latestOffsets === null) return yield* ofCut ?? (await this.safeOffsets())
+    const safe = this.usesLatestOffsets ? [] : (ofCut ?? (await this.safeOffsets()))
     yield* holdBackOffsets(await this.#offsetsAt(latestOffsets), safe)
   }
 
@@ -227,7 +251,7 @@ export class PointInTimeBackupView {
   }
 
   async #offsetsAt(place: ChunkByteRange): Promise<Iterable<OffsetsOfGroup>> {
-    return decodeBackupOffsets(await this.#part(place), this.#nameOf(place.chunk))
+    return decodeBackupOffsets(await this.readPart(place), this.#nameOf(place.chunk))
   }
 
   /** Yields all chunks in write order. */
@@ -257,14 +281,17 @@ export class PointInTimeBackupView {
       }
       previousMs = index.writtenMs
     }
-    return new Map(Array.from(found, ([key, gathered]) => [key, gathered.result(withTrimmed)]))
+    return new Map(
+      Array.from(found, ([key, gathered]) => [key, gathered.result(withTrimmed, this.cut?.since.get(key))]),
+    )
   }
 
   #nameOf(word: string): string {
     return `${this.chunkFolder}${word}`
   }
 
-  #part({ chunk, ...place }: ChunkByteRange): Promise<Uint8Array> {
+  /** Throws ObjectStoreError. */
+  readPart({ chunk, ...place }: ChunkByteRange): Promise<Uint8Array> {
     return readRangeWithCrc(this.#store, { object: this.#nameOf(chunk), ...place })
   }
 }
@@ -301,13 +328,15 @@ class PieceCollector {
     this.#logStart = logStart
   }
 
-  result(withTrimmed: boolean): PartitionRecordRanges {
+  result(withTrimmed: boolean, sinceCut: PartitionSinceCut | undefined): PartitionRecordRanges {
+    const logStart =
+      sinceCut === undefined || sinceCut.hasLoss ? this.#logStart : Math.min(this.#logStart, sinceCut.logStart)
     return {
       topicId: this.#topicId,
       partition: this.#partition,
-      logStart: this.#logStart,
+      logStart,
       next: this.#next,
-      pieces: this.#pieces.filter(({ to }) => withTrimmed || to > this.#logStart),
+      pieces: this.#pieces.filter(({ to }) => withTrimmed || to > logStart),
       beforeLosses: this.#beforeLosses,
     }
   }

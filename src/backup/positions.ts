@@ -2,7 +2,7 @@
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ChainTail } from './chain.ts'
-import type { ChunkIndex, BackupIndexPage } from './chunk-index.ts'
+import type { ChunkIndex, ChunkRecordRange, BackupIndexPage } from './chunk-index.ts'
 
 export interface BackupPosition {
   /** The first offset that is not in the backup. */
@@ -10,6 +10,8 @@ export interface BackupPosition {
   /** The leader epoch of the last batch before `next`, or -1 if there is none or it is unknown. */
   readonly lastEpoch: number
   readonly logStart: number
+  /** The CRC of the last batch before `next`, or 0 if there is none, it is unknown, or compaction has changed the batch. */
+  readonly lastCrc: number
 }
 
 export class BackupPositions {
@@ -34,10 +36,12 @@ export class BackupPositions {
 
   add({ topics }: Pick<ChunkIndex, 'topics'>): void {
     for (const { topicId, pieces } of topics) {
-      for (const { partition, to, lastEpoch, logStart } of pieces) {
-        this.#set(topicId, partition, { next: to, lastEpoch, logStart })
-      }
+      for (const piece of pieces) this.addPiece(topicId, piece)
     }
+  }
+
+  addPiece(topicId: string, { partition, to, lastEpoch, logStart, lastCrc }: ChunkRecordRange): void {
+    this.#set(topicId, partition, { next: to, lastEpoch, logStart, lastCrc })
   }
 
   list(): BackupIndexPage['positions'] {

@@ -102,7 +102,7 @@ class ChunkCheck {
         const place = fetchPositionKey({ topicId, partition })
         if (from !== known || logStart >= from) this.transactions.forget(place)
         if (batches !== undefined && isWhole) this.transactions.add(place, batches)
-        this.#positions.add({ topics: [{ topicId, pieces: [piece] }] })
+        this.#positions.addPiece(topicId, piece)
       }
     }
   }

@@ -11,12 +11,13 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { completeBatchSizeAt, isControlAt, nextOffsetAt } from '../records/batch-header.ts'
 import { BadBatchError, recordsOf } from '../records/read.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
+import { CutAborter } from './cut-aborter.ts'
 import { readBackedUpGroupOffsets } from './group-offsets.ts'
 
 export interface RestoreCheckOptions {
   readonly cluster: Cluster
   readonly store: Pick<ObjectStore, 'get'>
-  readonly backup: Pick<PointInTimeBackupView, 'pieces' | 'committedOffsets'>
+  readonly backup: Pick<PointInTimeBackupView, 'pieces' | 'committedOffsets' | 'cut'>
   /** Called often, so that the caller can interrupt the check. */
   readonly throwIfEnded: () => void
 }
@@ -90,11 +91,15 @@ export async function checkRestored(
 
 /** Reads each object once, because a backup has a piece of every busy partition every few seconds. */
 async function digestBackup(
-  { store, throwIfEnded }: RestoreCheckOptions,
+  { store, backup: { cut }, throwIfEnded }: RestoreCheckOptions,
   partitions: readonly PartitionRecordRanges[],
 ): Promise<LogDigest[]> {
   const digests = partitions.map((ranges) => new LogDigest(ranges))
-  const pieces = digests.flatMap((digest) => digest.ranges.pieces.map((piece) => ({ ...piece, digest })))
+  const pieces = digests.flatMap((digest) => {
+    const aborter = cut && new CutAborter(cut.cut)
+    // After a gap, the first batch may begin before its piece, and is restored whole.
+    return digest.ranges.pieces.map((piece, i, all) => ({ ...piece, from: all[i - 1]?.to ?? 0, digest, aborter }))
+  })
   const byObject = Map.groupBy(pieces, ({ object }) => object)
   for (const object of [...byObject.keys()].sort()) {
     throwIfEnded()
@@ -102,8 +107,10 @@ async function digestBackup(
     const start = some.reduce((min, { at }) => Math.min(min, at), Infinity)
     const end = some.reduce((max, { at, bytes }) => Math.max(max, at + bytes), 0)
     const content = await readRange(store, object, { from: start, to: end })
-    for (const { digest, at, bytes, from, to } of some)
-      digest.add(content.subarray(at - start, at - start + bytes), from, to)
+    for (const { digest, aborter, at, bytes, from, to } of some) {
+      const batches = content.subarray(at - start, at - start + bytes)
+      digest.add(aborter?.rewrite(batches, to) ?? batches, from, to)
+    }
   }
   return digests
 }

@@ -23,6 +23,10 @@ export interface TopicToRestore {
   readonly configs: Readonly<Record<string, string>>
 }
 
+/** `cut` aborts the transactions beyond the backup's cut. `latest` keeps every commit marker that the backup has. */
+export const TRANSACTION_MODES = ['cut', 'latest'] as const
+export type TransactionMode = (typeof TRANSACTION_MODES)[number]
+
 /** What the operator asked for. */
 export interface RestoreTopicSelection {
   /** The topics to restore, by their names in the backup. Undefined restores all, plus users, ACLs, quotas and configs. */
@@ -30,6 +34,8 @@ export interface RestoreTopicSelection {
   /** New names, by name in the backup. */
   readonly renames?: ReadonlyMap<string, string> | undefined
   readonly replicationFactor?: number | undefined
+  /** See `chooseCut` for the default. */
+  readonly transactions?: TransactionMode | undefined
   /** Also restores the users, ACLs and quotas that the target has had and no longer has. */
   readonly restoresRemoved?: boolean | undefined
   /** Set on every restored topic, in place of the backup's values. */

@@ -22,16 +22,18 @@ export interface TopicRestore {
   readonly partitions: readonly PartitionRestore[]
 }
 
-/** A transaction that has records but no marker in this partition of the backup. */
+/** A producer whose records in this partition are aborted from `firstOffset` on: they lie beyond the cut, or have no marker. */
 export interface TransactionAbortedByRestore {
   readonly topic: string
   readonly partition: number
   /** The producer id in the cluster that was backed up. */
   readonly producerId: number
   readonly firstOffset: number
+  /** How many of its transactions the backup has as committed. Absent if it only has an open one. */
+  readonly commits?: number
 }
 
-/** Idempotent. Returns the transactions that the release aborts. Throws TopicNotRestored, KafkaError, RequestError. */
+/** Idempotent. Returns the aborted transactions. Throws TopicNotRestored, KafkaError, RequestError. */
 export async function finishTopicRestore(
   cluster: Cluster,
   { name, formerId, partitions }: TopicRestore,
@@ -63,7 +65,11 @@ export async function finishTopicRestore(
   await positions.restore(name, partitions)
   const open = await openTransactionsIn(cluster, partitions)
   await markRestored(cluster, name)
-  return open
+  const beyondCut = partitions.flatMap(({ topic, partition, abortedCommits }) =>
+    Array.from(abortedCommits, ([producerId, commits]) => ({ topic, partition, producerId, ...commits })),
+  )
+  const others = open.filter(({ partition, producerId }) => !partitions[partition]!.abortedCommits.has(producerId))
+  return [...beyondCut, ...others].toSorted((a, b) => a.partition - b.partition || a.firstOffset - b.firstOffset)
 }
 
 async function openTransactionsIn(
@@ -74,11 +80,7 @@ async function openTransactionsIn(
     .filter(({ isTransactional }) => isTransactional)
     .map(({ topic, partition }) => ({ topic, partition }))
   if (asked.length === 0) return []
-  return (await findProducers(cluster, asked))
-    .flatMap(({ topic, partition, producerId, openSince: firstOffset }) =>
-      firstOffset === null
-        ? []
-        : [{ topic, partition, producerId: producerId % RESTORED_PRODUCER_ID_MIN, firstOffset }],
-    )
-    .toSorted((a, b) => a.partition - b.partition || a.firstOffset - b.firstOffset)
+  return (await findProducers(cluster, asked)).flatMap(({ topic, partition, producerId, openSince: firstOffset }) =>
+    firstOffset === null ? [] : [{ topic, partition, producerId: producerId % RESTORED_PRODUCER_ID_MIN, firstOffset }],
+  )
 }

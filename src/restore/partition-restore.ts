@@ -4,9 +4,11 @@ import { assert } from '../base/assert.ts'
 import type { PartitionRecordRanges, StoredRecordRange } from '../backup/open-backup.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '../records/copied-batches.ts'
+import type { Cut } from '../records/cut.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
+import { type AbortedCommits, CutAborter } from './cut-aborter.ts'
 
 type Contents = Omit<PartitionRecordRanges, 'beforeLosses'>
 
@@ -21,10 +23,17 @@ export class PartitionRestore {
   #isAbandoned = false
   #isTransactional: boolean
   readonly #level: number
+  readonly #aborter: CutAborter | undefined
   #needsWideTimestamps = false
 
-  /** `level`: the feature level of the cluster. */
-  constructor(of: { readonly topic: string; readonly partition: number }, pieces: Contents | undefined, level: number) {
+  /** `level`: the feature level of the cluster. The transactions beyond `cut` are aborted. */
+  constructor(
+    of: { readonly topic: string; readonly partition: number },
+    pieces: Contents | undefined,
+    level: number,
+    cut?: Cut,
+  ) {
+    this.#aborter = cut && new CutAborter(cut)
     this.#level = level
     this.topic = of.topic
     this.partition = of.partition
@@ -35,6 +44,11 @@ export class PartitionRestore {
   /** True if the backup's index marks the partition as transactional, or a transactional batch was read. */
   get isTransactional(): boolean {
     return this.#isTransactional
+  }
+
+  /** The commits that this run has turned into aborts, by producer id. */
+  get abortedCommits(): ReadonlyMap<number, AbortedCommits> {
+    return this.#aborter?.aborted ?? new Map()
   }
 
   /** True once a record was read whose timestamp the cluster's feature level does not allow. */
@@ -68,7 +82,7 @@ export class PartitionRestore {
   take(piece: StoredRecordRange, bytes: Uint8Array): void {
     this.#isTransactional ||= hasTransactionalBatch(bytes)
     this.#needsWideTimestamps ||= this.#level < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(bytes)
-    this.#read.push({ piece, bytes, at: 0 })
+    this.#read.push({ piece, bytes: this.#aborter?.rewrite(bytes, piece.to) ?? bytes, at: 0 })
   }
 
   /** Signals that all of the partition's records have been read from the backup. */

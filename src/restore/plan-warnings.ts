@@ -56,6 +56,14 @@ export async function restorePlanWarnings(facts: {
   return warnings
 }
 
+const NAMES_SHOWN = 10
+
+/** Lists the first few names for a warning. */
+export function namesOf(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN
+  return `${names.slice(0, NAMES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
 const matches = (acl: AclBinding, resourceName: string): boolean =>
   acl.resourceType === AclResource.topic &&
   aclFilterMatchesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)

@@ -2,11 +2,7 @@
 // transactional batches and expose aborted records.
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
-import { callController } from '../client/admin/topics.ts'
-import { throwIfError } from '../client/client-error.ts'
-import type { Cluster } from '../client/cluster.ts'
-import { apiVersions } from '../protocol/messages/api-versions.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { AclBinding } from '../security/acl-binding.ts'
 import { isSubnetAcl } from '../security/subnet-acls.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
@@ -16,19 +12,6 @@ export interface FeatureLevelRequirement {
   readonly level: number
   /** What needs the level, as a plural noun phrase for error messages. */
   readonly what: string
-}
-
-/** Throws KafkaError, RequestError. */
-export function fetchClusterFeatureLevel(cluster: Cluster): Promise<number> {
-  return callController(cluster, true, async (connection) => {
-    const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
-      clientSoftwareName: 'chronik',
-      clientSoftwareVersion: 'restore',
-    }))
-    throwIfError(errorCode, 'feature level of the cluster')
-    const feature = finalizedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
-    return feature?.maxVersionLevel ?? FeatureLevel.FIRST
-  })
 }
 
 export const transactionsLevelRequirement = (topic: string): FeatureLevelRequirement => ({

@@ -75,13 +75,13 @@ export class TopicSetRestorer {
   async run(
     topics: readonly TopicToRestore[],
     begun: ReadonlySet<TopicToRestore>,
-    backup: Pick<PointInTimeBackupView, 'pieces'>,
+    backup: Pick<PointInTimeBackupView, 'pieces' | 'cut'>,
   ): Promise<void> {
     const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
         const place = fetchPositionKey({ topicId: formerId, partition })
-        return new PartitionRestore({ topic: name, partition }, pieces.get(place), this.#options.level)
+        return new PartitionRestore({ topic: name, partition }, pieces.get(place), this.#options.level, backup.cut?.cut)
       })
       this.#topics.set(name, { name, formerId, partitions, left: count })
     }

@@ -5,7 +5,8 @@ import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '../backup/stale-items.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
-import type { Cluster } from '../client/cluster.ts'
+import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
+import type { Cluster, ClusterInfo } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
@@ -19,17 +20,13 @@ import {
   withConfigs,
   withoutOptionalFeatures,
 } from './chosen-topics.ts'
+import { chooseCut, type CutChoice } from './cut-choice.ts'
 import { listGroupsAhead } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
-import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
+import { describeRestoreStates, createRestoreTopics, withCutId } from './target-topics.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
-import {
-  fetchClusterFeatureLevel,
-  aclLevelRequirements,
-  describeUnmetFeatureLevels,
-  restoreLevelRequirements,
-} from './required-level.ts'
+import { aclLevelRequirements, describeUnmetFeatureLevels, restoreLevelRequirements } from './required-level.ts'
 import { planResumedConfigs } from './resumed-configs.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
 import { restoredAclsOf } from './restored-acls.ts'
@@ -45,6 +42,9 @@ export class RestoreRefused extends Error {
 }
 
 export interface RestorePlan {
+  /** The view to restore: the given one, with the chosen cut. */
+  readonly backup: PointInTimeBackupView
+  readonly transactions: CutChoice
   readonly metadata: MetadataState
   /** Topics to create. They also get the config overrides that `effective` computes. */
   readonly missing: readonly TopicToRestore[]
@@ -84,26 +84,19 @@ export interface RestorePlanOptions extends RestoreTopicSelection {
 
 /** Changes nothing. Throws RestoreRefused, WrongKey, ObjectStoreError, KafkaError, RequestError. */
 export async function planRestore(options: RestorePlanOptions): Promise<RestorePlan> {
-  const { cluster, backup, sealer } = options
-  const metadata = await backup.metadata(sealer)
+  const { cluster, sealer } = options
+  const metadata = await options.backup.metadata(sealer)
   const { requestTimeoutMs: timeoutMs } = cluster
   const there = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const denied = await authorizationProblems(cluster)
   if (denied.length > 0) throw new RestoreRefused(denied)
-  // Count the nodes in replica lists too, because the Metadata response lists only the nodes that are up.
-  const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas))
-  const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
-  const existing = new Set(there.topics.map(({ name }) => name))
-  const sample = chooseTopics(metadata, options, brokers).chosen.find(({ name }) => !existing.has(name))
-  const nodes = sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
-  const { chosen, problems } = chooseTopics(metadata, options, nodes)
-  if (problems.length > 0) throw new RestoreRefused(problems)
-  const { begun, complete, skipped, conflicts } = await classify(
-    cluster,
-    chosen.filter(({ name }) => existing.has(name)),
+  const { nodes, wanted, begun, complete, skipped, conflicts, transactions } = await planTopics(
+    options,
+    metadata,
+    there,
   )
+  const backup = transactions.cut === undefined ? options.backup : options.backup.withCut(transactions.cut)
   const effective = await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
-  const wanted = chosen.filter(({ name }) => !existing.has(name))
   const { missing, refusals, leftOut } = await validate(cluster, wanted, effective)
   const resumed = await planResumedConfigs(cluster, options, { begun, complete })
   leftOut.push(...resumed.leftOut)
@@ -134,6 +127,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...describeUnmetFeatureLevels(requirements, level),
     ...(access.refusal === undefined ? [] : [access.refusal]),
     ...conflicts,
+    ...transactions.refusals,
     ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)),
     ...refusals,
     ...resumed.refusals,
@@ -160,6 +154,8 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     groupsAhead: await listGroupsAhead(backup, [...begun, ...missing]),
   }
   return {
+    backup,
+    transactions,
     metadata,
     ...topics,
     ...staleness,
@@ -171,6 +167,35 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     bytes,
     warnings,
     leftOut,
+  }
+}
+
+/** Chooses the topics, and the one cut that serves them all. `wanted` are those that do not exist yet. */
+async function planTopics(options: RestorePlanOptions, metadata: MetadataState, there: ClusterInfo) {
+  const { cluster, backup, transactions: mode } = options
+  // Count the nodes in replica lists too, because the Metadata response lists only the nodes that are up.
+  const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas))
+  const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
+  const existing = new Set(there.topics.map(({ name }) => name))
+  const sample = chooseTopics(metadata, options, brokers).chosen.find(({ name }) => !existing.has(name))
+  const nodes = sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
+  const { chosen, problems } = chooseTopics(metadata, options, nodes)
+  if (problems.length > 0) throw new RestoreRefused(problems)
+  const { earlierCuts, ...found } = await classify(
+    cluster,
+    chosen.filter(({ name }) => existing.has(name)),
+  )
+  const absent = chosen.filter(({ name }) => !existing.has(name))
+  // A run that restores no records needs no decision.
+  const concerned = absent.length + found.begun.length === 0 ? [] : [...absent, ...found.begun, ...found.complete]
+  const topicIds = new Set(concerned.map(({ formerId }) => formerId))
+  const transactions = await chooseCut(backup, metadata, { mode, topicIds, earlierCuts })
+  const { cut } = transactions
+  return {
+    nodes,
+    ...found,
+    transactions,
+    wanted: absent.map((one) => (cut === undefined ? one : withCutId(one, cut.id))),
   }
 }
 
@@ -200,7 +225,8 @@ async function classify(cluster: Cluster, topics: readonly TopicToRestore[]) {
       )
     } else skipped.push(topic)
   }
-  return { begun, complete, skipped, conflicts }
+  const earlierCuts = [...begun, ...complete].map(({ name }) => made.get(name)!.cutId)
+  return { begun, complete, skipped, conflicts, earlierCuts }
 }
 
 /** Asks the cluster whether it would create the topics, and retries rejected ones without tiered storage or Iceberg. */

@@ -115,16 +115,16 @@ export class RestoreRun {
   }
 
   /** For a dry run: the topics that `run` would fail, as far as that is known without reading all records. Throws as `plan` does. */
-  async expectedFailures({ begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
-    const { store, backup } = this.#options
+  async expectedFailures({ backup, begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
+    const { store } = this.#options
     const lacking = await findTopicsWithMissingObjects(store, backup, [...begun, ...missing])
-    return [...lacking, ...(await this.#findUnresumable(withoutFailed(begun, lacking)))]
+    return [...lacking, ...(await this.#findUnresumable(backup, withoutFailed(begun, lacking)))]
   }
 
   /** Carries out the plan. After a failure or `end`, the restore can be run again. Throws as `plan` does, and RestoreIncomplete. */
   async run(plan: RestorePlan): Promise<RestoredCluster> {
-    const { cluster, backup, topics: names } = this.#options
-    const { metadata, missing, begun, complete } = plan
+    const { cluster, topics: names } = this.#options
+    const { backup, metadata, missing, begun, complete } = plan
     this.#topics = begun.length + missing.length
     const configs = names === undefined ? await restoreConfigs(cluster, metadata, plan) : undefined
     if (this.#topics > 0) await reserveOldProducerIds(cluster, metadata)
@@ -189,16 +189,19 @@ export class RestoreRun {
     this.#round?.end(this.#reason)
   }
 
-  #findUnresumable(begun: readonly TopicToRestore[]): Promise<readonly RestoreFailure[]> {
+  #findUnresumable(
+    backup: PointInTimeBackupView,
+    begun: readonly TopicToRestore[],
+  ): Promise<readonly RestoreFailure[]> {
     const throwIfEnded = (): void => {
       if (this.#reason !== undefined) throw this.#reason
     }
-    return findUnresumableTopics({ ...this.#options, persist: this.#retrier.persist, throwIfEnded }, begun)
+    return findUnresumableTopics({ ...this.#options, backup, persist: this.#retrier.persist, throwIfEnded }, begun)
   }
 
   /** Prepares the topics that an earlier run began, and returns those that can be continued. */
-  async #resume({ begun, configChanges }: RestorePlan): Promise<readonly TopicToRestore[]> {
-    for (const failure of await this.#findUnresumable(begun)) this.#failures.push(failure)
+  async #resume({ backup, begun, configChanges }: RestorePlan): Promise<readonly TopicToRestore[]> {
+    for (const failure of await this.#findUnresumable(backup, begun)) this.#failures.push(failure)
     const changed = withoutFailed(begun, this.#failures).filter(({ name }) => configChanges.has(name))
     await forEachPipelined(changed, ({ name }) =>
       alterConfig(this.#options.cluster, { type: 'topic', name }, configChanges.get(name)!).catch((error: unknown) => {
@@ -211,10 +214,10 @@ export class RestoreRun {
 
   async #fill(
     topics: readonly TopicToRestore[],
-    { begun, level }: RestorePlan,
+    { backup, begun, level }: RestorePlan,
     positions: GroupOffsetsRestorer,
   ): Promise<void> {
-    const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
+    const { cluster, store, memoryBytes = MEMORY_BYTES } = this.#options
     const round = new TopicSetRestorer({
       cluster,
       store,

@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
-import { type TopicToRestore, RESTORED_FROM_CONFIG_NAME, RESTORING_CONFIG_NAME } from './chosen-topics.ts'
+import { type TopicToRestore, RESTORED_FROM_CONFIG_NAME, RESTORING_CONFIG_NAME, withConfigs } from './chosen-topics.ts'
 
 const AT_ONCE = 100
 /** Bounds one CreateTopics request, because the controller applies a single timeout to all of it. */
@@ -20,8 +20,16 @@ const DELETE = 1
 export interface TopicRestoreState {
   /** The topic's id in the backup, or '' if the topic was not created by a restore. */
   readonly formerId: string
+  /** The id of the cut at which the topic is restored, or '' for none. */
+  readonly cutId: string
   readonly isRestoring: boolean
 }
+
+const CUT_SEPARATOR = ' cut='
+
+/** Records the cut in the topic's configs, so that a resumed restore uses the same one. */
+export const withCutId = (topic: TopicToRestore, cutId: string): TopicToRestore =>
+  withConfigs(topic, { [RESTORED_FROM_CONFIG_NAME]: `${topic.formerId}${CUT_SEPARATOR}${cutId}` })
 
 /** Returns the restore state of the topics that exist, by name. Throws KafkaError or RequestError, like every function in this file. */
 export async function describeRestoreStates(
@@ -47,7 +55,8 @@ export async function describeRestoreStates(
     for (const { resourceName, configs } of results) {
       const valueOf = (key: string): string => configs.find(({ name }) => name === key)?.value ?? ''
       const isRestoring = valueOf(RESTORING_CONFIG_NAME) === 'true'
-      made.set(resourceName, { formerId: valueOf(RESTORED_FROM_CONFIG_NAME), isRestoring })
+      const [formerId = '', cutId = ''] = valueOf(RESTORED_FROM_CONFIG_NAME).split(CUT_SEPARATOR)
+      made.set(resourceName, { formerId, cutId, isRestoring })
     }
   }
   return made

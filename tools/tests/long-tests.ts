@@ -18,6 +18,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/query/typing/queries.test.ts',
   'src/server/initial-sync-watch.test.ts',
   'test/integration/backup/backup.test.ts',
+  'test/integration/backup/restore-cut.test.ts',
   'test/integration/backup/restore-failures.test.ts',
   'test/integration/backup/restore-ledger.test.ts',
   'test/integration/backup/restore-transactions.test.ts',

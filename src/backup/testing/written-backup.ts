@@ -6,7 +6,7 @@ import type { Env } from '../../env/env.ts'
 import { encodeMetadataSnapshot } from '../../controller/metadata/metadata-snapshot.ts'
 import { EMPTY_METADATA } from '../../controller/metadata/metadata-state.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
-import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
+import { crcAt, setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { openChainTail } from '../chain.ts'
 import { ChunkChainWriter, type ChunkChainWriterOptions } from '../chain-writer.ts'
@@ -51,6 +51,7 @@ export function testRecordRange(
     missed,
     logStart,
     lastEpoch: 3,
+    lastCrc: to === from ? 0 : crcAt(batches, 0),
     batches,
     maxTimestampMs: to === from ? -1 : 1000 + to - 1,
   }

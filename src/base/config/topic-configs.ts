@@ -275,7 +275,7 @@ export const topicConfigs = {
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:
-      'The id of the original topic in the backup, which `chronik restore` sets on a topic that it restores. A resumed ' +
+      'The ids of the original topic and of the cut in the backup, which `chronik restore` sets on a topic that it restores. A resumed ' +
       'restore finds its topics by their `chronik.restored.from`, and removes that config when all topics are restored.',
   }),
   'chronik.restoring': booleanConfig({

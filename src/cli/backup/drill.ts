@@ -8,18 +8,21 @@ import { Cluster } from '../../client/cluster.ts'
 import { isTopicIncludedInBackup } from '../../controller/internal-topics.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { checkRestored } from '../../restore/check-restored.ts'
+import type { TransactionMode } from '../../restore/chosen-topics.ts'
 import { readBackedUpGroupOffsets } from '../../restore/group-offsets.ts'
 import { type RestorePlan, RestoreRefused } from '../../restore/restore-plan.ts'
 import { RestoreEnded, RestoreIncomplete, RestoreRun } from '../../restore/restore-run.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { bytesText } from '../terminal/amounts.ts'
 import type { BackupCliContext } from './backup-options.ts'
+import { type CutSummary, summarizeCut } from './cut-report.ts'
 
 export interface DrillOptions {
   readonly store: Pick<ObjectStore, 'get' | 'list'>
   readonly backup: PointInTimeBackupView
   /** Undefined restores all. */
   readonly topics: readonly string[] | undefined
+  readonly transactions?: TransactionMode | undefined
 }
 
 export interface DrillResult {
@@ -29,7 +32,10 @@ export interface DrillResult {
   readonly records: number
   readonly bytes: number
   readonly groups: number
+  /** Counted once in each of their partitions. */
   readonly abortedTransactions: number
+  readonly cut: CutSummary | null
+  readonly warnings: readonly string[]
   readonly restoreMs: number
   /** The stale parts of the backup that concern the chosen topics. */
   readonly stale: readonly StaleItem[]
@@ -75,7 +81,7 @@ export async function runDrill(world: BackupCliContext, options: DrillOptions): 
 
 async function restoreAndCheck(
   { storeEnv: env }: BackupCliContext,
-  { store, backup, topics: chosen }: DrillOptions,
+  { store, backup, topics: chosen, transactions }: DrillOptions,
   { cluster, dataDir, signal }: { readonly cluster: Cluster; readonly dataDir: string; readonly signal: AbortSignal },
 ): Promise<DrillResult> {
   const throwIfEnded = (): void => {
@@ -93,6 +99,7 @@ async function restoreAndCheck(
     backup,
     sealer: undefined,
     topics,
+    transactions,
     topicConfigs: TOPIC_CONFIGS,
   })
   signal.addEventListener('abort', () => restore.end())
@@ -119,7 +126,7 @@ async function restoreAndCheck(
   const restoreMs = Math.round(env.clock.monotonicMs() - startedMs)
   const failed = new Set(failures.map(({ what }) => what))
   const complete = plan.missing.filter(({ name }) => !failed.has(`topic ${name}`))
-  const { records, problems } = await checkRestored({ cluster, store, backup, throwIfEnded }, complete)
+  const { records, problems } = await checkRestored({ cluster, store, backup: plan.backup, throwIfEnded }, complete)
   const { partitions, bytes, groups, aborted } = restored
   return {
     topics: restored.topics,
@@ -127,14 +134,16 @@ async function restoreAndCheck(
     records,
     bytes,
     groups,
-    abortedTransactions: aborted.length,
+    abortedTransactions: aborted.reduce((sum, { commits = 1 }) => sum + commits, 0),
+    cut: summarizeCut(plan.transactions.cut),
+    warnings: plan.transactions.warnings,
     restoreMs,
-    stale: chosen === undefined ? plan.stale : await staleAmong(backup, plan),
+    stale: chosen === undefined ? plan.stale : await staleAmong(plan),
     problems: [...failures.map(({ what, error }) => `${what}: ${error.message}`), ...problems],
   }
 }
 
-async function staleAmong(backup: PointInTimeBackupView, { stale, missing }: RestorePlan): Promise<StaleItem[]> {
+async function staleAmong({ backup, stale, missing }: RestorePlan): Promise<StaleItem[]> {
   const names = { topic: new Set(missing.map(({ name }) => name)), group: new Set<string>() }
   for await (const { group } of readBackedUpGroupOffsets(backup, missing)) names.group.add(group)
   return stale.filter((item) => !('name' in item) || names[item.kind].has(item.name))

@@ -4,27 +4,26 @@ import { ICEBERG_MODE_CONFIG } from '../../base/config/iceberg-configs.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { TopicToRestore } from '../../restore/chosen-topics.ts'
 import type { TransactionAbortedByRestore } from '../../restore/finish-topic.ts'
-import type { RestorePlanWarning } from '../../restore/plan-warnings.ts'
+import { namesOf, type RestorePlanWarning } from '../../restore/plan-warnings.ts'
+import type { RestoreFailure } from '../../restore/restore-failures.ts'
 import { nameConflictAdvice, type RestorePlan } from '../../restore/restore-plan.ts'
 import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
+import { cutLines, summarizeCut } from './cut-report.ts'
 import { staleLines } from './staleness-report.ts'
 
-/** The maximum number of topic names listed in one warning. */
-const NAMES_SHOWN = 10
 const ABORTED_SHOWN = 1000
 const ACCESS_SHOWN = 1000
 
 export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): string {
-  const { missing, begun, complete, bytes } = plan
-  const topics = [...begun, ...missing]
-  const size = topics.reduce((sum, { formerId }) => sum + (bytes.byTopic.get(formerId) ?? 0), 0)
+  const { missing, begun, complete } = plan
   return textOf([
     ...missing.flatMap((topic) => topicLines(topic, plan)),
     ...begun.map(({ name }) => `${name}: resumes an earlier restore`),
     ...Array.from(plan.configChanges, ([name, configs]) => `${name}: sets ${configsText(configs)}`),
     ...complete.map(({ name }) => `${name}: restored by an earlier run`),
-    `${bytesText(size)} in ${plural(topics.length, 'topic')}`,
+    `${bytesText(plannedBytes(plan))} in ${plural(begun.length + missing.length, 'topic')}`,
+    ...cutLines(plan.transactions.cut),
     ...(plan.hasTransactions
       ? ['transactions that are open at the end of the backup will be aborted, and listed']
       : []),
@@ -67,6 +66,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `quotas     ${settings.quotas}`,
           `configs    ${settings.configs} cluster-wide${restored.groupConfigs === 0 ? '' : `, ${restored.groupConfigs} of groups`}`,
         ]),
+    ...cutLines(plan.transactions.cut),
     ...Array.from(changed, ([how, some]) => `replicas   ${how} for ${namesOf(some.map(nameOf))}`),
     ...(pinned.length === 0
       ? []
@@ -78,7 +78,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
     ...tableLines(plan),
     ...accessLines(plan),
     ...warningLines({ ...plan, skipped: restored.skipped }),
-    ...abortedTransactionLines(restored.aborted),
+    ...abortedTransactionLines(restored.aborted, plan),
   ])
 }
 
@@ -92,6 +92,41 @@ function tableLines({ missing, begun }: RestorePlan): string[] {
       '"chronik iceberg takeover --all" after the restore, best before producers start',
   ]
 }
+
+/** `restored` is undefined for a dry run. */
+export function restoreJson(
+  restored: RestoredCluster | undefined,
+  plan: RestorePlan,
+  { leftOut, failures }: { readonly leftOut: readonly string[]; readonly failures: readonly RestoreFailure[] },
+): string {
+  const { copy, clusterId, recordsUpToMs: upToMs } = plan.backup
+  const planned = [...plan.begun, ...plan.missing]
+  const skipped = restored?.skipped ?? plan.skipped
+  const report = {
+    ok: failures.length === 0,
+    isDryRun: restored === undefined,
+    copy,
+    clusterId,
+    upToMs,
+    cut: summarizeCut(plan.transactions.cut),
+    topics: restored?.topics ?? planned.length,
+    partitions: restored?.partitions ?? planned.reduce((sum, { partitions }) => sum + partitions, 0),
+    bytes: restored?.bytes ?? plannedBytes(plan),
+    groups: restored?.groups ?? null,
+    aborted: restored?.aborted.map((one) => ({ ...one, commits: one.commits ?? 0 })) ?? null,
+    stale: plan.stale,
+    skipped: skipped.map(nameOf),
+    leftOut: [...(restored ?? plan).leftOut, ...leftOut],
+    warnings: [...tableLines(plan), ...accessLines(plan), ...warningLines({ ...plan, skipped })].map((line) =>
+      line.replace(/^warning: /, ''),
+    ),
+    problems: failures.map(({ what, error }) => `${what}: ${error.message}`),
+  }
+  return `${JSON.stringify(report)}\n`
+}
+
+const plannedBytes = ({ begun, missing, bytes }: RestorePlan): number =>
+  [...begun, ...missing].reduce((sum, { formerId }) => sum + (bytes.byTopic.get(formerId) ?? 0), 0)
 
 /** Names what stays removed, and what is added to a cluster that is in use, because an earlier version may have restored it before. */
 function accessLines({ access, isInUse }: RestorePlan): string[] {
@@ -109,18 +144,24 @@ function accessLines({ access, isInUse }: RestorePlan): string[] {
   ]
 }
 
-export function abortedTransactionLines(aborted: readonly TransactionAbortedByRestore[]): string[] {
+export function abortedTransactionLines(
+  aborted: readonly TransactionAbortedByRestore[],
+  { transactions }: RestorePlan,
+): string[] {
   if (aborted.length === 0) return []
   const more = aborted.length - ABORTED_SHOWN
   return [
-    'warning: these transactions were open at the end of the backup and are aborted; other partitions may have them as committed:',
+    transactions.cut === undefined
+      ? 'warning: these transactions were open at the end of the backup and are aborted; other partitions may have them as committed:'
+      : 'these transactions had not committed at the cut, and are aborted in all their partitions:',
     ...aborted
       .slice(0, ABORTED_SHOWN)
       .map(
-        ({ topic, partition, producerId, firstOffset }) =>
-          `  ${topic}-${partition}: producer ${producerId}, from offset ${firstOffset}`,
+        ({ topic, partition, producerId, firstOffset, commits }) =>
+          `  ${topic}-${partition}: producer ${producerId}, from offset ${firstOffset}` +
+          (commits === undefined ? '' : `, with ${plural(commits, 'commit')} after the cut`),
       ),
-    ...(more > 0 ? [`  and ${more} more, which the nodes log`] : []),
+    ...(more > 0 ? [`  and ${more} more, which --json lists`] : []),
   ]
 }
 
@@ -132,7 +173,16 @@ const offsetsAheadText = (groups: readonly string[]): string =>
   `the offsets of ${plural(groups.length, 'group')} are newer than the stale partitions, so an application that writes to one of those ` +
   `may skip input whose output is missing: ${namesOf(groups)}`
 
-function warningLines({ warnings, skipped, stale, holdsOffsetsBack, groupsAhead }: RestorePlan): string[] {
+const NO_CUT = 'without a consistent cut, the last transactions may be committed in only some of their partitions'
+
+function warningLines({
+  transactions,
+  warnings,
+  skipped,
+  stale,
+  holdsOffsetsBack,
+  groupsAhead,
+}: RestorePlan): string[] {
   const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
@@ -140,6 +190,8 @@ function warningLines({ warnings, skipped, stale, holdsOffsetsBack, groupsAhead 
     ...skipped.map(
       (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
     ),
+    ...(transactions.mayTear ? [NO_CUT] : []),
+    ...transactions.warnings,
     ...staleLines(stale),
     ...(holdsOffsetsBack ? [OFFSETS_HELD_BACK] : []),
     ...(groupsAhead.length === 0 ? [] : [offsetsAheadText(groupsAhead)]),
@@ -188,10 +240,5 @@ const configsText = (configs: TopicToRestore['configs']): string =>
     .join(', ')
 
 const nameOf = ({ name }: TopicToRestore): string => name
-
-function namesOf(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN
-  return `${names.slice(0, NAMES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
-}
 
 const textOf = (lines: readonly string[]): string => `${lines.join('\n')}\n`

@@ -11,6 +11,7 @@ import {
 } from '../backup/backup-copy.ts'
 import { addBackupNameOption, type BackupCliContext } from '../backup/backup-options.ts'
 import { addStoreOptions, withBackupStore } from '../backup/backup-store.ts'
+import { addTransactionsOption, cutLines, parseTransactionsOption } from '../backup/cut-report.ts'
 import type { DrillResult } from '../backup/drill.ts'
 import { staleLines } from '../backup/staleness-report.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
@@ -18,6 +19,7 @@ import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
 
 interface Given extends BackupCopyOptions {
   readonly topic?: readonly string[]
+  readonly transactions?: string
   readonly maxAgeSeconds?: string
   readonly json?: boolean
 }
@@ -45,7 +47,7 @@ Example:
 
 export function backupDrillCommand(world: () => BackupCliContext): Command {
   return (
-    addBackupCopyOptions(addBackupNameOption(addStoreOptions(new Command('drill'))))
+    addTransactionsOption(addBackupCopyOptions(addBackupNameOption(addStoreOptions(new Command('drill')))))
       .description('Restores topics into a temporary local node, checks them, and reports their age.')
       .option('--topic <name>', 'restore only this topic; repeatable (default: all)', collectRepeatedOption)
       .option('--max-age-seconds <seconds>', 'fail if the backup is further behind than this')
@@ -60,13 +62,14 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
   const { name, topic: topics, maxAgeSeconds } = given
   const ageMsMax =
     maxAgeSeconds === undefined ? Infinity : parsePositiveNumber(maxAgeSeconds, '--max-age-seconds') * 1000
+  const transactions = parseTransactionsOption(given.transactions)
   // Imported lazily because it loads a whole node.
   const { runDrill } = await import('../backup/drill.ts')
   await withBackupStore(world, given, (store) =>
     withBackupCopy(world, { store, given }, async (backup) => {
       const { copy, clusterId, recordsUpToMs: upToMs } = backup
       const ageMs = Math.max(0, world.env.clock.nowMs() - upToMs)
-      const result = await runDrill(world, { store, backup, topics })
+      const result = await runDrill(world, { store, backup, topics, transactions })
       const tooOld =
         ageMs > ageMsMax
           ? [`the data is ${timeLeftText(ageMs / 1000)} old, and --max-age-seconds is ${maxAgeSeconds}`]
@@ -74,6 +77,7 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
       const problems = [...tooOld, ...result.problems, ...staleLines(result.stale)]
       const report = { ok: problems.length === 0, name, copy, clusterId, upToMs, ageMs, ...result, problems }
       await world.output.write(given.json === true ? `${JSON.stringify(report)}\n` : textOf(report))
+      for (const warning of result.warnings) world.say(`warning: ${warning}`)
       if (report.ok) return
       const more = problems.length - PROBLEMS_SHOWN
       throw new Failure(
@@ -94,7 +98,10 @@ function textOf(report: DrillReport): string {
     `restored   ${bytesText(bytes)} in ${(restoreMs / 1000).toFixed(1)} s`,
     `checked    ${plural(records, 'record')} in ${plural(partitions, 'partition')} of ${plural(topics, 'topic')}, ` +
       `and the offsets of ${plural(groups, 'group')}`,
-    ...(abortedTransactions === 0 ? [] : [`aborted    ${plural(abortedTransactions, 'open transaction')}`]),
+    ...cutLines(report.cut),
+    ...(abortedTransactions === 0
+      ? []
+      : [`aborted    ${plural(abortedTransactions, 'transaction')}, counted in each partition`]),
     '',
   ].join('\n')
 }

@@ -5,6 +5,7 @@ import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { listStaleItems } from '../../backup/stale-items.ts'
 import { type BackupVerification, verifyBackup } from '../../backup/verify.ts'
 import { Failure } from '../../base/failure.ts'
+import { chooseCut } from '../../restore/cut-choice.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import {
   DamagedCopy,
@@ -15,6 +16,7 @@ import {
 } from '../backup/backup-copy.ts'
 import { type BackupCliContext, loadBackupEncryptionKey, addBackupNameAndKeyOptions } from '../backup/backup-options.ts'
 import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
+import { cutLines, type CutSummary, summarizeCut } from '../backup/cut-report.ts'
 import { staleLines } from '../backup/staleness-report.ts'
 
 interface Given extends BackupCopyOptions {
@@ -40,12 +42,13 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
           if (here.progress !== undefined) here.progress('')
           const { copy, clusterId, upToMs, recordsUpToMs } = backup
           const stale = await listStaleItems(backup)
+          const { cut, cutWarnings } = verified.problems.length > 0 ? NOT_ASSESSED : await assessCut(backup)
           await here.output.write(
             given.json === true
-              ? `${JSON.stringify({ name: given.name, copy, clusterId, upToMs, recordsUpToMs, stale, ...verified })}\n`
-              : textOf(verified, backup),
+              ? `${JSON.stringify({ name: given.name, copy, clusterId, upToMs, recordsUpToMs, stale, cut, cutWarnings, ...verified })}\n`
+              : textOf(verified, backup, cut),
           )
-          for (const line of staleLines(stale)) here.say(`warning: ${line}`)
+          for (const line of [...staleLines(stale), ...cutWarnings]) here.say(`warning: ${line}`)
           const { length } = verified.problems
           if (verified.isWrongKey && length === 1) {
             throw new Failure(`copy ${copy} is intact, but --key-file is not the key that it was made with`)
@@ -56,15 +59,27 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
     })
 }
 
+const NOT_ASSESSED = { cut: null, cutWarnings: [] }
+
+/** Returns the cut of a restore of all topics, and what that restore would say about it. */
+async function assessCut(backup: PointInTimeBackupView) {
+  const metadata = await backup.metadata()
+  const request = { mode: undefined, topicIds: new Set(metadata.topicsById.keys()), earlierCuts: [] }
+  const { cut, warnings, refusals } = await chooseCut(backup, metadata, request)
+  return { cut: summarizeCut(cut), cutWarnings: [...new Set([...warnings, ...refusals])] }
+}
+
 function textOf(
   verified: BackupVerification,
   { recordsUpToMs, clusterId, copy, hasSecrets }: PointInTimeBackupView,
+  cut: CutSummary | null,
 ): string {
   const { topics, partitions, recordBytes, chunks, groups, missed, problems } = verified
   const lines = [
     `cluster    ${clusterId}`,
     `copy       ${copy}`,
     `up to      ${formatTimeToSecond(recordsUpToMs)}`,
+    ...cutLines(cut),
     `records    ${bytesText(recordBytes)} in ${plural(partitions, 'partition')}, ${plural(chunks, 'object')}`,
     `topics     ${topics}`,
     `groups     ${groups}`,

@@ -11,7 +11,7 @@ import {
   type RestoreTopicSelection,
 } from '../../restore/chosen-topics.ts'
 import { isCorruptBackupData, type RestoreFailure } from '../../restore/restore-failures.ts'
-import { RestoreRefused } from '../../restore/restore-plan.ts'
+import { type RestorePlan, RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -36,7 +36,8 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
-import { abortedTransactionLines, restorePlanText, restoreSummaryText } from '../backup/restore-report.ts'
+import { addTransactionsOption, parseTransactionsOption } from '../backup/cut-report.ts'
+import { abortedTransactionLines, restoreJson, restorePlanText, restoreSummaryText } from '../backup/restore-report.ts'
 
 interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly topic?: readonly string[]
@@ -45,7 +46,9 @@ interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly topicConfig?: readonly string[]
   readonly restoreRemoved?: boolean
   readonly latestOffsets?: boolean
+  readonly transactions?: string
   readonly dryRun?: boolean
+  readonly json?: boolean
 }
 
 const PROGRESS_INTERVAL_MS = 10_000
@@ -53,8 +56,8 @@ const PROGRESS_INTERVAL_MS = 10_000
 const helpEnd = `
 The cluster may have other addresses and another number of nodes than the one that was backed up. Topics keep their offsets and their
 effective retention. A topic that already exists is never changed: it is skipped with a warning. Producers can write to a topic once it is
-complete. Transactions that are open at the end of the backup are aborted and listed. If the restore is interrupted,
-run the same command again to resume it.
+complete. Every transaction is whole or absent: those that had not committed at the backup's last consistent cut are aborted and
+listed. If the restore is interrupted, run the same command again to resume it.
 
 Examples:
   chronik restore -b node1:9092 --store /mnt/backups --dry-run
@@ -62,9 +65,8 @@ Examples:
   chronik restore -b node1:9092 --store /mnt/backups --at 2026-01-31T12:00 --topic orders --rename orders=orders-restored`
 
 export function command(world: () => BackupCliContext = realBackupCliContext): Command {
-  return addBackupCopyOptions(
-    addBackupNameAndKeyOptions(addStoreOptions(addKafkaConnectionOptions(new Command('restore')))),
-  )
+  const restore = addBackupNameAndKeyOptions(addStoreOptions(addKafkaConnectionOptions(new Command('restore'))))
+  return addTransactionsOption(addBackupCopyOptions(restore))
     .description('Restores a backup into a running cluster.')
     .option('--topic <name>', 'restore only this topic and its committed offsets; repeatable', collectRepeatedOption)
     .option('--rename <old=new>', 'restore a topic under another name; repeatable', collectRepeatedOption)
@@ -79,6 +81,7 @@ export function command(world: () => BackupCliContext = realBackupCliContext): C
     )
     .option('--restore-removed', 'also bring back the users, ACLs and quotas that were removed from this cluster')
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
+    .option('--json', 'print one JSON object')
     .addHelpText('after', helpEnd)
     .action((given: Given) => run(world(), given))
 }
@@ -92,7 +95,7 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
       world.say(introOf(backup))
       return withCluster(world, given, (cluster) => {
         const options = { env: world.storeEnv, cluster, store, backup, sealer, ...choice }
-        return restoreWith(world, options, given.dryRun === true)
+        return restoreWith(world, options, given)
       })
     }),
   )
@@ -113,23 +116,27 @@ function choiceOf(given: Given): RestoreTopicSelection {
   const { restoreRemoved: restoresRemoved = false } = given
   if (restoresRemoved && topics !== undefined)
     throw usageError('--restore-removed: a restore with --topic restores no users, ACLs or quotas')
-  return { topics, renames, topicConfigs, replicationFactor, restoresRemoved }
+  const transactions = parseTransactionsOption(given.transactions)
+  return { topics, renames, topicConfigs, replicationFactor, restoresRemoved, transactions }
 }
 
-async function restoreWith(world: BackupCliContext, options: RestoreOptions, isDryRun: boolean): Promise<void> {
+async function restoreWith(world: BackupCliContext, options: RestoreOptions, given: Given): Promise<void> {
+  const { dryRun: isDryRun = false, json: isJson = false } = given
   // Imported lazily because only this command needs it.
   const { RestoreRun, RestoreEnded, RestoreIncomplete } = await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
   const restore = new RestoreRun(options)
   const off = world.onStop(() => restore.end())
   let failures: readonly RestoreFailure[] = []
+  let plan: RestorePlan | undefined
   try {
-    const plan = await restore.plan()
+    plan = await restore.plan()
     const lacksKey = sealer === undefined && backup.hasSecrets && topics === undefined
     const users = lacksKey ? ["users' credentials, because no --key-file was given: a run with it adds them"] : []
     if (isDryRun) {
-      await world.output.write(restorePlanText(plan, users))
+      if (!isJson) await world.output.write(restorePlanText(plan, users))
       failures = await restore.expectedFailures(plan)
+      if (isJson) await world.output.write(restoreJson(undefined, plan, { leftOut: users, failures }))
     } else {
       const quiet = startProgressReports(world, restore)
       const restored = await restore
@@ -140,12 +147,15 @@ async function restoreWith(world: BackupCliContext, options: RestoreOptions, isD
           return error.restored
         })
         .finally(quiet)
-      await world.output.write(restoreSummaryText(restored, plan, users))
+      await world.output.write(
+        isJson ? restoreJson(restored, plan, { leftOut: users, failures }) : restoreSummaryText(restored, plan, users),
+      )
     }
   } catch (error) {
     const cause = { cause: error }
     // Report the aborted transactions now, because a resumed restore skips the topics that this run completed.
-    for (const line of abortedTransactionLines(restore.progress.aborted)) world.say(line)
+    for (const line of plan === undefined ? [] : abortedTransactionLines(restore.progress.aborted, plan))
+      world.say(line)
     if (error instanceof RestoreRefused) {
       const lines = [...error.reasons, ...(await deletedTopicHints(backup, topics ?? []))]
       throw new Failure(`nothing was restored:\n${lines.join('\n')}`, cause)

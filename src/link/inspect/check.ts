@@ -12,7 +12,7 @@ import { findOffsets, clientPartitionKey, type TopicPartition } from '../../clie
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BadBatchError } from '../../records/read.ts'
-import { fetchClusterFeatureLevel } from '../../restore/required-level.ts'
+import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from '../link-completion.ts'

@@ -2,7 +2,7 @@
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
 import { findAclsWithFeatures } from '../../client/admin/acls.ts'
-import { fetchClusterFeatureLevel } from '../../restore/required-level.ts'
+import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import type { AclBinding } from '../../security/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
 import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '../../security/subnet-acls.ts'

@@ -94,7 +94,7 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
     for (const piece of pieces) Object.assign(piece, { isTransactional: false })
   }
   backup.pieces = () => Promise.resolve(marked)
-  await assert.rejects(restore(older, store, { topics: ['out'], backup }), {
+  await assert.rejects(restore(older, store, { topics: ['out'], backup, transactions: 'latest' }), {
     name: 'RestoreIncomplete',
     message: /^topic out: the transactional records .* need feature level 8/,
   })

@@ -73,7 +73,7 @@ test('a group that is readable again is reported until its offsets are in the ba
   let reads = 0
   const backup = world.backup({ cluster: failingWith(ErrorCode.GROUP_AUTHORIZATION_FAILED, () => ++reads === 1) })
   const running = backup.continuously()
-  await world.cluster.pass(6_000)
+  await world.cluster.pass(6_500)
   assert.deepEqual([reads, backup.problems.length], [2, 1])
   await world.cluster.pass(6_000)
   assert.deepEqual(backup.problems, [])

@@ -1,0 +1,32 @@
+// Describes the cut of a backup, for `restore`, `backup verify` and `backup drill`.
+
+import type { Command } from 'commander'
+import type { BackupCut } from '../../backup/cuts/find-cut.ts'
+import { usageError } from '../../base/failure.ts'
+import { TRANSACTION_MODES, type TransactionMode } from '../../restore/chosen-topics.ts'
+import { formatTimeToSecond } from './backup-copy.ts'
+
+export type CutSummary = Pick<BackupCut, 'id' | 'atMs' | 'ageMs' | 'isPartial'>
+
+export function addTransactionsOption(command: Command): Command {
+  return command.option(
+    '--transactions <cut|latest>',
+    '"cut" aborts the transactions after the last consistent cut, so each is whole or absent; "latest" keeps every commit marker, ' +
+      'so the last ones may be torn (default: cut, if it is recent and complete)',
+  )
+}
+
+export function parseTransactionsOption(text: string | undefined): TransactionMode | undefined {
+  const mode = TRANSACTION_MODES.find((one) => one === text)
+  if (text !== undefined && mode === undefined) throw usageError(`--transactions: "${text}" is neither cut nor latest`)
+  return mode
+}
+
+export const summarizeCut = (cut: BackupCut | undefined): CutSummary | null =>
+  cut === undefined ? null : { id: cut.id, atMs: cut.atMs, ageMs: cut.ageMs, isPartial: cut.isPartial }
+
+export function cutLines(cut: CutSummary | null | undefined): string[] {
+  if (cut === null || cut === undefined) return []
+  const age = `${(cut.ageMs / 1000).toFixed(1)} s before the end of the backup`
+  return [`cut        ${formatTimeToSecond(cut.atMs)}, ${age}: transactions that committed later are aborted`]
+}

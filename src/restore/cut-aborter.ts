@@ -1,0 +1,44 @@
+// Turns the commit markers of one partition that lie beyond the cut into abort markers (law R13), and records whose they were.
+
+import { getOrInsert } from '../base/get-or-insert.ts'
+import { baseOffsetAt, batchPositionsIn, isControlAt, producerIdAt } from '../records/batch-header.ts'
+import { type Cut, isCommitBeyondCutAt } from '../records/cut.ts'
+import { isTransactionalOrControlAt, turnIntoAbortMarker } from '../records/markers.ts'
+import { hasUnreservedProducerIdAt } from '../records/restored-producer-ids.ts'
+
+/** A producer's commits beyond the cut follow all its other commits, so its records are aborted from `firstOffset` on. */
+export interface AbortedCommits {
+  readonly firstOffset: number
+  commits: number
+}
+
+export class CutAborter {
+  readonly #cut: Cut
+  /** The first offset of each producer's open transaction. */
+  readonly #open = new Map<number, number>()
+  /** By the producer id in the backup. */
+  readonly aborted = new Map<number, AbortedCommits>()
+
+  constructor(cut: Cut) {
+    this.#cut = cut
+  }
+
+  /** Returns the partition's next batches as they are restored, and leaves the input unchanged. Those from `to` on are not restored. */
+  rewrite(batches: Uint8Array, to: number): Uint8Array {
+    let rewritten = batches
+    for (const at of batchPositionsIn(batches)) {
+      // An earlier restore has settled its transactions. Their stamps may lie beyond the cuts of a cluster that was rolled back.
+      if (!isTransactionalOrControlAt(batches, at) || !hasUnreservedProducerIdAt(batches, at)) continue
+      const [producerId, offset] = [producerIdAt(batches, at), baseOffsetAt(batches, at)]
+      if (offset >= to) break
+      const firstOffset = getOrInsert(this.#open, producerId, () => offset)
+      if (!isControlAt(batches, at)) continue
+      this.#open.delete(producerId)
+      if (!isCommitBeyondCutAt(batches, at, this.#cut)) continue
+      if (rewritten === batches) rewritten = new Uint8Array(batches)
+      turnIntoAbortMarker(rewritten, at)
+      getOrInsert(this.aborted, producerId, () => ({ firstOffset, commits: 0 })).commits += 1
+    }
+    return rewritten
+  }
+}

@@ -1,0 +1,138 @@
+// Decides whether a restore ends its transactions at a cut, and at which (decision 0108). Where a cut is not plainly the better
+// choice, the operator must make it.
+
+import type { ChunkByteRange } from '../backup/chunk-index.ts'
+import { type BackupCut, findCut } from '../backup/cuts/find-cut.ts'
+import { isDamagedBackupError } from '../backup/object-footer.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import type { MetadataState } from '../controller/metadata/metadata-state.ts'
+import { batchPositionsIn } from '../records/batch-header.ts'
+import { markerAt, stampAt } from '../records/markers.ts'
+import { hasUnreservedProducerIdAt } from '../records/restored-producer-ids.ts'
+import type { TransactionMode } from './chosen-topics.ts'
+import { forEachPipelined } from './pipelined.ts'
+import { namesOf } from './plan-warnings.ts'
+
+/** An older cut aborts so many acknowledged commits that the operator must ask for it. */
+const CUT_AGE_MS_MAX = 60_000
+/** Each read holds a record range in memory. */
+const READS_AT_ONCE = 8
+
+export interface CutRequest {
+  readonly mode: TransactionMode | undefined
+  /** The ids of the topics to restore, including those of earlier runs. */
+  readonly topicIds: ReadonlySet<string>
+  /** The id of the cut with which an earlier run created each topic, or '' for none. */
+  readonly earlierCuts: readonly string[]
+}
+
+export interface CutChoice {
+  readonly cut: BackupCut | undefined
+  /** True if the restored topics have transactions that may be committed in only some of their partitions, for lack of a cut. */
+  readonly mayTear: boolean
+  readonly warnings: readonly string[]
+  /** If there are any, the restore must not start. */
+  readonly refusals: readonly string[]
+}
+
+type Metadata = Pick<MetadataState, 'topicsById'>
+
+const LATEST = '--transactions latest keeps every commit marker in the backup, so the last transactions may be torn'
+const CHOICE = `choose: --transactions cut aborts every transaction after the cut; ${LATEST}`
+const MIXED =
+  'an earlier run restored topics at another cut, so transactions may be torn: to avoid that, delete them first'
+
+/** Throws ObjectStoreError. */
+export async function chooseCut(
+  backup: PointInTimeBackupView,
+  metadata: Metadata,
+  { mode, topicIds, earlierCuts }: CutRequest,
+): Promise<CutChoice> {
+  const { cut, transactionalTopics, expectsCuts } = await findCut(
+    backup,
+    earlierCuts.find((id) => id !== ''),
+  )
+  const hasTransactions = [...topicIds].some((id) => transactionalTopics.has(id))
+  const mixed = (id: string): string[] => (hasTransactions && earlierCuts.some((one) => one !== id) ? [MIXED] : [])
+  const uncut = { cut: undefined, mayTear: hasTransactions, warnings: mixed(''), refusals: [] }
+  const resumesUncut = mode === undefined && earlierCuts.length > 0 && earlierCuts.every((id) => id === '')
+  if (mode === 'latest') return uncut
+  if (cut !== undefined && isSuperseded(cut, backup)) return { ...uncut, mayTear: false, warnings: [] }
+  if (resumesUncut) return uncut
+  if (cut === undefined) {
+    if (!hasTransactions || (!expectsCuts && mode === undefined)) return uncut
+    const why = expectsCuts
+      ? 'at this time'
+      : `because the cluster or the backup predates feature level ${FeatureLevel.CUTS}`
+    return { ...uncut, refusals: [`this copy has no consistent cut of its transactions ${why}`, LATEST] }
+  }
+  const objections = [...mixed(cut.id), ...objectionsTo(cut, backup, metadata, topicIds)]
+  const refusals = mode === undefined && objections.length > 0 ? [...objections, CHOICE] : []
+  const active = new Set([...cut.since.values()].filter((one) => one.hasTransactions).map((one) => one.topicId))
+  const lastPieces = [...transactionalTopics].filter(([id]) => active.has(id) && topicIds.has(id))
+  const copied = (await findCopiedTopics(backup, lastPieces)).map((id) => metadata.topicsById.get(id)!.name).sort()
+  // The cut does not cover these, but no other choice does better.
+  const limits = [
+    ...(cut.isPartial ? ['the cut leaves out stale partitions, so a transaction that wrote to one may be torn'] : []),
+    ...(copied.length === 0
+      ? []
+      : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
+  ]
+  return { cut, mayTear: false, warnings: [...objections, ...limits], refusals }
+}
+
+/** Cuts have stopped, but so have transactions. The backup's own offsets and log start offsets are then as right, and newer. */
+function isSuperseded(cut: BackupCut, backup: PointInTimeBackupView): boolean {
+  return cut.ageMs > CUT_AGE_MS_MAX && !cut.hasLaterTransactions && backup.offsetsReadMs > cut.closedAtMs
+}
+
+function objectionsTo(
+  cut: BackupCut,
+  backup: PointInTimeBackupView,
+  metadata: Metadata,
+  topicIds: ReadonlySet<string>,
+): string[] {
+  const objections: string[] = []
+  const abortsCommits = [...cut.since.values()].some((one) => one.hasTransactions && topicIds.has(one.topicId))
+  if (abortsCommits && cut.ageMs > CUT_AGE_MS_MAX) {
+    const isHeldBack = backup.staleness.partitions.length > 0 && !backup.usesLatestOffsets
+    const hint = isHeldBack
+      ? '; if no application writes to the stale partitions, --latest-offsets may find a newer one'
+      : ''
+    objections.push(`the last consistent cut is ${Math.round(cut.ageMs / 1000)} s older than the last records${hint}`)
+  }
+  const gaps = cut.hasLaterTransactions ? cut.gaps.filter(({ topicId }) => topicIds.has(topicId)) : []
+  if (gaps.length > 0) {
+    const names = gaps.map(({ topicId, partition }) => `${metadata.topicsById.get(topicId)?.name}-${partition}`)
+    objections.push(
+      `after the cut, records of ${namesOf(names)} were deleted, compacted or lost, and the backup lacks them: ` +
+        'an application that resumes at the cut may miss them, which an earlier --at avoids',
+    )
+  }
+  return objections
+}
+
+/** Returns the topics whose last commit markers the cluster's own coordinators did not write. */
+async function findCopiedTopics(
+  backup: PointInTimeBackupView,
+  lastPieces: readonly (readonly [topicId: string, ChunkByteRange])[],
+): Promise<string[]> {
+  const copied: string[] = []
+  await forEachPipelined(
+    lastPieces,
+    async ([topicId, place]) => {
+      // The restore reports damage when it reads the topic, and goes on with the others.
+      const bytes = await backup.readPart(place).catch((error: unknown) => {
+        if (!isDamagedBackupError(error)) throw error
+        return new Uint8Array(0)
+      })
+      const last = [...batchPositionsIn(bytes)].findLast((at) => markerAt(bytes, at)?.committed === true)
+      if (last === undefined) return
+      const isOwn = stampAt(bytes, last)?.clusterId === backup.clusterId && hasUnreservedProducerIdAt(bytes, last)
+      if (!isOwn) copied.push(topicId)
+    },
+    READS_AT_ONCE,
+  )
+  return copied
+}
