@@ -133,10 +133,10 @@ export class PartitionReconciliation {
   async #compareChunk(chunk: LogChunk): Promise<void> {
     const { to, isExpired, expected, excluded } = chunk
     const { partition, rows } = this.#options
+    this.#isBlind ||= isExpired && to > this.#end
     this.hasTransactions ||= excluded.length > 0
     const passRowsWithoutRecord = async (before: number): Promise<void> => {
       for (let row; (row = await rows.takeBefore(partition, before)) !== undefined;) {
-        this.#isBlind ||= isExpired
         // Compaction removes aborted batches whole, so only a marker can be here.
         if (isExcluded(chunk, row.offset)) this.#diverge()
         this.fates.add(row, this.#hasDiverged ? 'lost' : undefined)

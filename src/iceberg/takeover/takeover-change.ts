@@ -7,10 +7,10 @@ import type { Converter, RowRange, RowChange } from '../convert/converter.ts'
 import { storedBody } from '../convert/stored-body.ts'
 import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { lineageProperties, LOST_ROWS_PROPERTY, UNPROVEN_PARTITIONS_PROPERTY } from '../table/lineage.ts'
-import { isLiveEntry, MANIFEST_DATA_CONTENT } from '../table/manifests/manifest-schemas.ts'
 import type { IcebergTable, TableChange } from '../table/table.ts'
 import { uploadDataFiles } from '../writer/table/commit-draft.ts'
 import { ledgerOf, ledgerProperties, type TableLedger } from '../writer/table-ledger.ts'
+import { type BoundedFile, boundedFilesOf } from './bounded-files.ts'
 import type { TakeoverPlan, TakeoverTopic } from './takeover-plan.ts'
 
 /** What becomes of the rows whose records the log has lost. With `keep`, they move to lost partitions (`lineage.ts`). */
@@ -24,12 +24,6 @@ export interface ChangeOptions extends TakeoverTopic {
 }
 
 type OffsetsChange = Extract<RowChange, { kind: 'offsets' }>
-
-interface AffectedFile extends DataFileRef {
-  readonly manifestUrl: string
-  /** False if another engine wrote its manifest. */
-  readonly isOwn: boolean
-}
 
 const RANGES_SHOWN = 20
 
@@ -92,7 +86,7 @@ export async function checkChangeable(plan: TakeoverPlan, options: ChangeOptions
 export async function buildTakeoverChange(plan: TakeoverPlan, options: ChangeOptions): Promise<TableChange> {
   const { table } = plan
   const change = rowChangeOf(plan, options.lostRows)
-  const [added, removed]: [DataFile[], AffectedFile[]] = [[], []]
+  const [added, removed]: [DataFile[], BoundedFile[]] = [[], []]
   let addedErrors = 0
   for (const file of (await affectedFilesOf(table, change)).filter(({ isOwn }) => isOwn)) {
     const rewritten = await rewriteFile(table, file, change, options)
@@ -147,22 +141,9 @@ function ledgerBelow(ledger: TableLedger, nextOffsetOf: (partition: number) => n
 }
 
 /** The live files whose bounds do not rule out a row of the change. */
-async function affectedFilesOf(table: IcebergTable, { removed, moved }: OffsetsChange): Promise<AffectedFile[]> {
-  const { manifestStore } = table
+async function affectedFilesOf(table: IcebergTable, { removed, moved }: OffsetsChange): Promise<BoundedFile[]> {
   const lowest = [...removed, ...moved].reduce((min, { from }) => Math.min(min, from), Infinity)
-  const fieldId = table.schema.fields.find(({ name }) => name === '_kafka_offset')?.id
-  const files: AffectedFile[] = []
-  for (const manifest of lowest === Infinity ? [] : await table.manifests()) {
-    if (manifest.content !== MANIFEST_DATA_CONTENT) continue
-    const { manifest_path: manifestUrl } = manifest
-    for (const entry of (await manifestStore.readEntries(manifest)).filter(isLiveEntry)) {
-      const upper = entry.data_file.upper_bounds?.find(({ key }) => key === fieldId)?.value
-      if (upper?.length === 8 && Buffer.from(upper).readBigInt64LE() < lowest) continue
-      const isOwn = manifestStore.ownNameOf(manifestUrl) !== undefined
-      files.push({ ...manifestStore.fileOf(entry), manifestUrl, isOwn })
-    }
-  }
-  return files
+  return lowest === Infinity ? [] : (await boundedFilesOf(table)).filter(({ offsetMax }) => offsetMax >= lowest)
 }
 
 function rewriteFile(

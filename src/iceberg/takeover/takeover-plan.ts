@@ -17,6 +17,7 @@ import { readLogChunks } from '../verify/log-chunks.ts'
 import { RowCursor } from '../verify/row-cursor.ts'
 import { readStoredRows, type VerifyOptions } from '../verify/verify-table.ts'
 import { reportedLedgerOf } from '../writer/table-ledger.ts'
+import { type BoundedFile, boundedFilesOf } from './bounded-files.ts'
 import { type FatedRows, findRecoveredRows, PartitionReconciliation, type RowFate } from './reconcile.ts'
 
 export interface TakeoverTopic {
@@ -47,10 +48,10 @@ export class TakeoverPlan {
     this.comparison = comparison
   }
 
-  /** Reads the whole table, and the log up to the table's offsets. Throws Failure, and the errors of the warehouse and the client. */
+  /** Reads the log, and the files that overlap it. Throws Failure, and the errors of the warehouse and the client. */
   static async of(table: IcebergTable, topic: TakeoverTopic, options: VerifyOptions): Promise<TakeoverPlan> {
     const { schema, context, checkpoint } = table
-    const { files } = await table.dataFiles()
+    const files = await filesToCompare(table, topic, options)
     const excuses = await excusesOf(table)
     const findings = new Findings()
     const rows = new RowCursor(readStoredRows(options, { schema, files, store: context.warehouse.store }), findings)
@@ -116,6 +117,30 @@ export class TakeoverPlan {
 }
 
 const rowsIn = (ranges: readonly FatedRows[]): number => ranges.reduce((sum, { rows }) => sum + rows, 0)
+
+/** Leaves out the files whose rows all lie below their partitions' log start offsets, because those rows stay as they are. */
+async function filesToCompare(
+  table: IcebergTable,
+  { partitionCount }: TakeoverTopic,
+  { cluster, topic }: VerifyOptions,
+): Promise<BoundedFile[]> {
+  const wanted = Array.from({ length: partitionCount }, (_, partition) => ({
+    topic,
+    partition,
+    at: 'beginning' as const,
+  }))
+  const starts = (await findOffsets(cluster, wanted)).filter(
+    ({ partition }) => (table.checkpoint.partitions.get(partition)?.nextOffset ?? 0) > 0,
+  )
+  return (await boundedFilesOf(table)).filter(
+    ({ partitionMin, partitionMax, offsetMax }) =>
+      partitionMin < 0 ||
+      partitionMax >= partitionCount ||
+      starts.some(
+        ({ partition, offset }) => partitionMin <= partition && partition <= partitionMax && offset <= offsetMax,
+      ),
+  )
+}
 
 /** The reasons for which a record that the table covers may have no row. */
 async function excusesOf(table: IcebergTable) {

@@ -9,6 +9,7 @@ import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { callController } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { isoTimeOf } from '../../objects/iso-time.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
 import type { TableVersion } from '../catalog/catalog.ts'
 import { topicIdsOf } from '../table/lineage.ts'
@@ -69,17 +70,18 @@ export async function chooseFolder(warehouse: Warehouse, target: TakeoverTarget,
     const version = await loadLatestVersion(warehouse, folder)
     if (version !== undefined) found.push({ folder, version })
   }
-  // A topic has several tables if an operator has dropped one.
-  const related = found
-    .filter(({ version }) => isRelated(version, target))
-    .toSorted((a, b) => b.version.metadata['last-updated-ms'] - a.version.metadata['last-updated-ms'])
-  const chosen = related[0] ?? (found.length === 1 ? found[0] : undefined)
-  if (chosen !== undefined) return chosen.folder
-  const listed = (found.length > 0 ? found.map(({ folder }) => folder) : folders).map(
-    (one) => `\n  ${warehouse.urlOf(one)}`,
-  )
-  if (found.length > 0)
-    throw new Failure(`several tables are named ${topic}; choose one with --from:${listed.join('')}`)
+  const related = found.filter(({ version }) => isRelated(version, target))
+  const candidates = related.length > 0 ? related : found
+  if (candidates.length === 1) return candidates[0]!.folder
+  // A topic has several tables if an operator has dropped one, and the newest need not be the one with the history.
+  if (candidates.length > 1) {
+    const lines = candidates.map(({ folder, version: { metadata } }) => {
+      const rows = metadata.snapshots?.at(-1)?.summary['total-records'] ?? 0
+      return `\n  ${warehouse.urlOf(folder)}: ${rows} rows, last written at ${isoTimeOf(metadata['last-updated-ms'])}`
+    })
+    throw new Failure(`several tables are named ${topic}; choose one with --from:${lines.join('')}`)
+  }
+  const listed = folders.map((folder) => `\n  ${warehouse.urlOf(folder)}`)
   throw new Failure(
     `${target.warehouse} has no table of the built-in catalog for ${topic}${from === undefined ? '' : ` at ${from}`}. ` +
       "The nodes need the old cluster's chronik.iceberg.warehouse, and a table in an external catalog needs --catalog" +

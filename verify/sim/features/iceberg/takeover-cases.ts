@@ -159,6 +159,18 @@ test('a table behind the restored log has a gap, and one whose reused offsets ar
   assert.ok((await third.stateOf('a')).report.warnings.some(({ kind }) => kind === 'unproven-takeover'))
 })
 
+test('a takeover does not read the files below the start of the log', async (t) => {
+  const { lake } = await production('0')
+  const [old] = (await (await lake.tableOf('a')).dataFiles()).files
+  await write(lake, '1')
+  await trim(lake, 1)
+  const next = await restore(await backUp(lake), await beside(lake))
+  const get = t.mock.method(lake.store, 'get')
+  assert.equal((await takeOver(next))!.countOf('matchedRows'), 1)
+  assert.ok(get.mock.calls.every(({ arguments: [name] }) => name !== old!.name))
+  assert.deepEqual(await next.valuesOf('a'), ['0', '1'])
+})
+
 test('the table of an unrelated topic is refused, also when it is named', async () => {
   const { lake } = await production('x')
   const other = await beside(lake)
@@ -168,6 +180,23 @@ test('the table of an unrelated topic is refused, also when it is named', async 
   await assert.rejects(takeOver(other, { from: (await lake.tableOf('a')).location }), /nothing proves/)
   await write(lake, 'z')
   assert.deepEqual(await lake.valuesOf('a'), ['x', 'z'])
+})
+
+test('an operator chooses among several tables of the topic, also to replace a new one', async () => {
+  const { lake } = await production('0', '1')
+  const { location } = await lake.tableOf('a')
+  await trim(lake, 1)
+  await lake.settle(dropIcebergTable(lake.client, await lake.stateOf('a')))
+  await write(lake, '2')
+  await lake.nodes.pass(4_000)
+  const next = await restore(await backUp(lake), await beside(lake))
+  await assert.rejects(takeOver(next), /several tables are named a.*\n.*: 2 rows.*\n.*: 2 rows/)
+  await next.settle(dropIcebergTable(next.client, await next.stateOf('a')))
+  next.startWriter()
+  await write(next, '3')
+  await takeOver(next, { from: location })
+  await next.nodes.pass(8_000)
+  assert.deepEqual(await next.valuesOf('a'), ['0', '1', '2', '3'])
 })
 
 test('a deleted topic that is restored into its own cluster gets its table back', async () => {
