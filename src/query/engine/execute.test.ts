@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DuckDBPreparedStatement } from '@duckdb/node-api'
 import { COLUMN_LIMITS } from '../columns/types.ts'
 import { searchSql } from '../search.ts'
 import { askEngine, topicOfValues } from '../testing/engine-in-process.ts'
@@ -24,6 +25,15 @@ const TOPICS = {
     2,
   ),
 }
+
+test("a stale plan's statement is not left to the garbage collector, which would deadlock with the next scan", async (t) => {
+  const destroy = t.mock.method(DuckDBPreparedStatement.prototype, 'destroySync')
+  const stream = t.mock.method(DuckDBPreparedStatement.prototype, 'stream')
+  await askEngine(TOPICS, 'SELECT s FROM events WHERE s IS NOT NULL')
+  const stale = stream.mock.calls.slice(0, -1).map((call) => call.this)
+  assert.ok(stale.length > 0)
+  assert.ok(stale.every((statement) => destroy.mock.calls.some((call) => call.this === statement)))
+})
 
 test('a query is planned again for a field or a type that the sample lacked', async () => {
   for (const [sql, rows] of [
