@@ -1,6 +1,7 @@
 // Implements ClusterAdmin from the node's metadata, its view of leaders and its replicas. Peer status and leadership changes are
 // injected (`PeerNodeStatus`, `LeaderMover`).
 
+import { isLinkStagingTopic } from '../base/link-status.ts'
 import type {
   DamagedReplicaCounts,
   AdminResult,
@@ -132,7 +133,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const config = metadata.topicConfigs(topic)
     return {
       id: topic.id,
-      internal: topic.isInternal,
+      internal: topic.isInternal || isLinkStagingTopic(topic.name),
       configs: Object.fromEntries(topic.configs),
       cleanupPolicy: config['cleanup.policy'],
       tiered: config['remote.storage.enable'],

@@ -3,7 +3,7 @@
 import { isLinked, type TopicLink } from './topic-link.ts'
 
 /** These strings are persisted and must not change. */
-export const LINK_PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema'] as const
+export const LINK_PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema', 'transaction'] as const
 export type LinkProblemKind = (typeof LINK_PROBLEM_KINDS)[number]
 
 /**
@@ -16,7 +16,7 @@ export type LinkProblemSeverity = (typeof LINK_PROBLEM_SEVERITIES)[number]
 export interface LinkProblem {
   readonly kind: LinkProblemKind
   readonly severity: LinkProblemSeverity
-  /** The name of the topic (also for a config), group, ACL, quota or subject. Null if the problem affects all items of its kind. */
+  /** The name of the topic (also for a config), partition, group, ACL, quota or subject. Null for all items of the kind. */
   readonly name: string | null
   readonly message: string
 }
@@ -64,6 +64,7 @@ export const LINK_PROBLEM_KIND_TITLES: Readonly<Record<string, string>> = {
   acl: 'ACLs',
   quota: 'quotas',
   schema: 'schemas',
+  transaction: 'transactions',
 } satisfies Record<LinkProblemKind, string>
 
 export const linkReportKey = (report: Pick<LinkReport, 'sourceClusterId' | 'selection'>): string =>

@@ -10,6 +10,11 @@ export const LINK_LEDGER_TOPIC = '__chronik_link'
 /** The compacted topic in which restores record the users, ACLs and quotas that the cluster has had (decision 0105). */
 export const RESTORE_LEDGER_TOPIC = '__chronik_restore'
 
+/** The topics in which links stage their cuts (decision 0109). They hold records of any linked topic. */
+export const LINK_STAGING_TOPIC_PREFIX = '__chronik_link_cut_'
+
+export const isLinkStagingTopic = (name: string): boolean => name.startsWith(LINK_STAGING_TOPIC_PREFIX)
+
 export const isLedgerTopic = (name: string | undefined): boolean =>
   name === LINK_LEDGER_TOPIC || name === RESTORE_LEDGER_TOPIC
 

@@ -35,8 +35,8 @@ export interface PartitionLink {
   /** The destination's log end offset at the last report. After promotion, the offset at which locally produced records begin. */
   readonly end: number
   /**
-   * The first offset that was not copied, or -1 before promotion. Any offsets from here to `end` hold abort markers written by a
-   * failover.
+   * The first offset that was not copied, or -1 before promotion. Any offsets from here to `end` hold the transaction markers
+   * that sealing wrote.
    */
   readonly copiedEnd: number
   /** The source's high watermark at the last report, or -1 if unknown. */

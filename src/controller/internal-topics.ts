@@ -1,6 +1,6 @@
 // The internal topics in which coordinators keep their state, with the feature level that introduces each and its layout.
 
-import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import { isLinkStagingTopic, RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
@@ -101,7 +101,7 @@ export function findInternalTopic(image: Pick<MetadataImage, 'topics'>, name: st
 
 /** Whether a backup copies the topic's records. The schema registry's topic is the only internal one that it copies. */
 export function isTopicIncludedInBackup({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
-  return isInternal ? name === SCHEMAS_TOPIC : name !== RESTORE_LEDGER_TOPIC
+  return isInternal ? name === SCHEMAS_TOPIC : name !== RESTORE_LEDGER_TOPIC && !isLinkStagingTopic(name)
 }
 
 export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicImage[] {

@@ -4,7 +4,7 @@ import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
 
-const LAST_RELEVANT = Math.max(FeatureLevel.LINK_REPORTS, FeatureLevel.WIDE_BATCH_HEADERS)
+const LAST_RELEVANT = FeatureLevel.CUTS
 
 export class DestinationFeatureLevel {
   readonly #destination: Cluster

@@ -9,6 +9,9 @@ import { isoTimeOf } from '../objects/iso-time.ts'
 /** Longer than the longest pause between two rounds. */
 const STALE_MS = 90_000
 
+/** The log field for a problem's name, where it is not the kind. */
+const LOG_FIELDS: Partial<Record<LinkProblemKind, string>> = { config: 'topic', transaction: 'partition' }
+
 interface Part {
   problems: readonly LinkProblem[]
   /** Why the last round ended early. */
@@ -20,7 +23,8 @@ interface Part {
 export class LinkProblems {
   readonly #clock: Clock
   readonly #log: Logger
-  readonly #skipped = new Map<LinkProblemKind, LinkProblem>()
+  /** The warnings about each command-line option. */
+  readonly #ofOptions = new Map<string, readonly LinkProblem[]>()
   readonly #parts = new Map<LinkProblemKind, Part>()
   /** Since when topic discovery has been failing. It runs most often, so it is the first to notice a lost source. */
   #outage: { readonly sinceMs: number; readonly reason: string } | undefined
@@ -41,7 +45,7 @@ export class LinkProblems {
     const known = new Set(part.problems.map((problem) => JSON.stringify(problem)))
     for (const problem of problems) {
       if (known.has(JSON.stringify(problem))) continue
-      const item = problem.name === null ? {} : { [kind === 'config' ? 'topic' : kind]: problem.name }
+      const item = problem.name === null ? {} : { [LOG_FIELDS[kind] ?? kind]: problem.name }
       this.#log.warn(`${LINK_PROBLEM_KIND_TITLES[kind]}: ${problem.message}`, item)
     }
     part.problems = problems
@@ -54,8 +58,15 @@ export class LinkProblems {
 
   /** Records that the operator excluded this kind of metadata with the command-line `option`. */
   skipped(kind: LinkProblemKind, option: string): void {
-    const problem = { kind, severity: 'warning', name: null, message: `not copied (${option})` } as const
-    this.#skipped.set(kind, problem)
+    this.warnOfOption(option, kind, [`not copied (${option})`])
+  }
+
+  /** Replaces the warnings about the command-line `option`. */
+  warnOfOption(option: string, kind: LinkProblemKind, messages: readonly string[]): void {
+    this.#ofOptions.set(
+      option,
+      messages.map((message) => ({ kind, severity: 'warning', name: null, message })),
+    )
   }
 
   failed(kind: LinkProblemKind, error: unknown): void {
@@ -75,7 +86,7 @@ export class LinkProblems {
       if (message === undefined) return part.problems
       return [{ kind, severity: 'error', name: null, message } as const, ...part.problems]
     })
-    return [...found, ...this.#skipped.values()]
+    return [...found, ...[...this.#ofOptions.values()].flat()]
   }
 
   #whyStale({ failure, copied }: Part): string | undefined {

@@ -13,6 +13,8 @@ import { OffsetCopier, groupOffsetsErrorReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
 import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
+import { CutKeeper } from './cut/cut-keeper.ts'
+import { isGapInReading } from './cut/source-cuts.ts'
 import { DestinationFeatureLevel } from './destination-level.ts'
 import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from './link-completion.ts'
 import { LinkProblems } from './link-problems.ts'
@@ -30,6 +32,9 @@ const POLL_MS = 100
 const RETRY_MS = 500
 const RELEASE_MS = 3_000
 const LOG_INTERVAL_MS = 60_000
+/** How often, per report interval, the link checks whether the copy has reached a cut. */
+const CUT_CHECKS_PER_REPORT = 50
+const TORN_BY_CHOICE = 'a failover may tear transactions (--transactions latest)'
 
 export class RunningClusterLink {
   readonly copier: RecordCopier
@@ -42,6 +47,8 @@ export class RunningClusterLink {
   readonly #confirmedOffsets = new GroupOffsetHoldback()
   readonly #options: DiscoveryOptions
   readonly #discovery: TopicDiscovery
+  /** Undefined if the link copies without cuts. */
+  readonly #cuts: CutKeeper | undefined
   readonly #quietLog: QuietLog
   readonly #waiting = new Condition()
   readonly #end = Promise.withResolvers<void>()
@@ -71,6 +78,10 @@ export class RunningClusterLink {
     this.completion = new LinkCompletionDetector(options)
     this.#reports = new LinkProblemReportWriter(options)
     this.#discovery = new TopicDiscovery(options, this)
+    const { copier, writer, level } = this
+    if (options.transactions === 'latest') this.problems.warnOfOption('--transactions', 'transaction', [TORN_BY_CHOICE])
+    else if (options.isDraining !== true)
+      this.#cuts = new CutKeeper(options, { copier, writer, level, discovery: this.#discovery })
   }
 
   get progress(): LinkProgress {
@@ -125,6 +136,7 @@ export class RunningClusterLink {
       }
       this.#repeat('copy group offsets', round, 'group')
     }
+    if (this.#cuts !== undefined) this.#keepCuts(this.#cuts)
     try {
       await this.#end.promise
     } finally {
@@ -132,6 +144,7 @@ export class RunningClusterLink {
       this.#waiting.wake()
       this.copier.close()
       this.offsets.close()
+      this.#cuts?.close()
       // Best effort: if the release fails, the lease expires a little later.
       const released = Promise.all([this.writer.report(0), isDraining || this.#storeProblems(0)]).catch(
         (error: unknown) => this.#warn('release its topics', error),
@@ -142,6 +155,29 @@ export class RunningClusterLink {
 
   stop(): void {
     this.#end.resolve()
+  }
+
+  #keepCuts(cuts: CutKeeper): void {
+    this.#repeat('take a cut', async () => {
+      const hasTopics = this.copier.topics.size > 0
+      if (hasTopics) await cuts.take()
+      this.#waiting.wake()
+      await this.#pause(hasTopics ? cuts.intervalMs : POLL_MS)
+    })
+    this.#repeat('stage a cut', async () => {
+      await this.#waiting.until(() => this.#isOver || cuts.hasPendingCuts)
+      if (this.#isOver) return
+      const isStored = await cuts.advance()
+      await this.#pause(isStored ? this.writer.intervalMs / CUT_CHECKS_PER_REPORT : RETRY_MS)
+    })
+    this.#repeat('check its cuts', async () => {
+      await this.#pause(POLL_MS)
+      if (!this.#isOver) cuts.check()
+    })
+    this.#repeat('report on its cuts', async () => {
+      await this.#pause(CHECK_INTERVAL_MS)
+      this.problems.copied('transaction', cuts.problems, this.#options.source.env.clock.monotonicMs())
+    })
   }
 
   async #discover(): Promise<void> {
@@ -177,7 +213,8 @@ export class RunningClusterLink {
 
   /**
    * Copies group offsets, after waiting for the records acknowledged before the offsets were read, which may include the consumers'
-   * output. The wait is bounded, because having no offsets would be worse after a failover.
+   * output. That wait is bounded, because having no offsets would be worse after a failover. Offsets also wait for a cut that was taken
+   * after they were read, or they could skip the input of a transaction that a failover aborts.
    */
   async #copyOffsets(): Promise<void> {
     const { source } = this.#options
@@ -187,8 +224,11 @@ export class RunningClusterLink {
     this.problems.expect('group')
     const unreadable = new Map<string, string>()
     let unlisted: unknown
+    let hasGap = false
+    const beganMs = source.env.clock.monotonicMs()
     const committed = await fetchAllGroupOffsets(source, {
       onFailure: (group, error) => {
+        hasGap ||= isGapInReading(group, error)
         if (group === null) unlisted = error
         else unreadable.set(group, groupOffsetsErrorReason(error))
       },
@@ -197,11 +237,16 @@ export class RunningClusterLink {
     for (const { group } of committed) unreadable.delete(group)
     this.#noteUnread(committed, unreadable, unlisted)
     const readMs = source.env.clock.monotonicMs()
+    const cuts = this.#cuts
+    if (cuts?.needsReadings === true && !hasGap)
+      cuts.noteReading({ beganMs, groups: this.offsets.unwritten(committed, this.copier.topics) })
     const running = () => partitions.filter((one) => !one.isStopped && !one.owner.isDropped && one.delay === undefined)
     for (let waitedMs = 0; waitedMs < OFFSETS_WAIT_MS; waitedMs += POLL_MS) {
       if (running().every(({ copiedUpToMs }) => copiedUpToMs >= readMs)) break
       await this.#pause(POLL_MS)
     }
+    const isAhead = (): boolean => cuts?.covers(readMs) === false && this.copier.topics.size > 0
+    while (!this.#isOver && isAhead()) await this.#pause(POLL_MS)
     if (this.#isOver) return
     const held = partitions.filter((one) => !one.isStopped && !one.owner.isDropped)
     const confirmed = this.#confirmedOffsets.take(committed, readMs, held)

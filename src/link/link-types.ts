@@ -24,6 +24,9 @@ export interface DestinationTopicSettings {
   readonly dropped?: readonly string[]
 }
 
+/** `cut` keeps transactions whole where the clusters support it (decision 0109). `latest` takes each partition as far as it is copied. */
+export type TransactionsMode = 'cut' | 'latest'
+
 export interface LinkOptions {
   readonly source: Cluster
   readonly destination: Cluster
@@ -39,6 +42,12 @@ export interface LinkOptions {
   readonly planTopics: (topics: readonly TopicInfo[]) => Promise<ReadonlyMap<string, DestinationTopicSettings | string>>
   /** The memory limit for records of partitions that cannot be written. Default: 256 MiB. */
   readonly parkedBytesMax?: number
+  /** The memory limit for records that wait for a cut. Default: 128 MiB. */
+  readonly heldBytesMax?: number
+  /** The pause between two cuts. Default: 250 ms, and more for many partitions. */
+  readonly cutIntervalMs?: number
+  /** Default: `cut`. */
+  readonly transactions?: TransactionsMode | undefined
   readonly bytesPerSecondMax?: number | undefined
 }
 
@@ -71,7 +80,7 @@ export interface PromoteOptions extends LinkOptions {
   readonly onWaiting?: (obstacles: readonly PromotionObstacle[]) => void
 }
 
-export type FailoverOptions = Pick<LinkOptions, 'destination' | 'includesTopic'>
+export type FailoverOptions = Pick<LinkOptions, 'destination' | 'includesTopic' | 'transactions'>
 
 export interface PromotionObstacle {
   readonly kind: 'written' | 'open-transaction' | 'consumed' | 'behind' | 'stopped' | 'not-linked'
@@ -80,6 +89,31 @@ export interface PromotionObstacle {
   readonly partition: number | null
   /** Does not repeat the topic and the partition. */
   readonly message: string
+}
+
+/** A transaction in one partition of the destination. */
+export interface MarkedTransaction extends TopicPartition {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly outcome: 'committed' | 'aborted'
+  /** Null if unknown. */
+  readonly firstOffset: number | null
+  readonly markerOffset: number
+}
+
+/** What a failover did to the transactions of the topics that it promoted. */
+export interface FailoverTransactions {
+  /** True if one cut covers all partitions, so that every transaction is whole or absent, and group offsets match. */
+  readonly isWhole: boolean
+  readonly cuts: readonly { readonly takenAtMs: number; readonly topics: readonly string[] }[]
+  /** The names of the partitions that may lack any part of a transaction. */
+  readonly leftOut: readonly string[]
+  /** The transactions that were open at the end of the copy, and that the failover aborted. */
+  readonly aborted: readonly MarkedTransaction[]
+  /** In the partitions outside a cut: the aborted transactions, and the committed ones that other partitions may lack. */
+  readonly possiblyTorn: readonly MarkedTransaction[]
+  /** The partitions for which these lists are incomplete. */
+  readonly unchecked: readonly { readonly partition: string; readonly reason: string }[]
 }
 
 export interface PromotionResult {
@@ -92,6 +126,8 @@ export interface PromotionResult {
   readonly late: readonly PromotionObstacle[]
   /** Transactions that were open in the copy and have been aborted. */
   readonly aborted: readonly (TopicPartition & { readonly transactions: number })[]
+  /** Only after a failover. */
+  readonly transactions?: FailoverTransactions
   readonly groups: number
   /** Groups whose offsets in the destination are not the source's, with the reason. */
   readonly skippedGroups: ReadonlyMap<string, string>

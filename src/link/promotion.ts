@@ -4,11 +4,14 @@
 import { messageOfError } from '../base/error-text.ts'
 import { distinctLinkProblems, summarizeLinkProblems } from '../base/link-report.ts'
 import { LinkPhase } from '../base/topic-link.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { clientPartitionKey } from '../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { readSourceTopics } from './copy/source-topics.ts'
 import { readLinkStates, type LinkStates } from './link-state.ts'
 import {
   type FailoverOptions,
+  isExpectedLinkError,
   type LinkedTopic,
   LinkError,
   type PromotionObstacle,
@@ -17,6 +20,7 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from './link-types.ts'
+import { completeStagedCuts, SKIP_CUT_ADVICE } from './switchover/complete-cut.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
 import { findMissingCopies } from './switchover/missing-copies.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
@@ -25,22 +29,54 @@ import {
   SourceActivityMonitor,
   type SourceOffsetsSample,
 } from './switchover/source-activity-monitor.ts'
+import { deleteUnusedStagingTopics, readCompletedCuts } from './switchover/staged-cuts.ts'
+import {
+  describeFailoverTransactions,
+  readTransactionStarts,
+  type TransactionStarts,
+} from './switchover/torn-transactions.ts'
 
 type DrainResult = Omit<PromotionResult, 'alreadyPromoted' | 'notLinked'>
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
-/** Makes the topics writable in their current state, without contacting the source. */
+/** Makes the topics writable at the link's last cut, or else as they are, without contacting the source. */
 export async function failover(options: FailoverOptions): Promise<PromotionResult> {
   const { topics: links, reports } = await chosenLinks(options)
-  const released = await makeLinkedTopicsWritable(
-    options.destination,
-    links.filter(({ phase }) => phase !== LinkPhase.promoted),
+  const { destination } = options
+  const usesCut = options.transactions !== 'latest'
+  const completed = await completeStagedCuts(destination, usesCut ? inPhase(links, LinkPhase.linked) : []).catch(
+    withSkipAdvice,
   )
+  let starts: TransactionStarts = new Map()
+  const { cuts, ...released } = await makeLinkedTopicsWritable(
+    destination,
+    links.filter(({ name, phase }) => phase !== LinkPhase.promoted && !completed.unfinished.has(name)),
+    async (topics) => {
+      starts = await readTransactionStarts(destination, topics)
+      return usesCut ? readCompletedCuts(destination, topics).catch(withSkipAdvice) : new Map()
+    },
+  )
+  const transactions = await describeFailoverTransactions(destination, released.promoted, cuts, starts)
+  // Within a cut, some of the sealing markers may be commits.
+  const aborts = Map.groupBy(transactions.aborted, clientPartitionKey)
+  const unchecked = new Set(transactions.unchecked.map(({ partition }) => partition))
+  const aborted = released.aborted.flatMap((one) => {
+    const count = aborts.get(clientPartitionKey(one))?.length ?? 0
+    return unchecked.has(`${one.topic}-${one.partition}`) ? one : count === 0 ? [] : { ...one, transactions: count }
+  })
   const sources = new Set(released.promoted.map(({ sourceClusterId }) => sourceClusterId))
-  return finished({
+  return finished(destination, {
     ...NOTHING_COPIED,
     ...released,
+    aborted,
+    transactions,
+    groups: completed.groups.size,
+    skippedGroups: completed.skippedGroups,
+    unfinished: new Map([
+      ...Array.from(completed.unfinished, ([name, reason]) => [name, `its cut is not complete (${reason})`] as const),
+      ...released.unfinished,
+    ]),
     alreadyPromoted: inPhase(links, LinkPhase.promoted),
     problems: [
       ...distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
@@ -49,22 +85,32 @@ export async function failover(options: FailoverOptions): Promise<PromotionResul
   })
 }
 
+function withSkipAdvice(error: unknown): never {
+  if (!isExpectedLinkError(error)) throw error
+  const message = `the link's last cut could not be completed (${error.message}); run the command again. ${SKIP_CUT_ADVICE}`
+  throw new LinkError(message, { cause: error })
+}
+
 /** Makes the topics writable once the source is quiet, and the destination has all of their records and group offsets. */
 export async function promote(options: PromoteOptions): Promise<PromotionResult> {
   const { source, destination } = options
   const { topics: links } = await chosenLinks(options)
   const alreadyPromoted = inPhase(links, LinkPhase.promoted)
   // Finish the topics that an interrupted run had already checked.
-  const resumed = await makeLinkedTopicsWritable(destination, inPhase(links, LinkPhase.promoting))
+  const { cuts: _cuts, ...resumed } = await makeLinkedTopicsWritable(
+    destination,
+    inPhase(links, LinkPhase.promoting),
+    (topics) => readCompletedCuts(destination, topics),
+  )
   const linked = inPhase(links, LinkPhase.linked)
-  if (linked.length === 0) return finished({ ...NOTHING_COPIED, ...resumed, alreadyPromoted })
+  if (linked.length === 0) return finished(destination, { ...NOTHING_COPIED, ...resumed, alreadyPromoted })
   const listed = await retryKafkaRequest(source, { timeoutMs: source.requestTimeoutMs }, () =>
     readSourceTopics(options),
   )
   refuseIfAny(linked.flatMap((link) => findLastingPromotionObstacles(link, listed)))
   const drained = await releaseWhenQuiet(options, linked)
   const names = new Set(links.map(({ name }) => name))
-  return finished({
+  return finished(destination, {
     ...drained,
     alreadyPromoted,
     unfinished: new Map([...resumed.unfinished, ...drained.unfinished]),
@@ -74,9 +120,18 @@ export async function promote(options: PromoteOptions): Promise<PromotionResult>
   })
 }
 
-function finished(result: PromotionResult): PromotionResult {
+async function finished(destination: Cluster, result: PromotionResult): Promise<PromotionResult> {
   if (result.unfinished.size > 0) throw new PromotionUnfinished(result)
-  return result
+  const promoted = [...result.promoted, ...result.alreadyPromoted]
+  try {
+    await deleteUnusedStagingTopics(destination, promoted)
+    return result
+  } catch (error) {
+    if (!isExpectedLinkError(error)) throw error
+    const message = `the link's staging topic was not deleted (${error.message}); repeat this command to delete it`
+    const problem = { kind: 'transaction', severity: 'warning', message, names: [], count: 0 }
+    return { ...result, problems: [...result.problems, { ...problem, sourceClusterId: promoted[0]!.sourceClusterId }] }
+  }
 }
 
 /**
@@ -113,7 +168,7 @@ async function drainAndRelease(
     refuseIfAny(watch.compare(quiet, await watch.sample()))
     const { sourceClusterId } = linked[0]!
     const found = [...drain.problems]
-    const released = await makeLinkedTopicsWritable(options.destination, linked)
+    const { cuts: _cuts, ...released } = await makeLinkedTopicsWritable(options.destination, linked)
     // Check the source once more, because the link cannot stop its producers, and they may have written during the promotion.
     const late = await lateChanges().catch((error: unknown) => {
       const reason = messageOfError(error)

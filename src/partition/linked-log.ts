@@ -1,5 +1,5 @@
 // The leader's side of a cluster link for one partition (decision 0052). It appends the source's batches unchanged at their offsets
-// and fences earlier generations. At promotion it aborts the open transactions of the source's producers and drops their state.
+// and fences earlier generations. At promotion it ends the open transactions of the source's producers and drops their state.
 
 import { asOffset, type LeaderEpoch } from '../base/brand.ts'
 import {
@@ -30,6 +30,14 @@ export interface LinkedWrite {
    * transactions.
    */
   readonly records: Uint8Array | null
+  /** The open transactions that sealing commits, because the source has committed them within the failover's cut (decision 0109). */
+  readonly commits?: readonly SourceCommit[]
+}
+
+interface SourceCommit {
+  readonly producerId: number
+  /** The epoch of the source's marker. With transaction version 2 it is one above that of the records. */
+  readonly producerEpoch: number
 }
 
 export interface LinkedWriteResult {
@@ -105,7 +113,7 @@ export class LinkedLog {
     }
     if (this.isFenced(write)) return failedLinkedWrite(ErrorCode.FENCED_STATE_EPOCH)
     const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== LOG_END_QUERY_SENTINEL
-    const failure = isSealing ? this.seal() : this.#append(write)
+    const failure = isSealing ? this.seal(write.commits) : this.#append(write)
     if (failure !== undefined) return failure
     const end = log.logEnd
     let errorCode = commitErrorCode(await log.whenCommitted(end))
@@ -122,10 +130,10 @@ export class LinkedLog {
     return link.phase === LinkPhase.promoting && records !== null
   }
 
-  /** Aborts the open transactions, whose markers will never be copied. */
-  seal(): LinkedWriteResult | undefined {
+  /** Ends the open transactions, whose markers will never be copied. It aborts all but `commits`. */
+  seal(commits: readonly SourceCommit[] = []): LinkedWriteResult | undefined {
     const { log, producers } = this.#options
-    const markers = this.#abortMarkers()
+    const markers = this.#closingMarkers(commits)
     const failure = markers.length === 0 ? undefined : this.#appendBytes(Buffer.concat(markers))
     if (failure === undefined) producers.state.forgetBelow(log.logEnd.offset)
     return failure
@@ -163,18 +171,20 @@ export class LinkedLog {
     const { logEnd, role } = this.#options.log
     const gapEnd = nextOffsetAt(records, 0)
     if (!isFillerAt(records, 0) || logStart <= logEnd.offset) return records
-    const batches = this.#abortMarkers().slice(0, Math.min(gapEnd, logStart) - logEnd.offset)
+    const batches = this.#closingMarkers([]).slice(0, Math.min(gapEnd, logStart) - logEnd.offset)
     if (batches.length === 0) return records
     const next = asOffset(logEnd.offset + batches.length)
     if (next < gapEnd) batches.push(fillerBatch(next, asOffset(gapEnd - 1), role.epoch))
     return Buffer.concat([...batches, records.subarray(batchBytesAt(records, 0))])
   }
 
-  #abortMarkers(): Uint8Array[] {
+  #closingMarkers(commits: readonly SourceCommit[]): Uint8Array[] {
     const { producers, clock } = this.#options
-    return Array.from(producers.state.ledger.allOpen(), ({ producerId, producerEpoch }) =>
-      buildMarker({ producerId, producerEpoch, coordinatorEpoch: 0, committed: false }, clock.nowMs()),
-    )
+    const epochs = new Map(commits.map(({ producerId, producerEpoch }) => [producerId, producerEpoch]))
+    return Array.from(producers.state.ledger.allOpen(), ({ producerId, producerEpoch }) => {
+      const committed = [producerEpoch, producerEpoch + 1].includes(epochs.get(producerId) ?? -1)
+      return buildMarker({ producerId, producerEpoch, coordinatorEpoch: 0, committed }, clock.nowMs())
+    })
   }
 
   #appendBytes(batches: Uint8Array): LinkedWriteResult | undefined {

@@ -1,11 +1,12 @@
 // Authorizes requests by the cluster's ACLs, like Kafka's StandardAuthorizer. Superusers may do everything. For other principals, a
 // Deny ACL takes precedence over an Allow ACL.
 
+import { isLinkStagingTopic } from '../base/link-status.ts'
 import type { AclIndex, AclPrincipalAndHost } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
 import { AclDecision } from './operation-sets.ts'
 import { isNodePrincipal, principalText } from './principal.ts'
-import type { AclOperation, AclResource } from './acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './acl-operations.ts'
 import { normalizeAclHost } from './acl-host.ts'
 import { type IpAddress, parseIpAddress } from './subnet.ts'
 
@@ -89,6 +90,9 @@ export class AclAuthorizer implements Authorizer {
     resource: AclResource,
     name: string,
   ): boolean {
+    // A staging topic holds other topics' records, and a failover writes them back. So only those who may run a link have access.
+    if (resource === AclResource.topic && isLinkStagingTopic(name))
+      return this.#allowed(rules, ruled, AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)
     const ruling = rules.decide(ruled, operation, resource, name)
     if (ruling !== AclDecision.none) return ruling === AclDecision.allowed
     return this.#options.allowsUnruled && !rules.hasAclsFor(resource, name)

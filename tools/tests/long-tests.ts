@@ -45,6 +45,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/schedules/other-clusters.test.ts',
   'test/integration/schedules/refusals.test.ts',
   'test/integration/limits/node-limits.test.ts',
+  'test/integration/link/link-cut.test.ts',
   'test/integration/link/link-fail-back.test.ts',
   'test/integration/link/link-late-markers.test.ts',
   'test/integration/link/link-metadata.test.ts',

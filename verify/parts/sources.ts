@@ -7,6 +7,7 @@ const OPEN_FIXTURES = node('--test verify/released/open-fixtures.ts')
 const EXHAUSTIVE: readonly Command[] = [
   'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches records/scratch',
   'wide-link',
+  'link-cut',
   'wide-values columns/avro/read columns/protobuf/read',
   'table-maintenance',
   'integration/limits beside-0-3',

@@ -1,5 +1,6 @@
 // DescribeTopicPartitions: describes topics in name order, with pagination (KIP-966).
 
+import { isLinkStagingTopic } from '../../base/link-status.ts'
 import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -94,7 +95,7 @@ export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Respo
       errorCode: ErrorCode.NONE,
       name,
       topicId: topic.id,
-      isInternal: topic.isInternal,
+      isInternal: topic.isInternal || isLinkStagingTopic(topic.name),
       partitions,
       topicAuthorizedOperations: authorizedOperations(authorizer, context, AclResource.topic, name),
     }

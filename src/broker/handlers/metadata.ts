@@ -1,5 +1,6 @@
 // Metadata: the nodes with their addresses on the client's listener, and the topics with their partition leaders.
 
+import { isLinkStagingTopic } from '../../base/link-status.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -184,7 +185,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       errorCode: ErrorCode.NONE,
       name: topic.name,
       topicId: topic.id,
-      isInternal: topic.isInternal,
+      isInternal: topic.isInternal || isLinkStagingTopic(topic.name),
       partitions: describePartitions(this.services.cluster, on, topic),
       topicAuthorizedOperations: request.includeTopicAuthorizedOperations
         ? authorizedOperations(authorizer, context, resource, topic.name)

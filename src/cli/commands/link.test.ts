@@ -80,7 +80,11 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   await source.run('topic create stray --partitions 1')
   await source.run('schema register four - --type avro', { input: ['"float"'] })
   assert.match(await run(`link check ${all}`, { exit: 1 }), /stray: every topic of this link is promoted/)
-  await run(`link start ${all} --topic stray --skip acls --json`, { stopWhen: (line) => /"following"/.test(line) })
+  await run(`link start ${all} --topic stray,tpyo --skip acls --json`, { stopWhen: (line) => /"following"/.test(line) })
+  assert.match(
+    await run('link status --topic strya'),
+    /'tpyo' matches no topic of the source[^]*'strya' matches no linked/,
+  )
   assert.match(
     await run('link status'),
     /Problems:\n[^]*schemas.*\n[^]*Warnings:\n[^]*ACLs: not copied \(--skip acls\)/,
@@ -129,4 +133,18 @@ test("a failover warns of a topic whose link has ended, and not of an earlier li
   }
   assert.equal((await run('link failover --topic b --yes')).match(/after the link last reported/g)?.length, 1)
   assert.match(await run('link failover --topic a --yes'), /a: group offsets and configs that changed after its link/)
+})
+
+test('a fail-back refuses to start while this cluster has a user that the source lacks', async (t) => {
+  const [east, west] = [await side(t, {}), await side(t, {})]
+  await east.run('topic create a --partitions 1')
+  await east.run('user add mallory --password-file -', { input: ['password\n'] })
+  const following = { stopWhen: (line: string) => /"following"/.test(line) }
+  await west.run(`link start --from ${east.node.bootstrap} --json`, following)
+  await west.run('link failover --yes')
+  await east.run('topic delete a --yes')
+  const from = `--from ${west.node.bootstrap}`
+  assert.match(await east.run(`link start ${from}`, { exit: 1 }), /mallory.*--keep-users/)
+  await east.run(`link start ${from} --keep-users --json`, following)
+  assert.match(await east.run(`link promote ${from} --yes`, { exit: 1 }), /nothing was promoted.*mallory/)
 })

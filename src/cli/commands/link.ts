@@ -13,6 +13,7 @@ import {
 } from '../link/options.ts'
 import { linkStartAction, type LinkStartOptions } from '../link/start.ts'
 import { failoverAction, promoteAction, type SwitchoverOptions } from '../link/switchover.ts'
+import { transactionsOption } from '../link/transactions.ts'
 
 const helpEnd = `
 --from names the source, which is only read. --bootstrap names the Chronik cluster that receives the copy. See docs/guides/link.md.
@@ -37,6 +38,7 @@ export function command(world: () => LinkCliContext = realBackupCliContext): Com
     .description('Follows the source until it is stopped. Keeps no local state, and resumes after a restart.')
     .option('--rate <rate>', 'copy at most this much per second, such as 50MB (default: no limit)')
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics on this address')
+    .addOption(transactionsOption('"cut" keeps transactions whole for a failover; "latest" copies commits at once'))
     .action((given: LinkStartOptions) => linkStartAction(world(), given))
   addLinkTopicOptions(link.command('status'))
     .description('Shows the state and the lag of each linked topic. Does not need the source.')
@@ -52,6 +54,7 @@ export function command(world: () => LinkCliContext = realBackupCliContext): Com
     .action((given: SwitchoverOptions, running: Command) => promoteAction(world(), given, running))
   addHttpOptions(addLinkTopicOptions(link.command('failover')))
     .description('Makes linked topics writable without the source, and says what may be missing. Safe to repeat.')
+    .addOption(transactionsOption('"cut" completes the last cut; "latest" takes each partition as it is'))
     .option(...YES)
     .action((given: SwitchoverOptions, running: Command) => failoverAction(world(), given, running))
   return link

@@ -9,13 +9,14 @@ import { verifyLink } from '../../link/inspect/verify.ts'
 import { readLinkStates } from '../../link/link-state.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { textTable } from '../terminal/text-table.ts'
-import { metadataKindsToSync, metadataSyncFailure, syncLinkMetadata } from './metadata.ts'
+import { leftoverUsersProblem, metadataKindsToSync, metadataSyncFailure, syncLinkMetadata } from './metadata.ts'
 import {
   isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
   type LinkDataKind,
   topicFilter,
+  unmatchedPatternWarnings,
   unmatchedTopicPatternWarnings,
   warnOfUnmatchedPatterns,
   withBothClusters,
@@ -62,6 +63,8 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
         checker.problem(error.message)
       }
     }
+    const leftover = await leftoverUsersProblem(given, scope)
+    if (leftover !== undefined) checker.problem(leftover)
     for (const warning of await findUserMismatchWarnings(scope)) checker.warn(warning)
     if (
       given.fromRegistry === undefined &&
@@ -117,6 +120,8 @@ export function linkStatusAction(world: LinkCliContext, given: LinkCommandOption
     const links = all.filter(({ name }) => includesTopic(name))
     const problems = currentLinkProblems(reports, all, world.env.clock.nowMs())
     const unreported = linkSourcesWithoutReport(links.filter(isLinked), reports)
+    for (const option of ['topic', 'exclude'] as const)
+      for (const text of unmatchedPatternWarnings(given, option, all, 'linked topic')) world.say(`warning: ${text}`)
     const topics = links.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
     const rows = topics.map(({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
       topic,

@@ -1,8 +1,9 @@
 // The metadata that a link copies beside topics and group offsets: ACLs, quotas and schemas.
 
 import { Failure } from '../../base/failure.ts'
-import type { LinkProblemKind } from '../../base/link-report.ts'
+import { isLinkReportLive, type LinkProblemKind } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
@@ -10,10 +11,12 @@ import { LinkCompletionDetector } from '../../link/link-completion.ts'
 import { describeLinks, readLinkStates } from '../../link/link-state.ts'
 import { type LinkedTopic, LinkError } from '../../link/link-types.ts'
 import { syncAcls } from '../../link/metadata/acls.ts'
+import { findLeftoverUsers } from '../../link/metadata/fail-back.ts'
 import { syncQuotas } from '../../link/metadata/quotas.ts'
 import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { isDataKindCopied, type LinkCommandOptions, type LinkCliContext, type LinkDataKind } from './options.ts'
+import { formatNameList } from './report.ts'
 import { endRegistryImportMode, syncSchemas } from './schemas.ts'
 
 export type LinkMetadataKind = Exclude<LinkDataKind, 'groups'>
@@ -89,7 +92,20 @@ export async function syncLinkMetadata(
     const { newTopics = [] } = options
     // After a promotion, placeholder ACLs name single topics, and a new topic needs its own before it is created.
     const upcoming = promoted.length === 0 ? [] : await absentInDestination(scope, newTopics)
-    const round = { linked: [...linked, ...upcoming], promoted, endsOnRefusal, dryRun, namesPending, beforeChange }
+    const nowMs = world.env.clock.nowMs()
+    const hasOtherLinks = states.reports.some(
+      (one) =>
+        isLinkReportLive(one, nowMs) && (one.sourceClusterId !== sourceClusterId || one.selection !== scope.selection),
+    )
+    const round = {
+      hasOtherLinks,
+      linked: [...linked, ...upcoming],
+      promoted,
+      endsOnRefusal,
+      dryRun,
+      namesPending,
+      beforeChange,
+    }
     if (part === 'acls')
       return await syncAcls(scope, { ...round, newTopics, isResuming: options.isStarting === true && !endsOnRefusal })
     if (part === 'quotas') return await syncQuotas(scope, round)
@@ -112,6 +128,18 @@ async function absentInDestination({ destination }: LinkScope, topics: readonly 
   if (topics.length === 0) return []
   const existing = new Set((await listTopics(destination)).map(({ name }) => name))
   return topics.filter((name) => !existing.has(name))
+}
+
+/** Why a fail-back must not go on, if this cluster has users that the source may have deleted. From the first promotion on, it may. */
+export async function leftoverUsersProblem(given: LinkCommandOptions, scope: LinkScope): Promise<string | undefined> {
+  if (given.keepUsers === true || (await listTopicsByLinkPhase(scope)).promoted.length > 0) return undefined
+  const users = await findLeftoverUsers(scope)
+  if (users.length === 0) return undefined
+  const names = escapeControlCharacters(formatNameList(users))
+  return (
+    `the source took over from this cluster, and may have deleted these SCRAM users since: ${names}. ` +
+    'Remove them here with "chronik user remove", or give --keep-users'
+  )
 }
 
 export function metadataSyncFailure(part: LinkMetadataKind, reason: string, cause?: unknown): Failure {

@@ -9,7 +9,7 @@ import { listTopics } from '../../client/admin/topics.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
-import { LinkError } from '../../link/link-types.ts'
+import { LinkError, type TransactionsMode } from '../../link/link-types.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
@@ -36,6 +36,8 @@ export interface LinkCommandOptions extends KafkaConnectionOptions, AdminConnect
   readonly topic?: readonly string[]
   readonly exclude?: readonly string[]
   readonly skip?: readonly LinkDataKind[]
+  readonly transactions?: TransactionsMode
+  readonly keepUsers?: boolean
   readonly json?: boolean
 }
 
@@ -72,6 +74,7 @@ export function addLinkMetadataOptions(command: Command): Command {
       checkedRegistryUrl,
     )
     .option('--skip <parts>', `do not copy these, comma-separated: ${PARTS.join(', ')}`, addParts)
+    .option('--keep-users', 'in a fail-back, accept SCRAM users that exist only in this cluster')
 }
 
 export const REGISTRY_LOGIN_HINT = 'set basic.auth.user.info=USER:PASSWORD in the --from-config file'
@@ -117,14 +120,25 @@ export async function unmatchedTopicPatternWarnings(
   option: 'topic' | 'exclude',
   source: Cluster,
 ): Promise<string[]> {
-  const patterns = given[option]?.flatMap((text) => text.split(',')) ?? []
-  const topics = patterns.length === 0 ? [] : await listTopics(source)
-  return patterns.flatMap((text) => {
-    const pattern = patternOf([text], `--${option}`)
-    if (topics.some(({ name }) => pattern.test(name))) return []
-    const hint = text.includes('.*') ? `; it is not a regular expression, so try '${text.replaceAll('.*', '*')}'` : ''
-    return `--${option} '${text}' matches no topic of the source${hint}`
-  })
+  const topics = given[option] === undefined ? [] : await listTopics(source)
+  return unmatchedPatternWarnings(given, option, topics, 'topic of the source')
+}
+
+/** Returns a warning for each --topic or --exclude pattern that matches none of `topics`, which `noun` describes. */
+export function unmatchedPatternWarnings(
+  given: LinkCommandOptions,
+  option: 'topic' | 'exclude',
+  topics: readonly { readonly name: string }[],
+  noun: string,
+): string[] {
+  return (given[option] ?? [])
+    .flatMap((texts) => texts.split(','))
+    .flatMap((text) => {
+      const pattern = patternOf([text], `--${option}`)
+      if (topics.some(({ name }) => pattern.test(name))) return []
+      const hint = text.includes('.*') ? `; it is not a regular expression, so try '${text.replaceAll('.*', '*')}'` : ''
+      return `--${option} '${text}' matches no ${noun}${hint}`
+    })
 }
 
 export async function warnOfUnmatchedPatterns(

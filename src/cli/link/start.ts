@@ -8,7 +8,7 @@ import { AclGate } from '../../link/copy/acl-gate.ts'
 import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import { declareLinkMetrics } from '../../link/link-metrics.ts'
 import { RunningClusterLink } from '../../link/link-run.ts'
-import type { LinkOptions } from '../../link/link-types.ts'
+import { isExpectedLinkError, type LinkOptions } from '../../link/link-types.ts'
 import type { LinkScope, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -16,6 +16,8 @@ import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/reassignment-watcher.ts'
 import {
   LINK_SYNC_PROBLEM_KINDS,
+  leftoverUsersProblem,
+  listTopicsByLinkPhase,
   metadataKindsToSync,
   metadataSyncFailure,
   type LinkMetadataKind,
@@ -26,6 +28,7 @@ import {
   isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
+  unmatchedTopicPatternWarnings,
   warnOfUnmatchedPatterns,
   withBothClusters,
 } from './options.ts'
@@ -60,11 +63,15 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
   const bytesPerSecondMax = parseRate(given.rate ?? 'off', '--rate') ?? undefined
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatchedPatterns(world, given, scope.source)
+    // A link that already copies must be able to restart.
+    const isNew = (await listTopicsByLinkPhase(scope)).linked.length === 0
+    const leftover = isNew ? await leftoverUsersProblem(given, scope) : undefined
+    if (leftover !== undefined) throw new Failure(leftover)
     const options = linkOptionsOf(world, given, scope)
     for (const { topic, message } of (await findUncopiedSourceData(scope)).shadowed)
       options.log.warn(message, { topic })
     const aclGate = isDataKindCopied(given, 'acls') ? new AclGate(world.env, (): void => loops.wake()) : undefined
-    const link = new RunningClusterLink({ ...options, bytesPerSecondMax, aclGate })
+    const link = new RunningClusterLink({ ...options, bytesPerSecondMax, aclGate, transactions: given.transactions })
     const parts = metadataKindsToSync(given)
     const { clock } = world.env
     const sync = async (part: LinkMetadataKind, round: LinkRoundOptions = {}): Promise<LinkMetadataSyncResult> => {
@@ -109,6 +116,10 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
         }
         loops.every(METADATA_INTERVAL_MS, round, () => gate?.isRoundDue === true)
       }
+      if (given.topic !== undefined || given.exclude !== undefined) {
+        await noteUnmatchedPatterns(given, scope, link)
+        loops.every(METADATA_INTERVAL_MS, () => noteUnmatchedPatterns(given, scope, link))
+      }
       const report = new LinkProgressReport(world, given)
       loops.every(PROGRESS_INTERVAL_MS, () => report.show(link.progress))
       options.log.info('the link is running', { source: scope.sourceClusterId })
@@ -122,6 +133,21 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
       `the link has stopped after ${plural(copiedRecords, 'record')} (${bytesText(copiedBytes)}); the same command resumes it`,
     )
   })
+}
+
+/** Stores the patterns that match no topic as problems, so that `link status` shows a mistyped one. */
+async function noteUnmatchedPatterns(
+  given: LinkCommandOptions,
+  { source }: LinkScope,
+  { problems }: RunningClusterLink,
+): Promise<void> {
+  try {
+    for (const option of ['topic', 'exclude'] as const)
+      problems.warnOfOption(`--${option}`, 'topic', await unmatchedTopicPatternWarnings(given, option, source))
+  } catch (error) {
+    // Topic discovery reports an unavailable source.
+    if (!isExpectedLinkError(error)) throw error
+  }
 }
 
 /** Periodic loops that stop when the link stops. A loop that throws stops the link. */

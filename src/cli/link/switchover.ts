@@ -31,6 +31,7 @@ import { formatTimeToSecond } from '../backup/backup-copy.ts'
 import { confirm } from '../terminal/confirm.ts'
 import {
   type LinkMetadataKind,
+  leftoverUsersProblem,
   metadataKindsToSync,
   metadataSyncFailure,
   syncLinkMetadata,
@@ -59,6 +60,7 @@ import {
 } from './report.ts'
 import { isRegistryInImportMode, endRegistryImportMode } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
+import { failoverCaution, transactionParagraphs } from './transactions.ts'
 import { readLinkStates } from '../../link/link-state.ts'
 import { isLinked, reportedLinkLag, LinkPhase } from '../../base/topic-link.ts'
 
@@ -96,6 +98,8 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
     const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
     const { notLinked, shadowed, late } = await findUncopiedSourceData(scope)
     if (chosen.length > 0 && shadowed.length > 0) await refuse(world, given, new PromotionRefused(shadowed))
+    const leftover = chosen.length === 0 ? undefined : await leftoverUsersProblem(given, scope)
+    if (leftover !== undefined) throw new Failure(`${NOTHING}: ${leftover}`)
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
     const notes = chosen.length === 0 ? [] : (await findUserMismatchWarnings(scope)).map(linkNoticeWithoutTopic)
@@ -219,10 +223,10 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
         nothing: NOTHING,
       })
     }
-    const result = await failover({ destination, includesTopic }).catch(unlessUnfinished)
-    const caution =
-      'consumers may repeat records, and transactions may be incomplete; keep clients away from the source'
-    const notes = result.promoted.length === 0 ? [] : [linkNoticeWithoutTopic(caution)]
+    const result = await failover({ destination, includesTopic, transactions: given.transactions }).catch(
+      unlessUnfinished,
+    )
+    const notes = result.promoted.length === 0 ? [] : [failoverCaution(result.transactions!)]
     await finish(world, given, destination, {
       result,
       notes,
@@ -284,7 +288,7 @@ async function finish(
   destination: Cluster,
   { result, notes, ...outcome }: Outcome,
 ): Promise<void> {
-  const { groups, problems } = result
+  const { groups, problems, transactions } = result
   const missing = [...outcome.missing, ...linkNoticesWithSeverity(problems, 'error')]
   const unfinished = Array.from(result.unfinished, ([topic, message]) => ({ topic, message }))
   // Compute the statuses as if the promotion were still in progress, so that they include why any partition had stopped copying.
@@ -308,15 +312,21 @@ async function finish(
     ...notes,
   ]
   const offsets = groups === 0 ? '' : ` with the offsets of ${plural(groups, 'group')}`
-  await printLinkResult(world, given, { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished }, [
-    promoted.length === 0
-      ? ''
-      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${formatNameList(promoted)}.\n` +
-        "Restart their clients with this cluster's address.",
-    alreadyPromoted.length === 0 ? '' : `Already promoted: ${formatNameList(alreadyPromoted)}.`,
-    formatLinkNotices('May be missing here', missing),
-    formatLinkNotices('Warnings', warnings),
-  ])
+  await printLinkResult(
+    world,
+    given,
+    { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished, transactions },
+    [
+      promoted.length === 0
+        ? ''
+        : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${formatNameList(promoted)}.\n` +
+          "Restart their clients with this cluster's address.",
+      alreadyPromoted.length === 0 ? '' : `Already promoted: ${formatNameList(alreadyPromoted)}.`,
+      ...(transactions === undefined ? [] : transactionParagraphs(transactions)),
+      formatLinkNotices('May be missing here', missing),
+      formatLinkNotices('Warnings', warnings),
+    ],
+  )
   if (unfinished.length > 0)
     throw new Failure(
       `${formatLinkNotices('these topics are not writable yet', unfinished)}\nFix the cause, and run the command again.`,

@@ -11,20 +11,22 @@ import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { shareOffsetsAtCoordinator } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
+import type { RequestOf } from '../../protocol/message.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
 import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopyState } from './partition-copy.ts'
+import type { TopicCopyState } from './topic-copy.ts'
 
 /** The number of groups copied concurrently. Their requests are pipelined to hide the round trips. */
 const GROUPS_AT_ONCE = 400
 /** Connections per coordinator. They are dedicated to the copier, so that progress reports do not queue behind offset commits. */
 const LANES = 4
-const OFFSETS_PER_REQUEST = 1_000
+export const OFFSETS_PER_REQUEST = 1_000
 /** Unchanged offsets are written again at this interval, so that they do not expire in the destination. */
 const REWRITE_MS = 600_000
 
 /** Errors that mean a group has moved to the destination, where its own offsets take precedence. */
-const MOVED: ReadonlyMap<number, string> = new Map([
+export const MOVED_GROUP_REASONS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.UNKNOWN_MEMBER_ID, 'it has active members in the destination'],
   [ErrorCode.NON_EMPTY_GROUP, 'it has active members in the destination'],
   [ErrorCode.OFFSET_OUT_OF_RANGE, 'it has read further in the destination than in the source'],
@@ -78,8 +80,8 @@ export class OffsetCopier {
     for (const [groupId, { errors, failure, isBehind }] of this.#groups) {
       if (isBehind === true) failed.set(groupId, BEHIND)
       for (const code of errors) {
-        skipped.set(groupId, MOVED.get(code) ?? errorMessage(code))
-        if (!MOVED.has(code)) failed.set(groupId, errorMessage(code))
+        skipped.set(groupId, MOVED_GROUP_REASONS.get(code) ?? errorMessage(code))
+        if (!MOVED_GROUP_REASONS.has(code)) failed.set(groupId, errorMessage(code))
       }
       if (failure !== undefined) for (const map of [skipped, failed]) map.set(groupId, failure)
     }
@@ -130,6 +132,25 @@ export class OffsetCopier {
     await Promise.allSettled(workers)
     this.#isCopying = false
     await Promise.all(workers)
+  }
+
+  /** Leaves out the offsets that the destination is known to hold, and those of topics that are not selected. */
+  unwritten(
+    committed: readonly GroupCommittedOffsets[],
+    topics: ReadonlyMap<string, TopicCopyState>,
+  ): GroupCommittedOffsets[] {
+    return committed.flatMap((of) => {
+      const written = this.#groups.get(of.group)?.written
+      const due = of.topics.flatMap(({ name, partitions: all }) => {
+        const partitions = all.filter(({ partition, offset, metadata }) => {
+          const copy = topics.get(name)?.partitions[partition]
+          const here = copy && written?.get(copy)
+          return here?.offset !== offset || here.metadata !== metadata
+        })
+        return partitions.length > 0 && this.#options.includesTopic(name) ? [{ name, partitions }] : []
+      })
+      return due.length === 0 ? [] : [{ ...of, topics: due }]
+    })
   }
 
   close(): void {
@@ -226,12 +247,22 @@ export class OffsetCopier {
       const { topicId, generation } = owner.link
       return { topicId, generation, partition, offset, metadata }
     })
-    return coordinator.call({ timeoutMs, signal: this.#closing.signal }, async (connection) => {
-      const { results } = await connection.request(commitLinkedOffsets, () => ({ groupId, isShareGroup, offsets }))
-      const codes = results.map(({ errorCode }) => errorCode)
-      const transient = codes.find((code) => isRetriable(code))
-      if (transient !== undefined) throw new KafkaError(transient, `offsets of group ${groupId}`)
-      return codes
-    })
+    const limits = { timeoutMs, signal: this.#closing.signal }
+    return commitCopiedOffsets(coordinator, { groupId, isShareGroup, offsets }, limits)
   }
+}
+
+/** Returns an error code for each offset. Throws KafkaError, RequestError. */
+export function commitCopiedOffsets(
+  coordinator: Coordinator,
+  request: RequestOf<typeof commitLinkedOffsets>,
+  limits: Parameters<Coordinator['call']>[0],
+): Promise<number[]> {
+  return coordinator.call(limits, async (connection) => {
+    const { results } = await connection.request(commitLinkedOffsets, () => request)
+    const codes = results.map(({ errorCode }) => errorCode)
+    const transient = codes.find((code) => isRetriable(code))
+    if (transient !== undefined) throw new KafkaError(transient, `offsets of group ${request.groupId}`)
+    return codes
+  })
 }

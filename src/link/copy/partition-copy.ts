@@ -15,6 +15,7 @@ import type { SessionFetchResult, SessionFetchPosition } from '../../client/cons
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import type { BatchesToWrite } from '../../restore/batch-cut.ts'
 import type { SendablePartition } from '../../restore/record-sender.ts'
+import { CommitGate } from '../cut/commit-gate.ts'
 import { SourceCursor } from './source-cursor.ts'
 import type { TopicCopyState } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
@@ -33,6 +34,7 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
   readonly name: string
   queue: WriteQueue
   cursor: SourceCursor
+  gate: CommitGate
   /** True once the destination's leader has fenced earlier link processes and reported its log end offset. */
   isOpen = false
   /** Why the source can't be read at the moment. */
@@ -64,6 +66,7 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     this.#stopped = isLinkStoppedPermanently(before) ? before.stopped : null
     this.queue = new WriteQueue(before.end, before)
     this.cursor = new SourceCursor(this.queue, this.topicId)
+    this.gate = new CommitGate(this.queue)
   }
 
   get isStopped(): boolean {
@@ -73,7 +76,12 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
   /** Whether there is something to send to the destination. A stopped partition still writes what it has fetched. */
   get isReady(): boolean {
     if (this.owner.isDropped || this.owner.clock.monotonicMs() < this.retryAtMs) return false
-    return !this.isOpen || this.queue.isReady || this.#logStart < Math.min(this.sourceLogStart, this.queue.end)
+    return !this.isOpen || this.queue.isReady || this.#logStart < Math.min(this.logStartToCopy, this.queue.end)
+  }
+
+  /** Behind a closed gate, trims follow the cut: an application may delete its input in a transaction that a failover aborts. */
+  get logStartToCopy(): number {
+    return this.gate.isOpen ? this.sourceLogStart : this.gate.logStart
   }
 
   /** Why the partition is temporarily not being copied, or undefined. */
@@ -102,11 +110,13 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     }
   }
 
-  open(end: number): void {
+  open(end: number, isGated: boolean): void {
     assert(!this.isOpen, 'a linked partition is opened twice in one generation')
     this.queue = new WriteQueue(end, this.#before)
     this.cursor = new SourceCursor(this.queue, this.topicId)
     this.cursor.mayLackTombstones = this.#before.mayLackTombstones
+    this.gate = new CommitGate(this.queue)
+    if (isGated) this.gate.close(this.owner.clock.monotonicMs())
     this.isOpen = true
   }
 
@@ -122,11 +132,13 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
 
   /** Throws BadBatchError. */
   take(fetched: SessionFetchResult, askedMs: number): void {
-    const { cursor, owner } = this
+    const { cursor, owner, queue } = this
     const nowMs = owner.clock.monotonicMs()
     assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
     cursor.isOverdue = nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs) > owner.deleteRetentionMs
+    const { next, bytes } = queue
     const isConfirmed = cursor.take(fetched, nowMs)
+    this.gate.fetched(next, queue.bytes - bytes, nowMs)
     this.#failingSinceMs = undefined
     if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
   }

@@ -24,6 +24,8 @@ const MIB = 1024 * 1024
 const QUEUED_BYTES_MAX = 32 * MIB
 /** A separate limit for the bytes queued in partitions that the destination currently rejects. Fetching pauses above it. */
 const PARKED_BYTES_MAX = 256 * MIB
+/** A separate limit for the bytes that wait at commit gates. Fetching pauses above it, until a gate is released or opened. */
+const HELD_BYTES_MAX = 128 * MIB
 const FETCH_BYTES_MAX = 8 * MIB
 const PARTITION_BYTES = 2 * MIB
 const FETCH_WAIT_MS = 100
@@ -47,6 +49,9 @@ export class RecordCopier {
   /** The topics being copied, by name. */
   readonly topics = new Map<string, TopicCopyState>()
   readonly copied = { bytes: 0, records: 0 }
+  /** Whether the commit gate of a newly opened partition is closed. */
+  gatesNewPartitions = false
+  readonly heldBytesMax: number
   readonly #options: LinkOptions
   readonly #events: CopierEvents
   readonly #follower: ClusterFollower<PartitionCopyState>
@@ -58,6 +63,10 @@ export class RecordCopier {
   readonly #writeSize = new AdaptiveRequestSize(2 * PARTITION_BYTES)
   /** Partitions that are not fetched until the destination takes a write again. */
   readonly #parked = new Set<PartitionCopyState>()
+  /** Partitions that are not fetched because they are ahead of the others, and hold too much at their gates. */
+  readonly #paused = new Set<PartitionCopyState>()
+  /** The partitions whose gates may hold batches back. */
+  readonly #holding = new Set<PartitionCopyState>()
   /** The bytes queued in all partitions, except those in `#parked`. */
   #queuedBytes = 0
   /** Requests in flight that carry records of partitions whose last write succeeded. */
@@ -75,6 +84,7 @@ export class RecordCopier {
     this.#fetchSize = fetchSize
     this.#health = new PartitionHealth(options)
     this.#options = options
+    this.heldBytesMax = options.heldBytesMax ?? HELD_BYTES_MAX
     this.#events = events
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
     this.#follower = new ClusterFollower<PartitionCopyState>({
@@ -122,6 +132,35 @@ export class RecordCopier {
     return this.#writes > 0 || this.#follower.isReceivingSlowly
   }
 
+  /** The bytes that wait at commit gates, except in `#parked`. */
+  get heldBytes(): number {
+    let bytes = 0
+    for (const partition of this.#holding) {
+      if (partition.owner.isDropped || !partition.gate.isHolding) this.#holding.delete(partition)
+      else if (!this.#parked.has(partition)) bytes += partition.gate.heldBytes
+    }
+    return bytes
+  }
+
+  /** To be called after the partition's gate has let batches through. */
+  released(partition: PartitionCopyState): void {
+    this.#queueSpace.wake()
+    this.wake(partition)
+  }
+
+  /** Stops fetching the partitions in `ahead`, and resumes the others. */
+  pauseOnly(ahead: ReadonlySet<PartitionCopyState>): void {
+    for (const partition of this.#paused) {
+      if (ahead.has(partition)) continue
+      this.#paused.delete(partition)
+      if (this.#isFetched(partition)) this.#follower.add(partition)
+    }
+    for (const partition of ahead) {
+      this.#paused.add(partition)
+      this.#follower.remove(partition)
+    }
+  }
+
   /** To be called about every second. Notes which partitions can't be read or written, and keeps them from holding back the others. */
   checkPartitions(): void {
     const nowMs = this.#nowMs
@@ -131,7 +170,7 @@ export class RecordCopier {
       const before = partition.delay
       if (this.#health.isWriteFailing(partition, nowMs)) this.#park(partition)
       partition.unwritable = this.#health.whyUnwritable(partition, nowMs)
-      const isFetched = partition.isOpen && !partition.isStopped && !this.#parked.has(partition)
+      const isFetched = this.#isFetched(partition)
       const unreadable = this.#health.whyUnreadable(partition, { nowMs, isFetched, isThrottled })
       partition.waitingFor ??= unreadable
       const reason = partition.delay
@@ -199,7 +238,13 @@ export class RecordCopier {
   }
 
   get #hasQueueSpace(): boolean {
-    return this.#queuedBytes < QUEUED_BYTES_MAX && !this.#isParkedFull
+    const { heldBytes } = this
+    return this.#queuedBytes - heldBytes < QUEUED_BYTES_MAX && heldBytes < this.heldBytesMax && !this.#isParkedFull
+  }
+
+  #isFetched(partition: PartitionCopyState): boolean {
+    const { isOpen, isStopped, owner } = partition
+    return isOpen && !isStopped && !owner.isDropped && !this.#parked.has(partition) && !this.#paused.has(partition)
   }
 
   get #isParkedFull(): boolean {
@@ -225,6 +270,7 @@ export class RecordCopier {
       throw error
     }
     this.#queuedBytes += partition.queue.bytes - before
+    if (partition.gate.isHolding) this.#holding.add(partition)
     this.wake(partition)
   }
 
@@ -239,7 +285,7 @@ export class RecordCopier {
   #resume(partition: PartitionCopyState): void {
     if (!this.#parked.delete(partition)) return
     this.#queuedBytes += partition.queue.bytes
-    if (!partition.isStopped) this.#follower.add(partition)
+    if (this.#isFetched(partition)) this.#follower.add(partition)
   }
 
   /**
@@ -273,7 +319,7 @@ export class RecordCopier {
     partition.unwritable = undefined
     this.#resume(partition)
     if (!partition.isOpen) {
-      partition.open(result.end)
+      partition.open(result.end, this.gatesNewPartitions)
       if (!partition.isStopped) this.#follower.add(partition)
     }
     // If the destination's log is longer than what we fetched, another process wrote to it (possible after metadata loss), so start over.
@@ -310,12 +356,12 @@ async function write(
   connection: BrokerConnection,
   sent: PartitionWrites<PartitionCopyState>,
 ): Promise<readonly Result[]> {
-  const writes = sent.map(([{ owner, partition, sourceLogStart }, { from, parts }]) => ({
+  const writes = sent.map(([{ owner, partition, logStartToCopy }, { from, parts }]) => ({
     topicId: owner.link.topicId,
     generation: owner.link.generation,
     partition,
     at: from,
-    logStart: sourceLogStart,
+    logStart: logStartToCopy,
     records: parts.length === 0 ? null : parts,
   }))
   return (await connection.request(writeLinkedApi, () => ({ writes }))).results

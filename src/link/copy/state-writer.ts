@@ -16,6 +16,8 @@ const INTERVAL_MS_PER_PARTITION = 3
 const LEASE_GRACE_MS = 10_000
 
 export class LinkStateWriter {
+  /** When the destination last stored a report, on the monotonic clock. */
+  reportedMs = -Infinity
   readonly #destination: Cluster
   readonly #copier: RecordCopier
   readonly #quietLog: QuietLog
@@ -57,6 +59,7 @@ export class LinkStateWriter {
         lagMs: topic.lagMs,
         partitions: reports[i]!.filter(({ isChanged }) => isChanged).map(({ state }) => state),
       }))
+      this.reportedMs = this.#destination.env.clock.monotonicMs()
       for (const topic of topics) {
         const refusal = refusals.get(topic.link.name)
         if (refusal === undefined) continue

@@ -10,6 +10,7 @@ import {
   SOURCE_EPOCHS_MAX,
   type SourceEpoch,
 } from '../../base/topic-link.ts'
+import { baseOffsetAt, batchBytesAt, batchPositionsIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from '../../restore/batch-cut.ts'
 import type { SameEpochBatches } from './source-batches.ts'
 
@@ -17,10 +18,21 @@ interface Queued extends BufferedRecordRange, Pick<SameEpochBatches, 'records' |
   readonly epoch: SourceEpoch
 }
 
+/** The batch at position `at` of `bytes`. */
+export interface QueuedBatch {
+  readonly bytes: Uint8Array
+  readonly at: number
+  readonly offset: number
+  /** The offset after the batch. */
+  readonly next: number
+}
+
 /** The memory that a queued run costs in addition to its bytes. */
 const RUN_OVERHEAD_BYTES = 256
 
 export class WriteQueue {
+  /** Batches from this offset on are not written yet. The partition's `CommitGate` sets it. */
+  limit = Infinity
   #queue: Queued[] = []
   #epochs: SourceEpoch[]
   #stored: readonly SourceEpoch[] = []
@@ -64,12 +76,47 @@ export class WriteQueue {
   }
 
   get isReady(): boolean {
-    return this.#queue.length > 0 && this.isStored(this.#queue[0]!.epoch)
+    return this.#queue.length > 0 && this.#end < this.limit && this.isStored(this.#queue[0]!.epoch)
   }
 
-  /** True if the next batch is waiting for a progress report to store its epoch. */
+  /** True if batches are waiting for a progress report to store their epoch. */
   get isBlocked(): boolean {
-    return this.#queue.length > 0 && !this.isReady
+    const waiting = this.#end < this.limit ? this.#queue[0] : this.#queue.at(-1)
+    return waiting !== undefined && !this.isStored(waiting.epoch)
+  }
+
+  hasStoredEpochsBelow(offset: number): boolean {
+    return offset <= this.#end || this.#epochs.every((one) => one.startOffset >= offset || this.isStored(one))
+  }
+
+  /** Yields the queued batches that end after `offset`. */
+  *batchesFrom(offset: number): Generator<QueuedBatch, undefined> {
+    for (const { bytes } of this.#runsFrom(offset)) {
+      for (const at of batchPositionsIn(bytes)) {
+        const next = nextOffsetAt(bytes, at)
+        if (next > offset) yield { bytes, at, offset: baseOffsetAt(bytes, at), next }
+      }
+    }
+  }
+
+  /** The memory of the runs that end after `offset`. */
+  bytesFrom(offset: number): number {
+    return this.#runsFrom(offset).reduce((sum, { bytes }) => sum + bytes.length + RUN_OVERHEAD_BYTES, 0)
+  }
+
+  /** The batches from the committed log end up to `to`, in slices of several batches. */
+  slicesUpTo(to: number): Uint8Array[] {
+    const ranges: { readonly bytes: Uint8Array; readonly start: number; end: number }[] = []
+    for (const { bytes, at, offset } of this.batchesFrom(this.#end)) {
+      if (offset >= to) break
+      if (ranges.at(-1)?.bytes !== bytes) ranges.push({ bytes, start: at, end: at })
+      ranges.at(-1)!.end = at + batchBytesAt(bytes, at)
+    }
+    return ranges.map(({ bytes, start, end }) => bytes.subarray(start, end))
+  }
+
+  #runsFrom(offset: number): Queued[] {
+    return this.#queue.slice(this.#queue.findLastIndex(({ piece }) => piece.to <= offset) + 1)
   }
 
   isStored(epoch: SourceEpoch): boolean {
@@ -101,7 +148,9 @@ export class WriteQueue {
   cut(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): BatchesToWrite {
     const cut = new BatchWriteBuilder(this.#end, bytesMax, rewrite)
     for (const queued of this.#queue) {
-      if (!this.isStored(queued.epoch) || !cut.add(queued)) break
+      const isLast = queued.piece.to > this.limit
+      const range = isLast ? { ...queued, piece: { ...queued.piece, to: this.limit } } : queued
+      if (!this.isStored(queued.epoch) || !cut.add(range) || isLast) break
     }
     return cut
   }

@@ -8,6 +8,8 @@ import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { describeLinks } from '../link-state.ts'
 import type { PromotionObstacle } from '../link-types.ts'
 import type { LinkScope } from '../metadata/scope.ts'
+import { mapConcurrently } from './map-concurrently.ts'
+import { hasOnlyMarkers } from './only-markers.ts'
 
 export interface UncopiedSourceData {
   readonly notLinked: readonly string[]
@@ -47,6 +49,7 @@ export async function findUncopiedSourceData({
       partition,
       at: 'end' as const,
       end: link.partitions.get(partition)?.copiedEnd ?? 0,
+      wasSealed: link.partitions.get(partition)?.end !== link.partitions.get(partition)?.copiedEnd,
     }))
   })
   const promoted = all.filter(({ leader }) => leader >= 0)
@@ -54,17 +57,21 @@ export async function findUncopiedSourceData({
     leader >= 0 ? [] : [{ kind: 'written', topic, partition, message: UNCHECKED }],
   )
   const ends = await findOffsets(source, promoted)
+  const longer = promoted
+    .map(({ topic, partition, end, wasSealed }, i) => ({ topic, partition, from: end, to: ends[i]!.offset, wasSealed }))
+    .filter(({ from, to }) => to > from)
+  const late = await mapConcurrently(longer, async (range): Promise<PromotionObstacle[]> => {
+    // A marker may commit a transaction that a failover has aborted here.
+    if (!range.wasSealed && (await hasOnlyMarkers(source, range))) return []
+    const { topic, partition, from, to } = range
+    return [{ kind: 'written', topic, partition, message: lateWritesMessage(from, to) }]
+  })
   const message = 'not linked, because this cluster has another topic of that name; delete it here to link it'
   return {
     notLinked,
     shadowed: notLinked
       .filter((topic) => existing.has(topic))
       .map((topic) => ({ kind: 'not-linked', topic, partition: null, message })),
-    late: promoted
-      .flatMap(({ topic, partition, end }, i): PromotionObstacle[] => {
-        const { offset } = ends[i]!
-        return offset > end ? [{ kind: 'written', topic, partition, message: lateWritesMessage(end, offset) }] : []
-      })
-      .concat(unknown),
+    late: [...late.flat(), ...unknown],
   }
 }

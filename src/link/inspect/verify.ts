@@ -16,6 +16,7 @@ import { readStoredBatches } from '../../client/consumer/stored-batches.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import { compareLogs, type LogComparison } from './compare-logs.ts'
 import { lateWritesMessage } from './left-behind.ts'
+import { hasOnlyMarkers } from './only-markers.ts'
 
 export interface TopicComparison {
   readonly topic: string
@@ -138,8 +139,12 @@ async function comparePartition({ source, destination }: LinkScope, subject: Sub
     difference ??= `the transaction at offset ${here.stable} is open only here`
   }
   if (reported !== undefined && isLinkStoppedPermanently(reported)) difference ??= reported.stopped
-  const late = isPromoted && copiedEnd < there.end ? lateWritesMessage(copiedEnd, there.end) : null
-  return { records, difference, late, notCompared: Math.max(0, there.end - Math.max(start, end)) }
+  const isLonger = isPromoted && copiedEnd < there.end
+  // Late markers hold no records. The comparison has already found any that ends a copied transaction differently.
+  const hasLateMarkers = isLonger && (await hasOnlyMarkers(source, { ...subject, from: copiedEnd, to: there.end }))
+  const late = isLonger && !hasLateMarkers ? lateWritesMessage(copiedEnd, there.end) : null
+  const notCompared = Math.max(0, (hasLateMarkers ? copiedEnd : there.end) - Math.max(start, end))
+  return { records, difference, late, notCompared }
 }
 
 async function boundsOf(cluster: Cluster, { topic, partition }: TopicPartition) {

@@ -38,11 +38,12 @@ interface AclsAfterSync {
 export function planPlaceholderAcls(
   { absent, remaining, placeholders }: AclsAfterSync,
   { includesTopic }: LinkScope,
-  { promoted, linked = [] }: LinkMetadataSyncOptions,
+  { promoted, linked = [], hasOtherLinks = false }: LinkMetadataSyncOptions,
 ): Record<'needed' | 'obsolete', AclBinding[]> {
   const isIn = (acls: readonly AclBinding[], acl: AclBinding): boolean => acls.some((other) => aclContains(other, acl))
+  // ACLs have no compare-and-set, so another link may be removing the last other ACL of a resource because it sees the placeholder.
   const kept = placeholders.filter(
-    (acl) => !isIn(remaining, acl) && (isIn(absent, acl) || aclConcernsTopics(acl, promoted)),
+    (acl) => hasOtherLinks || (!isIn(remaining, acl) && (isIn(absent, acl) || aclConcernsTopics(acl, promoted))),
   )
   const patterns = absent.flatMap((acl): AclBinding[] => {
     if (isAclOnOneTopic(acl) && !includesTopic(acl.resourceName) && !linked.includes(acl.resourceName)) return []

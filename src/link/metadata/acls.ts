@@ -78,6 +78,7 @@ class Differences {
   /** ACL changes that failed, leaving the destination more permissive than the source. */
   readonly unenforced: AclBinding[] = []
   refusal: string | undefined
+  hasRemoved = false
 
   note(severity: LinkProblemSeverity, acl: AclBinding, message: string): void {
     this.problems.push({ kind: 'acl', severity, name: formatAclBinding(acl), message })
@@ -123,12 +124,23 @@ const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
  * LinkError and client errors.
  */
 export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOptions): Promise<LinkMetadataSyncResult> {
+  const differences = new Differences()
+  const result = await syncOnce(scope, options, differences)
+  // A link that has not reported yet may have removed another ACL of the same resource meanwhile. One of the two now sees both removals.
+  const mayHaveOpened = differences.hasRemoved && (await mayAllowEveryone(scope.destination))
+  return mayHaveOpened ? syncOnce(scope, options, new Differences()) : result
+}
+
+async function syncOnce(
+  scope: LinkScope,
+  options: LinkMetadataSyncOptions,
+  differences: Differences,
+): Promise<LinkMetadataSyncResult> {
   const stored = await withAclHint('Describe on the source cluster', readAcls(scope.source))
   // Change nothing if the source has no authorizer. Disabling it must not delete the copied ACLs.
   if (stored === undefined) return { count: 0, problems: [] }
   const resolved = await withAclHint('Describe on the source cluster', resolveSubnetAcls(scope, stored))
   const source = resolved.acls
-  const differences = new Differences()
   const { problems } = differences
   const wanted = wantedOf(resolved, scope, differences)
   const present = await withAclHint('Describe on this cluster', readAcls(scope.destination))
@@ -281,6 +293,7 @@ async function apply(
     ...(await change(remove, removable.filter(isAllow))),
     ...(await change(remove, differences.safe(removable.filter(isDeny)))),
   ]
+  differences.hasRemoved = deleted.length > 0
   for (const acl of without([...placeholders, ...placed], deleted)) differences.note('warning', acl, PLACEHOLDER)
   await ledger.keepOnly([...source, ...placed, ...without(present, deleted)].map(keyOf))
   return copied

@@ -1,9 +1,10 @@
-// After a failover, the former source keeps its ACLs, also those that are revoked in the new one. A link in the other direction (a
-// fail-back) must not bring them back into effect (decision 0105).
+// After a failover, the former source keeps its ACLs, quotas and users, also those that are removed in the new one. A link in the other
+// direction (a fail-back) must not bring them back into effect (decision 0105).
 
 import { isLedgerTopic, LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { isLinked } from '../../base/topic-link.ts'
 import { listTopics } from '../../client/admin/topics.ts'
+import { listUsers } from '../../client/admin/users.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
@@ -11,7 +12,7 @@ import { aclLedgerItem, Ledger } from '../../restore/ledger.ts'
 import type { AclBinding } from '../../security/acl-binding.ts'
 import { describeLinks } from '../link-state.ts'
 import { aclConcernsTopics, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
-import type { LinkClusters } from './scope.ts'
+import { type LinkClusters, withAclHint } from './scope.ts'
 
 export interface FailBack {
   /** The topics that the source once copied from the destination, and has promoted. */
@@ -47,22 +48,49 @@ export async function judgeLeftoverAllows(
 ): Promise<LeftoverAllows> {
   const failBack = allows.length === 0 ? undefined : await findFailBack(clusters)
   if (failBack === undefined) return { revoked: [], unexplained: [] }
-  const { promoted, isWhole, destinationClusterId: sourceClusterId } = failBack
+  const { promoted, isWhole } = failBack
   // While the earlier link runs, its ledger also lists ACLs that it is about to create, and the destination's other topics are in use.
   if (!isWhole)
     return { revoked: [], unexplained: allows.filter((acl) => isAclOnTopics(acl) && aclConcernsTopics(acl, promoted)) }
-  const ledger = await Ledger.read(clusters.source, { topic: LINK_LEDGER_TOPIC, kind: 'acl', sourceClusterId }).catch(
-    (error: unknown) => {
-      if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return undefined
-      throw error
-    },
-  )
+  const ledger = await readFirstLedger(clusters, failBack, 'acl')
   // The destination may still serve topics that never moved. Their ACLs were copied too, and the source had no use for them.
   const moved = new Set(promoted)
   const servesOthers = await hasOwnTopics(clusters.destination, moved)
   const isRevoked = (acl: AclBinding): boolean =>
     ledger?.has(aclLedgerItem(acl)) === true && (!servesOthers || (isAclOnOneTopic(acl) && moved.has(acl.resourceName)))
   return { revoked: allows.filter(isRevoked), unexplained: allows.filter((acl) => !isRevoked(acl)) }
+}
+
+/**
+ * Returns the quotas that the first link copied from the destination, if the source has since replaced it wholly. A fail-back follows the
+ * source's changes to them. Throws as `findFailBack` does.
+ */
+export async function readMovedQuotas(clusters: LinkClusters): Promise<Ledger | undefined> {
+  const failBack = await findFailBack(clusters)
+  if (failBack?.isWhole !== true || (await hasOwnTopics(clusters.destination, new Set(failBack.promoted))))
+    return undefined
+  return readFirstLedger(clusters, failBack, 'quota')
+}
+
+/** In a fail-back, returns the SCRAM users that only the destination has. No link copies users, so no ledger can explain them. */
+export async function findLeftoverUsers(clusters: LinkClusters): Promise<string[]> {
+  if ((await withAclHint('Describe on the source cluster', findFailBack(clusters))) === undefined) return []
+  const here = await withAclHint('Describe on this cluster', listUsers(clusters.destination))
+  const there = await withAclHint('Describe on the source cluster', listUsers(clusters.source))
+  const known = new Set(there.map(({ name }) => name))
+  return here.map(({ name }) => name).filter((name) => !known.has(name))
+}
+
+/** The ledger of the link in the first direction, or undefined if the link's user may not read it. */
+function readFirstLedger(
+  { source }: LinkClusters,
+  { destinationClusterId: sourceClusterId }: FailBack,
+  kind: 'acl' | 'quota',
+): Promise<Ledger | undefined> {
+  return Ledger.read(source, { topic: LINK_LEDGER_TOPIC, kind, sourceClusterId }).catch((error: unknown) => {
+    if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return undefined
+    throw error
+  })
 }
 
 /** Whether the cluster has topics that are neither in `moved` nor copies. */

@@ -12,6 +12,7 @@ import {
   quotaValueProblem,
 } from '../../security/client-quota.ts'
 import { changeInBatches } from './batch-changes.ts'
+import { readMovedQuotas } from './fail-back.ts'
 import { readLinkLedger } from './ledger.ts'
 import {
   type LinkScope,
@@ -67,6 +68,10 @@ export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOpti
   const source = await readQuotas(scope.source, 'the source cluster')
   const present = await readQuotas(destination, 'this cluster')
   const ledger = await readLinkLedger(scope, 'quota')
+  const hasOwn = [...present].some(([key, here]) => source.get(key)?.value !== here.value && !ledger.has(itemOf(here)))
+  const moved =
+    isFollowed && hasOwn ? await withAclHint('Describe on the source cluster', readMovedQuotas(scope)) : undefined
+  const isManaged = (quota: Quota): boolean => ledger.has(itemOf(quota)) || moved?.has(itemOf(quota)) === true
   const problems: LinkProblem[] = []
   const note = (severity: LinkProblemSeverity, quota: Quota, message: string): void =>
     void problems.push({ kind: 'quota', severity, name: textOf(quota), message })
@@ -76,7 +81,7 @@ export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOpti
     if (here?.value === quota.value) continue
     const problem = problemOf(quota)
     if (problem !== undefined) note('error', quota, `not copied: ${problem}`)
-    else if (here !== undefined && !ledger.has(itemOf(here)))
+    else if (here !== undefined && !isManaged(here))
       note('warning', quota, `not copied: it was set to ${here.value} here`)
     else if (!isFollowed) note('warning', quota, 'not copied: quotas are not followed after a promotion')
     else if (namesPending) note('warning', quota, NOT_YET_COPIED_MESSAGE)
@@ -86,7 +91,7 @@ export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOpti
   const removed: Quota[] = []
   for (const [key, quota] of present) {
     if (source.has(key)) continue
-    if (isFollowed && ledger.has(itemOf(quota))) removed.push(quota)
+    if (isFollowed && isManaged(quota)) removed.push(quota)
     else note('warning', quota, ONLY_HERE)
   }
   if (!dryRun && isFollowed) {

@@ -35,6 +35,8 @@ export interface LinkMetadataSyncOptions {
   readonly endsOnRefusal?: boolean
   /** True for the first sync of a link whose topics an earlier process has linked. */
   readonly isResuming?: boolean
+  /** True if another link process copies into this cluster. It may rely on any placeholder ACL. */
+  readonly hasOtherLinks?: boolean
   readonly dryRun: boolean
   /** Reports the changes that a dry run would make as problems, because no real run will follow. */
   readonly namesPending?: boolean

@@ -9,8 +9,6 @@ import { describeGroupsAtCoordinator } from '../../client/admin/group-descriptio
 import { findOffsets, type FoundOffset, clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { isControlAt } from '../../records/batch-header.ts'
-import { BadBatchError } from '../../records/read.ts'
 import { STOPPED_PARTITION_ADVICE } from '../copy/partition-copy.ts'
 import { MISSED_TOMBSTONES_MESSAGE } from '../copy/source-cursor.ts'
 import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
@@ -21,10 +19,9 @@ import {
   SOURCE_TOPIC_MISSING_MESSAGE,
   SOURCE_TOPIC_RECREATED_MESSAGE,
 } from '../copy/source-topics.ts'
-import { readStoredBatches } from '../../client/consumer/stored-batches.ts'
 import { mapConcurrently } from '../inspect/map-concurrently.ts'
+import { hasOnlyMarkers } from '../inspect/only-markers.ts'
 import {
-  isExpectedLinkError,
   type LinkedTopic,
   LinkError,
   type PromotionObstacle,
@@ -153,24 +150,11 @@ export class SourceActivityMonitor {
     return true
   }
 
-  /** True only if every offset from `from` up to, but not including, `to` was read and holds a marker. */
-  async #areMarkers({ topic, partition }: FoundOffset, from: number, to: number): Promise<boolean> {
+  #areMarkers({ topic, partition }: FoundOffset, from: number, to: number): Promise<boolean> {
     const { source, log } = this.#options
-    let expected = from
-    try {
-      for await (const { bytes, next } of readStoredBatches(source, { topic, partition }, from)) {
-        if (!isControlAt(bytes, 0) || next !== ++expected) return false
-        if (next === to) return true
-      }
-    } catch (error) {
-      if (!isExpectedLinkError(error) && !(error instanceof BadBatchError)) throw error
-      log.warn('new batches in the source could not be read, and count as writes', {
-        topic,
-        partition,
-        reason: error.message,
-      })
-    }
-    return false
+    return hasOnlyMarkers(source, { topic, partition, from, to }, (reason) =>
+      log.warn('new batches in the source could not be read, and count as writes', { topic, partition, reason }),
+    )
   }
 
   /**

@@ -9,9 +9,9 @@ import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinkedApi } 
 
 const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinkedApi, commitLinkedOffsets]
 
-/** Whether a field is one of the tagged fields added at feature level 15 and still has its default value. */
+/** Whether a field is one of the tagged fields added after feature level 14 and still has its default value. */
 const isAbsentReport = (name: string, field: unknown): boolean =>
-  (name === 'report' && field === null) || (name === 'reports' && JSON.stringify(field) === '[]')
+  (name === 'report' && field === null) || (['reports', 'commits'].includes(name) && JSON.stringify(field) === '[]')
 
 test('the keys and the wire format of the link APIs do not change', () => {
   const text = readFileSync(new URL('fixtures/link-v0.json', import.meta.url), 'utf8')

@@ -142,6 +142,8 @@ export const writeLinkedApi = defineApi({
           field('at', int64),
           field('logStart', int64),
           field('records', nullable(records)),
+          /** From feature level 20 on: the producers whose open transactions sealing commits, with the epoch of the source's marker. */
+          field('commits', array(struct([field('producerId', int64), field('producerEpoch', int16)])), { tag: 0 }),
         ]),
       ),
     ),

@@ -3,8 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls, readAcls, removeAcls } from '../../../src/client/admin/acls.ts'
+import { alterQuotas, listQuotas } from '../../../src/client/admin/quotas.ts'
+import { setPassword } from '../../../src/client/admin/users.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { syncAcls } from '../../../src/link/metadata/acls.ts'
+import { findLeftoverUsers } from '../../../src/link/metadata/fail-back.ts'
+import { syncQuotas } from '../../../src/link/metadata/quotas.ts'
 import type { LinkMetadataSyncOptions } from '../../../src/link/metadata/scope.ts'
 import { failover } from '../../../src/link/promotion.ts'
 import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
@@ -84,4 +88,32 @@ test('a former source that still serves other topics loses only the Allows on th
   await settle(removeAcls(to, acls))
   assert.match((await sync(to, from)).refusal!, /may have revoked it/)
   assert.equal(await left(), 'staying,wide')
+})
+
+test('a fail-back follows the quotas that moved, and finds the users that the source lacks', async () => {
+  const { pair } = await started()
+  const { from, to, settle } = pair
+  const scopeOf = async (source: Cluster, destination: Cluster) => {
+    const sourceClusterId = (await settle(source.refresh([]))).clusterId!
+    return { source, destination, sourceClusterId, includesTopic: () => true, includesGroup: () => true }
+  }
+  const [forth, back] = [await scopeOf(from, to), await scopeOf(to, from)]
+  const setRate = (cluster: Cluster, user: string, rate: number | null) =>
+    settle(alterQuotas(cluster, { user }, { producer_byte_rate: rate }))
+  await pair.source.create('a')
+  for (const user of ['changed', 'removed']) await setRate(from, user, 1_000)
+  await settle(setPassword(from, 'deleted', 'password'))
+  await settle(syncQuotas(forth, { promoted: [], dryRun: false }))
+  await pair.linkFor(2_000)
+  assert.deepEqual(await settle(findLeftoverUsers(back)), [])
+  await settle(failover(pair.process()))
+  await setRate(from, 'own', 3_000)
+  await setRate(to, 'changed', 2_000)
+  await setRate(to, 'removed', null)
+  await settle(syncQuotas(back, { promoted: [], dryRun: false }))
+  assert.deepEqual(
+    (await settle(listQuotas(from))).map(({ entity, values }) => `${entity.user} ${values['producer_byte_rate']}`),
+    ['changed 2000', 'own 3000'],
+  )
+  assert.deepEqual(await settle(findLeftoverUsers(back)), ['deleted'])
 })

@@ -5,6 +5,8 @@ import { test } from 'node:test'
 import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import { TransactionRequests } from '../../../src/client/transactions/transaction-requests.ts'
 import { sleepFor } from '../../../src/env/retry.ts'
+import { findUncopiedSourceData } from '../../../src/link/inspect/left-behind.ts'
+import { type TopicComparison, verifyLink } from '../../../src/link/inspect/verify.ts'
 import { PromotionRefused } from '../../../src/link/link-types.ts'
 import { promote } from '../../../src/link/promotion.ts'
 import { SourceActivityMonitor } from '../../../src/link/switchover/source-activity-monitor.ts'
@@ -68,4 +70,18 @@ test('a marker hides no other change, and endless markers use up the timeout', a
   const writeAndDelete = async () =>
     deleteRecordsBefore(from, [{ ...A, offset: 1 + (await writeBatch(from, A, ['late'])) }])
   assert.equal(await attemptsWith(writeAndDelete), 1)
+})
+
+test('after a promotion, a marker in the source is no late write, and a record is', async () => {
+  const { pair, from, settle, writeMarker } = await started()
+  await settle(promote(pair.process()))
+  const scope = { ...pair.process(), sourceClusterId: (await pair.stateOf('a')).sourceClusterId }
+  const findings = async () => {
+    const [{ differences, notCompared }] = (await settle(verifyLink(scope, () => undefined))) as [TopicComparison]
+    return [differences.length, notCompared, (await settle(findUncopiedSourceData(scope))).late.length]
+  }
+  await settle(writeMarker())
+  assert.deepEqual(await findings(), [0, 0, 0])
+  await settle(writeBatch(from, A, ['late']))
+  assert.deepEqual(await findings(), [1, 2, 1])
 })

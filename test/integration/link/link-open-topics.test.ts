@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { LINK_STAGING_TOPIC_PREFIX } from '../../../src/base/link-status.ts'
 import { command } from '../../../src/cli/commands/link.ts'
 import type { LinkCliContext } from '../../../src/cli/link/options.ts'
 import { addAcls, removeAcls, readAcls } from '../../../src/client/admin/acls.ts'
-import { describeTopics } from '../../../src/client/admin/topics.ts'
+import { createTopic, deleteTopic, describeTopics } from '../../../src/client/admin/topics.ts'
 import { AclGate } from '../../../src/link/copy/acl-gate.ts'
 import { syncAcls } from '../../../src/link/metadata/acls.ts'
 import type { LinkMetadataSyncOptions } from '../../../src/link/metadata/scope.ts'
@@ -46,6 +47,7 @@ async function started(config: Readonly<Record<string, string>> = {}) {
       },
     )
   return {
+    from,
     add: (...acls: AclBinding[]) => settle(addAcls(from, acls)),
     remove: (...acls: AclBinding[]) => settle(removeAcls(from, acls)),
     sync: (options: Partial<LinkMetadataSyncOptions> = {}, includesTopic = () => true) =>
@@ -237,4 +239,36 @@ test('a round that began before a topic was discovered does not admit it', async
   assert.deepEqual([gate.admits('pay-a'), gate.isRoundDue], [true, false])
   await gate.round(async (names) => ({ heldTopics: new Map(names.map((name) => [name, 'a later Deny'])) }))
   assert.equal(gate.admits('pay-a'), false)
+})
+
+test('a placeholder stays while another link may rely on it', async () => {
+  const { add, remove, sync, open } = await started()
+  await add(UNENFORCEABLE, PREFIX)
+  await sync()
+  await remove(UNENFORCEABLE, PREFIX)
+  await sync({ hasOtherLinks: true })
+  assert.deepEqual(await open(), ['free'])
+  await sync()
+  assert.deepEqual(await open(), TOPICS)
+})
+
+test('a link that removes a placeholder restores it at once if the source has meanwhile closed the topic again', async () => {
+  const { add, remove, sync, open, from } = await started()
+  await add(UNENFORCEABLE, PREFIX)
+  await sync()
+  await remove(UNENFORCEABLE, PREFIX)
+  await sync({ beforeChange: () => addAcls(from, [UNENFORCEABLE, PREFIX]) })
+  assert.deepEqual(await open(), ['free'])
+})
+
+test('any access to a staging topic needs Alter on the cluster', async () => {
+  const { to, settle } = await LinkedClusters.start({}, { config: OPEN })
+  const place = { topic: `${LINK_STAGING_TOPIC_PREFIX}x`, partition: 0 }
+  await settle(createTopic(to, { name: place.topic, partitions: 1 }))
+  await settle(writeBatch(to, place, ['secret']))
+  const everything = { ...ALICE, resourceName: '*', principal: 'User:*', operation: AclOperation.delete }
+  const cluster = { ...ALICE, resourceType: AclResource.cluster, resourceName: 'kafka-cluster' }
+  await settle(addAcls(to, [everything, { ...cluster, operation: AclOperation.alter }]))
+  await assert.rejects(settle(describeTopics(to, [place.topic])), /TOPIC_AUTHORIZATION_FAILED/)
+  await assert.rejects(settle(deleteTopic(to, place.topic)), /TOPIC_AUTHORIZATION_FAILED/)
 })

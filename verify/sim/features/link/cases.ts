@@ -121,6 +121,9 @@ test('a linked topic is compacted, and a lag beyond delete.retention.ms is repor
   await pass(8_000)
   await pair.linkFor(4_000)
   assert.equal(await mayLack(), true)
+  // Roll the copy's active segment, which compaction does not read.
+  await write(12)
+  await pair.linkFor(3_000)
   assert.ok((await settle(dumpLog(to, A))).records.every(({ offset }) => offset >= 12))
   await assert.rejects(settle(promote(pair.process())), PromotionRefused)
   await settle(writeBatch(pair.from, A, ['still copied']))
@@ -130,7 +133,7 @@ test('a linked topic is compacted, and a lag beyond delete.retention.ms is repor
   await settle(writer.send({ ...A, key: Buffer.from('k'), value: null }))
   await pair.linkFor(2_000)
   const { end, stopped } = (await pair.stateOf('a')).partitions.get(0)!
-  assert.equal(end, 37)
+  assert.equal(end, 49)
   assert.match(stopped!, /delete.retention.ms/)
 })
 

@@ -1,0 +1,155 @@
+// Holds back one partition's batches from the first commit marker or hole on, until a staged cut covers them (decision 0109). A commit
+// marker in the destination is final, and a hole may be the work of a transaction that a failover will abort.
+
+import { assert } from '../../base/assert.ts'
+import { isControlAt, producerEpochAt, producerIdAt } from '../../records/batch-header.ts'
+import { type Cut, isCommitBeyondCutAt } from '../../records/cut.ts'
+import { isCompactedAt } from '../../records/filter.ts'
+import { isTransactionalOrControlAt, markerAt } from '../../records/markers.ts'
+import type { QueuedBatch, WriteQueue } from '../copy/write-queue.ts'
+
+/** A cut, and when the link asked for it, on the monotonic clock. */
+export interface TimedCut {
+  readonly cut: Cut
+  readonly calledMs: number
+}
+
+/** A transaction of the cut whose commit marker lies behind the end of the cut's records. */
+export interface PendingCommit {
+  readonly producerId: number
+  /** The epoch in the source's marker. */
+  readonly producerEpoch: number
+}
+
+/** What a cut lets through. */
+export interface GateRelease {
+  /** The destination's committed log end. */
+  readonly from: number
+  /** Exclusive. The log up to here has all records of the cut's transactions, and no commit marker of any other. */
+  readonly to: number
+  readonly commits: readonly PendingCommit[]
+}
+
+const isCommit = ({ bytes, at }: QueuedBatch): boolean => markerAt(bytes, at)?.committed === true
+
+/** Times are on the monotonic clock. */
+export class CommitGate {
+  /** The source's log start offset before the last released cut. A closed gate trims no further. */
+  logStart = 0
+  /** True once a transactional batch has been fetched. */
+  hasTransactions = false
+  /** The approximate size of the batches that wait at the gate. */
+  heldBytes = 0
+  readonly #queue: WriteQueue
+  /** Undefined while the gate is open. */
+  #closedSinceMs: number | undefined
+  /** The first hole of each fetch response that has not been released, ascending. */
+  #holes: { readonly offset: number; readonly fetchedMs: number }[] = []
+
+  /** A new gate is open, so it holds nothing back. */
+  constructor(queue: WriteQueue) {
+    this.#queue = queue
+  }
+
+  get isOpen(): boolean {
+    return this.#closedSinceMs === undefined
+  }
+
+  /** Infinity while the gate is open. Markers that passed before this time are only known to be in later cuts. */
+  get closedSinceMs(): number {
+    return this.#closedSinceMs ?? Infinity
+  }
+
+  get isHolding(): boolean {
+    return this.#queue.limit !== Infinity
+  }
+
+  open(): void {
+    this.#closedSinceMs = undefined
+    this.#holes = []
+    this.#queue.limit = Infinity
+    this.heldBytes = 0
+  }
+
+  /** Applies to the batches that are fetched from now on. */
+  close(nowMs: number): void {
+    this.#closedSinceMs ??= nowMs
+  }
+
+  /** To be called after batches from offset `from` on were queued, before they can be written. */
+  fetched(from: number, bytes: number, nowMs: number): void {
+    const queue = this.#queue
+    if (from === queue.next || (this.isOpen && this.hasTransactions)) return
+    let [expected, hole, commit] = [from, Infinity, Infinity]
+    for (const batch of queue.batchesFrom(from)) {
+      this.hasTransactions ||= isTransactionalOrControlAt(batch.bytes, batch.at)
+      if (batch.offset > expected || isCompactedAt(batch.bytes, batch.at)) hole = Math.min(hole, expected)
+      if (commit === Infinity && isCommit(batch)) commit = batch.offset
+      expected = batch.next
+    }
+    if (this.isOpen) return
+    if (expected < queue.next) hole = Math.min(hole, expected)
+    if (hole !== Infinity) this.#holes.push({ offset: hole, fetchedMs: nowMs })
+    queue.limit = Math.min(queue.limit, hole, commit)
+    if (this.isHolding) this.heldBytes += bytes
+  }
+
+  /** Whether the queue is fetched up to `goal`, the source's high watermark after the cut closed, and written up to the gate. */
+  isReadyFor({ calledMs }: TimedCut, goal: number): boolean {
+    const queue = this.#queue
+    if (this.closedSinceMs > calledMs || this.firstHoleSince(calledMs) < goal) return false
+    return queue.next >= goal && queue.end >= Math.min(queue.limit, goal) && queue.hasStoredEpochsBelow(goal)
+  }
+
+  /** Returns undefined if one of the cut's transactions has records behind a commit marker that is beyond the cut. */
+  plan(timed: TimedCut, goal: number): GateRelease | undefined {
+    assert(this.isReadyFor(timed, goal), 'a cut is planned before the partition has reached it')
+    const from = this.#queue.end
+    const to = Math.max(from, this.endOf(timed, goal))
+    const commits: PendingCommit[] = []
+    /** The producers with an earlier batch from `to` on, and whether one of these holds records. */
+    const hasRecords = new Map<number, boolean>()
+    for (const batch of this.#queue.batchesFrom(to)) {
+      const { bytes, at } = batch
+      if (!isTransactionalOrControlAt(bytes, at)) continue
+      const producerId = producerIdAt(bytes, at)
+      const earlier = hasRecords.get(producerId)
+      hasRecords.set(producerId, earlier === true || !isControlAt(bytes, at))
+      if (!isCommit(batch) || isCommitBeyondCutAt(bytes, at, timed.cut)) continue
+      if (earlier === true) return undefined
+      if (earlier === undefined) commits.push({ producerId, producerEpoch: producerEpochAt(bytes, at) })
+    }
+    return { from, to, commits }
+  }
+
+  /** The first offset that the cut does not let through, at most `goal`. */
+  endOf({ cut, calledMs }: TimedCut, goal: number): number {
+    const end = Math.min(goal, this.firstHoleSince(calledMs))
+    for (const { bytes, at, offset } of this.#queue.batchesFrom(this.#queue.limit)) {
+      if (offset >= end) break
+      if (isCommitBeyondCutAt(bytes, at, cut)) return offset
+    }
+    return end
+  }
+
+  /** Lets the batches below `to` through, and moves the gate to the next commit marker or hole. */
+  release(to: number, logStart: number): void {
+    const queue = this.#queue
+    this.logStart = Math.max(this.logStart, logStart)
+    if (to <= queue.limit) return
+    // Only the first hole of a response is listed, but all of them were fetched before the cut, and so before any later one.
+    this.#holes = this.#holes.filter(({ offset }) => offset >= to)
+    queue.limit = Math.min(this.#holes[0]?.offset ?? Infinity, this.#firstCommitFrom(to))
+    this.heldBytes = queue.bytesFrom(queue.limit)
+  }
+
+  #firstCommitFrom(offset: number): number {
+    for (const batch of this.#queue.batchesFrom(offset)) if (isCommit(batch)) return batch.offset
+    return Infinity
+  }
+
+  /** The first hole that a cut called at this time does not explain (R13.8), or Infinity. */
+  firstHoleSince(sinceMs: number): number {
+    return this.#holes.find(({ fetchedMs }) => fetchedMs >= sinceMs)?.offset ?? Infinity
+  }
+}

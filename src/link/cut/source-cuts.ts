@@ -1,0 +1,99 @@
+// Takes the source's cuts for a link, each with what must be read before and after it (law R13). Times are on the monotonic clock.
+
+import { type CutFailure, CutTaker } from '../../backup/cuts/cut-taker.ts'
+import { applyOffsetChanges, type OffsetChange } from '../../backup/cuts/offsets-replay.ts'
+import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
+import { isTransient } from '../../client/client-error.ts'
+import { takeCut } from '../../client/transactions/take-cut.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import type { PartitionCopyState } from '../copy/partition-copy.ts'
+import { readSourceTopics, type SourceTopics } from '../copy/source-topics.ts'
+import type { LinkOptions } from '../link-types.ts'
+import type { ClosedCut } from './pending-cuts.ts'
+
+/** The cut of a source that has never had a transaction. */
+export type EmptyCut = Pick<ClosedCut, 'cut' | 'calledMs' | 'logStarts'>
+
+export type SourceCutOutcome =
+  | CutFailure
+  | { readonly kind: 'empty'; readonly empty: EmptyCut }
+  | { readonly kind: 'closed'; readonly closed: ClosedCut }
+
+export interface PolledGroupOffsets {
+  readonly beganMs: number
+  /** May leave out the offsets that the destination already has. */
+  readonly groups: readonly GroupCommittedOffsets[]
+}
+
+export class SourceCuts {
+  /** True once the source is known to have had a transaction. Until then, `__consumer_offsets` is not read. */
+  hasTransactions = false
+  readonly #options: LinkOptions
+  readonly #taker: CutTaker
+  #reading: PolledGroupOffsets | undefined
+
+  constructor(options: LinkOptions) {
+    this.#options = options
+    this.#taker = new CutTaker(options.source)
+  }
+
+  /** Takes a complete reading of the groups' offsets. A newer one keeps the cuts' offsets small. */
+  noteReading(reading: PolledGroupOffsets): void {
+    if (reading.beganMs > (this.#reading?.beganMs ?? -Infinity)) this.#reading = reading
+  }
+
+  /** Calls must not overlap. Throws LinkError and the client's errors. */
+  async take(partitions: readonly PartitionCopyState[], sourceClusterId: string): Promise<SourceCutOutcome> {
+    const { source, copiesGroups = true } = this.#options
+    const { clock } = source.env
+    const reading = this.hasTransactions && copiesGroups ? await this.#usableReading() : undefined
+    if (reading !== undefined && 'kind' in reading) return reading
+    const logStarts = new Map(partitions.map((partition) => [partition, partition.sourceLogStart]))
+    const [calledMs, takenAtMs] = [clock.monotonicMs(), Math.floor(clock.nowMs())]
+    const outcome = await (reading === undefined ? takeCut(source) : this.#taker.take(reading.beganMs))
+    if (outcome.kind !== 'closed') return outcome
+    const { cut } = outcome
+    if (cut.clusterId !== sourceClusterId) return { kind: 'failed', reason: "the source's address leads elsewhere" }
+    if (cut.stateTopicId === null) return { kind: 'empty', empty: { cut, calledMs, logStarts } }
+    const isFirst = !this.hasTransactions
+    this.hasTransactions = true
+    if (isFirst && copiesGroups) return this.take(partitions, sourceClusterId)
+    const closedMs = clock.monotonicMs()
+    const listed = await readSourceTopics(this.#options, sourceClusterId)
+    this.#taker.keepOnly(new Set(Array.from(listed.topics.values(), ({ topicId }) => topicId)))
+    const changes = 'changes' in outcome ? (outcome.changes as readonly OffsetChange[]) : []
+    const offsets = offsetsAtCut(reading?.groups ?? [], changes, listed)
+    return { kind: 'closed', closed: { cut, calledMs, takenAtMs, closedMs, logStarts, source: listed, offsets } }
+  }
+
+  async #usableReading(): Promise<PolledGroupOffsets | CutFailure> {
+    const { source } = this.#options
+    const failure = this.#taker.startedMs === undefined ? await this.#taker.start() : undefined
+    if (failure !== undefined) return failure
+    if (this.#reading !== undefined && this.#reading.beganMs >= this.#taker.startedMs!) return this.#reading
+    const beganMs = source.env.clock.monotonicMs()
+    const gaps: unknown[] = []
+    const groups = await fetchAllGroupOffsets(source, {
+      onFailure: (group, error) => void (isGapInReading(group, error) && gaps.push(error)),
+    })
+    if (gaps.length > 0) throw gaps[0]
+    return (this.#reading = { beganMs, groups })
+  }
+}
+
+/** Whether the failure makes a reading unusable for cuts. A group that the link may never read does not, and is reported instead. */
+export const isGapInReading = (group: string | null, error: unknown): boolean => group === null || isTransient(error)
+
+/** Leaves out share groups, whose acknowledgements are never part of a transaction. */
+function offsetsAtCut(
+  read: readonly GroupCommittedOffsets[],
+  changes: readonly OffsetChange[],
+  { topics }: SourceTopics,
+): GroupCommittedOffsets[] {
+  const groups = read
+    .filter(({ isShareGroup }) => !isShareGroup)
+    .map((group) => ({ ...group, topics: group.topics.map((topic) => ({ ...topic, topicId: ZERO_UUID })) }))
+  const isSelected = ({ topic, topicId }: OffsetChange): boolean =>
+    topics.has(topic) && (topicId === ZERO_UUID || topicId === topics.get(topic)!.topicId)
+  return applyOffsetChanges(groups, changes.filter(isSelected))
+}

@@ -1,0 +1,27 @@
+// Tells the markers of a transaction that ends late in the source from late writes.
+
+import type { Cluster } from '../../client/cluster.ts'
+import { readStoredBatches } from '../../client/consumer/stored-batches.ts'
+import type { TopicPartition } from '../../client/partition-offsets.ts'
+import { isControlAt } from '../../records/batch-header.ts'
+import { BadBatchError } from '../../records/read.ts'
+import { isExpectedLinkError } from '../link-types.ts'
+
+/** True only if every offset from `from` up to, but not including, `to` was read and holds a marker. */
+export async function hasOnlyMarkers(
+  source: Cluster,
+  { topic, partition, from, to }: TopicPartition & Readonly<Record<'from' | 'to', number>>,
+  onUnreadable?: (reason: string) => void,
+): Promise<boolean> {
+  let expected = from
+  try {
+    for await (const { bytes, next } of readStoredBatches(source, { topic, partition }, from)) {
+      if (!isControlAt(bytes, 0) || next !== ++expected) return false
+      if (next === to) return true
+    }
+  } catch (error) {
+    if (!isExpectedLinkError(error) && !(error instanceof BadBatchError)) throw error
+    onUnreadable?.(error.message)
+  }
+  return false
+}
