@@ -1,7 +1,9 @@
 // Connects the transaction coordinator to this node's metadata, partitions and RPCs.
 
+import type { NodeId } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
+import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import { findInternalTopic } from '../controller/internal-topics.ts'
 import {
@@ -22,6 +24,7 @@ import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
+  readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   readonly calls?: RpcTransport | undefined
   readonly metrics?: Metrics | undefined
 }
@@ -54,6 +57,10 @@ function transactionCluster(parts: Parts): TransactionCluster {
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
     isEnabled: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
     hasCuts: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.CUTS,
+    hasBuildWithoutCuts: () =>
+      [...controller.image.members.keys()].some(
+        (node) => (parts.buildOf?.(node)?.levels.max ?? Infinity) < FeatureLevel.CUTS,
+      ),
     clusterId: () => controller.image.clusterId,
     stateTopicId: () => stateTopic()?.id,
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),

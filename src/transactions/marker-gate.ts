@@ -12,6 +12,7 @@ import type { CoordinatorPartition } from '../replicated-log/coordinator-partiti
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MarkerTarget, PendingTransactionMarkers } from './marker-sender.ts'
 import type { CloseCutResult } from './rpc/messages.ts'
+import type { SharedBackoffTimer } from './shared-backoff-timer.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 
 export interface MarkerHold {
@@ -26,7 +27,11 @@ export interface MarkerGateOptions {
   readonly env: Pick<Env, 'timers'>
   readonly log: Pick<ReplicatedLog, 'id' | 'logEnd' | 'epochs' | 'whenCommitted'>
   readonly coordinator: Pick<CoordinatorPartition<unknown>, 'serving' | 'confirm'>
-  readonly cluster: Pick<TransactionCluster, 'clusterId' | 'offsetsTopic' | 'hasCuts' | 'caughtUp'>
+  readonly cluster: Pick<
+    TransactionCluster,
+    'clusterId' | 'offsetsTopic' | 'hasCuts' | 'hasBuildWithoutCuts' | 'caughtUp'
+  >
+  readonly retries: SharedBackoffTimer
   /** The prepared transactions that this node is completing. */
   readonly rounds: () => Iterable<PendingTransactionMarkers>
 }
@@ -41,8 +46,8 @@ export class MarkerGate {
   readonly #released = new Condition()
   readonly #marked = new Condition()
   #skippedMarkers = 0
-  /** Whether this node's metadata has caught up since it became the coordinator. */
-  #caughtUp: Promise<boolean> | undefined
+  /** The last coordinator epoch in which this node's metadata has caught up. */
+  #caughtUpEpoch: number | undefined
 
   constructor(options: MarkerGateOptions) {
     const { cluster, log } = options
@@ -57,7 +62,8 @@ export class MarkerGate {
   async admit(offset: number): Promise<CommitStamp | null> {
     const { log, cluster } = this.#options
     const stamp = { ...this.#origin, epoch: log.epochs.epochAt(asOffset(offset)), offset }
-    if (!cluster.hasCuts() && (await this.#isBelowLevel())) return null
+    if (!cluster.hasCuts()) await this.#untilLevelKnown()
+    if (!cluster.hasCuts()) return null
     await this.#released.until(() => !this.#isHeld(offset))
     return stamp
   }
@@ -91,23 +97,25 @@ export class MarkerGate {
   }
 
   resign(): void {
-    this.#caughtUp = undefined
     this.#marked.wake()
   }
 
   /**
-   * An earlier coordinator may have taken part in a cut, at a level that this node has not heard of. So markers lack a stamp only
-   * after the metadata has caught up. If it can't, they get one, which builds without cuts ignore.
+   * An earlier coordinator may have taken part in a cut, at a level that this node has not heard of. So a marker lacks its stamp only
+   * if a node's build rules that level out, or the metadata has caught up since the election.
    */
-  async #isBelowLevel(): Promise<boolean> {
-    const { cluster } = this.#options
-    const attempt = (this.#caughtUp ??= cluster.caughtUp())
-    if (await attempt) return !cluster.hasCuts()
-    // Try again in the background, so that only the first commits wait for a controller that is unavailable.
-    void cluster.caughtUp().then((isCaughtUp) => {
-      if (isCaughtUp && this.#caughtUp === attempt) this.#caughtUp = Promise.resolve(true)
-    })
-    return false
+  async #untilLevelKnown(): Promise<void> {
+    const { cluster, coordinator, retries } = this.#options
+    const epoch = coordinator.serving
+    const isOver = (): boolean =>
+      cluster.hasCuts() ||
+      cluster.hasBuildWithoutCuts() ||
+      this.#caughtUpEpoch === epoch ||
+      coordinator.serving !== epoch
+    for (let attempt = 0; !isOver(); attempt++) {
+      if (await cluster.caughtUp()) this.#caughtUpEpoch = epoch
+      else await retries.after(attempt)
+    }
   }
 
   #isHeld(offset: number): boolean {

@@ -76,7 +76,7 @@ export class TransactionPartition {
   readonly #scannedMs: { timeouts?: number; expiry?: number } = {}
 
   constructor(options: TransactionPartitionOptions) {
-    const { env, log, cluster, nextProducerId } = options
+    const { env, log, cluster, retries, nextProducerId } = options
     this.#options = options
     this.#table = new TransactionTable(env.clock)
     this.#partition = new CoordinatorPartition<TransactionRecord>({
@@ -100,7 +100,7 @@ export class TransactionPartition {
     const parts = { coordinatorPartition: this.#partition, table: this.#table }
     this.#queue = new TransitionQueue({ clock: env.clock, log, nextProducerId, ...parts })
     const rounds = () => this.#rounds.values()
-    this.#gate = new MarkerGate({ env, log, cluster, coordinator: this.#partition, rounds })
+    this.#gate = new MarkerGate({ env, log, cluster, retries, coordinator: this.#partition, rounds })
     this.#partition.start()
   }
 

@@ -62,7 +62,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   const [a, b, offsets] = ['a', 'b', 'offsets'].map((topic) => new PartitionDouble(topic))
   const topics = new Map([a!, b!, offsets!].map((one) => [one.topic, one]))
   const byId = (topicId: string) => [...topics.values()].find((one) => one.topicId === topicId)
-  const metadata = { isCaughtUp: true, hasCuts: true }
+  const metadata = { isCaughtUp: true, hasCuts: true, hasBuildWithoutCuts: false }
   const nodeId = asNodeId(1)
   let nextProducerId = 100
   const cluster: TransactionCluster = {
@@ -71,6 +71,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     nodes: () => [nodeId],
     isEnabled: () => true,
     hasCuts: () => metadata.hasCuts,
+    hasBuildWithoutCuts: () => metadata.hasBuildWithoutCuts,
     clusterId: () => 'east',
     stateTopicId: () => STATE_TOPIC_ID,
     caughtUp: async () => metadata.isCaughtUp,
