@@ -6,7 +6,9 @@ import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { encodeOffsets } from '../../src/backup/cluster-state.ts'
 import type { PointInTimeBackupView } from '../../src/backup/open-backup.ts'
+import { CutBackup } from '../../src/backup/testing/cut-backup.ts'
 import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
+import { markerBatch, rangeOfBatches, recordBatch } from '../../src/backup/testing/transactions.ts'
 import {
   collectAsync,
   openWriter,
@@ -72,3 +74,18 @@ test(
     assert.deepEqual([backup.upToMs, groups, ranges?.next], [1, ['safe'], 2])
   },
 )
+
+test('version 0.3.0 ignores cuts, and takes the polled offsets', { skip: whyReleasesMissing() ?? false }, async () => {
+  const file = path.join(releasedSources(RELEASE_0_3), 'backup', 'open-backup.ts')
+  const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: typeof PointInTimeBackupView }
+  const written = new CutBackup()
+  for (let i = 0; i < 3; i++) {
+    written.cut(i)
+    written.take(rangeOfBatches(2 * i, [recordBatch(1), markerBatch(1, i)]))
+    await written.write()
+  }
+  const backup = (await released.PointInTimeBackupView.open(written.store, { backup: 'test' }))!
+  const [group] = await collectAsync(backup.committedOffsets())
+  const [ranges] = (await backup.pieces(new Set([TOPIC_ID]))).values()
+  assert.deepEqual([group?.topics[0]?.partitions[0]?.offset, ranges?.next, ranges?.pieces.length], [99, 6, 3])
+})

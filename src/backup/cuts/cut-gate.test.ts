@@ -36,6 +36,9 @@ test('a cut waits for every partition, and a partial one only for those that are
   assert.deepEqual([await endOf(stale), await endOf(stale.withLatestOffsets())], [10, 20])
   assert.equal((await findCut(stale.withLatestOffsets())).cut?.isPartial, true)
   assert.equal(await endOf(await backup.write(20)), 20)
+  backup.cut(30)
+  backup.gate.release({ allMs: 20, currentMs: 30 })
+  assert.equal(await endOf((await backup.write(25)).withLatestOffsets()), 20, 'the stale partition is catching up')
 })
 
 test('a backup that always lags keeps its oldest cut, unless the cluster went back', async () => {

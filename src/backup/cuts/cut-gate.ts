@@ -127,6 +127,8 @@ export class CutGate {
 
   /** Every record acknowledged before these monotonic times has been fetched: from all partitions, and from those that are not stale. */
   release({ allMs, currentMs }: { readonly allMs: number; readonly currentMs: number }): void {
+    // A partition that is no longer stale may not have reached a partial cut yet, and the chunk would not name it.
+    if (this.#ready?.isPartial === true && this.#ready.taken.closedMs > currentMs) this.#ready = undefined
     for (const cut of this.#pending) {
       const { closedMs } = cut.taken
       if (closedMs > currentMs) break

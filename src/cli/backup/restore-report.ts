@@ -115,6 +115,7 @@ export function restoreJson(
     groups: restored?.groups ?? null,
     aborted: restored?.aborted.map((one) => ({ ...one, commits: one.commits ?? 0 })) ?? null,
     stale: plan.stale,
+    schedules: restored?.schedules ?? [],
     skipped: skipped.map(nameOf),
     leftOut: [...(restored ?? plan).leftOut, ...leftOut],
     warnings: [...tableLines(plan), ...accessLines(plan), ...warningLines({ ...plan, skipped })].map((line) =>

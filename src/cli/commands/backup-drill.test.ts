@@ -37,6 +37,8 @@ test('a drill checks the records, fails for old or damaged data, and writes to n
     const { code, said } = await run(step)
     assert.equal(code, 0, said)
   }
+  const planned = await run(`restore --store ${store.path} --topic orders --rename orders=copy --dry-run --json`)
+  assert.partialDeepStrictEqual(JSON.parse(planned.out), { ok: true, isDryRun: true, cut: null, topics: 1 })
   await node.stop()
   const files = () =>
     [store, bucket].flatMap(({ path }) => globSync(`${path}/**`)).map((path) => `${path} ${statSync(path).mtimeMs}`)

@@ -108,6 +108,7 @@ test('invalid arguments are rejected with advice', async () => {
     ['backup --store STORE --name a/b', /--name: use up to 100 letters/],
     ['backup --store STORE --keep 0', /--keep/],
     ['backup --store STORE-lake/backups --once', /overlaps the Iceberg warehouse/],
+    ['restore --store STORE --transactions all', /"all" is neither cut nor latest/],
     ['backup --store s3://bucket --once', /needs credentials/],
     ['backup list --store STORE --set chronik.s3.region=x', /no effect without/],
   ] as const) {

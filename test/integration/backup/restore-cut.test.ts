@@ -12,6 +12,7 @@ import { Coordinator } from '../../../src/client/coordinator.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { sleepFor } from '../../../src/env/retry.ts'
 import { checkRestored } from '../../../src/restore/check-restored.ts'
+import { createRestoreTopics } from '../../../src/restore/target-topics.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
@@ -111,6 +112,13 @@ test('at any time, output, offsets and input match, and a stale partition holds 
     assertInStep(restored)
     assert.ok(restored.aborted.some(({ commits = 0 }) => commits > 0) && restored.plan.backup.cut!.ageMs <= 15_000)
   }
+  const renames = new Map(TOPICS.map((name) => [name, `${name}-resumed`]))
+  const interrupted = await newRestoreRun(cluster, store, { topics: TOPICS, renames, atMs: times[0]! })
+  const begun = await cluster.settle(interrupted.plan())
+  await cluster.settle(createRestoreTopics(cluster.client(), begun.missing.slice(0, 1)))
+  const resumed = await restore(cluster, store, '-resumed', { atMs: times[1]! })
+  assertInStep(resumed)
+  assert.equal(resumed.plan.backup.cut!.id, begun.backup.cut!.id)
   const safe = await restore(cluster, store, '-safe', {})
   const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!.withLatestOffsets()
   const partial = await restore(cluster, store, '-partial', { backup })

@@ -1,4 +1,4 @@
-// Tests a restore that is resumed with other options than its first run had.
+// Tests a restore that is resumed with other options than its first run had, and a backup that resumes in another history.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,9 @@ import type { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
 import { describeConfig } from '../../../src/client/admin/configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
+import { setTimestamps } from '../../../src/records/rewrite.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { rewriteResponses, writeBatch } from '../../../src/server/testing/linked.ts'
 import { copyBackupStore, newRestoreRun, readLog } from '../../../src/server/testing/restored.ts'
@@ -72,4 +74,25 @@ test('a resumed restore applies --topic-config, refuses a bad one, and names wha
   assert.match(leftOut.join('\n'), /--replication-factor for topic a.*\n.*the Iceberg table of topic a/)
   const configs = await settle(describeConfig(client, { type: 'topic', name: 'a' }))
   assert.equal(configs.find(({ name }) => name === 'retention.ms')!.value, '-1')
+})
+
+test('a backup that finds another last batch in the same leader epoch copies the partition again', async () => {
+  const { world } = await backedUp('ab')
+  const { cluster } = world
+  const lossesAfterRun = async (client = world.client()) => {
+    await cluster.settle(writeBatch(world.client(), A, ['more']))
+    await cluster.settle(world.backup({ cluster: client }).once(), 60_000)
+    const [ranges] = (await cluster.settle((await cluster.settle(world.open()))!.pieces('all'))).values()
+    return [ranges!.next, ranges!.beforeLosses.map(({ next }) => next)]
+  }
+  assert.deepEqual(await lossesAfterRun(), [3, []])
+  const rolledBack = world.client()
+  rewriteResponses(rolledBack, fetch, (response) => {
+    for (const { records } of response.responses.flatMap(({ partitions }) => partitions)) {
+      if (records !== null && records.length > 0)
+        setTimestamps(records, 0, { type: 'LogAppendTime', maxTimestampMs: 1 })
+    }
+    return response
+  })
+  assert.deepEqual(await lossesAfterRun(rolledBack), [4, [3]])
 })
