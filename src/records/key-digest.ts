@@ -7,11 +7,14 @@ export const KEY_DIGEST_WORDS = 4
 const EXACT_BYTES_MAX = 15
 /** Marks a hashed key in the digest's last byte, which otherwise holds the key's length. */
 const HASHED = 0xff
+const HASH = Buffer.alloc(KEY_DIGEST_WORDS * 4)
 
 /** Writes the key's digest into the first `KEY_DIGEST_WORDS` of `words`. */
 export function digestKey(key: Uint8Array, words: Int32Array): void {
   const isExact = key.length <= EXACT_BYTES_MAX
-  const source = isExact ? key : hash('sha256', key, 'buffer')
+  // A string is much cheaper than a buffer with memory of its own.
+  if (!isExact) HASH.write(hash('sha256', key, 'binary'), 'binary')
+  const source = isExact ? key : HASH
   const last = isExact ? key.length : HASHED
   for (let word = 0; word < KEY_DIGEST_WORDS; word++) {
     const at = word * 4

@@ -18,8 +18,14 @@ import { type LogRecord, recordsOf, TooManyPartsError } from '../records/read.ts
 import { RECORD_ERRORS_MAX, type RecordError } from '../records/validate.ts'
 import type { ScheduleReplica, TargetTopic } from './ports.ts'
 import type { ScheduleIndex } from './schedule-index.ts'
-import { batchBytesMaxOf, bytesInBatch, COPY_BYTES_MAX, copyOfSchedule, dueTimeOf } from './schedule-record.ts'
-import { BATCH_PARTS_MAX } from './schedule-tracker.ts'
+import {
+  batchBytesMaxOf,
+  bytesInBatch,
+  COPY_BYTES_MAX,
+  copyOfSchedule,
+  dueTimeOf,
+  targetKeyOf,
+} from './schedule-record.ts'
 
 export interface ScheduleRefusal {
   readonly error: ErrorCode
@@ -35,6 +41,11 @@ export interface ScheduleRules {
 }
 
 type RecordProblem = Omit<ScheduleRefusal, 'recordErrors'>
+
+/** The most records and headers in one batch. */
+const BATCH_PARTS_MAX = 1_000_000
+/** An upper bound on what a batch and a copy add to the parts of a schedule, and on the length prefixes of one header. */
+const OVERHEAD_BYTES_MAX = { copy: 1024, header: 10 }
 
 const recordsIn = (batch: Uint8Array): Iterable<LogRecord> =>
   recordsOf(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX, BATCH_PARTS_MAX)
@@ -93,19 +104,26 @@ function scheduleProblem(record: LogRecord, { replica, target, nowMs }: Schedule
     return invalid(`header ${DELIVER_AT_HEADER}: the time is ${due.timeMs - nowMs} ms ahead, which exceeds ${limit}`)
   }
   const name = replica.config[SCHEDULE_TARGET_CONFIG]
-  // The offset is not known yet, so leave room for the longest.
-  const source = { topic: replica.topic, partition: replica.index, offset: Number.MAX_SAFE_INTEGER, dueMs: due.timeMs }
-  const copy = copyOfSchedule(record, source, nowMs)
-  if (copy.key === null && target?.config['cleanup.policy'].includes('compact') === true) {
+  if (target?.config['cleanup.policy'].includes('compact') === true && targetKeyOf(record) === null) {
     return invalid(`topic ${name} is compacted, so a schedule needs the header ${TARGET_KEY_HEADER}`)
   }
-  const bytes = BATCH_HEADER_BYTES + bytesInBatch(copy)
   const bytesMax = target === undefined ? COPY_BYTES_MAX : batchBytesMaxOf(target.config)
+  if (copyBytesAtMost(record) <= bytesMax) return undefined
+  // The offset is not known yet, so leave room for the longest.
+  const source = { topic: replica.topic, partition: replica.index, offset: Number.MAX_SAFE_INTEGER, dueMs: due.timeMs }
+  const bytes = BATCH_HEADER_BYTES + bytesInBatch(copyOfSchedule(record, source, nowMs))
   if (bytes <= bytesMax) return undefined
   const limit =
     bytesMax === COPY_BYTES_MAX ? 'the limit of a copy' : `max.message.bytes or segment.bytes of topic ${name}`
   const message = `the schedule's copy would have ${bytes} bytes uncompressed, which exceeds ${limit} (${bytesMax})`
   return { error: ErrorCode.MESSAGE_TOO_LARGE, message }
+}
+
+/** Much cheaper than building the copy. */
+function copyBytesAtMost({ key, value, headers }: LogRecord): number {
+  let bytes = OVERHEAD_BYTES_MAX.copy + key!.length + value!.length
+  for (const header of headers) bytes += OVERHEAD_BYTES_MAX.header + header.key.length + (header.value?.length ?? 0)
+  return bytes
 }
 
 /** How many more ids would be pending after this checked batch. A cancellation in a transaction frees nothing, because it may abort. */

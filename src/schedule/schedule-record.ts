@@ -12,7 +12,7 @@ import {
 } from '../base/schedule-terms.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../records/build.ts'
-import type { RecordHeader } from '../records/record-cursor.ts'
+import type { RecordCursor, RecordHeader } from '../records/record-cursor.ts'
 
 export interface ScheduleRecord {
   readonly key: Uint8Array | null
@@ -30,6 +30,7 @@ export interface ScheduleSource {
 /** Copies share the inter-node connection that carries Raft votes. */
 export const COPY_BYTES_MAX = 8 * 1024 * 1024
 const TIME_BYTES_MAX = 80
+const DIGIT_0 = 0x30
 
 const DELIVER_AT = Buffer.from(DELIVER_AT_HEADER)
 const TARGET_KEY = Buffer.from(TARGET_KEY_HEADER)
@@ -39,13 +40,58 @@ const DUE = Buffer.from(SCHEDULE_DUE_HEADER)
 /** A copy that is scheduled again has the last three already. */
 const NOT_COPIED = [DELIVER_AT, TARGET_KEY, ID, SOURCE, DUE]
 
-const isNamed = ({ key }: RecordHeader, name: Buffer): boolean => key.length === name.length && name.equals(key)
+function isNameAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): boolean {
+  if (length !== name.length) return false
+  for (let i = 0; i < length; i++) if (bytes[at + i] !== name[i]) return false
+  return true
+}
+
+const isNamed = ({ key }: RecordHeader, name: Uint8Array): boolean => isNameAt(key, 0, key.length, name)
 
 /** Undefined if the record has no due time. Of a repeated header, the last one counts, as in Kafka's clients. */
 export function dueTimeOf({ headers }: Pick<ScheduleRecord, 'headers'>): TimeParseResult | undefined {
   const header = headers.findLast((one) => isNamed(one, DELIVER_AT))
   if (header === undefined) return undefined
-  return parseDeliverAt(String.fromCodePoint(...(header.value?.subarray(0, TIME_BYTES_MAX) ?? [])))
+  return parseTimeAt(header.value ?? new Uint8Array(0), 0, header.value?.length ?? 0)
+}
+
+function parseTimeAt(bytes: Uint8Array, at: number, length: number): TimeParseResult {
+  // Thirteen digits are always a valid time, from 2001 on unless the first is 0.
+  let timeMs = length === 13 && bytes[at] !== DIGIT_0 ? 0 : Number.NaN
+  for (let i = at; i < at + length && timeMs >= 0; i++) {
+    const digit = bytes[i]! - DIGIT_0
+    timeMs = digit >= 0 && digit <= 9 ? timeMs * 10 + digit : Number.NaN
+  }
+  if (timeMs >= 0) return { ok: true, timeMs }
+  return parseDeliverAt(Buffer.from(bytes.subarray(at, at + Math.min(length, TIME_BYTES_MAX))).toString())
+}
+
+/** Like `dueTimeOf`, without decoding the headers, because every replica reads every schedule. */
+export class DueTimeReader {
+  readonly #cursor: RecordCursor
+  #part: 'key' | 'time' | 'other value' = 'key'
+  #dueMs: number | undefined
+
+  constructor(cursor: RecordCursor) {
+    this.#cursor = cursor
+  }
+
+  /** The due time of the cursor's record. Undefined if it has no valid one. */
+  read(): number | undefined {
+    this.#dueMs = undefined
+    this.#cursor.visitHeaders(this.#visit)
+    return this.#dueMs
+  }
+
+  readonly #visit = (at: number, length: number): void => {
+    const { bytes } = this.#cursor
+    if (this.#part === 'time') {
+      const due = parseTimeAt(bytes, at, Math.max(0, length))
+      this.#dueMs = due.ok ? due.timeMs : undefined
+    }
+    if (this.#part === 'key') this.#part = isNameAt(bytes, at, length, DELIVER_AT) ? 'time' : 'other value'
+    else this.#part = 'key'
+  }
 }
 
 export function targetKeyOf({ headers }: Pick<ScheduleRecord, 'headers'>): Uint8Array | null {

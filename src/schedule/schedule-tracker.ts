@@ -18,13 +18,11 @@ import {
 } from '../records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
-import { BadBatchError, recordsOf, TooManyPartsError } from '../records/read.ts'
+import { BadBatchError, openRecordCursor } from '../records/read.ts'
 import type { ScheduleReplica } from './ports.ts'
 import type { ScheduleIndex } from './schedule-index.ts'
-import { dueTimeOf } from './schedule-record.ts'
+import { DueTimeReader } from './schedule-record.ts'
 
-/** The most records and headers in one batch of a schedule topic. */
-export const BATCH_PARTS_MAX = 1_000_000
 const READ_BYTES_MAX = 256 * 1024
 /** The delay before a failed read is repeated, which gives a repair time to finish. */
 const READ_RETRY_MS = 500
@@ -218,17 +216,22 @@ export class ScheduleTracker {
    */
   #visit(bytes: Uint8Array, at: number, from: Offset, visit: Visit): void {
     if (isControlAt(bytes, at)) return
+    const baseOffset = baseOffsetAt(bytes, at)
     try {
-      for (const record of recordsOf(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX, BATCH_PARTS_MAX)) {
-        if (record.offset < from || record.key === null) continue
-        const due = record.value === null ? undefined : dueTimeOf(record)
-        if (record.value !== null && due?.ok !== true) this.#warnInvalid(record.offset, 'it has no valid due time')
-        digestKey(record.key, this.#digest)
-        visit(this.#digest, record.offset, due?.ok === true ? due.timeMs : undefined)
+      const cursor = openRecordCursor(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
+      const dueTimes = new DueTimeReader(cursor)
+      while (cursor.next()) {
+        const offset = baseOffset + cursor.offsetDelta
+        if (offset < from || cursor.keyBytes < 0) continue
+        const dueMs = cursor.valueBytes < 0 ? undefined : dueTimes.read()
+        if (cursor.valueBytes >= 0 && dueMs === undefined) this.#warnInvalid(offset, 'it has no valid due time')
+        digestKey(cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes), this.#digest)
+        visit(this.#digest, offset, dueMs)
       }
+      if (cursor.fault !== undefined) this.#warnInvalid(baseOffset, cursor.fault)
     } catch (error) {
-      if (!(error instanceof BadBatchError || error instanceof TooManyPartsError)) throw error
-      this.#warnInvalid(baseOffsetAt(bytes, at), error.message)
+      if (!(error instanceof BadBatchError)) throw error
+      this.#warnInvalid(baseOffset, error.message)
     }
   }
 
