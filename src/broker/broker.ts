@@ -82,6 +82,8 @@ export interface BrokerOptions {
   readonly calls?: RpcTransport | undefined
   /** What another node has reported of its build. Absent on a single node. */
   readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
+  /** Like `calls`, over the connections that carry replication. */
+  readonly dataCalls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
   readonly olderRecordsOf?: RemoteLogFactory | undefined
   /** Whether the data directory is a file-level copy, for Iceberg writers. Absent: it is not. */

@@ -22,6 +22,7 @@ export interface ScheduleServiceOptions extends Pick<
 > {
   readonly memory: MemoryBudget
   readonly calls?: ScheduleCluster['calls']
+  readonly dataCalls?: ScheduleCluster['calls']
   readonly metrics?: Metrics | undefined
 }
 
@@ -32,6 +33,7 @@ export function openScheduleService(options: ScheduleServiceOptions): ScheduleSe
   const cluster: ScheduleCluster = {
     nodeId: host.nodeId,
     calls: options.calls,
+    dataCalls: options.dataCalls ?? options.calls,
     nodePendingMax: configured === -1 ? schedulesMaxOf(memory.bytes) : configured,
     target: (name) => targetOf(options, name),
     partitionCountOf: (name) => controller.image.topics.get(name)?.partitions.length ?? 1,

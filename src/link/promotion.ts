@@ -22,8 +22,8 @@ import {
 } from './link-types.ts'
 import { completeStagedCuts, SKIP_CUT_ADVICE } from './switchover/complete-cut.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
-import { findMissingCopies } from './switchover/missing-copies.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
+import { findUnpausedSchedules, pauseIncompleteSchedules, recoverSchedules } from './switchover/schedule-topics.ts'
 import {
   findLastingPromotionObstacles,
   SourceActivityMonitor,
@@ -48,10 +48,13 @@ export async function failover(options: FailoverOptions): Promise<PromotionResul
   const completed = await completeStagedCuts(destination, usesCut ? inPhase(links, LinkPhase.linked) : []).catch(
     withSkipAdvice,
   )
+  const unpaused = await pauseIncompleteSchedules(destination, inPhase(links, LinkPhase.linked))
   let starts: TransactionStarts = new Map()
   const { cuts, ...released } = await makeLinkedTopicsWritable(
     destination,
-    links.filter(({ name, phase }) => phase !== LinkPhase.promoted && !completed.unfinished.has(name)),
+    links.filter(
+      ({ name, phase }) => phase !== LinkPhase.promoted && !completed.unfinished.has(name) && !unpaused.has(name),
+    ),
     async (topics) => {
       starts = await readTransactionStarts(destination, topics)
       return usesCut ? readCompletedCuts(destination, topics).catch(withSkipAdvice) : new Map()
@@ -75,12 +78,13 @@ export async function failover(options: FailoverOptions): Promise<PromotionResul
     skippedGroups: completed.skippedGroups,
     unfinished: new Map([
       ...Array.from(completed.unfinished, ([name, reason]) => [name, `its cut is not complete (${reason})`] as const),
+      ...unpaused,
       ...released.unfinished,
     ]),
     alreadyPromoted: inPhase(links, LinkPhase.promoted),
     problems: [
       ...distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
-      ...(await findMissingCopies(options.destination, released.promoted)),
+      ...(await recoverSchedules(destination, [...released.promoted, ...inPhase(links, LinkPhase.promoted)])),
     ],
   })
 }
@@ -108,6 +112,7 @@ export async function promote(options: PromoteOptions): Promise<PromotionResult>
     readSourceTopics(options),
   )
   refuseIfAny(linked.flatMap((link) => findLastingPromotionObstacles(link, listed)))
+  refuseIfAny(await findUnpausedSchedules(source, linked))
   const drained = await releaseWhenQuiet(options, linked)
   const names = new Set(links.map(({ name }) => name))
   return finished(destination, {

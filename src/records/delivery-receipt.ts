@@ -20,6 +20,12 @@ export function receiptHeader({ scheduleOffset, topicId, partition, offset }: De
 
 export const isReceiptHeader = ({ key }: RecordHeader): boolean => NAME.equals(key)
 
+/** Marks a schedule that is appended again because its copy is missing. A leader refuses it while its id is pending. */
+export const REDELIVERY_HEADER = { key: Buffer.from('chronik-redelivery'), value: null }
+
+export const isRedeliveryHeader = ({ key }: RecordHeader): boolean =>
+  key.length === REDELIVERY_HEADER.key.length && REDELIVERY_HEADER.key.equals(key)
+
 /** Undefined for a cancellation. */
 export function receiptIn(headers: readonly RecordHeader[]): DeliveryReceipt | undefined {
   const text = Buffer.from(headers.find(isReceiptHeader)?.value ?? []).toString()

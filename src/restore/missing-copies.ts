@@ -1,60 +1,127 @@
-// Finds the schedules that count as delivered although their copy is missing. A schedule's tombstone and its copy are in two
-// partitions, which a backup or a link reads at different moments (law R14).
+// Makes the schedules pending again that count as delivered although their copy is missing. A schedule's tombstone and its copy are in
+// two partitions, which a backup or a link reads at different moments (law R14).
 
 import { messageOfError } from '../base/error-text.ts'
 import { escapeControlCharacters } from '../base/visible-text.ts'
-import { KafkaError, RequestError } from '../client/client-error.ts'
+import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { readStoredBatches } from '../client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '../client/partition-offsets.ts'
-import { isControlAt } from '../records/batch-header.ts'
-import { receiptIn } from '../records/delivery-receipt.ts'
-import { BadBatchError, recordsOf } from '../records/read.ts'
+import { Producer } from '../client/producer/producer.ts'
+import { isRedeliveryHeader, receiptIn, REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
+import { BadBatchError, dataRecordsIn, type LogRecord } from '../records/read.ts'
 
 /** Where the surviving records of a partition end, by its topic's id in the old cluster. Undefined for a topic that was not copied. */
 export type CopiedEndOf = (topicId: string, partition: number) => number | undefined
 
-const NAMED_MAX = 1000
+export interface MissingCopies {
+  /** How many schedules are pending again. */
+  readonly rescheduled: number
+  /** One message for each schedule that is not, up to `NAMED_MAX`, and for each partition that could not be checked. */
+  readonly problems: readonly string[]
+}
 
-/** Returns one message for each such schedule, up to `NAMED_MAX`, and for each partition that could not be checked. */
-export async function describeMissingCopies(
+interface Missing {
+  /** In latin1. */
+  readonly id: string
+  readonly offset: number
+  /** Set once it is known that the schedule can't be pending again. */
+  reason?: string
+}
+
+const NAMED_MAX = 1000
+const AT_ONCE = { records: 200, bytes: 512 * 1024 }
+
+/** It can be repeated after any failure, and never replaces a schedule that a client has written since. */
+export async function rescheduleMissingCopies(
   cluster: Cluster,
   { topic, partitions }: { readonly topic: string; readonly partitions: number },
   endOf: CopiedEndOf,
-): Promise<string[]> {
-  const messages: string[] = []
-  let missing = 0
+): Promise<MissingCopies> {
+  const problems: string[] = []
+  let [rescheduled, lost] = [0, 0]
   for (let partition = 0; partition < partitions; partition++) {
     try {
-      for await (const { id, offset } of missingIn(cluster, { topic, partition }, endOf)) {
-        if (++missing > NAMED_MAX) continue
-        const name = escapeControlCharacters(Buffer.from(id).toString())
-        messages.push(
-          `schedule ${name} (${topic}-${partition}, offset ${offset}) counts as delivered, but its copy is missing`,
-        )
+      const missing = await findMissing(cluster, { topic, partition }, endOf)
+      await reschedule(cluster, { topic, partition }, missing)
+      for (const { id, offset, reason } of missing) {
+        if (reason === undefined) rescheduled++
+        else if (++lost <= NAMED_MAX) {
+          const name = escapeControlCharacters(Buffer.from(id, 'latin1').toString())
+          problems.push(`the copy of schedule ${name} (${topic}-${partition}, offset ${offset}) is missing: ${reason}`)
+        }
       }
     } catch (error) {
-      if (!(error instanceof KafkaError || error instanceof RequestError || error instanceof BadBatchError)) throw error
-      messages.push(`${topic}-${partition} could not be checked for missing copies: ${messageOfError(error)}`)
+      if (![KafkaError, RequestError, ClientError, BadBatchError].some((type) => error instanceof type)) throw error
+      problems.push(`${topic}-${partition} could not be checked for missing copies: ${messageOfError(error)}`)
     }
   }
-  if (missing > NAMED_MAX) messages.push(`the copies of ${missing - NAMED_MAX} more schedules of ${topic} are missing`)
-  return messages
+  if (lost > NAMED_MAX) problems.push(`the copies of ${lost - NAMED_MAX} more schedules of ${topic} are missing`)
+  return { rescheduled, problems }
 }
 
-async function* missingIn(
-  cluster: Cluster,
-  place: TopicPartition,
-  endOf: CopiedEndOf,
-): AsyncGenerator<{ id: Uint8Array; offset: number }> {
-  const [start] = await findOffsets(cluster, [{ ...place, at: 'beginning' }])
-  for await (const { bytes } of readStoredBatches(cluster, place, start!.offset)) {
-    if (isControlAt(bytes, 0)) continue
-    for (const { key, value, headers } of recordsOf(bytes, 0)) {
-      const receipt = value === null ? receiptIn(headers) : undefined
-      if (receipt === undefined || key === null) continue
-      const end = endOf(receipt.topicId, receipt.partition) ?? Infinity
-      if (receipt.offset >= end) yield { id: key, offset: receipt.scheduleOffset }
-    }
+export const rescheduledMessage = (count: number): string =>
+  `${count === 1 ? '1 delivered schedule is' : `${count} delivered schedules are`} pending again, because the copy was missing`
+
+async function* committedRecords(cluster: Cluster, place: TopicPartition, from: number): AsyncGenerator<LogRecord> {
+  for await (const { bytes, isAborted } of readStoredBatches(cluster, place, from)) {
+    if (!isAborted) yield* dataRecordsIn(bytes)
   }
+}
+
+async function findMissing(cluster: Cluster, place: TopicPartition, endOf: CopiedEndOf): Promise<Missing[]> {
+  const [start] = await findOffsets(cluster, [{ ...place, at: 'beginning' }])
+  const newest = new Map<string, Missing>()
+  const superseded: Missing[] = []
+  for await (const { key, value, headers } of committedRecords(cluster, place, start!.offset)) {
+    const id = Buffer.from(key ?? []).toString('latin1')
+    const earlier = newest.get(id)
+    newest.delete(id)
+    if (earlier !== undefined && !headers.some(isRedeliveryHeader)) {
+      superseded.push({ ...earlier, reason: 'its id has been used again' })
+    }
+    const receipt = value === null ? receiptIn(headers) : undefined
+    if (receipt === undefined || receipt.offset < (endOf(receipt.topicId, receipt.partition) ?? Infinity)) continue
+    newest.set(id, { id, offset: receipt.scheduleOffset })
+  }
+  return [...superseded, ...newest.values()]
+}
+
+/** Appends the original records again, and gives the other schedules their `reason`. */
+async function reschedule(cluster: Cluster, place: TopicPartition, missing: readonly Missing[]): Promise<void> {
+  const wanted = new Map(missing.filter(({ reason }) => reason === undefined).map((one) => [one.offset, one]))
+  if (wanted.size === 0) return
+  const producer = new Producer(cluster, { lingerMs: 0, autoCreateTopics: false, requestBytes: 16 * 1024 * 1024 })
+  const send = async ({ key, value, headers }: LogRecord): Promise<unknown> =>
+    producer.send({
+      ...place,
+      key,
+      value,
+      headers: [...headers.filter((one) => !isRedeliveryHeader(one)), REDELIVERY_HEADER],
+    })
+  let [found, bytes] = [[] as [Missing, LogRecord][], 0]
+  const flush = async (): Promise<void> => {
+    const outcomes = await Promise.allSettled(found.map(([, record]) => send(record)))
+    // One refused record fails its whole batch, so send those again one by one.
+    for (const [i, [one, record]] of found.entries()) {
+      if (outcomes[i]!.status === 'rejected') await send(record).catch((error) => (one.reason = messageOfError(error)))
+    }
+    found = []
+    bytes = 0
+  }
+  try {
+    const first = [...wanted.keys()].reduce((least, offset) => Math.min(least, offset))
+    for await (const record of committedRecords(cluster, place, first)) {
+      const one = wanted.get(record.offset)
+      if (one === undefined) continue
+      wanted.delete(record.offset)
+      bytes += record.value?.length ?? 0
+      if (found.push([one, record]) >= AT_ONCE.records || bytes >= AT_ONCE.bytes) await flush()
+      if (wanted.size === 0) break
+    }
+    await flush()
+  } finally {
+    producer.abort()
+  }
+  for (const one of wanted.values()) one.reason = 'compaction has removed the schedule'
 }

@@ -24,7 +24,7 @@ import { forEachPipelined } from './pipelined.ts'
 import { findTopicsWithMissingObjects } from './preflight.ts'
 import { isPerItemRestoreError, type RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
-import { describeRestoredSchedules } from './restored-schedules.ts'
+import { finishRestoredSchedules } from './restored-schedules.ts'
 import { findUnresumableTopics } from './resumed-records.ts'
 import { splitIntoRestoreRounds } from './topic-rounds.ts'
 
@@ -35,6 +35,8 @@ export interface RestoreOptions extends RestoreTopicSelection {
   readonly backup: PointInTimeBackupView
   readonly sealer: SecretSealer | undefined
   readonly memoryBytes?: number
+  /** The topics will be compared with the backup, so no schedule is appended again. */
+  readonly isDrill?: boolean
 }
 
 const MEMORY_BYTES = 128 * 1024 * 1024
@@ -163,7 +165,10 @@ export class RestoreRun {
       groupConfigs,
       aborted: this.#aborted,
       settings,
-      schedules: await describeRestoredSchedules(cluster, backup, metadata, [...done, ...complete]),
+      schedules:
+        this.#options.isDrill === true
+          ? []
+          : await finishRestoredSchedules(cluster, backup, metadata, [...done, ...complete]),
       skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
       leftOut: [
         ...plan.leftOut,

@@ -1,4 +1,4 @@
-// What an operator must know about restored schedule topics: they are paused, and the backup may lack the last copies.
+// The end of a restore of schedule topics. They stay paused, and the backup may lack the last copies.
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
@@ -6,10 +6,10 @@ import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/schedule
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
-import { describeMissingCopies } from './missing-copies.ts'
+import { rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
 
-/** `metadata` is that of the backup. */
-export async function describeRestoredSchedules(
+/** Makes the schedules pending again whose copy the backup lacks, and returns notes for the operator. `metadata` is the backup's. */
+export async function finishRestoredSchedules(
   cluster: Cluster,
   backup: Pick<PointInTimeBackupView, 'pieces'>,
   metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
@@ -26,7 +26,9 @@ export async function describeRestoredSchedules(
     const ends = new Map(Array.from(pieces.values(), ({ partition, next }) => [partition, next]))
     const endOf = (topicId: string, partition: number): number | undefined =>
       topicId === formerTarget.id ? (ends.get(partition) ?? 0) : undefined
-    notes.push(...(await describeMissingCopies(cluster, { topic, partitions }, endOf)))
+    const { rescheduled, problems } = await rescheduleMissingCopies(cluster, { topic, partitions }, endOf)
+    if (rescheduled > 0) notes.push(`${topic}: ${rescheduledMessage(rescheduled)}`)
+    notes.push(...problems)
   }
   return notes
 }

@@ -1,6 +1,10 @@
 // Groups the copies of due schedules into batches for their target's partitions, and sends each to its leader.
 
+import type { NodeId } from '../base/brand.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { partitionOfKey } from '../client/producer/partitioner.ts'
+import type { Clock } from '../env/env.ts'
+import { Limiter } from '../env/limiter.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RecordToAppend } from '../records/build.ts'
 import type { CopyBatch, CopyOutcome, ScheduleCluster, TargetTopic } from './ports.ts'
@@ -12,12 +16,33 @@ export const COPY_COMMIT_TIMEOUT_MS = 4000
 const CALL_TIMEOUT_MS = COPY_COMMIT_TIMEOUT_MS + 1000
 /** Copies without a key move on to the next partition after this many, which spreads a burst over the consumers. */
 const KEYLESS_RUN = 100
+/** A peer serves a few hundred calls at once, from all modules together. */
+const CALLS_PER_PEER_MAX = 32
+/** A peer gets one batch above this size at a time. */
+const LARGE_BYTES = 128 * 1024
+/** A partition is stalled while a batch has waited this long for it, and after such a batch has failed. */
+const STALL_MS = 1000
+
+interface TargetLoad {
+  /** When each batch in flight was sent, oldest first. */
+  readonly sentAtMs: number[]
+  hasStalled: boolean
+}
+
+type TargetPartition = Omit<CopyBatch, 'batch'>
+
+const keyOf = ({ topicId, partition }: TargetPartition): string => `${topicId} ${partition}`
 
 export class CopySender {
   readonly #cluster: ScheduleCluster
+  readonly #clock: Clock
+  readonly #peers = new Map<NodeId, { readonly calls: Limiter; readonly large: Limiter }>()
+  /** Only the partitions that have a batch in flight, or have stalled. */
+  readonly #loads = new Map<string, TargetLoad>()
   #turn = 0
 
-  constructor(cluster: ScheduleCluster) {
+  constructor(clock: Clock, cluster: ScheduleCluster) {
+    this.#clock = clock
     this.#cluster = cluster
   }
 
@@ -37,21 +62,70 @@ export class CopySender {
     )
   }
 
-  async send(copy: CopyBatch): Promise<CopyOutcome> {
-    const { calls, nodeId } = this.#cluster
-    const leader = this.#cluster.leaderOf(copy.topicId, copy.partition)
-    if (leader === undefined) return { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage: null, baseOffset: -1 }
-    if (leader === nodeId || calls === undefined) return this.#cluster.append(copy)
-    const outcome = (await SCHEDULE_COPY_RPC.tryCall(calls, leader, copy, CALL_TIMEOUT_MS)) as CopyOutcome | undefined
-    const errorMessage = `node ${leader} did not respond`
-    return outcome ?? { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage, baseOffset: -1 }
+  /**
+   * How many more copies the partition should get now. A stalled one gets a single copy at a time, so that its copies do not take up
+   * the limit on those in flight, which would block the other partitions.
+   */
+  allowance(to: TargetPartition): number {
+    const load = this.#loads.get(keyOf(to))
+    if (load === undefined) return Infinity
+    const [oldestMs] = load.sentAtMs
+    if (oldestMs === undefined) return 1
+    return load.hasStalled || this.#clock.monotonicMs() - oldestMs >= STALL_MS ? 0 : Infinity
   }
 
-  /** Prefers a partition that has a leader. */
+  /** Calls `build` once the leader's node has room for about `bytes`. Resolves to undefined if that returns no batch. */
+  async send(
+    to: TargetPartition,
+    bytes: number,
+    build: () => Uint8Array | undefined,
+  ): Promise<CopyOutcome | undefined> {
+    const load = getOrInsert(this.#loads, keyOf(to), (): TargetLoad => ({ sentAtMs: [], hasStalled: false }))
+    const sentAtMs = this.#clock.monotonicMs()
+    load.sentAtMs.push(sentAtMs)
+    try {
+      const outcome = await this.#sendToLeader(to, bytes, build)
+      if (outcome?.errorCode === ErrorCode.NONE) load.hasStalled = false
+      else if (outcome !== undefined) load.hasStalled = this.#clock.monotonicMs() - sentAtMs >= STALL_MS
+      return outcome
+    } finally {
+      load.sentAtMs.splice(load.sentAtMs.indexOf(sentAtMs), 1)
+      if (load.sentAtMs.length === 0 && !load.hasStalled) this.#loads.delete(keyOf(to))
+    }
+  }
+
+  async #sendToLeader(
+    { topicId, partition }: TargetPartition,
+    bytes: number,
+    build: () => Uint8Array | undefined,
+  ): Promise<CopyOutcome | undefined> {
+    const { dataCalls, nodeId } = this.#cluster
+    const leader = this.#cluster.leaderOf(topicId, partition)
+    if (leader === undefined) return { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage: null, baseOffset: -1 }
+    const isLocal = leader === nodeId || dataCalls === undefined
+    const call = async (): Promise<CopyOutcome | undefined> => {
+      const batch = build()
+      if (batch === undefined) return undefined
+      if (isLocal) return this.#cluster.append({ topicId, partition, batch })
+      const outcome = await SCHEDULE_COPY_RPC.tryCall(dataCalls, leader, { topicId, partition, batch }, CALL_TIMEOUT_MS)
+      const errorMessage = `node ${leader} did not respond`
+      return (
+        (outcome as CopyOutcome | undefined) ?? { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage, baseOffset: -1 }
+      )
+    }
+    if (isLocal) return call()
+    const { calls, large } = getOrInsert(this.#peers, leader, () => ({
+      calls: new Limiter(CALLS_PER_PEER_MAX),
+      large: new Limiter(1),
+    }))
+    return (bytes > LARGE_BYTES ? large : calls).within(call)
+  }
+
+  /** Prefers a partition that has a leader and is not stalled. */
   #nextPartition({ topicId, partitionCount }: TargetTopic): number {
     for (let tried = 0; tried < partitionCount; tried++) {
-      this.#turn = (this.#turn + 1) % partitionCount
-      if (this.#cluster.leaderOf(topicId, this.#turn) !== undefined) break
+      const partition = (this.#turn = (this.#turn + 1) % partitionCount)
+      if (this.#cluster.leaderOf(topicId, partition) !== undefined && this.allowance({ topicId, partition }) > 0) break
     }
     return this.#turn
   }

@@ -50,6 +50,8 @@ export interface ScheduleCluster {
   readonly nodeId: NodeId
   /** Absent on a single node. */
   readonly calls: RpcTransport | undefined
+  /** For copies, which must not delay votes and other calls. */
+  readonly dataCalls: RpcTransport | undefined
   /** The most schedules that this node's replicas may hold together. */
   readonly nodePendingMax: number
   /** Undefined if there is no such topic. */

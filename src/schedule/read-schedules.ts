@@ -10,6 +10,7 @@ import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { openRecordCursor } from '../records/read.ts'
 import type { RecordCursor } from '../records/record-cursor.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { LogReadResult } from '../storage/store.ts'
 import type { ScheduleRecord } from './schedule-record.ts'
 
 /** Skipping over a record is much cheaper than decoding it. */
@@ -29,22 +30,20 @@ export async function readSchedules<Wanted extends { readonly offset: number }>(
   const turns = new Turns(timers)
   while (queue.length > 0) {
     const from = asOffset(queue.at(-1)!.offset)
-    let read
+    let read: LogReadResult | undefined
     try {
       read = await log.read({ from, below: log.highWatermark, maxBytes: 1 })
-    } catch (error) {
-      if (!visit(queue.pop()!, messageOfError(error))) return
-      continue
-    }
-    try {
       for (const chunk of read.chunks) {
         for (const at of batchPositionsIn(chunk)) if (!visitBatch(chunk, at, queue, visit)) return
       }
+      if (queue.at(-1)?.offset === from && !visit(queue.pop()!, undefined)) return
+    } catch (error) {
+      if (queue.at(-1)?.offset !== from) throw error
+      if (!visit(queue.pop()!, messageOfError(error))) return
     } finally {
-      read.release?.()
+      read?.release?.()
     }
-    if (queue.at(-1)?.offset === from && !visit(queue.pop()!, undefined)) return
-    await turns.take(read.bytes / SKIPPED_BYTES_PER_STEP)
+    await turns.take((read?.bytes ?? 0) / SKIPPED_BYTES_PER_STEP)
   }
 }
 

@@ -12,7 +12,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, isTransactionalAt, recordCountAt } from '../records/batch-header.ts'
 import { BatchBuilder } from '../records/build.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
-import { isReceiptHeader } from '../records/delivery-receipt.ts'
+import { isReceiptHeader, isRedeliveryHeader } from '../records/delivery-receipt.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
 import { type LogRecord, recordsOf, TooManyPartsError } from '../records/read.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '../records/validate.ts'
@@ -38,17 +38,18 @@ export interface ScheduleRules {
   readonly partitionCount: number
   readonly target: TargetTopic | undefined
   readonly nowMs: number
+  readonly isPending: (id: Uint8Array) => boolean
 }
 
 type RecordProblem = Omit<ScheduleRefusal, 'recordErrors'>
 
-/** The most records and headers in one batch. */
-const BATCH_PARTS_MAX = 1_000_000
+/** The most records and headers in one batch. Each replica walks a batch without yielding to the event loop. */
+const BATCH_PARTS_MAX = 100_000
 /** An upper bound on what a batch and a copy add to the parts of a schedule, and on the length prefixes of one header. */
 const OVERHEAD_BYTES_MAX = { copy: 1024, header: 10 }
 
-const recordsIn = (batch: Uint8Array): Iterable<LogRecord> =>
-  recordsOf(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX, BATCH_PARTS_MAX)
+const recordsIn = (batch: Uint8Array, bytesMax = STORED_UNCOMPRESSED_BYTES_MAX): Iterable<LogRecord> =>
+  recordsOf(batch, 0, bytesMax, BATCH_PARTS_MAX)
 const invalid = (message: string): RecordProblem => ({ error: ErrorCode.INVALID_RECORD, message })
 
 /** `batch` must be a valid record batch. Returns the number of its schedules, which excludes cancellations, or a refusal. */
@@ -94,7 +95,11 @@ function cancelProblem(record: LogRecord): RecordProblem | undefined {
   return invalid(`a null value cancels a schedule: give the record a value, or remove its ${DELIVER_AT_HEADER} header`)
 }
 
-function scheduleProblem(record: LogRecord, { replica, target, nowMs }: ScheduleRules): RecordProblem | undefined {
+function scheduleProblem(
+  record: LogRecord,
+  { replica, target, nowMs, isPending }: ScheduleRules,
+): RecordProblem | undefined {
+  if (record.headers.some(isRedeliveryHeader) && isPending(record.key!)) return invalid('its id has been used again')
   const due = dueTimeOf(record)
   if (due === undefined) return invalid(`a schedule needs the header ${DELIVER_AT_HEADER}, with its due time`)
   if (!due.ok) return invalid(`header ${DELIVER_AT_HEADER}: ${due.message}`)
@@ -145,11 +150,14 @@ export function growthBy(batch: Uint8Array, index: Pick<ScheduleIndex, 'isLive'>
   return growth
 }
 
-/** The batch as its target would get it, for the target's schema id validation. Throws as `recordsOf`. */
-export function asTargetBatch(batch: Uint8Array): Uint8Array | undefined {
+/**
+ * The batch as its target would get it, for the target's schema id validation. The batch has not been validated yet, and
+ * may decompress to `bytesMax`. Throws as `recordsOf`.
+ */
+export function asTargetBatch(batch: Uint8Array, bytesMax: number): Uint8Array | undefined {
   const builder = new BatchBuilder()
   const source = { topic: '', partition: 0, offset: 0, dueMs: 0 }
-  for (const record of recordsIn(batch)) {
+  for (const record of recordsIn(batch, bytesMax)) {
     builder.append(
       record.value === null ? { key: null, value: null, timestampMs: 0 } : copyOfSchedule(record, source, 0),
     )

@@ -178,15 +178,23 @@ export class ScheduleDelivery {
       this.#count(due.length, bytesOf(due))
       if (!isLeader) {
         for (const one of due) this.#putBack(one)
+        this.#settle(due)
         return PAUSE_MS
       }
+    } catch (error) {
+      for (const ref of taken)
+        this.#retryLater(ref, ErrorCode.UNKNOWN_SERVER_ERROR, "internal error; see the node's log")
+      throw error
     } finally {
       this.#count(-taken.length, -BYTES_MAX.round)
     }
     for (const { partition, items } of this.#services.sender.batchesOf(due, target)) {
-      this.#deliver(items, { topic: name, topicId: target.topicId, partition }).catch((error: unknown) =>
-        this.#logBug(error),
-      )
+      const to = { topic: name, topicId: target.topicId, partition }
+      const sent = items.splice(0, this.#services.sender.allowance(to))
+      const reason = `${name}-${partition}: earlier copies have not been committed in time`
+      for (const { ref } of items) this.#retryLater(ref, ErrorCode.REQUEST_TIMED_OUT, reason)
+      this.#settle(items)
+      if (sent.length > 0) void this.#deliver(sent, to).finally(() => this.#settle(sent))
     }
     return 0
   }
@@ -254,21 +262,30 @@ export class ScheduleDelivery {
     return taken.flatMap((ref) => due.get(ref) ?? [])
   }
 
+  /** Resolves when no schedule of the batch is in flight any more. */
   async #deliver(batch: readonly Due[], to: Destination): Promise<void> {
-    const timestampMs = this.#services.env.clock.nowMs()
-    const items = this.#stillDue(batch, to, timestampMs)
-    if (items.length === 0) return
-    const records = items.map(({ copy }) => ({ ...copy, timestampMs }))
-    const { topicId, partition } = to
-    const outcome = await this.#services.sender.send({ topicId, partition, batch: buildBatch(records) })
-    if (outcome.errorCode === ErrorCode.NONE) return this.#finish(items, to, outcome.baseOffset)
-    if (items.length > 1 && RECORD_ERRORS.has(outcome.errorCode)) {
-      await this.#deliver(items.slice(0, items.length >> 1), to)
-      return this.#deliver(items.slice(items.length >> 1), to)
+    const { sender, env } = this.#services
+    const fail = (failed: readonly Due[], errorCode: ErrorCode, message: string | null): void => {
+      const reason = `${to.topic}-${to.partition}: ${message ?? errorMessage(errorCode)}`
+      for (const { ref } of failed) this.#retryLater(ref, errorCode, reason)
     }
-    const reason = `${to.topic}-${partition}: ${outcome.errorMessage ?? errorMessage(outcome.errorCode)}`
-    for (const { ref } of items) this.#retryLater(ref, outcome.errorCode, reason)
-    this.#settle(items)
+    let items = batch
+    try {
+      const outcome = await sender.send(to, bytesOf(batch), () => {
+        const timestampMs = env.clock.nowMs()
+        items = this.#stillDue(batch, to, timestampMs)
+        return items.length === 0 ? undefined : buildBatch(items.map(({ copy }) => ({ ...copy, timestampMs })))
+      })
+      if (outcome === undefined) return
+      if (outcome.errorCode === ErrorCode.NONE) return await this.#finish(items, to, outcome.baseOffset)
+      if (items.length === 1 || !RECORD_ERRORS.has(outcome.errorCode))
+        return fail(items, outcome.errorCode, outcome.errorMessage)
+    } catch (error) {
+      this.#logBug(error)
+      return fail(items, ErrorCode.UNKNOWN_SERVER_ERROR, "internal error; see the node's log")
+    }
+    await this.#deliver(items.slice(0, items.length >> 1), to)
+    await this.#deliver(items.slice(items.length >> 1), to)
   }
 
   /** The last check before a copy is sent. It puts back the schedules that fail it. */
@@ -307,7 +324,6 @@ export class ScheduleDelivery {
       if (committed !== undefined) commits.push(committed)
     }
     await Promise.all(commits)
-    this.#settle(items)
   }
 
   /**
@@ -342,7 +358,6 @@ export class ScheduleDelivery {
 
   #putBack(one: Due): void {
     if (!this.#isStopped) this.#options.index.release(one.ref)
-    this.#settle([one])
   }
 
   #settle(items: readonly Due[]): void {

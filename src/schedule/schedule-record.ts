@@ -12,6 +12,7 @@ import {
 } from '../base/schedule-terms.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../records/build.ts'
+import { REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
 import type { RecordCursor, RecordHeader } from '../records/record-cursor.ts'
 
 export interface ScheduleRecord {
@@ -27,7 +28,7 @@ export interface ScheduleSource {
   readonly dueMs: number
 }
 
-/** Copies share the inter-node connection that carries Raft votes. */
+/** Copies share the connection between two nodes with replication. */
 export const COPY_BYTES_MAX = 8 * 1024 * 1024
 const TIME_BYTES_MAX = 80
 const DIGIT_0 = 0x30
@@ -37,8 +38,8 @@ const TARGET_KEY = Buffer.from(TARGET_KEY_HEADER)
 const ID = Buffer.from(SCHEDULE_ID_HEADER)
 const SOURCE = Buffer.from(SCHEDULE_SOURCE_HEADER)
 const DUE = Buffer.from(SCHEDULE_DUE_HEADER)
-/** A copy that is scheduled again has the last three already. */
-const NOT_COPIED = [DELIVER_AT, TARGET_KEY, ID, SOURCE, DUE]
+/** A copy that is scheduled again has the copy's own headers already. */
+const NOT_COPIED = [DELIVER_AT, TARGET_KEY, ID, SOURCE, DUE, REDELIVERY_HEADER.key]
 
 function isNameAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): boolean {
   if (length !== name.length) return false

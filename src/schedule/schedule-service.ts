@@ -26,7 +26,7 @@ export class ScheduleService {
       cluster,
       log: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       peers: new PeerStatus(env.clock, cluster),
-      sender: new CopySender(cluster),
+      sender: new CopySender(env.clock, cluster),
       inFlight: { bytes: 0 },
     }
     SCHEDULE_STATUS_RPC.serve(cluster.calls, () => ({
@@ -56,7 +56,6 @@ export class ScheduleService {
   }
 
   #declareMetrics(metrics: Metrics): void {
-    const nowMs = (): number => this.#env.clock.nowMs()
     const byTopic = (
       type: 'counter' | 'gauge',
       name: string,
@@ -64,7 +63,9 @@ export class ScheduleService {
       add: (value: number, partition: ScheduledPartition) => number,
     ): void =>
       metrics.readEach(type, { name, help, labels: ['topic'] }, () => {
-        const counted = [...this.#partitions.values()].filter((one) => type === 'counter' || one.delivery !== undefined)
+        const counted = [...this.#partitions.values()].filter(
+          (one) => type === 'counter' || one.replica.log.role.kind === 'leader',
+        )
         return Array.from(
           Map.groupBy(counted, ({ replica }) => replica.topic),
           ([topic, partitions]) => ({ labels: [topic], value: partitions.reduce(add, 0) }),
@@ -80,8 +81,7 @@ export class ScheduleService {
       'gauge',
       'chronik_schedule_overdue_seconds',
       'How long the oldest schedule that this node leads has been due; 0 while the topic is linked or being restored',
-      (most, { index, replica }) =>
-        replica.isReadOnly ? most : Math.max(most, (nowMs() - index.totals(nowMs()).oldestDueMs) / 1000),
+      (most, partition) => Math.max(most, partition.overdueMs() / 1000),
     )
     byTopic(
       'counter',

@@ -47,6 +47,8 @@ export class ScheduledPartition {
   readonly #options: ScheduledPartitionOptions
   readonly #tracker: ScheduleTracker
   #delivery: ScheduleDelivery | undefined
+  /** Since when this replica has led without having loaded its schedules. */
+  #loadingSinceMs: number | undefined
 
   constructor(options: ScheduledPartitionOptions) {
     const { services, replica } = options
@@ -71,13 +73,18 @@ export class ScheduledPartition {
     return this.#tracker.appliedTo
   }
 
-  /** Undefined unless this replica leads and has loaded its schedules. */
-  get delivery(): ScheduleDelivery | undefined {
-    return this.#delivery
+  /** Leader only. How long the oldest schedule has been due. While they are being loaded, any of them may be. */
+  overdueMs(): number {
+    const { clock } = this.#options.services.env
+    if (this.replica.isReadOnly) return 0
+    if (this.#delivery === undefined) return clock.monotonicMs() - (this.#loadingSinceMs ??= clock.monotonicMs())
+    const nowMs = clock.nowMs()
+    return Math.max(0, nowMs - this.index.totals(nowMs).oldestDueMs)
   }
 
   /** The replica's stable end or role may have changed. */
   onProgress(): void {
+    if (this.#delivery !== undefined || this.replica.log.role.kind !== 'leader') this.#loadingSinceMs = undefined
     this.#tracker.advance()
   }
 
@@ -95,6 +102,7 @@ export class ScheduledPartition {
       partitionCount: cluster.partitionCountOf(replica.topic),
       target: cluster.target(replica.config[SCHEDULE_TARGET_CONFIG]),
       nowMs: env.clock.nowMs(),
+      isPending: (id) => this.index.isLive(digestOf(id)),
     })
     if (typeof checked !== 'number') return checked
     if (checked === 0) return undefined
@@ -142,9 +150,7 @@ export class ScheduledPartition {
   #select({ id, limit, afterDueMs, afterOffset }: ListRequest): ListedSchedule[] {
     if (limit === 0) return []
     if (id === null) return this.index.list({ dueMs: afterDueMs, offset: afterOffset }, limit + 1)
-    const digest = new Int32Array(KEY_DIGEST_WORDS)
-    digestKey(id, digest)
-    const found = this.index.get(digest)
+    const found = this.index.get(digestOf(id))
     return found === undefined ? [] : [found]
   }
 
@@ -177,6 +183,12 @@ export class ScheduledPartition {
     }
     this.#delivery?.wake()
   }
+}
+
+function digestOf(id: Uint8Array): Int32Array {
+  const digest = new Int32Array(KEY_DIGEST_WORDS)
+  digestKey(id, digest)
+  return digest
 }
 
 /** A schedule that can't be read is listed without its id, so that it hides no other. */

@@ -357,6 +357,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const broker = newBroker(options, certificates.listeners, {
     ...shared,
     calls,
+    dataCalls: calls.onDataLane,
     buildOf: (peer) => node.cluster.buildOf(peer),
     runsOnCopy,
     health,

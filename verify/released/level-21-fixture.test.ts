@@ -6,7 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../src/base/format-level.ts'
-import { describeMissingCopies } from '../../src/restore/missing-copies.ts'
+import { rescheduleMissingCopies } from '../../src/restore/missing-copies.ts'
 import {
   cancellationOf,
   JOBS,
@@ -51,6 +51,6 @@ test('a directory of level 21 delivers its pending schedule, and no other', asyn
     (await cluster.settle(readCopies(client))).map(({ value }) => value),
     ['delivered', 'pending'],
   )
-  const [first] = await cluster.settle(describeMissingCopies(client, { topic: SCHEDULED, partitions: 1 }, () => 0))
-  assert.match(first ?? '', /^schedule delivered \(jobs-scheduled-0, offset 0\)/, 'the stored tombstone names its copy')
+  const missing = await cluster.settle(rescheduleMissingCopies(client, { topic: SCHEDULED, partitions: 1 }, () => 0))
+  assert.deepEqual(missing, { rescheduled: 2, problems: [] }, 'the stored tombstone names its copy, like the new one')
 })

@@ -99,8 +99,8 @@ export const PROFILES = {
   schedules: {
     faults: 'aimed',
     features: [schedules],
-    unreached: ['trims', 'installs', 'tiered segments'],
-    needs: () => ({ clockJumps: true }),
+    unreached: ['trims', 'installs'],
+    needs: () => ({ isScheduleProfile: true }),
   },
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },

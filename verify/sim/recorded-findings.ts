@@ -54,6 +54,14 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
   membership: Object.fromEntries(
     MEMBERSHIP_BUGS.map(({ name, foundAs }) => [name, from(MEMBERSHIP_SEEDS[name] ?? 1, foundAs)]),
   ),
+  schedules: {
+    'tombstone-unconditional': from(2, 'job-lost'),
+    'held-back-records-ignored': from(1, 'job-lost', 'job-withdrawn'),
+    'aborted-record-cancels': from(1, 'job-lost'),
+    'unacknowledged-copy-counts': from(3, 'job-lost'),
+    'clock-not-compared': from(1, 'job-early'),
+    'delivery-without-barrier': from(3, 'job-withdrawn'),
+  },
   registry: {
     'retired-id-forgotten': from(1, 'id-reused'),
     // This bug shows as a client error, because an assertion in the leader rejects the reused schema id.

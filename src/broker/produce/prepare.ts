@@ -3,12 +3,13 @@
 // pipelined batches keep their order.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { withoutDenialLogging } from '../../security/authorizer.ts'
 import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import { isTransactionalBatch, ProduceTransactionVerifier } from './joins.ts'
 import type { ProduceEntry } from './produce-entry.ts'
 import type { PreAppendCheckResults, ProduceOperation } from './produce-operation.ts'
-import { beginTargetCheck, validatingTargetOf } from './schedule-target.ts'
+import { beginTargetCheck, mayWriteToTarget, validatingTargetOf } from './schedule-target.ts'
 import { mayBeAppended, SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 
 /** Whether the batch is part of a live transaction. Batches written by a restore never are. */
@@ -40,7 +41,7 @@ export function prepareProduce<Result>(
   }
   return after(whenLoaded(services, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
-    const targetChecks = checkTargetSchemaIds(services, batches)
+    const targetChecks = checkTargetSchemaIds(services, operation)
     const answers = [checks?.answered, targetChecks?.answered].filter((answer) => answer !== undefined)
     return after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
       const joins = new ProduceTransactionVerifier(services.transactions, { transactionalId, version: context.version })
@@ -79,14 +80,15 @@ function checkSchemaIds({ registry }: Services, batches: readonly ProduceEntry[]
 }
 
 /** Checks the batches of schedule topics by the rules of their targets. */
-function checkTargetSchemaIds(services: Services, batches: readonly ProduceEntry[]): SchemaIdChecks | undefined {
+function checkTargetSchemaIds(services: Services, { batches, context }: ProduceOperation): SchemaIdChecks | undefined {
   let checks: SchemaIdChecks | undefined
   for (const { target: partition, records, isRestore } of batches) {
     if (typeof partition === 'number' || isRestore) continue
     const target = validatingTargetOf(services, partition)
     if (target === undefined || !mayBeAppended(partition, records)) continue
+    if (!mayWriteToTarget(withoutDenialLogging(services.authorizer), context, partition)) continue
     checks ??= new SchemaIdChecks(services.registry)
-    beginTargetCheck(checks, target, records)
+    beginTargetCheck(checks, target, partition, records)
   }
   return checks
 }

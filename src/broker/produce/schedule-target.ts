@@ -4,10 +4,11 @@ import { SCHEDULE_TARGET_CONFIG } from '../../base/schedule-terms.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { ProduceRefused } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { UNCOMPRESSED_BYTES_MAX } from '../../records/codecs.ts'
 import { BadBatchError, TooManyPartsError } from '../../records/read.ts'
 import { asTargetBatch } from '../../schedule/schedule-check.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
-import type { Requester } from '../../security/authorizer.ts'
+import type { Authorizer, Requester } from '../../security/authorizer.ts'
 import type { Services } from '../services.ts'
 import { type SchemaIdChecks, refusalByVerdict, type ValidatingTopic, validatesSchemaIds } from './schema-ids.ts'
 
@@ -24,9 +25,16 @@ export function validatingTargetOf(
   return config !== undefined && validatesSchemaIds(config) ? { topic: target!.name, config } : undefined
 }
 
-export function beginTargetCheck(checks: SchemaIdChecks, target: ValidatingTopic, batch: Uint8Array): void {
+export function beginTargetCheck(
+  checks: SchemaIdChecks,
+  target: ValidatingTopic,
+  { config }: Partition,
+  batch: Uint8Array,
+): void {
   try {
-    const copies = asTargetBatch(batch)
+    const bytesMax = config['max.message.bytes']
+    const copies =
+      batch.length > bytesMax ? undefined : asTargetBatch(batch, Math.max(UNCOMPRESSED_BYTES_MAX, bytesMax))
     if (copies === undefined) checks.pass(batch)
     else checks.beginFor(target, copies, batch)
   } catch (error) {
@@ -34,6 +42,10 @@ export function beginTargetCheck(checks: SchemaIdChecks, target: ValidatingTopic
     // The partition refuses such a batch with the proper error. If it repairs it instead, the delivery checks the schema ids.
     checks.pass(batch)
   }
+}
+
+export function mayWriteToTarget(authorizer: Authorizer, requester: Requester, { config }: Partition): boolean {
+  return authorizer.allows(requester, AclOperation.write, AclResource.topic, config[SCHEDULE_TARGET_CONFIG])
 }
 
 /** For a partition of a schedule topic. Returns undefined if the batch may go on to the partition's own checks. */
@@ -45,7 +57,7 @@ export function scheduleTargetRefusal(
   checks: SchemaIdChecks | undefined,
 ): ProduceRefused | undefined {
   const target = partition.config[SCHEDULE_TARGET_CONFIG]
-  if (!services.authorizer.allows(requester, AclOperation.write, AclResource.topic, target)) {
+  if (!mayWriteToTarget(services.authorizer, requester, partition)) {
     const message = `writing to a schedule topic also needs the Write ACL on its target, topic ${target}`
     return { kind: 'refused', error: ErrorCode.TOPIC_AUTHORIZATION_FAILED, message, recordErrors: [] }
   }

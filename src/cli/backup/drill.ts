@@ -101,6 +101,7 @@ async function restoreAndCheck(
     topics,
     transactions,
     topicConfigs: TOPIC_CONFIGS,
+    isDrill: true,
   })
   signal.addEventListener('abort', () => restore.end())
   throwIfEnded()

@@ -78,6 +78,8 @@ export interface ListSchedulesOptions {
 const LIMIT_DEFAULT = 100
 /** Only closed segments are compacted, and a restarting replica reads the whole log. */
 const SEGMENT_BYTES = 64 * 1024 * 1024
+/** A restore or a failover needs the records of the last delivered schedules. */
+const COMPACTION_LAG_MS = 3_600_000
 
 /** The schedule topics that the caller may describe, sorted by name; only those of `target` if it is given. */
 export async function listScheduleTopics(cluster: Cluster, target?: string): Promise<ScheduleTopic[]> {
@@ -108,6 +110,7 @@ export async function ensureScheduleTopic(cluster: Cluster, target: string): Pro
   const configs = {
     'cleanup.policy': 'compact',
     'segment.bytes': String(SEGMENT_BYTES),
+    'min.compaction.lag.ms': String(COMPACTION_LAG_MS),
     [SCHEDULE_TARGET_CONFIG]: target,
   }
   try {

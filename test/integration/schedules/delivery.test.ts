@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { ensureScheduleTopic, listSchedules, listScheduleTopics } from '../../../src/client/admin/schedules.ts'
+import { partitionOfKey } from '../../../src/client/producer/partitioner.ts'
 import type { ProducerRecord } from '../../../src/client/producer/record-partitioner.ts'
 import { COPIES_IN_FLIGHT_MAX } from '../../../src/schedule/schedule-delivery.ts'
 import {
@@ -152,4 +153,24 @@ test("a leader whose clock is far from the majority's delivers nothing and hands
     assert.equal((await values()).length, round + 1)
     cluster.host(leader).skewMs = 0
   }
+})
+
+test("a target's partition that commits nothing does not hold up the others", async () => {
+  const cluster = await SimCluster.start({ nodes: 3 })
+  await cluster.create(JOBS, { assignments: [[1], [2]] })
+  await cluster.create(SCHEDULED, { assignments: [[1]], configs: scheduleConfigs() })
+  const client = cluster.client()
+  const keyIn = (partition: number) =>
+    ['a', 'b', 'c', 'd'].find((key) => partitionOfKey(Buffer.from(key), 2) === partition)!
+  const nowMs = client.env.clock.nowMs()
+  const stuck = Array.from({ length: 3 * COPIES_IN_FLIGHT_MAX }, (_, i) =>
+    scheduleOf(`${i}`, nowMs + 500, { targetKey: keyIn(1) }),
+  )
+  await cluster.settle(produceAll(client, ...stuck, scheduleOf('healthy', nowMs + 8000, { targetKey: keyIn(0) })))
+  cluster.host(2).stallDisk(20_000)
+  await cluster.pass(8300)
+  assert.deepEqual(
+    (await cluster.settle(readCopies(client))).map(({ value }) => value),
+    ['healthy'],
+  )
 })

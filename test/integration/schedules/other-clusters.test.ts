@@ -5,12 +5,15 @@ import { test } from 'node:test'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { listSchedules } from '../../../src/client/admin/schedules.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { failover } from '../../../src/link/promotion.ts'
+import type { PromotionRefused } from '../../../src/link/link-types.ts'
+import { REDELIVERY_HEADER } from '../../../src/records/delivery-receipt.ts'
+import { failover, promote } from '../../../src/link/promotion.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { LinkedClusters } from '../../../src/server/testing/linked.ts'
 import {
+  cancellationOf,
   JOBS,
   produceAll,
   readCopies,
@@ -21,7 +24,7 @@ import {
 
 const valuesIn = async (client: Cluster, topic = JOBS) => (await readCopies(client, topic)).map(({ value }) => value)
 
-test('a linked schedule topic delivers only after its promotion, and a failover names the missing copies', async () => {
+test('a linked schedule topic delivers only after its promotion, and a failover delivers the missing copies again', async () => {
   const pair = await LinkedClusters.start()
   const { source, from, to, settle } = pair
   await source.create(JOBS)
@@ -38,16 +41,21 @@ test('a linked schedule topic delivers only after its promotion, and a failover 
   assert.deepEqual(await settle(valuesIn(from)), ['copied', 'missing', 'pending'])
   const { partitions, overdue } = await settle(listSchedules(to, SCHEDULED))
   assert.deepEqual([partitions[0]?.state, overdue], ['linked', 1])
+  await assert.rejects(settle(promote(pair.process())), ({ obstacles }: PromotionRefused) =>
+    obstacles.some(({ message }) => message.includes('still delivers its schedules in the source')),
+  )
   const { problems } = await settle(failover(pair.process()))
   assert.deepEqual(
     problems.map(({ message }) => message),
-    ['schedule missing (jobs-scheduled-0, offset 1) counts as delivered, but its copy is missing'],
+    ['1 delivered schedule is pending again, because the copy was missing'],
   )
   await source.pass(2000)
-  assert.deepEqual(await settle(valuesIn(to)), ['copied', 'pending'])
+  assert.deepEqual((await settle(failover(pair.process()))).problems, [])
+  await source.pass(2000)
+  assert.deepEqual((await settle(valuesIn(to))).toSorted(), ['copied', 'missing', 'pending'])
 })
 
-test('a restored schedule topic is paused and follows its renamed target, and the restore names the missing copies', async () => {
+test('a restored schedule topic is paused and follows its renamed target, and the schedules of missing copies are pending again', async () => {
   const old = await SimCluster.start({ nodes: 1 })
   await old.create(JOBS)
   await old.create(SCHEDULED, { configs: scheduleConfigs() })
@@ -75,12 +83,46 @@ test('a restored schedule topic is paused and follows its renamed target, and th
   const { schedules } = await cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
   assert.deepEqual(schedules, [
     'jobs-scheduled is paused; delete its config chronik.schedule.paused to deliver its schedules to renamed',
-    'schedule missing (jobs-scheduled-0, offset 1) counts as delivered, but its copy is missing',
+    'jobs-scheduled: 1 delivered schedule is pending again, because the copy was missing',
   ])
   const client = cluster.client()
   await cluster.pass(3000)
   assert.deepEqual(await cluster.settle(valuesIn(client, 'renamed')), ['copied'])
   await cluster.settle(alterConfig(client, { type: 'topic', name: SCHEDULED }, { 'chronik.schedule.paused': null }))
   await cluster.pass(1500)
-  assert.deepEqual(await cluster.settle(valuesIn(client, 'renamed')), ['copied', 'pending'])
+  assert.deepEqual(await cluster.settle(valuesIn(client, 'renamed')), ['copied', 'missing', 'pending'])
+})
+
+test('a schedule that is appended again never replaces a newer one', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.create(SCHEDULED, { configs: scheduleConfigs() })
+  const client = cluster.client()
+  const newer = scheduleOf('a', client.env.clock.nowMs() + 60_000)
+  await cluster.settle(produceAll(client, newer))
+  const again = { ...newer, headers: [...newer.headers, REDELIVERY_HEADER] }
+  await assert.rejects(cluster.settle(produceAll(client, again)), /its id has been used again/)
+})
+
+test('a failover pauses a schedule topic whose link has missed tombstones', async () => {
+  const pair = await LinkedClusters.start({ config: { 'log.cleaner.backoff.ms': '200' } })
+  const { source, from, to, settle } = pair
+  const compaction = { 'segment.ms': '200', 'delete.retention.ms': '500', 'min.cleanable.dirty.ratio': '0' }
+  await source.create(JOBS)
+  await source.create(SCHEDULED, { configs: { ...scheduleConfigs(), ...compaction } })
+  const dueMs = from.env.clock.nowMs() + 30_000
+  await settle(produceAll(from, scheduleOf('cancelled', dueMs)))
+  await pair.linkFor(5000)
+  for (const record of [
+    cancellationOf('cancelled'),
+    ...['a', 'b', 'c'].map((id) => scheduleOf(id, dueMs + 3_600_000)),
+  ]) {
+    await settle(produceAll(from, record))
+    await source.pass(2000)
+  }
+  await pair.linkFor(20_000)
+  const { problems } = await settle(failover(pair.process()))
+  assert.match(problems.at(-1)?.message ?? '', /it is paused, because it may hold schedules that were cancelled/)
+  await source.pass(3000)
+  assert.deepEqual(await settle(valuesIn(to)), [])
+  assert.equal((await settle(listSchedules(to, SCHEDULED))).overdue, 1)
 })

@@ -100,6 +100,15 @@ test('the delay, the id and the copy have limits', async () => {
   await assert.rejects(send(scheduleOf('a', limitMs + 1000)), /exceeds chronik.schedule.delay.max.ms/)
   await send(scheduleOf('i'.repeat(SCHEDULE_ID_BYTES_MAX), laterMs))
   await assert.rejects(send(scheduleOf('i'.repeat(SCHEDULE_ID_BYTES_MAX + 1), laterMs)), /at most 1024/)
+  const withParts = (count: number) => {
+    const record = scheduleOf('c', laterMs)
+    return send({
+      ...record,
+      headers: [...Array.from({ length: count - 2 }, () => textHeader('', '')), ...record.headers],
+    })
+  }
+  await withParts(100_000)
+  await assert.rejects(withParts(100_001), /more than 100000 records and headers/)
   await configure(JOBS, { 'max.message.bytes': '1000' })
   const sized = (bytes: number) => send(scheduleOf('b', '2020-01-01T00:00:00Z', { value: 'x'.repeat(bytes) }))
   await assert.rejects(sized(814), /would have 1001 bytes uncompressed.* of topic jobs \(1000\)/)

@@ -11,7 +11,7 @@ export async function restoreOnce(
   options: RestoreOptions,
   { names, isRepeated }: { readonly names: readonly string[]; readonly isRepeated: boolean },
 ): Promise<void> {
-  const run = new RestoreRun(options)
+  const run = new RestoreRun({ ...options, isDrill: true })
   try {
     await run.run(await run.plan())
   } catch (error) {

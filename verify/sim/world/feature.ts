@@ -91,6 +91,8 @@ export interface FeatureTopic extends NewTopic {
    * Set if all of the topic's values are built by `createBatchBuilder`, so that the registry feature may enable schema id validation on it.
    */
   readonly hasSchema?: true
+  /** Set if scheduled delivery appends to the topic in any cluster where it is writable. */
+  readonly isScheduled?: true
 }
 
 export interface FeatureGroup {

@@ -84,7 +84,13 @@ export async function checkFailedOver(
 ): Promise<void> {
   const { from, to } = pair
   const fail = (text: string): void => pair.report('copy-differs', formatTopicPartition(place), text)
-  const [copy, stable] = [await dumpLog(to, place), await dumpLog(to, place, 'read_committed')]
+  const isScheduled = pair.world.topics.some((topic) => topic.name === place.topic && topic.isScheduled)
+  // The destination delivers the pending schedules, so such a log grows beyond its seal.
+  const sealed = (dump: LogDump): LogDump =>
+    isScheduled
+      ? { ...dump, end: Math.min(dump.end, sealedAt), records: dump.records.filter(({ offset }) => offset < sealedAt) }
+      : dump
+  const [copy, stable] = [sealed(await dumpLog(to, place)), sealed(await dumpLog(to, place, 'read_committed'))]
   if (copy.end !== sealedAt) fail(`the log ends at ${copy.end}, but was sealed at ${sealedAt}`)
   if (stable.end !== copy.end) fail(`a transaction is still open at offset ${stable.end}`)
   for (const group of pair.groups) {

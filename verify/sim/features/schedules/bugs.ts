@@ -17,13 +17,9 @@ export const SCHEDULE_BUGS: readonly Bug[] = [
   },
   {
     name: 'held-back-records-ignored',
-    what: 'a leader does not know the records behind an open transaction',
+    what: 'a leader knows only the records that it has applied, and none behind an open transaction',
     nodes: 1,
-    plant: () =>
-      replaceMethod(ScheduleIndex.prototype, 'note', (_self, original, args) => {
-        const [, , , isTransactional] = args
-        if (!isTransactional) original(...args)
-      }),
+    plant: () => replaceMethod(ScheduleIndex.prototype, 'note', () => undefined),
   },
   {
     name: 'aborted-record-cancels',
@@ -40,22 +36,22 @@ export const SCHEDULE_BUGS: readonly Bug[] = [
     nodes: 3,
     plant: () =>
       replaceMethod(CopySender.prototype, 'send', async (_self, original, args) => {
-        const { baseOffset } = await original(...args)
-        return { errorCode: ErrorCode.NONE, errorMessage: null, baseOffset: Math.max(0, baseOffset) }
+        const outcome = await original(...args)
+        return outcome && { errorCode: ErrorCode.NONE, errorMessage: null, baseOffset: Math.max(0, outcome.baseOffset) }
       }),
   },
   {
     name: 'clock-not-compared',
     what: "a leader delivers by its own clock, however far that is from the majority's",
     nodes: 3,
-    needs: { clockJumps: true },
+    needs: { isScheduleProfile: true },
     plant: () => replaceMethod(PeerStatus.prototype, 'agrees', () => true),
   },
   {
     name: 'delivery-without-barrier',
     what: 'a leader delivers without confirming that it still leads',
     nodes: 3,
-    needs: { faults: ['pause-leader'] },
+    needs: { isScheduleProfile: true, staleLeader: true, faults: ['slow-link'] },
     plant: () => replaceMethod(RaftLog.prototype, 'readBarrier', () => Promise.resolve({ kind: 'committed' })),
   },
 ]

@@ -18,11 +18,15 @@ export const SCHEDULES = { topic: 'timed-scheduled', partition: 0 }
 export const DELAY_MS_MAX = 1500
 /** The delay of a schedule that stays pending. */
 export const FAR_MS = 24 * 3_600_000
+/** Longer than an election, and shorter than a leader trusts its peers' clocks. */
+const STALE_MS = 1900
 
 /** The choices that a profile fixes. */
 export interface ForcedScheduleChoices {
-  /** Clocks jump, and the run may end with a power cut. Other features' checks expect neither. */
-  readonly clockJumps?: true
+  /** Allows clock jumps, the scripted fault and a last power cut, which other features' checks do not expect. */
+  readonly isScheduleProfile?: true
+  /** The leader is replaced while it is paused, and resumes after a cancellation. */
+  readonly staleLeader?: true
 }
 
 export class ScheduleClients {
@@ -38,7 +42,7 @@ export class ScheduleClients {
   /** Resolves when the clients have stopped. */
   run(): Promise<unknown> {
     const world = this.#world
-    const repeat = (role: string, step: (client: Client) => Promise<void>): Promise<void> =>
+    const repeat = (role: string, step: (client: Client) => Promise<unknown>): Promise<void> =>
       world.spawn(role, async (client) => {
         while (world.phase !== 'ending') {
           await step(client)
@@ -50,6 +54,45 @@ export class ScheduleClients {
       repeat('racer', (client) => this.#race(client)),
       world.spawn('transactional-scheduler', (client) => this.#transact(client)),
     ])
+  }
+
+  /**
+   * A scripted fault that tests the read barrier. The leader is paused, its successor acknowledges cancellations, and it resumes at
+   * their due time, before it hears of the election. Random faults almost never produce this sequence.
+   */
+  async deposeLeader(client: Client): Promise<void> {
+    const world = this.#world
+    const { network } = world.simulation
+    const ids = Array.from({ length: 4 }, () => `stale ${++this.#serial}`)
+    const dueMs = client.env.clock.nowMs() + STALE_MS
+    await this.#send(
+      client,
+      ids.map((id) => this.#schedule(client, id, dueMs)),
+    )
+    await client.sleep(20)
+    const { machines } = world.cluster
+    const leader = machines[((await client.locate(SCHEDULES)) ?? 0) - 1]?.host
+    if (leader === undefined || !leader.alive || leader.paused) return
+    const others = machines.map(({ host }) => host.name).filter((name) => name !== leader.name)
+    world.note(`fault: ${leader.name} is paused, and hears nothing`)
+    world.featureFaults += 1
+    for (const name of others) network.block(name, leader.name)
+    leader.pause()
+    const resumed = world.sleep(dueMs - client.env.clock.nowMs()).then(async () => {
+      leader.resume()
+      await world.sleep(50)
+      for (const name of others) network.unblock(name, leader.name)
+    })
+    const cancellations = ids.map((id) => ({ ...cancellationOf(id), ...SCHEDULES }))
+    let isCancelled = false
+    await client.sleep(STALE_MS / 2)
+    client.forget(SCHEDULES)
+    while (!isCancelled && leader.paused) {
+      isCancelled = await this.#send(client, cancellations)
+      await client.sleep(20)
+    }
+    if (isCancelled) world.count('cancellations past a deposed leader')
+    await resumed
   }
 
   #newId(): string {
@@ -87,7 +130,7 @@ export class ScheduleClients {
     await this.#send(client, [next])
   }
 
-  async #send(client: Client, records: readonly ProducerRecord[]): Promise<void> {
+  async #send(client: Client, records: readonly ProducerRecord[]): Promise<boolean> {
     const batch = buildBatch(records.map((record) => ({ ...record, timestampMs: client.env.clock.nowMs() })))
     const { outcome, isRetriable } = await client.call(produce, {
       to: SCHEDULES,
@@ -99,6 +142,7 @@ export class ScheduleClients {
     })
     if (outcome === 'NONE') this.#world.acknowledged += records.length
     else if (!isRetriable) throw new Error(`Produce: unexpected ${outcome}`)
+    return outcome === 'NONE'
   }
 
   /** After any failure, a new producer takes over the transactional id, which aborts what the old one left open. */

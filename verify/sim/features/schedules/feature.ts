@@ -1,12 +1,15 @@
 // Scheduled delivery: clients schedule, replace and cancel a few ids, also in transactions and at the moment of their delivery, while
 // the schedule topic is compacted and clocks jump.
 
+import { SCHEDULE_PAUSED_CONFIG } from '../../../../src/base/schedule-terms.ts'
 import { listSchedules } from '../../../../src/client/admin/schedules.ts'
 import { createTopic, type NewTopic } from '../../../../src/client/admin/topics.ts'
 import { isTransient, KafkaError } from '../../../../src/client/client-error.ts'
 import { scheduleConfigs } from '../../../../src/server/testing/schedules.ts'
+import { setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { type Client, ignoreTransientError } from '../../client/client.ts'
 import { PartitionBatchArchive } from '../../client/log-copy.ts'
+import { tieredConfigs } from '../../cluster/bucket.ts'
 import type { CommittedLogs } from '../../cluster/committed-logs.ts'
 import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
@@ -36,6 +39,7 @@ export const schedules: Feature = {
 
 class ScheduleWorkload implements FeatureHooks {
   readonly topics: readonly FeatureTopic[]
+  readonly checksQuiet?: true
   readonly #world: World
   readonly #topic: NewTopic
   readonly #logs: CommittedLogs
@@ -54,8 +58,12 @@ class ScheduleWorkload implements FeatureHooks {
     this.#topic = { name: SCHEDULES.topic, partitions: 1, configs: { ...scheduleConfigs(TARGET), ...compaction } }
     // While a released build runs, the feature level is too low for a schedule topic.
     this.#exists = world.plan.builds === undefined
-    const target = { name: TARGET, partitions: TARGET_PARTITIONS, configs: { 'retention.ms': '-1' } }
-    this.topics = this.#exists ? [target, this.#topic] : [target]
+    const tiered = world.plan.tiering === undefined ? {} : tieredConfigs(chance)
+    const target = { name: TARGET, partitions: TARGET_PARTITIONS, configs: { 'retention.ms': '-1', ...tiered } }
+    const topics = this.#exists ? [target, this.#topic] : [target]
+    this.topics = topics.map((topic) => ({ ...topic, isScheduled: true }))
+    // The wait for a quiet cluster costs as much as the rest of a seed, so most seeds of this feature's own profile skip it.
+    if (world.spec.needs.isScheduleProfile === true && world.spec.seed % 5 !== 0) this.checksQuiet = true
     this.#world = world
     this.#logs = world.recordCommittedLogs()
     this.#clients = new ScheduleClients(world)
@@ -66,11 +74,20 @@ class ScheduleWorkload implements FeatureHooks {
     this.#stopped = created.then(() => (this.#exists ? this.#clients.run() : undefined))
   }
 
+  disturb(): Promise<unknown> {
+    const world = this.#world
+    const { isScheduleProfile, staleLeader } = world.spec.needs
+    const mayDepose = this.#exists && world.plan.nodes > 1 && isScheduleProfile === true
+    const deposes = mayDepose && (staleLeader ?? world.simulation.chance.split('stale leader').chance(0.15))
+    if (!deposes) return this.#jumpClocks()
+    return world.sleep(100).then(() => world.spawn('canceller', (client) => this.#clients.deposeLeader(client)))
+  }
+
   /** One node's clock jumps by much more than the limit, and the others' by a little. A single node's only goes back. */
-  async disturb(): Promise<void> {
+  async #jumpClocks(): Promise<void> {
     const world = this.#world
     const chance = world.simulation.chance.split('clock jumps')
-    if (world.spec.needs.clockJumps !== true || chance.chance(0.4)) return
+    if (world.spec.needs.isScheduleProfile !== true || chance.chance(0.4)) return
     const { nodes } = world.cluster
     const leader = await world.courier.locate(SCHEDULES)
     const wild = (chance.chance(0.7) ? nodes.find(({ id }) => id === leader) : undefined) ?? chance.pick(nodes)
@@ -99,7 +116,7 @@ class ScheduleWorkload implements FeatureHooks {
         world.spawn('schedule-checker', (client) => this.#check(client)),
         () => ({ name: 'job-stuck', where: SCHEDULES.topic, text: 'due schedules are still pending' }),
       )
-    if (!(await check()) || world.spec.needs.clockJumps !== true || !world.plan.lastCut) return
+    if (!(await check()) || world.spec.needs.isScheduleProfile !== true || !world.plan.lastCut) return
     // Cut the power, so that each replica builds its index from the compacted log.
     for (const node of world.cluster.nodes) node.powerCut(20)
     await check()
@@ -133,6 +150,9 @@ class ScheduleWorkload implements FeatureHooks {
       count: (name) => world.count(name),
     })
     for (const problem of problems) world.report(problem)
+    // A promotion needs that.
+    if (world.spec.needs.isScheduleProfile !== true)
+      await setConfigs(client, TOPIC_RESOURCE_TYPE, SCHEDULES.topic, { [SCHEDULE_PAUSED_CONFIG]: 'true' })
     const log = new PartitionBatchArchive(SCHEDULES)
     await log.catchUp(client)
     world.count('compacted schedule records', log.nextOffset - log.batches.flatMap(({ entries }) => entries).length)
