@@ -126,3 +126,17 @@ test('a failover pauses a schedule topic whose link has missed tombstones', asyn
   assert.deepEqual(await settle(valuesIn(to)), [])
   assert.equal((await settle(listSchedules(to, SCHEDULED))).overdue, 1)
 })
+
+test('a schedule topic can be promoted after compaction has removed its delivered schedules', async () => {
+  const pair = await LinkedClusters.start({
+    config: { 'log.cleaner.backoff.ms': '200', 'log.retention.check.interval.ms': '200' },
+  })
+  const { source, from, settle } = pair
+  const compaction = { 'segment.ms': '200', 'delete.retention.ms': '8000', 'min.cleanable.dirty.ratio': '0' }
+  await source.create(JOBS)
+  await source.create(SCHEDULED, { configs: { ...scheduleConfigs(), ...compaction } })
+  await settle(produceAll(from, scheduleOf('a', from.env.clock.nowMs())))
+  await pair.linkFor(12_000)
+  await settle(alterConfig(from, { type: 'topic', name: SCHEDULED }, { 'chronik.schedule.paused': 'true' }))
+  assert.equal((await settle(promote(pair.process({ timeoutMs: 20_000 })))).promoted.length, 2)
+})
