@@ -1,5 +1,6 @@
 // The names and formats of scheduled delivery, which clients and nodes share.
 
+import { derivedTopicName } from './derived-topic-name.ts'
 import { parsePointInTime, type TimeParseResult } from './point-in-time.ts'
 
 /** When a schedule is due: epoch milliseconds as text, or RFC 3339 with an offset. */
@@ -59,19 +60,5 @@ function parseRfc3339(text: string): TimeParseResult | undefined {
 
 const quoted = (text: string): string => JSON.stringify(text.slice(0, SHOWN_LENGTH_MAX))
 
-const TOPIC_NAME_LENGTH_MAX = 249
-const SUFFIX = '-scheduled'
-
-/** The schedule topic that Chronik's own clients use for `target`. A name that would be too long is cut, and gets a hash of `target`. */
-export function scheduleTopicOf(target: string): string {
-  if (target.length + SUFFIX.length <= TOPIC_NAME_LENGTH_MAX) return target + SUFFIX
-  const end = `-${fnv1a(target).toString(16).padStart(8, '0')}${SUFFIX}`
-  return target.slice(0, TOPIC_NAME_LENGTH_MAX - end.length) + end
-}
-
-/** The 32-bit FNV-1a hash of an ASCII text. Unlike `crc32c.ts`, it also runs in a browser. */
-function fnv1a(text: string): number {
-  let hash = 0x811c_9dc5
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193)
-  return hash >>> 0
-}
+/** The schedule topic that Chronik's own clients use for `target`. */
+export const scheduleTopicOf = (target: string): string => derivedTopicName(target, '-scheduled')

@@ -14,6 +14,7 @@ export type AuditAction =
   | 'records.delete'
   | 'config.alter'
   | 'group.delete'
+  | 'group.redrive'
   | 'offsets.reset'
   | 'offsets.delete'
   | 'transaction.abort'

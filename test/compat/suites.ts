@@ -27,6 +27,7 @@ import { prometheusSuite } from './suites/prometheus.ts'
 import { quotasSuite } from './suites/quotas.ts'
 import { quickstartSuite } from './suites/quickstart.ts'
 import { reassignmentsSuite } from './suites/reassignments.ts'
+import { redriveSuite } from './suites/redrive.ts'
 import { registrySuite } from './suites/registry.ts'
 import { responseParitySuite } from './suites/responses.ts'
 import { schedulesSuite } from './suites/schedules.ts'
@@ -45,6 +46,7 @@ export const suites: readonly Suite[] = [
   ...librarySuites,
   toolsSuite,
   shareToolsSuite,
+  redriveSuite,
   reassignmentsSuite,
   groupsSuite,
   transactionsSuite,

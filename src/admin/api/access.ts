@@ -85,6 +85,12 @@ export function requirePermission(may: IsAuthorized, ...permission: Parameters<I
   if (!may(...permission)) throw authorizationError(...permission)
 }
 
+/** As in Kafka, Create on the cluster is enough. Throws ApiError. */
+export function requireCreateOnTopic(may: IsAuthorized, topic: string): void {
+  if (may(AclOperation.create, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return
+  requirePermission(may, AclOperation.create, AclResource.topic, topic)
+}
+
 /**
  * Throws ApiError unless the caller may send the topic's records where the configs say. An Iceberg table and a schedule's target need
  * Read on the topic, and a target needs Write on it.

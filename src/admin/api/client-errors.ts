@@ -1,7 +1,8 @@
 // Maps errors of the node's internal Kafka client to HTTP API errors.
 
-import { KafkaError, RequestError } from '../../client/client-error.ts'
+import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
+import { TransactionError } from '../../client/transactions/transaction-error.ts'
 import { TooManyPartsError } from '../../records/read.ts'
 import { ApiError, statusOfError } from '../errors.ts'
 
@@ -22,5 +23,16 @@ export function apiErrorOfClientError(error: unknown): ApiError | undefined {
   if (error instanceof TooManyPartsError) {
     return new ApiError('RECORD_LIST_TOO_LARGE', `${error.message}; read it with a Kafka consumer`)
   }
+  if (error instanceof TransactionError) {
+    if (error.kind === 'fenced' || error.error === 'INVALID_PRODUCER_EPOCH') {
+      return new ApiError(
+        'PRODUCER_FENCED',
+        `another request took over, or the transaction timed out: ${error.message}`,
+      )
+    }
+    const code = error.kind === 'unknown' ? 'TIMED_OUT' : (error.error ?? 'UNREACHABLE')
+    return new ApiError(code, error.message, { status: statusOfError(code, error.kind === 'abortable') })
+  }
+  if (error instanceof ClientError && error.code === 'invalid') return new ApiError('BAD_REQUEST', error.message)
   return undefined
 }

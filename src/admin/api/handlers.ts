@@ -4,6 +4,7 @@ import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import { chaosHandlers } from './handlers/chaos.ts'
 import { clusterHandlers } from './handlers/cluster.ts'
 import { configHandlers } from './handlers/configs.ts'
+import { deadLetterHandlers } from './handlers/dead-letters.ts'
 import { groupHandlers } from './handlers/groups.ts'
 import { icebergHandlers } from './handlers/iceberg.ts'
 import { linkHandlers } from './handlers/links.ts'
@@ -36,6 +37,7 @@ export const handlers: Handlers<Operations> = {
   ...sqlHandlers,
   ...groupHandlers,
   ...queueHandlers,
+  ...deadLetterHandlers,
   ...transactionHandlers,
   ...configHandlers,
   ...securityHandlers,

@@ -27,9 +27,10 @@ export type Operation = OperationFacts &
 
 /**
  * Which client quotas apply to an operation. Every kind except `none` (login and logout) is subject to `request_percentage`. The
- * router charges request time and produced bytes; handlers report fetched bytes and partition mutations to their QuotaMeter.
+ * router charges request time and produced bytes; handlers report fetched bytes and partition mutations to their QuotaMeter. `copy` is
+ * for an operation that produces what it fetches, whose handler reports both.
  */
-export type QuotaKind = 'request' | 'produce' | 'fetch' | 'mutation' | 'none'
+export type QuotaKind = 'request' | 'produce' | 'fetch' | 'copy' | 'mutation' | 'none'
 
 /** The audit record contains the path parameters and the fields listed here. A `dryRun` request is not audited. */
 export interface OperationAudit {

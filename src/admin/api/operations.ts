@@ -4,6 +4,7 @@ import type { Method } from './operation.ts'
 import { chaosOperations } from './operations/chaos.ts'
 import { clusterOperations } from './operations/cluster.ts'
 import { openApiDocumentOperations } from './operations/description.ts'
+import { deadLetterOperations } from './operations/dead-letters.ts'
 import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
 import { icebergOperations } from './operations/iceberg.ts'
@@ -34,6 +35,7 @@ export const operations = {
   ...sqlOperations,
   ...groupOperations,
   ...queueOperations,
+  ...deadLetterOperations,
   ...transactionOperations,
   ...configOperations,
   ...securityOperations,

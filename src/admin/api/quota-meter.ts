@@ -25,6 +25,7 @@ const QUOTAS_OF: Readonly<Record<QuotaKind, readonly ClientQuotaName[]>> = {
   request: ['request_percentage'],
   produce: ['request_percentage', 'producer_byte_rate'],
   fetch: ['request_percentage', 'consumer_byte_rate'],
+  copy: ['request_percentage', 'consumer_byte_rate', 'producer_byte_rate'],
   mutation: ['request_percentage', 'controller_mutation_rate'],
 }
 
@@ -70,17 +71,30 @@ export class QuotaMeter {
 
   /** Throws ApiError if the fetch quota was exhausted while the request waited for a scan slot. */
   beginFetch(): void {
-    assert(this.#kind === 'fetch', 'an operation that reads records declares the quota "fetch"')
+    assert(
+      QUOTAS_OF[this.#kind].includes('consumer_byte_rate'),
+      'an operation that reads records declares a quota for it',
+    )
     const debt = this.#debt(['consumer_byte_rate'])
     if (debt !== undefined && debt.waitMs > DELAY_MS_MAX) throw this.#refusal(debt)
   }
 
   /** Charges bytes read from partitions, including filtered-out records. Returns false if the quota is exhausted and reading must stop. */
   fetched(bytes: number): boolean {
-    assert(this.#kind === 'fetch', 'an operation that reads records declares the quota "fetch"')
+    assert(
+      QUOTAS_OF[this.#kind].includes('consumer_byte_rate'),
+      'an operation that reads records declares a quota for it',
+    )
     this.#add('consumer_byte_rate', bytes)
     this.#addTime(bytes / BYTES_PER_MS)
     return this.#debt(['consumer_byte_rate']) === undefined
+  }
+
+  /** Charges bytes that were produced without being in the request. Returns false if the quota is exhausted. */
+  produced(bytes: number): boolean {
+    assert(this.#kind === 'copy', 'an operation that produces what it reads declares the quota "copy"')
+    this.#add('producer_byte_rate', bytes)
+    return this.#debt(['producer_byte_rate']) === undefined
   }
 
   /**

@@ -1,7 +1,6 @@
 // Records as JSON: text where the bytes are text, else base64.
 
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
-import type { LogRecord } from '../../records/read.ts'
 import type { RecordHeader } from '../../records/record-cursor.ts'
 import { ApiError } from '../errors.ts'
 import type { OperationResponse } from './operation.ts'
@@ -49,13 +48,6 @@ export function plainTextOf(bytes: Uint8Array): string | undefined {
   if (CONTROL.test(text)) return undefined
   // A replacement character may come from invalid UTF-8 or be part of valid text, so decode strictly to tell which.
   return text.includes('\ufffd') ? tryDecodeUtf8(bytes) : text
-}
-
-/** The size of the record's key, value and headers. */
-export function recordBytes({ key, value, headers }: LogRecord): number {
-  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
-  return bytes
 }
 
 /** A key, value or header value of a request. A plain string is text, unless the request says that it is base64. */

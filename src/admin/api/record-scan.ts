@@ -11,10 +11,10 @@ import { sleepFor } from '../../env/retry.ts'
 import { STEP_BYTES, Turns } from '../../env/turns.ts'
 import { codecIdAt, completeBatchSizeAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
+import { contentBytes } from '../../records/content-bytes.ts'
 import type { LogRecord } from '../../records/read.ts'
 import type { ApiContext } from './context.ts'
 import { RECORDS_RESPONSE_BYTES_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
-import { recordBytes } from './record-json.ts'
 import { BATCH_RECORDS_AND_HEADERS_MAX } from './record-limits.ts'
 import type { FilterableRecord } from './record-filter.ts'
 
@@ -144,7 +144,7 @@ class Scan {
     const oldest = this.#heads.pop()
     const record = oldest?.found[0]
     if (oldest === undefined || record === undefined) return false
-    const bytes = recordBytes(record)
+    const bytes = contentBytes(record)
     const full =
       this.#records.length >= this.#request.limit ||
       (this.#records.length > 0 && this.#responseBytes + bytes > RECORDS_RESPONSE_BYTES_MAX)
@@ -165,7 +165,7 @@ class Scan {
   #takeNewest(): void {
     this.#keepNewest()
     for (const { record } of this.#newest.toReversed()) {
-      this.#responseBytes += recordBytes(record)
+      this.#responseBytes += contentBytes(record)
       if (this.#records.length > 0 && this.#responseBytes > RECORDS_RESPONSE_BYTES_MAX) break
       this.#records.push(record)
     }
@@ -276,7 +276,7 @@ class Scan {
         seen = await decode(records.slice(at, at + DECODED_AT_ONCE), this.#untilMs)
       }
       for await (const content of this.#turns.each(seen)) {
-        if (decode !== undefined) await this.#turns.take(recordBytes(content) / STEP_BYTES)
+        if (decode !== undefined) await this.#turns.take(contentBytes(content) / STEP_BYTES)
         this.#testRecord(progress, records[at++]!, content, compression)
       }
     }

@@ -16,9 +16,10 @@ import type { NetAddress } from '../../env/network.ts'
 import { Deadline } from '../../env/retry.ts'
 import { errorMessage } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import { contentBytes } from '../../records/content-bytes.ts'
 import type { AcquireResponse, ReceiptRpc } from '../../share/receipts/receipt-rpc.ts'
 import { BATCH_RECORDS_AND_HEADERS_MAX } from '../api/record-limits.ts'
-import { recordBytes, type RecordJson, recordJson } from '../api/record-json.ts'
+import { type RecordJson, recordJson } from '../api/record-json.ts'
 import { ApiError } from '../errors.ts'
 import type { AcknowledgedReceipt } from './acknowledge.ts'
 import { RECEIVE_BYTES_MAX } from './limits.ts'
@@ -241,7 +242,7 @@ export class Receive {
     { record, compression }: RecordAtOffset & { readonly kind: 'found' },
     delivery: Pick<ReceivedRecord, 'receipt' | 'deliveryCount'>,
   ): boolean {
-    const bytes = recordBytes(record)
+    const bytes = contentBytes(record)
     const heldBytes = bytes + record.headers.length * HEADER_OVERHEAD_BYTES
     const isFirst = this.#records.length === 0
     if (!isFirst && this.#heldBytes + heldBytes > RECEIVE_BYTES_MAX) return false

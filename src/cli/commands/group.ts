@@ -1,4 +1,4 @@
-// `chronik group`: lists, describes, configures and deletes groups of every type, and resets their offsets.
+// `chronik group`: lists, describes, configures and deletes groups of every type, resets their offsets, and redrives dead letters.
 
 import { Command, Option } from 'commander'
 import { deleteGroup, describeGroup, listAllGroups } from '../../client/admin/groups.ts'
@@ -12,6 +12,7 @@ import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { textTable } from '../terminal/text-table.ts'
 import { alterGroupCommand, groupConfigsCommand } from './group-config.ts'
 import { describeGroupCommand, groupTypeText } from './group-describe.ts'
+import { redriveCommand } from './group-redrive.ts'
 import { groupHasMembersFailure, resetOffsetsCommand } from './group-reset.ts'
 
 interface Given extends KafkaConnectionOptions {
@@ -21,7 +22,7 @@ interface Given extends KafkaConnectionOptions {
 
 export function command(world: () => CliContext = realCliContext): Command {
   const group = new Command('group').description(
-    'Lists, describes, configures and deletes consumer groups and share groups, and resets their offsets.',
+    'Lists, describes, configures and deletes consumer groups and share groups, resets their offsets, and redrives dead letters.',
   )
   group.addCommand(list(world))
   group.addCommand(describeGroupCommand(world))
@@ -29,6 +30,7 @@ export function command(world: () => CliContext = realCliContext): Command {
   group.addCommand(groupConfigsCommand(world))
   group.addCommand(remove(world))
   group.addCommand(resetOffsetsCommand(world))
+  group.addCommand(redriveCommand(world))
   return group
 }
 

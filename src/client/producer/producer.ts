@@ -8,6 +8,7 @@ import { messageOfError } from '../../base/error-text.ts'
 import type { Timer } from '../../env/env.ts'
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { incrementSequence } from '../../records/batch-header.ts'
+import { contentBytes } from '../../records/content-bytes.ts'
 import type { Cluster } from '../cluster.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ProduceBatch, ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
@@ -84,7 +85,7 @@ export class Producer {
         reject(new ProduceError('refused', 'the producer is closed'))
         return
       }
-      const bytes = recordBytes(record)
+      const bytes = RECORD_OVERHEAD_BYTES + contentBytes(record)
       if (!this.#buffer.take(bytes)) {
         reject(new ProduceError('refused', `the producer's buffer of ${this.#options.bufferBytes} bytes is full`))
         return
@@ -342,10 +343,4 @@ export class Producer {
       }
     }
   }
-}
-
-function recordBytes(record: ProducerRecord): number {
-  let bytes = RECORD_OVERHEAD_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0)
-  for (const { key, value } of record.headers ?? []) bytes += key.length + (value?.length ?? 0)
-  return bytes
 }

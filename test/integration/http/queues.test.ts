@@ -23,7 +23,11 @@ before(async () => {
   node = await Chronik.start({
     authorizer,
     http: { host: '127.0.0.1', port: 0 },
-    config: { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' },
+    config: {
+      'offsets.topic.num.partitions': '1',
+      'share.coordinator.state.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
+    },
   })
   api = new ApiCaller(node.http)
 })
@@ -78,6 +82,43 @@ test('bytes survive exactly, and a stale receipt gets 409 without failing the ot
   }
   await api.call('deleteTopic', { params: { name: 'exact' } })
   assert.equal((await api.refused('acknowledge', asGroup('exact', { accept: [again!.receipt] }))).status, 409)
+})
+
+test('a redrive stops at its preview, and reads and writes only what its caller may', async () => {
+  for (const name of ['failing', 'dlq.failing', 'secret']) await api.call('createTopic', { body: { name } })
+  await add('failing', [{ value: '{"n":1}' }, { value: '{"n":2}' }, { value: `x${'é'.repeat(600)}` }])
+  await add('secret', [{ value: 'hidden' }])
+  const letter = (topic: string, offset: number) => ({
+    value: null,
+    headers: Object.entries({ topic, partition: 0, offset }).map(([key, value]) => ({
+      key: `__dlq.errors.${key}`,
+      value: String(value),
+    })),
+  })
+  await add('dlq.failing', [letter('failing', 0), letter('secret', 0), letter('failing', 1)])
+  const asked = (body: object) => asGroup('failing', { from: 'dlq.failing', ...body })
+  denied = 'secret'
+  const { until, original, failed } = await api.call('redrive', asked({}))
+  assert.deepEqual([until, original, failed], ['0:3', 2, 1])
+  assert.equal((await api.refused('redrive', asked({ to: 'secret' }))).status, 403)
+  for (denied of ['failing-workers', 'dlq.failing', 'dlq.failing-redriven', 'chronik-redrive-dlq.failing']) {
+    assert.equal((await api.refused('redrive', asked({ execute: true }))).status, 403, denied)
+  }
+  denied = 'secret'
+  await add('dlq.failing', [letter('failing', 2)])
+  assert.equal((await api.call('redrive', asked({ until, where: ['n=2'], execute: true }))).original, 1)
+  const rest = await api.call('redrive', asked({ until, to: 'failing', execute: true }))
+  assert.deepEqual(
+    rest.letters.map(({ value, outcome }) => [value, outcome]),
+    [
+      [{ text: '{"n":1}' }, 'original'],
+      [null, 'failed'],
+    ],
+  )
+  const pending = await api.call('deadLetters', { params: { id: 'failing-workers' }, query: { from: 'dlq.failing' } })
+  assert.deepEqual([pending.count, pending.letters.map(({ offset }) => offset)], [2, [1, 3]])
+  assert.deepEqual((await api.call('redrive', asked({}))).letters[0]?.value, { text: `x${'é'.repeat(511)}` })
+  denied = ''
 })
 
 test('one bad record stops no other, and the others keep their order', async () => {

@@ -17,14 +17,14 @@ type Result = OperationResponse<(typeof produceOperations)['produceBatch']>['res
 
 export const produceHandlers: Handlers<typeof produceOperations> = {
   produce: async ({ params: { name: topic }, body }, here, may, _visit, _meter, requester) => {
-    checkTopic(here, may, topic)
+    checkProduceTopic(here, may, topic)
     const encoder = new RecordEncoder(here, requester, topic, body)
     const { partition, offset, timestampMs } = await here.kafka.producer.send(await encoder.encode(body))
     return { partition, offset, timestampMs, ...encoder.warnings }
   },
 
   produceBatch: async ({ params: { name: topic }, body }, here, may, _visit, _meter, requester) => {
-    checkTopic(here, may, topic)
+    checkProduceTopic(here, may, topic)
     const encoder = new RecordEncoder(here, requester, topic, body)
     const encoded: (ProducerRecord | Result)[] = []
     for await (const record of new Turns(here.timers).each(body.records)) {
@@ -43,7 +43,8 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
   },
 }
 
-function checkTopic(here: ApiContext, may: IsAuthorized, topic: string): void {
+/** Throws ApiError unless the node's client may produce to the topic for a caller that has Write on it. */
+export function checkProduceTopic(here: ApiContext, may: IsAuthorized, topic: string): void {
   requireWriteOnScheduleTarget(may, here.controller.image, topic)
   if (isLedgerTopic(topic)) throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
   requirePartitionsExist(here, topic, [])

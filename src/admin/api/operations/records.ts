@@ -28,7 +28,8 @@ export const DECODED_CHARACTERS_MAX = 16 * MIB
 
 const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength(40))
 
-const offsets = (): z.ZodMiniString => z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
+export const partitionOffsetsField = (): z.ZodMiniString =>
+  z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
 
 export const primitiveFormatField = (description: string) =>
   withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
@@ -114,7 +115,7 @@ export const recordOperations = {
       from: withDescription(
         'The offsets to start at, as partition:offset pairs like the `next` value of a response: `0:120,1:98`. Only the ' +
           'partitions listed in `from` are read.',
-        z.optional(offsets()),
+        z.optional(partitionOffsetsField()),
       ),
       latest: withDescription(
         'How many of the newest records to return. With a filter and `latest=N`, only about the last N records of each partition ' +
@@ -124,7 +125,7 @@ export const recordOperations = {
       before: withDescription(
         'Makes `latest` return the newest records below the given offsets, which are partition:offset pairs like the `older` ' +
           'value of a response. Only the partitions listed in `before` are read.',
-        z.optional(offsets()),
+        z.optional(partitionOffsetsField()),
       ),
       until: withDescription('Stop before the first record with this timestamp or a later one.', z.optional(time())),
       isolation: withDescription(

@@ -1,0 +1,199 @@
+// Handlers that count and redrive a group's dead letters. The node's client has every permission, so they check each topic themselves.
+
+import type { RecordContent } from '../../../client/redrive/dead-letter.ts'
+import type { DeadLetter } from '../../../client/redrive/dead-letter-scan.ts'
+import { countPendingDeadLetters } from '../../../client/redrive/pending-dead-letters.ts'
+import { progressTopicOf, Redrive, transactionalIdOf } from '../../../client/redrive/redrive.ts'
+import { findGroup } from '../../../client/admin/groups.ts'
+import { Deadline } from '../../../env/retry.ts'
+import { contentBytes } from '../../../records/content-bytes.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
+import { ApiError } from '../../errors.ts'
+import { requireCreateOnTopic, requirePermission } from '../access.ts'
+import type { ApiContext, Handlers } from '../context.ts'
+import { parseCondition } from '../field-condition.ts'
+import { FieldFilter } from '../field-filter.ts'
+import { requirePartitionsExist } from '../leaders.ts'
+import type { IsAuthorized, OperationInput, OperationResponse } from '../operation.ts'
+import {
+  DEAD_LETTER_COUNT_MS_MAX,
+  DEAD_LETTER_EXCERPT_BYTES,
+  DEAD_LETTERS_SHOWN_MAX,
+  type deadLetterOperations,
+  REDRIVE_MS_MAX,
+} from '../operations/dead-letters.ts'
+import type { QuotaMeter } from '../quota-meter.ts'
+import { bytesJson } from '../record-json.ts'
+import { offsetsText, parseOffsets } from '../record-pages.ts'
+import { checkProduceTopic } from './produce.ts'
+
+type Operations = typeof deadLetterOperations
+type RedriveBody = OperationInput<Operations['redrive']>['body']
+type RedriveResponse = OperationResponse<Operations['redrive']>
+type DeadLetterJson = OperationResponse<Operations['deadLetters']>['letters'][number]
+
+const TOPIC_CONFIG = 'errors.deadletterqueue.topic.name'
+
+export const deadLetterHandlers: Handlers<Operations> = {
+  deadLetters: async ({ params: { id: groupId }, query }, here, may, _visit, meter) => {
+    const topic = query.from ?? here.controller.groupConfigs(groupId)[TOPIC_CONFIG]
+    if (topic !== '') requireReadOfDeadLetters(here, may, topic)
+    if (query.from === undefined && here.admin.partitionCount(topic) === 0) {
+      return { topic: null, count: 0, isComplete: true, letters: [] }
+    }
+    const letters: DeadLetterJson[] = []
+    const onLetter = (partition: number, letter: DeadLetter): void => {
+      if (letters.length < DEAD_LETTERS_SHOWN_MAX) letters.push(deadLetterJson(partition, letter, letter.origin?.copy))
+    }
+    const pending = await here.scans.within(() => {
+      const onRead = readLimit(here, meter, DEAD_LETTER_COUNT_MS_MAX)
+      return countPendingDeadLetters(here.kafka.cluster, { groupId, topic }, { onRead, onLetter })
+    })
+    return { topic, ...pending, letters }
+  },
+
+  redrive: async ({ params: { id: groupId }, body }, here, may, visit, meter) => {
+    const { to, execute, until } = body
+    const from = body.from ?? here.controller.groupConfigs(groupId)[TOPIC_CONFIG]
+    authorizeRedrive(here, may, { ...body, from })
+    const filters = filtersOf(body)
+    const [sent, failed] = [[] as RedriveResponse['letters'][number][], [] as RedriveResponse['letters'][number][]]
+    const exchange = visit.watchExchange()
+    const redrive = await here.scans.within(async () => {
+      const mayRead = readLimit(here, meter, REDRIVE_MS_MAX)
+      let mayProduce = true
+      const run = new Redrive(here.kafka.cluster, {
+        groupId,
+        deadLetterTopic: from,
+        to,
+        execute,
+        until: until === undefined ? undefined : parseOffsets(until),
+        // Test every condition, so that each has complete counts.
+        matches: (content) => filters.map((filter) => filter.matches(content)).every(Boolean),
+        denial: (topic, access) => denialOf(here, may, topic, access),
+        onRead: (bytes) => mayRead(bytes) && mayProduce && exchange?.aborted !== true,
+        onResult: ({ partition, letter, outcome, message, record }) => {
+          if (execute && record !== undefined) mayProduce = meter.produced(contentBytes(record))
+          const list = outcome === 'failed' ? failed : sent
+          if (list.length === DEAD_LETTERS_SHOWN_MAX) return
+          list.push({ ...deadLetterJson(partition, letter, record ?? letter.origin?.copy), outcome, message })
+        },
+      })
+      await run.run()
+      return run
+    })
+    return {
+      from,
+      until: offsetsText(new Map(redrive.ranges.map(({ partition, end }) => [partition, end]))),
+      ...redrive.summary,
+      letters: [...sent, ...failed],
+      warnings: [...filterWarnings(filters), ...(sent.length > 0 ? await deliveryWarnings(here, groupId, to) : [])],
+    }
+  },
+}
+
+function requireReadOfDeadLetters({ admin }: ApiContext, may: IsAuthorized, topic: string): void {
+  requirePermission(may, AclOperation.read, AclResource.topic, topic)
+  const progressTopic = progressTopicOf(topic)
+  if (admin.partitionCount(progressTopic) > 0)
+    requirePermission(may, AclOperation.read, AclResource.topic, progressTopic)
+}
+
+function authorizeRedrive(
+  here: ApiContext,
+  may: IsAuthorized,
+  { from, to, execute }: RedriveBody & { from: string },
+): void {
+  if (from === '') throw new ApiError('BAD_REQUEST', `the group has no ${TOPIC_CONFIG}; give "from"`)
+  if (to === from) throw new ApiError('BAD_REQUEST', '"to" names the dead-letter topic itself')
+  requireReadOfDeadLetters(here, may, from)
+  requirePartitionsExist(here, from, [])
+  if (to !== undefined) requireWrite(here, may, to)
+  if (!execute) return
+  const progressTopic = progressTopicOf(from)
+  requirePermission(may, AclOperation.write, AclResource.transactionalId, transactionalIdOf(from))
+  requirePermission(may, AclOperation.read, AclResource.topic, progressTopic)
+  if (here.admin.partitionCount(progressTopic) > 0) return requireWrite(here, may, progressTopic)
+  requirePermission(may, AclOperation.write, AclResource.topic, progressTopic)
+  requireCreateOnTopic(may, progressTopic)
+}
+
+function requireWrite(here: ApiContext, may: IsAuthorized, topic: string): void {
+  requirePermission(may, AclOperation.write, AclResource.topic, topic)
+  checkProduceTopic(here, may, topic)
+}
+
+/** A dead letter's headers may name any topic. */
+function denialOf(here: ApiContext, may: IsAuthorized, topic: string, access: 'read' | 'write'): string | undefined {
+  try {
+    if (access === 'read') requirePermission(may, AclOperation.read, AclResource.topic, topic)
+    else requireWrite(here, may, topic)
+    return undefined
+  } catch (error) {
+    if (error instanceof ApiError) return error.message
+    throw error
+  }
+}
+
+/** Returns a function that charges what was read, and says whether there is time and quota for more. */
+function readLimit({ kafka }: ApiContext, meter: QuotaMeter, timeoutMs: number): (bytes: number) => boolean {
+  meter.beginFetch()
+  const deadline = new Deadline(kafka.cluster.env.clock, timeoutMs)
+  return (bytes) => meter.fetched(bytes) && !deadline.isExpired
+}
+
+function filtersOf({ where = [], whereKey = [] }: RedriveBody): FieldFilter[] {
+  return [
+    ...where.map((text) => new FieldFilter(parseCondition(text, 'where'), 'value')),
+    ...whereKey.map((text) => new FieldFilter(parseCondition(text, 'whereKey'), 'key')),
+  ]
+}
+
+function filterWarnings(filters: readonly FieldFilter[]): string[] {
+  return filters.flatMap(({ counts: { binary, encoded, notJson, notComparable }, similarPath }) => {
+    const untested = binary + encoded + notJson + notComparable
+    const hint = encoded > 0 ? '; "chronik group redrive --decode" tests records that have a schema' : ''
+    return [
+      ...(untested > 0 ? [`A condition could not test ${untested} of the records, which stay${hint}.`] : []),
+      ...(similarPath === undefined ? [] : [`No record has the field of a condition. Did you mean ${similarPath}?`]),
+    ]
+  })
+}
+
+async function deliveryWarnings(
+  { kafka, controller }: ApiContext,
+  groupId: string,
+  to: string | undefined,
+): Promise<string[]> {
+  if (to !== undefined) return []
+  const seesAborted =
+    controller.groupConfigs(groupId)['share.isolation.level'] === 'read_uncommitted' &&
+    (await findGroup(kafka.cluster, groupId))?.type === 'share'
+  const twice =
+    'If a transaction of the redrive is aborted, this group may get its records twice. Set share.isolation.level to read_committed to prevent that.'
+  return ["Every other group of the records' topics also gets them again.", ...(seesAborted ? [twice] : [])]
+}
+
+function deadLetterJson(
+  partition: number,
+  { offset, timestampMs, origin }: DeadLetter,
+  content: Pick<RecordContent, 'key' | 'value'> | undefined,
+): DeadLetterJson {
+  return {
+    partition,
+    offset,
+    timestampMs,
+    original: origin === undefined ? null : { topic: origin.topic, partition: origin.partition, offset: origin.offset },
+    reason: origin?.reason?.slice(0, DEAD_LETTER_EXCERPT_BYTES).toWellFormed() ?? null,
+    deliveryCount: origin?.deliveryCount ?? null,
+    key: excerptJson(content?.key ?? null),
+    value: excerptJson(content?.value ?? null),
+  }
+}
+
+/** Cuts before a UTF-8 character, so that text stays text. */
+function excerptJson(bytes: Uint8Array | null): DeadLetterJson['value'] {
+  let end = DEAD_LETTER_EXCERPT_BYTES
+  while (end > DEAD_LETTER_EXCERPT_BYTES - 3 && ((bytes?.[end] ?? 0) & 0xc0) === 0x80) end--
+  return bytesJson(bytes && bytes.subarray(0, end))
+}

@@ -1,0 +1,229 @@
+// `chronik group redrive`: sends a group's dead letters back to their topics. Without --execute, it is a preview.
+
+import { Command } from 'commander'
+import { asOffset } from '../../base/brand.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { describeConfig } from '../../client/admin/configs.ts'
+import { findGroup } from '../../client/admin/groups.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { Redrive, type RedriveOptions, type RedriveResult, type RedriveSummary } from '../../client/redrive/redrive.ts'
+import { TransactionError } from '../../client/transactions/transaction-error.ts'
+import { BadBatchError, TooManyPartsError } from '../../records/read.ts'
+import type { CliContext } from '../cli-context.ts'
+import { addHttpOptions } from '../connect/admin-client.ts'
+import { addKafkaConnectionOptions, collectRepeatedOption, withCluster } from '../connect/cluster-access.ts'
+import type { ConsumeOptions } from '../consume/consume-plan.ts'
+import type { ConsumeSchemaDecoder } from '../consume/decoding.ts'
+import { ConsumeFormatDecoder } from '../consume/formats.ts'
+import { WhereFilter } from '../consume/where.ts'
+import { createKeyValueFormatOption } from '../format-options.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
+import { createRegistryOption } from '../schema/schema-options.ts'
+import { plural } from '../terminal/amounts.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
+import { textTable } from '../terminal/text-table.ts'
+
+interface Given extends ConsumeOptions {
+  readonly to?: string
+  readonly execute?: boolean
+  readonly dryRun?: boolean
+  readonly ignoreTimestamps?: boolean
+}
+
+const SHOWN_MAX = 20
+const SHOWN_VALUE_BYTES = 40
+const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name'
+
+const helpEnd = `
+Without --execute nothing is changed. Each record is read from where it was produced, with its headers. If it is gone, the dead letter's
+copy is sent instead. Every group of the topic sees the record again; --to avoids that.
+
+The dead letters stay in their topic. Which of them were sent is stored in the topic DEAD_LETTER_TOPIC-redriven, in the same transaction
+as the records, so it is safe to repeat, filter or kill the command. It stops at the dead letters that exist when it starts.
+
+--from also reads the dead letters of Spring's DeadLetterPublishingRecoverer. Exits with 1 if a dead letter cannot be redriven.
+
+Examples:
+  chronik group redrive mailers
+  chronik group redrive mailers --where 'customer.id=7' --execute
+  chronik group redrive billing --from orders-dlt --to orders-retry --execute`
+
+export function redriveCommand(world: () => CliContext): Command {
+  return addHttpOptions(addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('redrive'), 'group')))
+    .description("Sends a group's dead letters back to their topics.")
+    .option('--from <topic>', `the dead-letter topic (default: the group's ${DEAD_LETTER_TOPIC_CONFIG})`)
+    .option('--to <topic>', 'the topic to send the records to (default: where each came from)')
+    .option(
+      '--where <condition>',
+      "only records whose value meets this, such as id=7 or 'total>890'; may be repeated",
+      collectRepeatedOption,
+    )
+    .option('--where-key <condition>', 'the same for the key; the path . is the whole key', collectRepeatedOption)
+    .option('--decode', 'test the conditions on the JSON of records that have a schema')
+    .addOption(createRegistryOption())
+    .addOption(createKeyValueFormatOption('key'))
+    .addOption(createKeyValueFormatOption('value'))
+    .option(
+      '--ignore-timestamps',
+      "send a record even if it is newer than its dead letter, as after a producer's clock was ahead",
+    )
+    .option('--dry-run', 'only show what would be sent (the default)')
+    .option('--execute', 'send the records')
+    .option('--json', 'print a JSON line for each dead letter')
+    .addHelpText('after', helpEnd)
+    .action(async (groupId: string, given: Given) => {
+      if (given.execute === true && given.dryRun === true) throw usageError('give either --dry-run or --execute')
+      const here = world()
+      const where = new WhereFilter(given)
+      const decoding =
+        given.decode === true || given.registry !== undefined
+          ? await (await import('../consume/decoding.ts')).ConsumeSchemaDecoder.open(here, given)
+          : undefined
+      try {
+        const matches = (given.where ?? given.whereKey) && matcherOf(here, given, where, decoding)
+        const summary = await withCluster(here, given, (cluster) => redrive(here, cluster, given, { groupId, matches }))
+        for (const note of where.notes(false)) here.say(note)
+        where.failIfUndecoded()
+        if (summary.failed > 0) throw new Failure(`${plural(summary.failed, 'dead letter')} cannot be redriven`)
+      } finally {
+        await decoding?.close()
+      }
+    })
+}
+
+function matcherOf(
+  world: CliContext,
+  given: Given,
+  where: WhereFilter,
+  decoding: ConsumeSchemaDecoder | undefined,
+): RedriveOptions['matches'] {
+  const formats = new ConsumeFormatDecoder(world, { key: given.keyFormat, value: given.valueFormat }, [])
+  return async (content, { topic, partition, offset }) => {
+    const record = { ...content, topic, partition, offset: asOffset(offset), timestampMs: -1 }
+    return where.matches(formats.decode((await decoding?.decode([record]))?.[0] ?? record))
+  }
+}
+
+async function redrive(
+  world: CliContext,
+  cluster: Cluster,
+  given: Given,
+  selection: Pick<RedriveOptions, 'groupId' | 'matches'>,
+): Promise<RedriveSummary> {
+  const { groupId } = selection
+  const execute = given.execute === true
+  const configs = await shareGroupConfigs(cluster, groupId, given)
+  const deadLetterTopic = given.from ?? configs.get(DEAD_LETTER_TOPIC_CONFIG)
+  if (!deadLetterTopic)
+    throw usageError(`group ${escapeControlCharacters(groupId)} has no ${DEAD_LETTER_TOPIC_CONFIG}; give --from`)
+  if (given.to === deadLetterTopic) throw usageError('--to names the dead-letter topic itself')
+  const [sent, failed] = [[] as string[][], [] as string[][]]
+  const targets = new Set<string>()
+  const run = new Redrive(cluster, {
+    ...selection,
+    deadLetterTopic,
+    execute,
+    to: given.to,
+    ignoresTimestamps: given.ignoreTimestamps,
+    onResult: async (result) => {
+      const rows = result.outcome === 'failed' ? failed : sent
+      if (result.outcome !== 'failed' && result.record !== undefined) targets.add(result.record.topic)
+      if (given.json === true) await world.output.write(jsonLineOf(deadLetterTopic, result, execute))
+      else if (rows.length < SHOWN_MAX) rows.push(rowOf(result))
+      if (execute) world.progress?.(`${run.summary.original + run.summary.copy} sent`)
+    },
+  })
+  try {
+    await run.run()
+  } catch (error) {
+    const { original, copy } = run.summary
+    if (execute)
+      world.say(
+        `stopped after at least ${plural(original + copy, 'record')}; running it again continues without repeating any`,
+      )
+    throw explained(error)
+  } finally {
+    world.progress?.('')
+  }
+  const rows = [...sent, ...failed]
+  if (rows.length > 0) await world.output.write(textTable(['dead letter', 'original', 'value', 'result'], rows))
+  for (const line of summaryLines(run.summary, deadLetterTopic, execute)) world.say(line)
+  if (
+    given.json !== true &&
+    rows.length < run.summary.original + run.summary.copy + run.summary.duplicate + run.summary.failed
+  ) {
+    world.say('the table is shortened; --json lists every dead letter')
+  }
+  if (targets.size === 0) return run.summary
+  if (given.to === undefined) {
+    world.say(
+      `warning: every other group of ${[...targets].join(', ')} also gets the records again; --to names another topic`,
+    )
+  }
+  if (execute) return run.summary
+  if (configs.get('share.isolation.level') === 'read_uncommitted') {
+    const fix = suggestedCommand(world, given, 'group alter --config share.isolation.level=read_committed', groupId)
+    world.say(
+      `warning: if a transaction of the redrive is aborted, the group may get its records twice; to prevent that, run ${fix}`,
+    )
+  }
+  world.say('nothing was changed; add --execute to send the records')
+  return run.summary
+}
+
+/** Empty for another type of group, and if --from makes them unnecessary and the ACLs hide them. */
+async function shareGroupConfigs(cluster: Cluster, name: string, given: Given): Promise<Map<string, string | null>> {
+  try {
+    if (given.from !== undefined && (await findGroup(cluster, name))?.type !== 'share') return new Map()
+    return new Map((await describeConfig(cluster, { type: 'group', name })).map((one) => [one.name, one.value]))
+  } catch (error) {
+    if (given.from !== undefined && error instanceof KafkaError && error.error === 'GROUP_AUTHORIZATION_FAILED')
+      return new Map()
+    throw error
+  }
+}
+
+function explained(error: unknown): unknown {
+  if (!(error instanceof TransactionError || error instanceof BadBatchError || error instanceof TooManyPartsError))
+    return error
+  const isFenced =
+    error instanceof TransactionError && (error.kind === 'fenced' || error.error === 'INVALID_PRODUCER_EPOCH')
+  const hint = isFenced ? ' (another redrive of this dead-letter topic has started, or the transaction timed out)' : ''
+  return new Failure(escapeControlCharacters(error.message) + hint, { cause: error })
+}
+
+function rowOf({ partition, letter: { offset, origin }, outcome, message, record }: RedriveResult): string[] {
+  const value = Buffer.from(record?.value?.subarray(0, SHOWN_VALUE_BYTES) ?? []).toString()
+  return [
+    `${partition}@${offset}`,
+    origin === undefined ? '' : `${origin.topic}-${origin.partition}@${origin.offset}`,
+    (record?.value?.length ?? 0) > SHOWN_VALUE_BYTES ? `${value}…` : value,
+    message === undefined ? outcome : `${outcome}: ${message}`,
+  ]
+}
+
+function jsonLineOf(
+  topic: string,
+  { partition, letter, outcome, message, record }: RedriveResult,
+  executed: boolean,
+): string {
+  const { origin, offset } = letter
+  const original = origin && { topic: origin.topic, partition: origin.partition, offset: origin.offset }
+  return `${JSON.stringify({ topic, partition, offset, original, reason: origin?.reason, outcome, message, to: record?.topic, executed })}\n`
+}
+
+function summaryLines(summary: RedriveSummary, topic: string, execute: boolean): string[] {
+  const { original, copy, duplicate, filtered, otherGroups } = summary
+  const details: readonly (readonly [number, string])[] = [
+    [copy, "sent from the dead letter's copy, because the original is not available"],
+    [duplicate, 'skipped, as a second dead letter of the same failure'],
+    [filtered, 'left, because the conditions are not met'],
+    [otherGroups, 'of other groups'],
+  ]
+  return [
+    `${execute ? 'sent' : 'would send'} ${plural(original + copy, 'record')} from ${topic}`,
+    ...details.filter(([count]) => count > 0).map(([count, text]) => `  ${count} ${text}`),
+  ]
+}

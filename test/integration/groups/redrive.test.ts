@@ -1,0 +1,194 @@
+// Tests `chronik group redrive` on a simulated cluster: with real dead letters, and with records that have their headers.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SimulatedCliRunner } from '../../../src/cli/testing/sim-commands.ts'
+import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const OPTED_IN = { 'errors.deadletterqueue.group.enable': 'true' }
+
+interface Row {
+  readonly key: string | null
+  readonly value: string
+  readonly partition: number
+  readonly headers?: Readonly<Record<string, string>>
+}
+
+async function start() {
+  const cluster = await SimCluster.start({ nodes: 1, config: { 'share.coordinator.state.topic.num.partitions': '1' } })
+  const cli = new SimulatedCliRunner(cluster)
+  await cluster.create('jobs', { partitions: 2 })
+  await cluster.create('dlq.jobs', { configs: OPTED_IN })
+  await cli.out('group alter g -c errors.deadletterqueue.topic.name=dlq.jobs -c share.auto.offset.reset=earliest')
+  const client = cluster.client()
+  const producer = new Producer(client)
+  const send = (topic: string, records: readonly (Partial<Omit<Row, 'value'>> & { value: string | null })[]) =>
+    cluster.settle(
+      Promise.all(
+        records.map(({ key, value, partition = 0, headers = {} }) =>
+          producer.send({
+            topic,
+            partition,
+            key: key ? Buffer.from(key) : null,
+            value: value === null ? null : Buffer.from(value),
+            headers: Object.entries(headers).map(([name, text]) => ({
+              key: Buffer.from(name),
+              value: Buffer.from(text),
+            })),
+          }),
+        ),
+      ),
+    )
+  const read = async (topic: string): Promise<Row[]> =>
+    (await cli.out(`consume ${topic} --json --until-end`))
+      .split('\n')
+      .flatMap((line) => (line ? [JSON.parse(line) as Row] : []))
+  const redriven = async (topic = 'jobs') => (await read(topic)).filter((row) => row.headers?.['chronik-redriven-from'])
+  /** Writes `count` jobs and their dead letters. */
+  const fail = async (count: number) => {
+    const sent = await send(
+      'jobs',
+      Array.from({ length: count }, (_, n) => ({ value: JSON.stringify({ n, odd: n % 2 }) })),
+    )
+    await send(
+      'dlq.jobs',
+      sent.map(({ offset }) => letter(offset)),
+    )
+  }
+  return { cluster, cli, client, send, redriven, fail }
+}
+
+const letter = (offset: number, value: string | null = null, group = 'g', topic = 'jobs') => ({
+  value,
+  headers: {
+    '__dlq.errors.topic': topic,
+    '__dlq.errors.partition': '0',
+    '__dlq.errors.offset': String(offset),
+    '__dlq.errors.group': group,
+  },
+})
+
+test('a preview changes nothing, and a redrive sends the originals once, with their headers', async () => {
+  const { cluster, cli, client, send, redriven } = await start()
+  await send('jobs', [{ key: 'k', value: 'a', partition: 1, headers: { h: '1' } }, { value: '\u001b[2J' }])
+  const worker = new ShareConsumer(client, { groupId: 'g', topics: ['jobs'] })
+  for (let rejected = 0; rejected < 2;) {
+    for (const record of await cluster.settle(worker.poll(1_000))) {
+      await cluster.settle(worker.acknowledge(record, 'reject'))
+      rejected++
+    }
+  }
+  await cluster.settle(worker.close())
+  await cluster.pass(1_000)
+  const preview = await cli.run('group redrive g')
+  assert.match(preview.said, /would send 2 records.*every other group of jobs.*read_committed.*nothing was changed/s)
+  assert.match(preview.out, /jobs-0@0 +\\u001b\[2J +original/)
+  assert.doesNotMatch(await cli.out('topic list'), /redriven/)
+  await cli.out('group redrive g --execute')
+  assert.match((await cli.run('group redrive g --execute')).said, /^sent 0 records/)
+  const rows = await redriven()
+  assert.equal(rows.length, 2)
+  const { key, partition, headers } = rows.find(({ value }) => value === 'a')!
+  assert.deepEqual([key, partition, headers?.['h']], ['k', 1, '1'])
+})
+
+test('filtered, killed and concurrent redrives neither lose nor repeat a dead letter', async () => {
+  const { cluster, cli, redriven, fail } = await start()
+  const COUNT = 2_300
+  await fail(COUNT)
+  await cli.out('group redrive g --where n=7 --execute')
+  for (const results of [1, 150, 201]) {
+    const run = cli.start('group redrive g --where odd=1 --execute --json')
+    await cluster.until('some results', () => run.out.length >= results)
+    await cluster.pass(results / 50)
+    run.kill()
+  }
+  const fenced = cli.start('group redrive g --execute --json')
+  await cluster.until('some results', () => fenced.out.length > 0)
+  await cli.out('group redrive g --where n<2000 --execute')
+  assert.match((await fenced.result()).said, /another redrive/)
+  await cli.out('group redrive g --execute')
+  const numbers = (await redriven()).map(({ value }) => (JSON.parse(value) as { n: number }).n)
+  assert.deepEqual(
+    numbers.toSorted((a, b) => a - b),
+    Array.from({ length: COUNT }, (_, n) => n),
+  )
+})
+
+test('each dead letter has its own outcome, and those that fail stay', async () => {
+  const { cluster, cli, client, send, redriven } = await start()
+  await cluster.create('retry', { configs: { 'max.message.bytes': '2000' } })
+  await send(
+    'jobs',
+    ['trimmed', 'trimmed', 'kept', 'x'.repeat(3_000), 'replaced'].map((value) => ({ value })),
+  )
+  await cluster.settle(deleteRecordsBefore(client, [{ topic: 'jobs', partition: 0, offset: 2 }]))
+  const letters = [
+    letter(0, 'copy'),
+    letter(1),
+    letter(2),
+    letter(2),
+    letter(3),
+    letter(4, 'older'),
+    letter(2, null, 'other'),
+    { value: 'stray' },
+    letter(0, 'orphan', 'g', 'deleted'),
+    letter(5),
+  ]
+  await send('dlq.jobs', letters)
+  await cluster.pass(5_000)
+  await send('jobs', [{ value: 'newer than its dead letter' }])
+  const outcomes = async (options: string): Promise<string[]> => {
+    const { code, out } = await cli.run(`group redrive g --json --execute ${options}`.trim())
+    assert.equal(code, 1)
+    const rows = out
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { offset: number; outcome: string })
+    return rows.map(({ offset, outcome }) => `${offset} ${outcome}`).toSorted()
+  }
+  assert.deepEqual(await outcomes('--to retry'), [
+    '0 copy',
+    '1 failed',
+    '2 original',
+    '3 duplicate',
+    '4 failed',
+    '5 copy',
+    '7 failed',
+    '8 copy',
+    '9 failed',
+  ])
+  assert.deepEqual(
+    (await redriven('retry')).map(({ value }) => value),
+    ['copy', 'kept', 'older', 'orphan'],
+  )
+  await send('dlq.jobs', [letter(2)])
+  assert.deepEqual(await outcomes('--ignore-timestamps'), [
+    '1 failed',
+    '10 original',
+    '4 original',
+    '7 failed',
+    '9 original',
+  ])
+  assert.match((await cli.run('group redrive other --from dlq.jobs')).said, /would send 1 record/)
+})
+
+test('progress outlasts a new topic id if the records are the same, but not a new log', async () => {
+  const { cluster, cli, fail, send } = await start()
+  await fail(3)
+  await cli.out('group redrive g --where n=1 --execute')
+  const input = await cli.out('consume dlq.jobs --json --until-end')
+  const recreate = async (): Promise<void> => {
+    await cli.out('topic delete dlq.jobs --yes')
+    await cluster.create('dlq.jobs')
+  }
+  await recreate()
+  await cli.out('produce dlq.jobs --json', { input })
+  assert.match((await cli.run('group redrive g')).said, /would send 2 records/)
+  await recreate()
+  await send('dlq.jobs', [letter(0), letter(1), letter(2)])
+  assert.match((await cli.run('group redrive g')).said, /would send 3 records/)
+})
