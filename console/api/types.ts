@@ -37,6 +37,11 @@ export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
 export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 
+export type DeadLetters = Answer<'deadLetters'>
+export type DeadLetterRow = DeadLetters['letters'][number]
+export type RedrivePreview = Answer<'redrive'>
+export type ScheduleRow = Answer<'schedules'>['schedules'][number]
+
 export type IcebergStatus = Answer<'icebergStatus'>
 export type LinkedTopicPage = Answer<'links'>
 export type TransactionPage = Answer<'transactions'>

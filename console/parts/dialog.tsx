@@ -25,6 +25,8 @@ export function FormDialog(props: {
   readonly title: string
   /** The label of the submit button. */
   readonly action: string
+  /** The label of the button that closes the dialog. Default: Cancel. */
+  readonly closeLabel?: string
   readonly danger?: boolean
   readonly wide?: boolean
   readonly ready?: boolean
@@ -65,7 +67,7 @@ export function FormDialog(props: {
         )}
         <footer>
           <button type="button" onClick={props.onClose}>
-            Cancel
+            {props.closeLabel ?? 'Cancel'}
           </button>
           {props.otherAction}
           <button

@@ -30,21 +30,38 @@ interface Props {
   readonly find: (changed: Partial<RecordSearch>) => void
 }
 
-export function SerializerFormatSelect({ part, search, find }: Props) {
+/** `label` names what the format applies to, in the singular. */
+export function FormatSelect(props: {
+  readonly label: string
+  readonly format: '' | PrimitiveFormat
+  readonly onChange: (format: '' | PrimitiveFormat) => void
+}) {
+  const { label, onChange } = props
   return (
     <select
       class="format"
-      aria-label={`${KEY_OR_VALUE_LABELS[part]} format`}
-      value={search[`${part}Format`]}
-      onChange={(event) => find({ [`${part}Format`]: parsePrimitiveFormat(event.currentTarget.value) })}
+      aria-label={`${label} format`}
+      value={props.format}
+      onChange={(event) => onChange(parsePrimitiveFormat(event.currentTarget.value))}
     >
-      <option value="">{KEY_OR_VALUE_LABELS[part]}s: auto</option>
+      <option value="">{label}s: auto</option>
       {PRIMITIVE_FORMATS.map((format) => (
         <option key={format} value={format}>
-          {KEY_OR_VALUE_LABELS[part]}s: {FORMAT_NAMES[format]}
+          {label}s: {FORMAT_NAMES[format]}
         </option>
       ))}
     </select>
+  )
+}
+
+export function SerializerFormatSelect({ part, search, find }: Props) {
+  const name = `${part}Format` as const
+  return (
+    <FormatSelect
+      label={KEY_OR_VALUE_LABELS[part]}
+      format={search[name]}
+      onChange={(format) => find({ [name]: format })}
+    />
   )
 }
 

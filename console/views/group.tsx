@@ -13,7 +13,8 @@ import { GroupMembers } from '../parts/group-members.tsx'
 import { GroupState } from '../parts/group-state.tsx'
 import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
-import { shareGroupColumns, ShareGroupTotals } from '../parts/queue.tsx'
+import { QueueJobs } from '../parts/queue/queue-jobs.tsx'
+import { shareGroupColumns } from '../parts/queue/totals.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
@@ -80,7 +81,7 @@ function About({ group }: { readonly group: GroupDetail }) {
         )}
       </p>
       <UncommittedNote group={group} />
-      {queue !== null && <ShareGroupTotals queue={queue} />}
+      {queue !== null && <QueueJobs group={group} queue={queue} />}
       <LagChart id={id} lag={lag} />
       <Panel title="Offsets">
         {offsets.length === 0 ? (

@@ -101,7 +101,7 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
 }
 
 const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
-const PRODUCE_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records(/batch)?$`)
+const PRODUCE_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/(records|records/batch|schedules)$`)
 
 /** See `HttpListenOptions.bodyRules`. */
 export function bodyRulesOf(path: string): BodyRules | undefined {
@@ -290,6 +290,8 @@ const STEPS: readonly (() => Promise<unknown>)[] = [
   () => import('./api/operations/cluster.ts'),
   () => import('./api/operations/records.ts'),
   () => import('./api/operations/produce.ts'),
+  () => import('./api/operations/dead-letters.ts'),
+  () => import('./api/operations/schedules.ts'),
   () => import('./api/operations/watch.ts'),
   () => import('./api/operations.ts'),
   () => import('./api/handlers.ts'),

@@ -21,11 +21,24 @@ const DAY_MS = 24 * HOUR_MS
 class DateParseError extends Error {}
 
 export function parsePointInTime(text: string, clock: UserClock): TimeParseResult {
-  try {
+  return asResult(() => {
     const timeMs =
       parseUnixTimestamp(text.trim()) ?? parseRelativeTime(text.trim(), clock) ?? parseCalendarDate(text, clock)
     if (timeMs !== undefined) return { ok: true, timeMs }
     return { ok: false, message: `${text} is not a date; ${dateFormatHint(clock)}` }
+  })
+}
+
+/** Parses a duration such as `90m`, `1h 30m` or `2 days`, into milliseconds. */
+export function parseDuration(text: string): TimeParseResult {
+  if (!/^\d.*[a-z]$/i.test(text))
+    return { ok: false, message: `${text} has no unit, or no number; write it like 30s, 90m or 2d` }
+  return asResult(() => ({ ok: true, timeMs: durationMs(text, text.toLowerCase()) }))
+}
+
+function asResult(parse: () => TimeParseResult): TimeParseResult {
+  try {
+    return parse()
   } catch (error) {
     if (!(error instanceof DateParseError)) throw error
     return { ok: false, message: error.message }
@@ -80,7 +93,6 @@ function parseRelativeTime(text: string, clock: UserClock): number | undefined {
   return length === undefined ? undefined : nowMs - durationMs(text, length)
 }
 
-/** Parses a duration such as `90m`, `1h 30m` or `2 days`. */
 function durationMs(text: string, length: string): number {
   let ms = 0
   const rest = length.replaceAll(/(\d+(?:\.\d+)?)\s*([a-z]+)\s*/g, (_, amount: string, name: string) => {

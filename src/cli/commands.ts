@@ -26,6 +26,7 @@ export const commands: readonly CommandEntry[] = [
   { name: 'quota', summary: 'manage client quotas', load: () => import('./commands/quota.ts') },
   { name: 'produce', summary: 'send records to a topic', load: () => import('./commands/produce.ts') },
   { name: 'consume', summary: 'print the records of a topic', load: () => import('./commands/consume.ts') },
+  { name: 'schedule', summary: 'list and cancel scheduled records', load: () => import('./commands/schedule.ts') },
   { name: 'sql', summary: 'query topics with SQL', load: () => import('./commands/sql.ts') },
   { name: 'search', summary: 'find the records that contain some words', load: () => import('./commands/search.ts') },
   {

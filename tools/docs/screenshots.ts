@@ -2,6 +2,7 @@
 // chaos` report.
 //   --seconds N (100): how long the load runs beforehand, which is what the charts show
 //   --console-only: skips the chaos report
+//   --only NAME: takes one picture of the console, such as console-queue
 
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -19,7 +20,11 @@ const images = path.join(import.meta.dirname, '../..', 'docs', 'images')
 const PORT_BASE = 19_600
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
-  options: { seconds: { type: 'string', default: '100' }, 'console-only': { type: 'boolean' } },
+  options: {
+    seconds: { type: 'string', default: '100' },
+    'console-only': { type: 'boolean' },
+    only: { type: 'string' },
+  },
 })
 
 interface Picture {
@@ -27,6 +32,7 @@ interface Picture {
   readonly place: string
   readonly dark?: boolean
   readonly height?: number
+  readonly prepare?: (http: string) => Promise<void>
   readonly before?: (page: Page) => Promise<void>
 }
 
@@ -57,6 +63,7 @@ const pictures: readonly Picture[] = [
     },
   },
   { name: 'console-acls', place: 'acls', height: 560 },
+  { name: 'console-queue', place: 'groups/mailers', prepare: fillQueue },
 ]
 
 /** Enables an authorizer for the ACL screenshot. The clients do not authenticate, so the anonymous user is made a super user. */
@@ -78,13 +85,36 @@ const acls = [
 async function createAcls(http: string): Promise<void> {
   for (const given of acls) {
     const acl = { host: '*', permission: 'allow', resource: 'topic', prefix: false, ...given }
-    const answer = await fetch(`${http}/api/v1/acls`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ acl }),
-    })
-    if (!answer.ok) throw new Error(await answer.text())
+    await call(http, '/acls', { acl })
   }
+}
+
+async function call<T>(http: string, route: string, body: object, method = 'POST'): Promise<T> {
+  const headers = { 'content-type': 'application/json' }
+  const answer = await fetch(`${http}/api/v1${route}`, { method, headers, body: JSON.stringify(body) })
+  const text = await answer.text()
+  if (!answer.ok) throw new Error(text)
+  return JSON.parse(text || 'null') as T
+}
+
+async function fillQueue(http: string): Promise<void> {
+  const job = (n: number) => ({
+    key: `customer-${n}`,
+    value: JSON.stringify({ to: `user${n}@example.com`, template: 'welcome' }),
+  })
+  await call(http, '/topics', { name: 'emails', partitions: 1 })
+  await call(http, '/topics', { name: 'dlq.emails', configs: { 'errors.deadletterqueue.group.enable': 'true' } })
+  const set = { 'errors.deadletterqueue.topic.name': 'dlq.emails', 'errors.deadletterqueue.copy.record.enable': 'true' }
+  await call(http, '/groups/mailers/configs', { set }, 'PATCH')
+  await call(http, '/topics/emails/records/batch', { records: Array.from({ length: 140 }, (_, n) => job(n)) })
+  const { records } = await call<{ records: { receipt: string }[] }>(http, '/groups/mailers/receive', {
+    topic: 'emails',
+    limit: 11,
+    waitMs: 20_000,
+  })
+  await call(http, '/groups/mailers/acknowledge', { reject: records.slice(0, 3).map(({ receipt }) => receipt) })
+  for (const n of [17, 42, 58])
+    await call(http, '/topics/emails/schedules', { id: `reminder-${n}`, delayMs: n * 600_000, ...job(n) })
 }
 
 const goods = ['chair', 'lamp', 'table', 'shelf', 'desk']
@@ -129,7 +159,8 @@ async function work(brokers: string[]): Promise<() => Promise<void>> {
 }
 
 async function take(browser: Browser, http: string, picture: Picture): Promise<void> {
-  const { name, place, dark = false, height = 800, before } = picture
+  const { name, place, dark = false, height = 800, prepare, before } = picture
+  await prepare?.(http)
   const { page, complaints } = await openPage(browser, {
     viewport: { width: 1280, height },
     colorScheme: dark ? 'dark' : 'light',
@@ -157,9 +188,10 @@ async function main(): Promise<void> {
     await createAcls(http)
     const rest = await work(cluster.bootstrap().split(','))
     await sleep(Number(options.seconds) * 1000)
-    for (const picture of pictures) await take(browser, http, picture)
+    for (const picture of pictures.filter(({ name }) => name === (options.only ?? name)))
+      await take(browser, http, picture)
     await rest()
-    if (options['console-only'] === true) return
+    if (options['console-only'] === true || options.only !== undefined) return
     await screenshotChaosReport(browser, path.join(images, 'chaos-report.png'))
   } finally {
     await browser.close()

@@ -35,6 +35,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/http/admin-api-cluster.test.ts',
   'test/integration/http/admin-api.test.ts',
   'test/integration/http/queues.test.ts',
+  'test/integration/http/schedules.test.ts',
   'test/integration/http/api-turns.test.ts',
   'test/integration/http/iceberg-catalog.test.ts',
   'test/integration/http/record-browsing.test.ts',

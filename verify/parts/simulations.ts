@@ -64,7 +64,7 @@ const PROFILES: readonly Profile[] = [
     what: 'classic, consumer and share groups under failovers, pauses and migration in the simulation',
     seeds: { gate: 90, soak: 1000 },
     budgetSeconds: 45,
-    fixed: [slot(25, sim('--mode groups --bugs'))],
+    fixed: [slot(40, sim('--mode groups --bugs'))],
   },
   {
     name: 'schedules',

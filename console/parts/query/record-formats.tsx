@@ -1,7 +1,7 @@
 // Selects the formats in which a query or a search reads binary keys, values and headers.
 
-import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../../src/base/primitive-formats.ts'
-import { FORMAT_NAMES, parsePrimitiveFormat } from '../formats.tsx'
+import type { PrimitiveFormat } from '../../../src/base/primitive-formats.ts'
+import { FormatSelect, parsePrimitiveFormat } from '../formats.tsx'
 
 const LABELS = { keyFormat: 'Key', valueFormat: 'Value', headerFormat: 'Header' } as const
 const NAMES = Object.keys(LABELS) as readonly (keyof typeof LABELS)[]
@@ -24,20 +24,12 @@ export function RecordFormatSelects({ formats, onChange }: Props) {
   return (
     <>
       {NAMES.map((name) => (
-        <select
+        <FormatSelect
           key={name}
-          class="format"
-          aria-label={`${LABELS[name]} format`}
-          value={formats[name] ?? ''}
-          onChange={(event) => onChange({ [name]: event.currentTarget.value })}
-        >
-          <option value="">{LABELS[name]}s: auto</option>
-          {PRIMITIVE_FORMATS.map((format) => (
-            <option key={format} value={format}>
-              {LABELS[name]}s: {FORMAT_NAMES[format]}
-            </option>
-          ))}
-        </select>
+          label={LABELS[name]}
+          format={formats[name] ?? ''}
+          onChange={(format) => onChange({ [name]: format })}
+        />
       ))}
     </>
   )

@@ -61,6 +61,12 @@ export function withScanConcurrencyLimit<T>({ scans }: ApiContext, scan: () => P
   })
 }
 
+/** Call it before concluding that something does not exist, because another node may just have created it. Throws ApiError. */
+export async function catchUpMetadata({ controller }: ApiContext): Promise<void> {
+  if ((await controller.catchUp()).errorCode === 0) return
+  throw new ApiError('NOT_READY', "this node's metadata may be stale; ask another node")
+}
+
 /** One handler for each operation of a table. Handlers throw ApiError or Kafka client errors. */
 export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
   readonly [Name in keyof Table]: (

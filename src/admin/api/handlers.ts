@@ -12,6 +12,7 @@ import { produceHandlers } from './handlers/produce.ts'
 import { queueHandlers } from './handlers/queues.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
+import { scheduleHandlers } from './handlers/schedules.ts'
 import { scrubHandlers } from './handlers/scrub.ts'
 import { securityHandlers } from './handlers/security.ts'
 import { sessionHandlers } from './handlers/session.ts'
@@ -38,6 +39,7 @@ export const handlers: Handlers<Operations> = {
   ...groupHandlers,
   ...queueHandlers,
   ...deadLetterHandlers,
+  ...scheduleHandlers,
   ...transactionHandlers,
   ...configHandlers,
   ...securityHandlers,

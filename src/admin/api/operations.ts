@@ -13,6 +13,7 @@ import { produceOperations } from './operations/produce.ts'
 import { queueOperations } from './operations/queues.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
+import { scheduleOperations } from './operations/schedules.ts'
 import { scrubOperations } from './operations/scrub.ts'
 import { securityOperations } from './operations/security.ts'
 import { sessionOperations } from './operations/session.ts'
@@ -36,6 +37,7 @@ export const operations = {
   ...groupOperations,
   ...queueOperations,
   ...deadLetterOperations,
+  ...scheduleOperations,
   ...transactionOperations,
   ...configOperations,
   ...securityOperations,

@@ -1,7 +1,5 @@
 // Limits on records that go through the HTTP API. They are apart from the operations, so that using them loads no schemas.
 
-/** The maximum number of records plus headers in one batch. A few compressed kilobytes can expand to millions of objects. */
-export const BATCH_RECORDS_AND_HEADERS_MAX = 500_000
 export const PRODUCE_RECORDS_MAX = 1_000
 /** The size of a produce request's body. It holds a record of 12 MB in base64. */
 export const PRODUCE_BODY_BYTES_MAX = 16 * 1024 * 1024

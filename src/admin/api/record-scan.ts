@@ -12,10 +12,9 @@ import { STEP_BYTES, Turns } from '../../env/turns.ts'
 import { codecIdAt, completeBatchSizeAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import { contentBytes } from '../../records/content-bytes.ts'
-import type { LogRecord } from '../../records/read.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord } from '../../records/read.ts'
 import type { ApiContext } from './context.ts'
 import { RECORDS_RESPONSE_BYTES_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
-import { BATCH_RECORDS_AND_HEADERS_MAX } from './record-limits.ts'
 import type { FilterableRecord } from './record-filter.ts'
 
 export interface MatchedRecord extends LogRecord {

@@ -18,7 +18,6 @@ import { errorMessage } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { contentBytes } from '../../records/content-bytes.ts'
 import type { AcquireResponse, ReceiptRpc } from '../../share/receipts/receipt-rpc.ts'
-import { BATCH_RECORDS_AND_HEADERS_MAX } from '../api/record-limits.ts'
 import { type RecordJson, recordJson } from '../api/record-json.ts'
 import { ApiError } from '../errors.ts'
 import type { AcknowledgedReceipt } from './acknowledge.ts'
@@ -217,8 +216,7 @@ export class Receive {
       for (const { firstOffset, lastOffset, deliveryCount } of spans) {
         for (let offset = firstOffset; offset <= lastOffset; offset++) counts.set(offset, deliveryCount)
       }
-      const partsMax = BATCH_RECORDS_AND_HEADERS_MAX
-      const source = { topic, topicId, partition, node, leaderEpoch, lane, fetchBytes, partsMax }
+      const source = { topic, topicId, partition, node, leaderEpoch, lane, fetchBytes }
       try {
         for await (const read of readRecordsAt(cluster, source, [...counts.keys()])) {
           const { offset } = read

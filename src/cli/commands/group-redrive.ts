@@ -119,6 +119,14 @@ async function redrive(
   if (!deadLetterTopic)
     throw usageError(`group ${escapeControlCharacters(groupId)} has no ${DEAD_LETTER_TOPIC_CONFIG}; give --from`)
   if (given.to === deadLetterTopic) throw usageError('--to names the dead-letter topic itself')
+  if (configs.get('share.isolation.level') === 'read_uncommitted') {
+    const fix = suggestedCommand(world, given, 'group alter --config share.isolation.level=read_committed', groupId)
+    world.say(
+      `warning: if a transaction of the redrive is aborted, the group may get its records twice; prevent that with ${fix}`,
+    )
+  }
+  let isStopped = false
+  const stopListening = world.onStop(() => (isStopped = true))
   const [sent, failed] = [[] as string[][], [] as string[][]]
   const targets = new Set<string>()
   const run = new Redrive(cluster, {
@@ -127,6 +135,7 @@ async function redrive(
     execute,
     to: given.to,
     ignoresTimestamps: given.ignoreTimestamps,
+    onRead: () => !isStopped,
     onResult: async (result) => {
       const rows = result.outcome === 'failed' ? failed : sent
       if (result.outcome !== 'failed' && result.record !== undefined) targets.add(result.record.topic)
@@ -145,6 +154,7 @@ async function redrive(
       )
     throw explained(error)
   } finally {
+    stopListening()
     world.progress?.('')
   }
   const rows = [...sent, ...failed]
@@ -156,20 +166,13 @@ async function redrive(
   ) {
     world.say('the table is shortened; --json lists every dead letter')
   }
-  if (targets.size === 0) return run.summary
-  if (given.to === undefined) {
+  if (targets.size > 0 && given.to === undefined) {
     world.say(
       `warning: every other group of ${[...targets].join(', ')} also gets the records again; --to names another topic`,
     )
   }
-  if (execute) return run.summary
-  if (configs.get('share.isolation.level') === 'read_uncommitted') {
-    const fix = suggestedCommand(world, given, 'group alter --config share.isolation.level=read_committed', groupId)
-    world.say(
-      `warning: if a transaction of the redrive is aborted, the group may get its records twice; to prevent that, run ${fix}`,
-    )
-  }
-  world.say('nothing was changed; add --execute to send the records')
+  if (targets.size > 0 && !execute) world.say('nothing was changed; add --execute to send the records')
+  if (!run.summary.isComplete) throw new Failure('stopped before the last dead letter')
   return run.summary
 }
 

@@ -31,11 +31,12 @@ import {
 } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
-import { checkInputFile, InputSender } from '../produce/input-sender.ts'
+import { checkInputFile, destinationText, InputSender } from '../produce/input-sender.ts'
 import { type InputFormat, formatNeedsNoValidation } from '../produce/record-input.ts'
+import { InputScheduler, type SchedulingOptions } from '../produce/scheduling.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
-interface Given extends EncodingOptions, FormatOptions {
+interface Given extends EncodingOptions, FormatOptions, SchedulingOptions {
   readonly keySeparator?: string
   readonly json?: boolean
   readonly csv?: boolean
@@ -79,6 +80,9 @@ A file is validated first: if any line is invalid, nothing is written.
 With --transaction, read_committed consumers get all of the input or none of it, even after an invalid line, Ctrl-C or a crash. The
 input must end within the transaction timeout, and those consumers wait for it meanwhile.
 
+With --delay or --at, the records wait in the topic TOPIC-scheduled, which is created if necessary. A record with the id of a pending
+one replaces it. "chronik schedule" lists and cancels them.
+
 Exits with 0 if all input was read and every record was acknowledged. Otherwise it exits with 1, and reports how many records were
 written, were not written, and may have been written.
 
@@ -88,6 +92,7 @@ Examples:
   chronik produce orders orders.csv --csv --key-column id
   chronik produce orders orders.jsonl --schema orders-value
   chronik produce orders orders.txt --transaction
+  echo remind | chronik produce emails --delay 10m --id reminder-7
   chronik consume orders --json --until-end | chronik produce copy --json`
 
 export function command(world: () => CliContext = realCliContext): Command {
@@ -119,6 +124,12 @@ export function command(world: () => CliContext = realCliContext): Command {
     .addOption(
       new Option('--acks <acks>', 'acknowledgements required for a write').choices(['all', '1', '0']).default('all'),
     )
+    .addOption(new Option('--delay <duration>', 'deliver the records after this time, such as 10m').conflicts('at'))
+    .option('--at <date>', 'deliver the records at this time')
+    .addOption(
+      new Option('--id <id>', 'with --delay or --at: the id of one record (default: random)').conflicts('keyAsId'),
+    )
+    .option('--key-as-id', "with --delay or --at: use each record's key as its id")
     .option('--transaction', 'write all of the input or nothing')
     .option(
       '--transactional-id <id>',
@@ -135,16 +146,18 @@ export function command(world: () => CliContext = realCliContext): Command {
       const plain = formatOf(topic, given)
       const here = file === undefined ? world() : readingFrom(file, world())
       const transaction = transactionOf(here, given)
+      const scheduler = InputScheduler.of(here, given, topic)
       const encoder =
         (given.schema ?? given.keySchema) === undefined
           ? undefined
           : await (await import('../produce/encoding.ts')).ProduceSchemaEncoder.open(here, given, plain.kind)
-      const format = encoder === undefined ? plain : { ...plain, encoder }
+      const format = { ...plain, scheduler, ...(encoder && { encoder }) }
       try {
         if (here.inputFile !== undefined && !formatNeedsNoValidation(format)) {
           await checkInputFile(here, format, given.quiet === true)
         }
         await withCluster(here, given, async (cluster) => {
+          await scheduler?.open(cluster)
           const checked = { ...format, inspect: await createEncodingMismatchWarner(here, cluster, given, topic) }
           await (transaction === undefined
             ? produceLines(here, cluster, given, checked)
@@ -261,7 +274,7 @@ async function produceLines(world: CliContext, cluster: Cluster, given: Given, f
   if (reasons.length > 0) {
     throw new Failure([...reasons, tally.fates].join('\n'), { cause: tally.first })
   }
-  if (given.quiet !== true) world.say(`${tally.summary} written to ${format.topic}`)
+  if (given.quiet !== true) world.say(`${tally.summary} written to ${destinationText(format)}`)
 }
 
 /** The first Ctrl-C ends the input and waits for acknowledgements. A second one aborts the producer. */

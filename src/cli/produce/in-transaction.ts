@@ -11,7 +11,7 @@ import { TransactionalProducer } from '../../client/transactions/transactional-p
 import { REPEAT_MS } from '../../env/node/processes/signals.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { InputFormat } from './record-input.ts'
-import { InputSender } from './input-sender.ts'
+import { destinationText, InputSender } from './input-sender.ts'
 
 export interface ProduceTransactionOptions {
   /** If undefined, each run generates a new id, so that two runs never fence each other. */
@@ -91,7 +91,7 @@ class TransactionRun {
     }
     await this.#awaitMarkers()
     if (this.#plan.quiet) return
-    this.#world.say(`${this.#sender.tally.summary} committed to ${this.#format.topic}`)
+    this.#world.say(`${this.#sender.tally.summary} committed to ${destinationText(this.#format)}`)
   }
 
   async #begin(): Promise<void> {

@@ -49,6 +49,7 @@ export class InputSender {
       if (kind === 'warning') world.say(`warning: ${text}`)
       else if (!this.#quiet) world.say(text)
     }
+    const schedule = this.#format.scheduler?.converter()
     const parts = (): string[] => [reading.share, tally.summary].filter((part) => part !== '')
     for await (const records of readInputRecords(reading.chunks(), this.#format, {
       isCut: () => reading.stopped,
@@ -58,7 +59,7 @@ export class InputSender {
         if (tally.first !== undefined) return
         this.#format.inspect?.(record)
         await producer.whenRoom()
-        producer.send(record).then(
+        producer.send(schedule?.(record) ?? record).then(
           () => tally.add(record),
           (error: unknown) => tally.failed(error),
         )
@@ -84,8 +85,10 @@ export class InputSender {
 export async function checkInputFile(world: CliContext, format: InputFormat, quiet: boolean): Promise<void> {
   const reading = new InputReader(world)
   const progress = new Progress(world, quiet)
+  const schedule = format.scheduler?.converter()
   try {
-    for await (const _ of readInputRecords(reading.chunks(), format)) {
+    for await (const records of readInputRecords(reading.chunks(), format)) {
+      if (schedule !== undefined) records.forEach(schedule)
       progress.show(() => `checking ${reading.share}`)
     }
   } catch (error) {
@@ -94,6 +97,11 @@ export async function checkInputFile(world: CliContext, format: InputFormat, qui
   } finally {
     progress.end()
   }
+}
+
+/** Names the topic for the command's last message, and says when scheduled records are due. */
+export function destinationText({ topic, scheduler }: InputFormat): string {
+  return scheduler === undefined ? topic : `${topic}, ${scheduler.dueText}`
 }
 
 /** Reads the input and tracks how much of it has been read. */

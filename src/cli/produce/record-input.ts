@@ -7,6 +7,7 @@ import { type JsonText, JsonObjectSplitter } from './json-values.ts'
 import { linesOf } from './lines.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { type InputRecord, recordFromJson, encodeKeyAndValueFormats, withLineNumber } from '../record-text.ts'
+import type { InputScheduler } from './scheduling.ts'
 import { type InputNoticePrinter, type CsvInputFormat, CsvRecordReader } from './table-records.ts'
 import { convertToUtf8, invalidTextMessage, TextConverter, decodeValidUtf8 } from '../text-encoding.ts'
 
@@ -20,6 +21,8 @@ export interface InputFormat extends CsvInputFormat {
   /** The encoding of text input. Undefined means UTF-8, or UTF-16 if the first bytes indicate it. */
   readonly encoding: string | undefined
   readonly encoder?: InputEncoder
+  /** Present if the records are to be delivered later. */
+  readonly scheduler?: InputScheduler | undefined
   /** Called with each record before it is sent. */
   readonly inspect?: (record: ProducerRecord) => void
 }
@@ -79,8 +82,8 @@ async function* parsedRecords(
 }
 
 /** Whether every possible input is valid in this format, so that an input file needs no validation pass. */
-export function formatNeedsNoValidation({ kind, keySeparator, trim }: InputFormat): boolean {
-  return kind === undefined && !trim && keySeparator === undefined
+export function formatNeedsNoValidation({ kind, keySeparator, trim, scheduler }: InputFormat): boolean {
+  return scheduler === undefined && kind === undefined && !trim && keySeparator === undefined
 }
 
 class PlainLines implements LineReader {

@@ -6,6 +6,7 @@ import type { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { command as consume } from '../commands/consume.ts'
 import { command as group } from '../commands/group.ts'
 import { command as produce } from '../commands/produce.ts'
+import { command as schedule } from '../commands/schedule.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as transaction } from '../commands/transaction.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -43,7 +44,7 @@ export interface SimProcess {
   kill(): void
 }
 
-const COMMANDS = { consume, group, produce, topic, transaction }
+const COMMANDS = { consume, group, produce, schedule, topic, transaction }
 
 export class SimulatedCliRunner {
   readonly #cluster: SimCluster

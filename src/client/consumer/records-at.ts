@@ -4,7 +4,7 @@ import type { NetAddress } from '../../env/network.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { codecIdAt, completeBatchSizeAt, nextOffsetAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
-import { BadBatchError, type LogRecord, TooManyPartsError } from '../../records/read.ts'
+import { BadBatchError, BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord, TooManyPartsError } from '../../records/read.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
@@ -17,8 +17,6 @@ export interface RecordSource extends TopicPartition {
   readonly lane: ConnectionPoolKey
   /** The size of each fetch. */
   readonly fetchBytes: number
-  /** A batch with more records and headers is `unreadable`. */
-  readonly partsMax: number
 }
 
 export type RecordAtOffset = { readonly offset: number } & (
@@ -64,7 +62,7 @@ export async function* readRecordsAt(
     for (let at = 0, size; (size = completeBatchSizeAt(bytes, at)) !== undefined; at += size) {
       const from = i
       while (i < offsets.length && offsets[i]! < nextOffsetAt(bytes, at)) i++
-      if (i > from) yield* recordsInBatch(bytes.subarray(at, at + size), offsets.slice(from, i), source.partsMax)
+      if (i > from) yield* recordsInBatch(bytes.subarray(at, at + size), offsets.slice(from, i))
     }
     if (i > first) continue
     if (offset < highWatermark) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, context)
@@ -72,10 +70,10 @@ export async function* readRecordsAt(
   }
 }
 
-function recordsInBatch(batch: Uint8Array, offsets: readonly number[], partsMax: number): RecordAtOffset[] {
+function recordsInBatch(batch: Uint8Array, offsets: readonly number[]): RecordAtOffset[] {
   try {
     const wanted = new Set(offsets)
-    const { records } = decodeRecordsFromOffset(batch, offsets[0]!, true, partsMax)
+    const { records } = decodeRecordsFromOffset(batch, offsets[0]!, true, BATCH_RECORDS_AND_HEADERS_MAX)
     const found = Map.groupBy(
       records.filter(({ offset }) => wanted.has(offset)),
       ({ offset }): number => offset,

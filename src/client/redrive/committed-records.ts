@@ -2,7 +2,7 @@
 
 import { Deadline } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { LogRecord } from '../../records/read.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord } from '../../records/read.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { AbortedBatchFilter } from '../consumer/aborted-batch-filter.ts'
@@ -10,8 +10,6 @@ import { decodeRecordsFromOffset } from '../consumer/fetch-request.ts'
 import { fetchFromLeader } from '../consumer/leader-fetch.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 
-/** Bounds the objects that a small compressed batch can expand to. */
-export const BATCH_PARTS_MAX = 500_000
 export const FETCH_BYTES = 256 * 1024
 
 export interface RecordPage {
@@ -32,7 +30,7 @@ export async function readCommittedPage(
     const wanted = { topic, partition, offset: from }
     const { bytes, aborted } = await fetchFromLeader(cluster, wanted, { partitionBytesMax: FETCH_BYTES })
     const filter = new AbortedBatchFilter(aborted)
-    const { records, next = from } = decodeRecordsFromOffset(bytes, from, true, BATCH_PARTS_MAX, filter)
+    const { records, next = from } = decodeRecordsFromOffset(bytes, from, true, BATCH_RECORDS_AND_HEADERS_MAX, filter)
     if (next > from) return { records: records.filter(({ offset }) => offset < end), next, bytes: bytes.length }
   } while (!deadline.isExpired)
   const detail = `an open transaction holds back offset ${from}`

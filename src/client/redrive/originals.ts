@@ -7,7 +7,7 @@ import { isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { readRecordsAt, type RecordAtOffset } from '../consumer/records-at.ts'
 import { groupByLeader, type TopicPartition } from '../partition-offsets.ts'
-import { BATCH_PARTS_MAX, FETCH_BYTES } from './committed-records.ts'
+import { FETCH_BYTES } from './committed-records.ts'
 import type { DeadLetterOrigin, RecordContent } from './dead-letter.ts'
 
 export type RedriveSource =
@@ -34,8 +34,7 @@ export async function* readOriginals(
       }
       const [node] = (await groupByLeader(cluster, [{ topic, partition }])).keys()
       const source = { topic, partition, topicId: info.topicId, node: node!, leaderEpoch: -1, lane: 'main' } as const
-      const limits = { fetchBytes: FETCH_BYTES, partsMax: BATCH_PARTS_MAX }
-      for await (const result of readRecordsAt(cluster, { ...source, ...limits }, rest)) {
+      for await (const result of readRecordsAt(cluster, { ...source, fetchBytes: FETCH_BYTES }, rest)) {
         read++
         yield result
         loop.deadline.restart()

@@ -82,7 +82,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
   const worker = new ShareConsumer(client, { groupId: 'workers', topics: ['jobs'], exact: true })
   const totals = (wanted: readonly number[]) =>
     console.same(
-      'waiting, in flight, redelivered, archived, dead-lettered',
+      'waiting, active, scheduled, dead, redelivered, archived, dead-lettered',
       async () => (await page.locator('.totals strong').allInnerTexts()).map(Number),
       async () => wanted,
     )
@@ -96,7 +96,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
     await console.go('groups')
     await console.shows('share (queue)')
     await page.getByRole('link', { name: 'workers' }).click()
-    await totals([3, 2, 0, 1, 0])
+    await totals([3, 2, 0, 0, 0, 1, 0])
     await console.shows('1 message was archived without a dead letter.')
     equal((await console.rows('Members'))[0]?.at(-1), 'jobs 0', "the member's assignment")
     check(await page.getByRole('button', { name: 'Reset offsets' }).isDisabled(), 'reset is offered')
@@ -114,7 +114,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
   await console.press('Reset offsets')
   await console.shows('is delivered again, including accepted ones')
   await console.press(/^Reset$/)
-  await totals([6, 0, 0, 0, 0])
+  await totals([6, 0, 0, 0, 0, 0, 0])
   await console.press('Delete group')
   await console.press(/^Delete$/)
   await console.shows('Deleted group workers.')

@@ -11,6 +11,7 @@ import { encodingTests } from './console-encodings.ts'
 import { dataFidelityTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
 import { icebergTests } from './console-iceberg.ts'
+import { jobTests } from './console-jobs.ts'
 import { linkTests } from './console-links.ts'
 import { queryTests } from './console-query.ts'
 import { schemaTests } from './console-schemas.ts'
@@ -46,6 +47,7 @@ export const consoleSuite: Suite = {
       encodingTests,
       schemaTests,
       transactionTests,
+      jobTests,
       queryTests,
       searchTests,
       linkTests,

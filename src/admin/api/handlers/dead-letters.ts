@@ -170,7 +170,8 @@ async function deliveryWarnings(
     controller.groupConfigs(groupId)['share.isolation.level'] === 'read_uncommitted' &&
     (await findGroup(kafka.cluster, groupId))?.type === 'share'
   const twice =
-    'If a transaction of the redrive is aborted, this group may get its records twice. Set share.isolation.level to read_committed to prevent that.'
+    'If a transaction of the redrive is aborted, this group may get its records twice. ' +
+    'Set share.isolation.level to read_committed to prevent that.'
   return ["Every other group of the records' topics also gets them again.", ...(seesAborted ? [twice] : [])]
 }
 

@@ -8,7 +8,7 @@ import type { AcknowledgedReceipt, AcknowledgeResult } from '../../queues/acknow
 import { ACKNOWLEDGED_RECEIPTS_MAX } from '../../queues/limits.ts'
 import { decodeReceipt } from '../../queues/receipt.ts'
 import { requirePermission } from '../access.ts'
-import type { ApiContext, Handlers } from '../context.ts'
+import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import type { OperationInput } from '../operation.ts'
 import type { queueOperations } from '../operations/queues.ts'
 
@@ -96,17 +96,14 @@ function parseReceipts(body: OperationInput<Operations['acknowledge']>['body']):
 
 /** Returns the records whose partition exists, each with the name of its topic. */
 async function withExistingPartitions(
-  { controller }: ApiContext,
+  here: ApiContext,
   records: readonly ParsedReceipt[],
 ): Promise<Map<ParsedReceipt, string>> {
   const existing = (): [ParsedReceipt, string][] =>
     records.flatMap((record) => {
-      const topic = controller.image.topicsById.get(record.topicId)
+      const topic = here.controller.image.topicsById.get(record.topicId)
       return topic?.partitions[record.partition] === undefined ? [] : [[record, topic.name]]
     })
-  // A receipt may come from a node whose metadata is newer.
-  if (existing().length < records.length && (await controller.catchUp()).errorCode !== 0) {
-    throw new ApiError('NOT_READY', "this node's metadata may be stale; ask another node")
-  }
+  if (existing().length < records.length) await catchUpMetadata(here)
   return new Map(existing())
 }

@@ -5,9 +5,9 @@ import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
 import { isOffline, isUnderReplicated, type PartitionView, type TieredPartitionView } from '../../cluster-admin.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
-import { authorizationError, requireAclsForConfigs } from '../access.ts'
+import { requireAclsForConfigs, requireCreateOnTopic } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import {
   allPartitions,
@@ -45,10 +45,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   createTopic: async ({ body }, here, may, _visit, meter) => {
     const { name, partitions, replicationFactor, configs } = body
-    const { create } = AclOperation
-    if (!may(create, AclResource.cluster, CLUSTER_RESOURCE_NAME) && !may(create, AclResource.topic, name)) {
-      throw authorizationError(create, AclResource.topic, name)
-    }
+    requireCreateOnTopic(may, name)
     if (internalTopicSpec(name) !== undefined) {
       const message = `${name} is an internal topic; the cluster creates it with the right configs when it is needed`
       throw new ApiError('INVALID_TOPIC_EXCEPTION', message)

@@ -80,8 +80,8 @@ export const deadLetterOperations = {
     subject: 'Queues',
     summary: "Sends a group's dead letters back to their topics, or previews that",
     details: [
-      'It works as [`chronik group redrive`](../guides/queues.md#redriving-dead-letters) does, and needs the same ACLs. One request works for at',
-      `most ${REDRIVE_MS_MAX / 1000} s. Repeating it continues, and sends no record twice.`,
+      'It works as [`chronik group redrive`](../guides/queues.md#redriving-dead-letters) does, and needs the same ACLs.',
+      `One request works for at most ${REDRIVE_MS_MAX / 1000} s. Repeating it continues, and sends no record twice.`,
     ].join('\n'),
     body: z.strictObject({
       from,

@@ -11,7 +11,7 @@ const SIZES =
   "A record may be as large as the topic's `max.message.bytes` allows, and the request body " +
   `${PRODUCE_BODY_BYTES_MAX / 1024 / 1024} MiB.`
 
-const encodingFields = {
+export const encodingFields = {
   valueSchema: withDescription(
     'Encodes the value, which is JSON text, with the latest version of this subject. The caller needs Read on the subject.',
     z.optional(textField(1000)),
@@ -33,14 +33,28 @@ const partition = withDescription(
   z.optional(nodeIdOrPartitionField()),
 )
 
-const warnings = withDescription(
+export const encodingWarningsField = withDescription(
   'Present if the key or value was written with neither a schema nor a format, although the registry has the subject ' +
     '`TOPIC-key` or `TOPIC-value`.',
   z.optional(z.array(z.string())),
 )
 
-const bytes = () =>
+export const requestBytesField = () =>
   z.nullable(z.union([z.string(), z.strictObject({ text: z.string() }), z.strictObject({ base64: z.string() })]))
+
+export const requestRecordFields = {
+  key: z.optional(requestBytesField()),
+  value: requestBytesField(),
+  headers: z.optional(
+    z.array(
+      z.strictObject({
+        key: z.string(),
+        keyBase64: withDescription('Replaces `key` with bytes that are not UTF-8.', z.optional(z.string())),
+        value: requestBytesField(),
+      }),
+    ),
+  ),
+}
 
 export const produceOperations = {
   produce: {
@@ -70,7 +84,7 @@ export const produceOperations = {
       partition: nodeIdOrPartitionField(),
       offset: integerField(),
       timestampMs: z.int(),
-      warnings,
+      warnings: encodingWarningsField,
     }),
     status: 201,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
@@ -91,24 +105,7 @@ export const produceOperations = {
       'stored byte for byte, so that 64-bit numbers stay exact.',
     ].join('\n'),
     body: z.strictObject({
-      records: z
-        .array(
-          z.strictObject({
-            partition,
-            key: z.optional(bytes()),
-            value: bytes(),
-            headers: z.optional(
-              z.array(
-                z.strictObject({
-                  key: z.string(),
-                  keyBase64: withDescription('Replaces `key` with bytes that are not UTF-8.', z.optional(z.string())),
-                  value: bytes(),
-                }),
-              ),
-            ),
-          }),
-        )
-        .check(z.maxLength(PRODUCE_RECORDS_MAX)),
+      records: z.array(z.strictObject({ partition, ...requestRecordFields })).check(z.maxLength(PRODUCE_RECORDS_MAX)),
       ...encodingFields,
     }),
     answer: z.strictObject({
@@ -128,7 +125,7 @@ export const produceOperations = {
           }),
         ),
       ),
-      warnings,
+      warnings: encodingWarningsField,
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
   },

@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../records/read.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
@@ -12,7 +13,6 @@ import {
   integerField,
 } from '../fields.ts'
 import type { Operation } from '../operation.ts'
-import { BATCH_RECORDS_AND_HEADERS_MAX } from '../record-limits.ts'
 import { unframedFields } from '../unframed-fields.ts'
 
 const MIB = 1024 * 1024

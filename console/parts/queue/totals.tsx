@@ -1,29 +1,40 @@
 // The record counts of a share group, in total and per partition.
 
-import type { GroupOffset, ShareGroupCounts } from '../api/types.ts'
-import { count, pluralize } from '../words/format.ts'
-import type { Column } from './sorting.tsx'
-import { WarningBanner } from './state.tsx'
+import type { GroupOffset, ShareGroupCounts } from '../../api/types.ts'
+import { count, pluralize } from '../../words/format.ts'
+import type { Column } from '../sorting.tsx'
+import { WarningBanner } from '../state.tsx'
 
 const FIGURES = [
   ['waiting', 'Waiting', 'for a consumer'],
-  ['inFlight', 'In flight', 'locked by consumers'],
+  ['inFlight', 'Active', 'in flight, locked'],
   ['redelivered', 'Redelivered', 'since the last reset'],
   ['archived', 'Archived', 'rejected, or out of attempts'],
-  ['deadLettered', 'Dead-lettered', 'of the archived messages'],
+  ['deadLettered', 'Dead-lettered', 'of those archived'],
 ] as const
 
-export function ShareGroupTotals({ queue }: { readonly queue: ShareGroupCounts }) {
+export function ShareGroupTotals(props: {
+  readonly queue: ShareGroupCounts
+  readonly scheduled: string
+  readonly dead: string
+}) {
+  const { queue, scheduled, dead } = props
+  const totals = FIGURES.map(([name, title, note]): string[] => [title, count(queue[name]), note]).toSpliced(
+    2,
+    0,
+    ['Scheduled', scheduled, 'for later'],
+    ['Dead', dead, 'not redriven yet'],
+  )
   const { archived, deadLettered, deadLetterError } = queue
   const dropped = archived === null || deadLettered === null ? 0 : archived - deadLettered
   return (
     <>
       <dl class="totals" aria-label="Queue">
-        {FIGURES.map(([name, title, note]) => (
-          <div key={name}>
+        {totals.map(([title, figure, note]) => (
+          <div key={title}>
             <dt>{title}</dt>
             <dd>
-              <strong>{count(queue[name])}</strong>
+              <strong>{figure}</strong>
               <small>{note}</small>
             </dd>
           </div>

@@ -1,0 +1,121 @@
+// Handlers for scheduled delivery. The node's client has every permission, so they check the schedule topic and its target themselves.
+
+import { scheduleTargetOf } from '../../../base/config/schedule-configs.ts'
+import { parseDeliverAt, scheduleTopicOf } from '../../../base/schedule-terms.ts'
+import { cancelSchedule, randomScheduleId, scheduleRecordOf } from '../../../client/admin/schedule-records.ts'
+import { scheduleWarnings } from '../../../client/admin/schedule-warnings.ts'
+import { ensureScheduleTopic, listSchedules } from '../../../client/admin/schedules.ts'
+import { Turns } from '../../../env/turns.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
+import { ApiError } from '../../errors.ts'
+import { requireCreateOnTopic, requirePermission } from '../access.ts'
+import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
+import { requirePartitionsExist } from '../leaders.ts'
+import type { OperationInput } from '../operation.ts'
+import type { scheduleOperations } from '../operations/schedules.ts'
+import { RecordEncoder } from '../record-encoding.ts'
+import { bytesJson, decodeRequestBytes, type RequestBytes } from '../record-json.ts'
+import { mayDescribeTopic } from '../visible.ts'
+import { checkProduceTopic } from './produce.ts'
+
+type Operations = typeof scheduleOperations
+
+const NOTHING = { topic: null, pending: 0, overdue: 0, retrying: 0, schedules: [], next: null, warnings: [] }
+
+export const scheduleHandlers: Handlers<Operations> = {
+  scheduleTopics: async (_input, { controller, timers }, may) => {
+    const topics: { topic: string; target: string }[] = []
+    for await (const { name, configs } of new Turns(timers).each(controller.image.topics.values())) {
+      const target = scheduleTargetOf(configs)
+      if (target !== '' && mayDescribeTopic(may, name) && mayDescribeTopic(may, target))
+        topics.push({ topic: name, target })
+    }
+    return { topics: topics.toSorted((a, b) => (a.topic < b.topic ? -1 : 1)) }
+  },
+
+  schedules: async ({ params: { name }, query: { id, after, limit } }, here, may) => {
+    const { topic, exists } = resolve(here, name)
+    requirePermission(may, limit === 0 ? AclOperation.describe : AclOperation.read, AclResource.topic, topic)
+    if (!exists) return NOTHING
+    const [dueMs = 0, partition = 0, offset = 0] = after?.split(':').map(Number) ?? []
+    const page = await listSchedules(here.kafka.cluster, topic, {
+      limit,
+      after: after === undefined ? undefined : { dueMs, partition, offset },
+      id: id === undefined ? undefined : idOf(id),
+    })
+    const { pending, overdue, retrying, next } = page
+    return {
+      topic,
+      pending,
+      overdue,
+      retrying,
+      schedules: page.schedules.map(({ targetKey, ...one }) => ({
+        ...one,
+        id: bytesJson(one.id),
+        key: bytesJson(targetKey),
+      })),
+      next: next === undefined ? null : `${next.dueMs}:${next.partition}:${next.offset}`,
+      warnings: scheduleWarnings(page),
+    }
+  },
+
+  schedule: async ({ params: { name }, body }, here, may, _visit, _meter, requester) => {
+    const { topic, target, exists } = resolve(here, name)
+    const { cluster, producer } = here.kafka
+    requirePermission(may, AclOperation.write, AclResource.topic, topic)
+    checkProduceTopic(here, may, exists ? topic : target)
+    const dueMs = dueMsOf(body, cluster.env.clock.nowMs())
+    const id = body.id === undefined ? randomScheduleId(cluster.env.random) : idOf(body.id)
+    const encoder = new RecordEncoder(here, requester, target, body)
+    const record = scheduleRecordOf({ topic, id }, dueMs, await encoder.encode(body))
+    if (!exists) {
+      requireCreateOnTopic(may, topic)
+      requirePermission(may, AclOperation.read, AclResource.topic, topic)
+      await ensureScheduleTopic(cluster, target)
+    }
+    await producer.send(record)
+    return { topic, id: bytesJson(id), dueMs, ...encoder.warnings }
+  },
+
+  cancelSchedule: async ({ params: { name }, body }, here, may) => {
+    const { topic, exists } = resolve(here, name)
+    requirePermission(may, AclOperation.write, AclResource.topic, topic)
+    if (!exists && !(await existsAfterCatchUp(here, name))) return { result: 'not-pending' }
+    checkProduceTopic(here, may, topic)
+    const result = await cancelSchedule(here.kafka.cluster, here.kafka.producer, { topic, id: idOf(body.id) })
+    return { result: may(AclOperation.read, AclResource.topic, topic) ? result : 'unknown' }
+  },
+}
+
+/** Throws ApiError if `name` does not exist, or another topic has the name of its schedule topic. */
+function resolve(here: ApiContext, name: string): { topic: string; target: string; exists: boolean } {
+  requirePartitionsExist(here, name, [])
+  const targetOf = (topic: string): string | undefined => {
+    const configs = here.controller.image.topics.get(topic)?.configs
+    return configs && scheduleTargetOf(configs)
+  }
+  const ownTarget = targetOf(name)
+  if (ownTarget) return { topic: name, target: ownTarget, exists: true }
+  const topic = scheduleTopicOf(name)
+  const target = targetOf(topic)
+  if (target !== undefined && target !== name)
+    throw new ApiError('BAD_REQUEST', `${topic} is not a schedule topic of ${name}`)
+  return { topic, target: name, exists: target !== undefined }
+}
+
+async function existsAfterCatchUp(here: ApiContext, name: string): Promise<boolean> {
+  await catchUpMetadata(here)
+  return resolve(here, name).exists
+}
+
+function idOf(given: NonNullable<RequestBytes>): Uint8Array {
+  return decodeRequestBytes(given, { base64: false, field: 'id' })!
+}
+
+function dueMsOf({ delayMs, at }: OperationInput<Operations['schedule']>['body'], nowMs: number): number {
+  if ((delayMs === undefined) === (at === undefined)) throw new ApiError('BAD_REQUEST', 'give either delayMs or at')
+  if (delayMs !== undefined) return Math.ceil(nowMs) + delayMs
+  const parsed = parseDeliverAt(String(at))
+  if (parsed.ok) return parsed.timeMs
+  throw new ApiError('BAD_REQUEST', `at: ${parsed.message}`)
+}

@@ -1,0 +1,41 @@
+// Tests `chronik produce --delay` and `--at`, and `chronik schedule`, on a simulated node.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SimCluster } from '../../server/testing/sim-cluster.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
+
+test('records are scheduled, listed, replaced, cancelled and delivered', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  const cli = new SimulatedCliRunner(cluster)
+  const first = await cli.run('produce mail --delay 20s -k : --key-as-id -H h=1', { input: 'a:old\nb:two\n' })
+  assert.match(first.said, /2 records.* written to mail, due in 20s/)
+  await cli.out('produce mail --delay 10s --id a --transaction', { input: 'new\n' })
+  await cli.out('produce mail-scheduled --at tomorrow --id \u001b[2J', { input: 'late\n' })
+  await cli.out('produce mail --delay 1d --id c', { input: 'unwanted\n' })
+  assert.match(await cli.out('schedule list'), /mail-scheduled +mail +4 +0 +0/)
+  const listed = await cli.run('schedule list mail --max 3')
+  assert.match(listed.out, /\na .* waiting +3\nb .* waiting +b +3\nG1sySg== \(base64\) /)
+  assert.match(listed.said, /4 schedules pending in mail-scheduled, of which 3 are listed/)
+  await cli.out('schedule cancel mail --base64 G1sySg==')
+  const cancelled = await cli.run('schedule cancel mail c absent')
+  assert.deepEqual([cancelled.code, /c is cancelled\nabsent was not pending/.test(cancelled.said)], [1, true])
+  assert.equal(await cli.out('consume mail --until-end'), '')
+  await cluster.pass(21_000)
+  assert.equal(await cli.out('consume mail --until-end --format %k=%v,'), '=new,b=two,')
+  assert.equal(await cli.out('schedule list mail --json'), '')
+
+  for (const [options, input, message] of [
+    ['--delay 10', 'x', /no unit/],
+    ['--delay 1s --partition 0', 'x', /omit --partition/],
+    ['--id a', 'x', /need --delay or --at/],
+    ['--delay 1s --json', '{"key":"k"}', /record 1: a record without a value/],
+    ['--delay 1s --key-as-id', 'x', /needs a key/],
+    ['--delay 1h --id a', 'x\ny', /record 2: --id is for a single record/],
+    ['--delay 400d', 'x', /chronik\.schedule\.delay\.max\.ms/],
+  ] as const) {
+    const { code, said } = await cli.run(`produce mail ${options}`, { input })
+    assert.notEqual(code, 0, options)
+    assert.match(said, message)
+  }
+})

@@ -1,0 +1,24 @@
+// Says why a schedule topic does not deliver, or why its list is incomplete.
+
+import { SCHEDULE_PAUSED_CONFIG, type SchedulePartitionState } from '../../base/schedule-terms.ts'
+import type { ScheduleList } from './schedules.ts'
+
+const STATES: Readonly<Record<Exclude<SchedulePartitionState, 'active'>, string>> = {
+  paused: `${SCHEDULE_PAUSED_CONFIG} is set`,
+  linked: 'it is the copy of a cluster link, which is not promoted',
+  restoring: 'it is being restored',
+  'clock-skew': "a leader's clock differs from those of the other nodes",
+}
+
+export function scheduleWarnings({ topic, partitions }: Pick<ScheduleList, 'topic' | 'partitions'>): string[] {
+  const warnings = partitions.flatMap(({ partition, state, heldBackFrom, problem }) => [
+    ...(state === 'active' ? [] : [`${topic} does not deliver, because ${STATES[state]}`]),
+    ...(heldBackFrom === null
+      ? []
+      : [
+          `an open transaction holds back ${topic}-${partition} from offset ${heldBackFrom} on; later schedules are not listed yet`,
+        ]),
+    ...(problem === null ? [] : [`a delivery from ${topic} fails, and is retried: ${problem}`]),
+  ])
+  return [...new Set(warnings)]
+}

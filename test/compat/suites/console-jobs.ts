@@ -1,0 +1,88 @@
+// Tests a queue's page in the console: its four counts, cancelling a scheduled job, and redriving dead jobs after a preview.
+
+import { check, equal } from '../clients/host.ts'
+import type { ConsolePage } from '../console-page.ts'
+import type { Test } from '../suite.ts'
+import type { ConsoleFixture } from './console.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)>'
+
+export function jobTests({ console }: ConsoleFixture): readonly Test[] {
+  return [{ name: 'jobs: waiting, active, scheduled and dead, with cancel and redrive', run: () => jobs(console) }]
+}
+
+/** Leaves two waiting jobs, one active, two scheduled and three dead. */
+async function fillQueue(console: ConsolePage): Promise<void> {
+  await console.api('/topics', 'POST', { name: 'emails', partitions: 1 })
+  await console.api('/topics', 'POST', {
+    name: 'dlq.emails',
+    configs: { 'errors.deadletterqueue.group.enable': 'true' },
+  })
+  await console.api('/groups/mailers/configs', 'PATCH', {
+    set: {
+      'errors.deadletterqueue.topic.name': 'dlq.emails',
+      'errors.deadletterqueue.copy.record.enable': 'true',
+      'share.record.lock.duration.ms': '60000',
+    },
+  })
+  const records = [MARKUP, 'b@example.com', 'c@example.com', 'd', 'e', 'f'].map((to, n) => ({
+    key: `user-${n}`,
+    value: JSON.stringify({ n, to }),
+  }))
+  await console.api('/topics/emails/records/batch', 'POST', { records })
+  const received = await console.api<{ records: { receipt: string }[] }>('/groups/mailers/receive', 'POST', {
+    topic: 'emails',
+    limit: 4,
+    waitMs: 20_000,
+  })
+  await console.api('/groups/mailers/acknowledge', 'POST', {
+    reject: received.records.slice(0, 3).map(({ receipt }) => receipt),
+  })
+  await console.api('/topics/emails/schedules', 'POST', {
+    id: `${MARKUP}\u202e`,
+    delayMs: 3_600_000,
+    key: 'user-7',
+    value: '{}',
+  })
+  await console.api('/topics/emails/schedules', 'POST', { id: { base64: '/wA=' }, delayMs: 7_200_000, value: '{}' })
+}
+
+async function jobs(console: ConsolePage): Promise<void> {
+  const { page } = console
+  const totals = (wanted: readonly number[]) =>
+    console.same(
+      'waiting, active, scheduled, dead',
+      async () => (await page.locator('.totals strong').allInnerTexts()).slice(0, 4).map(Number),
+      async () => wanted,
+    )
+  await fillQueue(console)
+  await console.go('groups/mailers')
+  await totals([2, 1, 2, 3])
+  check((await console.rows('Scheduled jobs'))[0]![1]!.startsWith(MARKUP), 'the id is not shown as text')
+  check(
+    (await console.rows('Dead jobs')).some((cells) => cells[3]!.includes(MARKUP)),
+    'the value is not shown as text',
+  )
+  equal(await page.locator('main img').count(), 0, 'elements from markup')
+
+  await console.press(/^Cancel: ff 00/i)
+  await console.submit('Cancel the job')
+  await console.shows(/Job ff 00 is cancelled\./i)
+  await totals([2, 1, 1, 3])
+  await console.fill('Job ID', 'absent')
+  await page.keyboard.press('Enter')
+  await console.shows('No pending job has this ID')
+
+  await console.press('Redrive')
+  await console.shows('3 jobs will be sent.')
+  await console.shows('Every other group')
+  await console.fill('Only where', 'n>0')
+  const dialog = page.getByRole('dialog')
+  check(await dialog.getByRole('button', { name: 'Redrive' }).isDisabled(), 'a redrive is offered without its preview')
+  await dialog.getByRole('button', { name: 'Preview' }).click()
+  await console.shows('2 jobs will be sent. 1 job does not meet the condition.')
+  await totals([2, 1, 1, 3])
+  await console.submit('Redrive')
+  await console.shows('Redrove 2 jobs.')
+  await totals([4, 1, 1, 1])
+}
