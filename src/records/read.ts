@@ -67,7 +67,17 @@ export function recordsWithoutHeaders(
   return readRecords(bytes, at, { maxBytes, partsMax: Infinity, withHeaders: false })
 }
 
+/** Like `recordsOf`, but decodes only the records that `selects` accepts, so that the others cost no memory. */
+export function selectedRecordsOf(
+  bytes: Uint8Array,
+  at: number,
+  selects: (offset: number, headerCount: number) => boolean,
+): Generator<LogRecord, void, void> {
+  return readRecords(bytes, at, { maxBytes: UNCOMPRESSED_BYTES_MAX, partsMax: Infinity, withHeaders: true, selects })
+}
+
 interface ReadOptions {
+  readonly selects?: (offset: number, headerCount: number) => boolean
   readonly maxBytes: number
   readonly partsMax: number
   readonly withHeaders: boolean
@@ -76,7 +86,7 @@ interface ReadOptions {
 function* readRecords(
   bytes: Uint8Array,
   at: number,
-  { maxBytes, partsMax, withHeaders }: ReadOptions,
+  { maxBytes, partsMax, withHeaders, selects }: ReadOptions,
 ): Generator<LogRecord, void, void> {
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
@@ -93,6 +103,7 @@ function* readRecords(
       throw new TooManyPartsError(`the batch at offset ${baseOffset} has more than ${partsMax} records and headers`)
     }
     delta = clampRecordOffsetDelta(cursor, count, delta, bytes, at)
+    if (selects?.(baseOffset + delta, cursor.headerCount) === false) continue
     const record = {
       offset: asOffset(baseOffset + delta),
       timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),

@@ -101,8 +101,10 @@ export class Receive {
     for (;;) {
       if (acquired !== undefined) await this.#deliver(acquired)
       // If the acquired records have all left the log, others may follow them, so the queue is not known to be empty.
-      const isUndecided = acquired !== undefined && this.#problems.size + this.#unreadable.length === 0
-      if (this.#records.length > 0 || signal.aborted || (deadline.isExpired && !isUndecided)) break
+      const isUndecided = acquired !== undefined && this.#problems.size === 0
+      // Also respond after releasing an unreadable record, or this receive would use up all of its attempts.
+      if (this.#records.length + this.#unreadable.length > 0 || signal.aborted || (deadline.isExpired && !isUndecided))
+        break
       acquired = await (isUndecided
         ? this.#acquire()
         : this.#membership.inLine(deadline, signal, () => this.#poll(deadline)))

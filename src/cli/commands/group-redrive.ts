@@ -122,7 +122,7 @@ async function redrive(
   if (configs.get('share.isolation.level') === 'read_uncommitted') {
     const fix = suggestedCommand(world, given, 'group alter --config share.isolation.level=read_committed', groupId)
     world.say(
-      `warning: if a transaction of the redrive is aborted, the group may get its records twice; prevent that with ${fix}`,
+      `warning: if a transaction of the redrive is aborted, the group may get records twice; prevent that with ${fix}`,
     )
   }
   let isStopped = false

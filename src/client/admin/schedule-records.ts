@@ -2,11 +2,15 @@
 
 import { DELIVER_AT_HEADER, SCHEDULE_ID_BYTES_MAX, TARGET_KEY_HEADER } from '../../base/schedule-terms.ts'
 import type { Random } from '../../env/env.ts'
-import { ClientError, KafkaError } from '../client-error.ts'
+import { raceTimeout } from '../../env/retry.ts'
+import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Producer } from '../producer/producer.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
+import { isRequestFailure } from '../share/share-session.ts'
 import { listSchedules } from './schedules.ts'
+
+const LOOKUP_MS_MAX = 1_000
 
 export interface SchedulePlace {
   /** The schedule topic. */
@@ -36,7 +40,7 @@ export function scheduleRecordOf(
   return { ...cancellationRecordOf(place), value, headers: [...headers, ...added] }
 }
 
-/** With `was-due`, the record may have been delivered. `unknown`: the ACLs or an open transaction hide whether it was pending. */
+/** With `was-due`, the record may have been delivered. `unknown`: it is not known whether it was pending. */
 export type CancelResult = 'cancelled' | 'was-due' | 'not-pending' | 'unknown'
 
 /** Throws ClientError, KafkaError, RequestError, ProduceError. */
@@ -46,10 +50,12 @@ export async function cancelSchedule(
   place: SchedulePlace,
 ): Promise<CancelResult> {
   const tombstone = cancellationRecordOf(place)
-  const found = await listSchedules(cluster, place.topic, { id: place.id }).catch((error: unknown) => {
-    if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return undefined
+  // The list only improves the result. It needs Read, and every partition loaded, whereas the cancellation needs neither.
+  const listed = listSchedules(cluster, place.topic, { id: place.id }).catch((error: unknown) => {
+    if (isRequestFailure(error)) return undefined
     throw error
   })
+  const found = await raceTimeout(cluster.env.timers, listed, LOOKUP_MS_MAX)
   // Cancel even an id that is not listed, because an open transaction may be holding it back.
   await producer.send(tombstone)
   if (found === undefined) return 'unknown'

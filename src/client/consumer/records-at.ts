@@ -1,14 +1,22 @@
 // Reads the records at given offsets of one partition, such as those that a share group has locked or that dead letters refer to.
 
+import { crc32c } from '../../base/crc32c.ts'
 import type { NetAddress } from '../../env/network.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { codecIdAt, completeBatchSizeAt, nextOffsetAt } from '../../records/batch-header.ts'
+import {
+  ATTRIBUTES_FIELD_POS,
+  codecIdAt,
+  completeBatchSizeAt,
+  crcAt,
+  isControlAt,
+  nextOffsetAt,
+} from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
-import { BadBatchError, BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord, TooManyPartsError } from '../../records/read.ts'
+import { BadBatchError, BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord, selectedRecordsOf } from '../../records/read.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
-import { decodeRecordsFromOffset, fetchBatches } from './fetch-request.ts'
+import { fetchBatches } from './fetch-request.ts'
 
 export interface RecordSource extends TopicPartition {
   readonly topicId: string
@@ -70,21 +78,31 @@ export async function* readRecordsAt(
   }
 }
 
-function recordsInBatch(batch: Uint8Array, offsets: readonly number[]): RecordAtOffset[] {
+/** Decodes one record at a time, and only the wanted ones, so that no record makes another unreadable. */
+function* recordsInBatch(batch: Uint8Array, offsets: readonly number[]): Generator<RecordAtOffset, void, void> {
+  const wanted = new Set(offsets)
+  const tooLarge = new Set<number>()
+  const selects = (offset: number, headerCount: number): boolean => {
+    if (headerCount >= BATCH_RECORDS_AND_HEADERS_MAX) tooLarge.add(offset)
+    return wanted.has(offset) && !tooLarge.has(offset)
+  }
+  const skipped = (offset: number): RecordAtOffset =>
+    tooLarge.has(offset)
+      ? { offset, kind: 'unreadable', problem: `it has ${BATCH_RECORDS_AND_HEADERS_MAX} headers or more` }
+      : { offset, kind: 'gone' }
+  const compression = codecOf(codecIdAt(batch, 0)) ?? 'none'
+  let i = 0
   try {
-    const wanted = new Set(offsets)
-    const { records } = decodeRecordsFromOffset(batch, offsets[0]!, true, BATCH_RECORDS_AND_HEADERS_MAX)
-    const found = Map.groupBy(
-      records.filter(({ offset }) => wanted.has(offset)),
-      ({ offset }): number => offset,
-    )
-    const compression = codecOf(codecIdAt(batch, 0)) ?? 'none'
-    return offsets.map((offset) => {
-      const record = found.get(offset)?.[0]
-      return record === undefined ? { offset, kind: 'gone' } : { offset, kind: 'found', record, compression }
-    })
+    if (crc32c(batch.subarray(ATTRIBUTES_FIELD_POS)) !== crcAt(batch, 0))
+      throw new BadBatchError('its batch has a wrong CRC')
+    for (const record of isControlAt(batch, 0) ? [] : selectedRecordsOf(batch, 0, selects)) {
+      while (offsets[i]! < record.offset) yield skipped(offsets[i++]!)
+      if (offsets[i] === record.offset) yield { offset: offsets[i++]!, kind: 'found', record, compression }
+      if (i === offsets.length) return
+    }
+    yield* offsets.slice(i).map(skipped)
   } catch (error) {
-    if (!(error instanceof BadBatchError || error instanceof TooManyPartsError)) throw error
-    return offsets.map((offset) => ({ offset, kind: 'unreadable', problem: error.message }))
+    if (!(error instanceof BadBatchError)) throw error
+    yield* offsets.slice(i).map((offset) => ({ offset, kind: 'unreadable', problem: error.message }) as const)
   }
 }

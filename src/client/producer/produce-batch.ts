@@ -141,6 +141,24 @@ export class ProduceBatch {
     return parts
   }
 
+  /**
+   * Fails the records of a refused batch for which `problemOf` has a message, and returns a batch of the others. Returns this batch,
+   * unchanged, if there is no such record.
+   */
+  without(
+    problemOf: (index: number, isTombstone: boolean) => string | undefined,
+    error: ErrorName | undefined,
+  ): ProduceBatch {
+    const rest = new ProduceBatch(this)
+    rest.attempts = this.attempts
+    for (const [i, { key, value, headers, timestampMs }] of [...recordsOf(this.sealedBytes, 0)].entries()) {
+      const problem = problemOf(i, value === null)
+      if (problem === undefined) rest.append({ key, value, headers, timestampMs }, this.#waiting[i]!)
+      else this.#waiting[i]!.reject(new ProduceError('refused', problem, error))
+    }
+    return rest.count === this.count ? this : rest
+  }
+
   succeed(baseOffset: number, logAppendTimeMs: number): void {
     if (this.#settled) return
     this.#settled = true

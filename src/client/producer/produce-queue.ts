@@ -111,6 +111,7 @@ export class ProduceQueue {
 
   /** Replaces a batch that is too large for the topic with smaller ones at the same position. */
   split(batch: ProduceBatch): ProduceBatch[] {
+    this.batchBytesMax = Math.min(this.batchBytesMax, batch.bytes / 2)
     const parts = batch.split()
     for (const part of parts) this.requeue(part, 0)
     return parts

@@ -25,6 +25,8 @@ export type SendOutcome =
       readonly uncertain: boolean
       readonly message: string
       readonly error: ErrorName | undefined
+      /** The records that the broker named as the cause, by their index in the batch (KIP-467). */
+      readonly recordErrors?: ReadonlyMap<number, string>
     }
 
 type Settle = (batch: ProduceBatch, outcome: SendOutcome) => void
@@ -231,7 +233,12 @@ function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined): Se
       return { ...verdict, message }
     case 'sequence':
       return { kind: 'sequence', message, error }
-    case 'fail':
-      return { kind: 'fail', uncertain: verdict.uncertain, message, error }
+    case 'fail': {
+      const named = answer.recordErrors.map(
+        ({ batchIndex, batchIndexErrorMessage: own }) =>
+          [batchIndex, own === null ? message : `${where}: ${error}: ${own}`] as const,
+      )
+      return { kind: 'fail', uncertain: verdict.uncertain, message, error, recordErrors: new Map(named) }
+    }
   }
 }

@@ -29,7 +29,7 @@ export interface ProducerOptions {
   readonly requestBytes: number
   /** Whether metadata requests ask the brokers to create missing topics. */
   readonly autoCreateTopics: boolean
-  /** Splits a batch that is refused for an invalid record, until only the invalid records fail. Not for transactions. */
+  /** If a batch is refused because of some of its records, the others are sent again. Not for transactions. */
   readonly isolatesRefusals: boolean
 }
 

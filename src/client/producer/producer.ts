@@ -27,13 +27,6 @@ import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } fr
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
 
-/** The errors with which a broker refuses a whole batch because of one record. */
-const RECORD_REFUSALS: ReadonlySet<ErrorName | undefined> = new Set([
-  'INVALID_RECORD',
-  'INVALID_TIMESTAMP',
-  'POLICY_VIOLATION',
-])
-
 export class Producer {
   readonly #cluster: Cluster
   readonly #options: ProducerOptions
@@ -277,24 +270,30 @@ export class Producer {
         batch.uncertain ||= outcome.uncertain
         queue.remove(batch)
         this.#identity.invalidate(batch.identity)
-        if (this.#maySucceedInParts(outcome.error) && batch.count > 1 && !batch.uncertain) {
-          if (outcome.error === 'MESSAGE_TOO_LARGE')
-            queue.batchBytesMax = Math.min(queue.batchBytesMax, batch.bytes / 2)
-          this.#split(queue, batch)
-        } else {
-          batch.fail(outcome.message, outcome.error)
-        }
+        if (batch.count === 1 || batch.uncertain) batch.fail(outcome.message, outcome.error)
+        else if (outcome.error === 'MESSAGE_TOO_LARGE' && !outcome.recordErrors?.size) this.#split(queue, batch)
+        else this.#failCulprits(queue, batch, outcome)
         break
     }
     this.#pumpLater()
   }
 
-  #maySucceedInParts(error: ErrorName | undefined): boolean {
-    return error === 'MESSAGE_TOO_LARGE' || (this.#options.isolatesRefusals && RECORD_REFUSALS.has(error))
+  /** With `isolatesRefusals`, fails only the records that caused the refusal, and queues the others again as one batch. */
+  #failCulprits(
+    queue: ProduceQueue,
+    batch: ProduceBatch,
+    { message, error, recordErrors }: SendOutcome & { kind: 'fail' },
+  ): void {
+    // A full schedule topic names no record, but it never refuses a cancellation.
+    const problemOf = (index: number, isTombstone: boolean): string | undefined =>
+      error === 'POLICY_VIOLATION' && !isTombstone ? message : recordErrors?.get(index)
+    const rest = this.#options.isolatesRefusals ? batch.without(problemOf, error) : batch
+    if (rest === batch) batch.fail(message, error)
+    else if (rest.count > 0) queue.requeue(rest, 0)
   }
 
   /**
-   * Splits a refused batch. In a transaction the producer id cannot be replaced, so the parts take over the original batch's
+   * Splits an oversized batch. In a transaction the producer id cannot be replaced, so the parts take over the original batch's
    * sequence numbers.
    */
   #split(queue: ProduceQueue, batch: ProduceBatch): void {

@@ -68,6 +68,11 @@ export class DeadLetterScan {
     if (this.#redriven.size > 2 * DUPLICATE_DISTANCE_MAX) this.#redriven.delete(this.#redriven.keys().next().value!)
   }
 
+  /** Takes back `noteRedriven`, after the record was refused. */
+  noteRefused(origin: DeadLetterOrigin): void {
+    this.#redriven.delete(failureIdOf(origin))
+  }
+
   #classify(records: readonly LogRecord[], from: number): Omit<DeadLetterPage, 'bytes'> {
     const { partition } = this.range
     const letters: DeadLetter[] = []

@@ -106,7 +106,7 @@ export class Redrive {
       for (const range of this.ranges) {
         const scan = new DeadLetterScan(this.#cluster, groupId, progress, range)
         await this.#redrivePartition(scan, progress)
-        await this.#flush(range, progress)
+        await this.#flush(scan, progress)
         this.#foreign = []
         if (!this.summary.isComplete) return
       }
@@ -130,7 +130,7 @@ export class Redrive {
         else this.#batch.push(result)
         if (result?.record !== undefined) this.#batchBytes += size
         if (this.#batch.length >= TRANSACTION_RECORDS_MAX || this.#batchBytes >= TRANSACTION_BYTES_MAX) {
-          await this.#flush(scan.range, progress)
+          await this.#flush(scan, progress)
         }
         if (!goesOn) break
       }
@@ -185,27 +185,41 @@ export class Redrive {
     return { ...about, outcome: source.kind, record, message: source.kind === 'copy' ? source.why : undefined }
   }
 
-  async #flush(range: DeadLetterRange, progress: RedriveProgress): Promise<void> {
+  async #flush(scan: DeadLetterScan, progress: RedriveProgress): Promise<void> {
     const batch = this.#batch
     this.#batch = []
     this.#batchBytes = 0
-    if (batch.length > 0) await this.#commit(batch, range, progress)
+    await this.#commit(batch, scan, progress)
   }
 
   /** If a topic refuses a record, the batch is halved until only that record fails. */
-  async #commit(batch: readonly RedriveResult[], range: DeadLetterRange, progress: RedriveProgress): Promise<void> {
+  async #commit(given: readonly RedriveResult[], scan: DeadLetterScan, progress: RedriveProgress): Promise<void> {
+    const batch: RedriveResult[] = []
+    for (const result of given) {
+      // A done duplicate counts as proof that its failure was redriven, so it must never be stored without that record.
+      if (result.outcome !== 'duplicate' || scan.isDuplicate(result.letter)) batch.push(result)
+      else
+        await this.#report({
+          ...result,
+          outcome: 'failed',
+          message: 'it repeats a dead letter whose record was refused',
+        })
+    }
+    if (batch.length === 0) return
     if (this.#writer !== undefined) {
       const done = [...batch.map(({ letter }) => letter), ...this.#foreign]
-      const { records, apply } = progress.prepare(range.partition, done, range.end)
+      const { records, apply } = progress.prepare(scan.range.partition, done, scan.range.end)
       const refusal = await this.#writer.commit(
         batch.flatMap(({ record }) => record ?? []),
         records,
       )
-      if (refusal !== undefined && batch.length === 1)
+      if (refusal !== undefined && batch.length === 1) {
+        scan.noteRefused(batch[0]!.letter.origin!)
         return this.#report({ ...batch[0]!, outcome: 'failed', message: refusal })
+      }
       if (refusal !== undefined) {
-        await this.#commit(batch.slice(0, batch.length >> 1), range, progress)
-        return this.#commit(batch.slice(batch.length >> 1), range, progress)
+        await this.#commit(batch.slice(0, batch.length >> 1), scan, progress)
+        return this.#commit(batch.slice(batch.length >> 1), scan, progress)
       }
       apply()
     }

@@ -7,6 +7,9 @@ import { Producer } from '../../../src/client/producer/producer.ts'
 import { resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
+import { produce } from '../../../src/broker/testing/requests.ts'
+import { buildBatch } from '../../../src/records/build.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../src/records/read.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { ReceiptLocks } from '../../../src/share/receipts/receipt-locks.ts'
 import { ReceiptRpc } from '../../../src/share/receipts/receipt-rpc.ts'
@@ -138,6 +141,18 @@ test('a response holds 4 MiB and fits the memory budget; other records keep thei
   await assert.rejects(receive(1), /too many large responses/)
   unsent.abort()
   assert.deepEqual(deliveries(await receive(1)), ['5#1', '6#1', '7#1', '8#1'])
+})
+
+test('a record with too many headers costs one attempt for each receive, and its neighbours none', async () => {
+  const { cluster, begin } = await start(1)
+  const headers = Array(BATCH_RECORDS_AND_HEADERS_MAX).fill({ key: new Uint8Array(0), value: null })
+  const records = [[], headers, []].map((own) => ({ key: null, value: null, timestampMs: 1, headers: own }))
+  await cluster.settle(produce(await cluster.connect(1), 'jobs', buildBatch(records, { codec: 'gzip' })))
+  const receive = () => cluster.settle(begin(1, { waitMs: 20_000 }), 30_000)
+  const [first, second, third] = [await receive(), await receive(), await receive()]
+  assert.deepEqual(deliveries(first.records), ['0#1', '2#1'])
+  for (const { warnings } of [first, second, third])
+    assert.match(warnings.join('|'), /^[^|]*offset 1 was released[^|]*$/)
 })
 
 test('a node is a member while it has callers, takes no partition from others, and sees a reset', async () => {

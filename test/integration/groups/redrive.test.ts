@@ -180,6 +180,17 @@ test('each dead letter has its own outcome, and those that fail stay', async () 
   assert.match((await cli.run('group redrive other --from dlq.jobs')).said, /would send 1 record/)
 })
 
+test('a dead letter whose record is refused stays pending, also if it was written twice', async () => {
+  const { cluster, cli, send, redriven } = await start()
+  await cluster.create('retry', { configs: { 'max.message.bytes': '200' } })
+  await send('jobs', [{ value: 'x'.repeat(300) }])
+  await send('dlq.jobs', [letter(0), letter(0)])
+  assert.match((await cli.run('group redrive g --to retry --execute')).said, /2 dead letters cannot be redriven/)
+  await cli.out('topic alter retry -c max.message.bytes=1000')
+  await cli.out('group redrive g --to retry --execute')
+  assert.equal((await redriven('retry')).length, 1)
+})
+
 test('progress outlasts a new topic id if the records are the same, but not a new log', async () => {
   const { cluster, cli, fail, send } = await start()
   await fail(3)

@@ -152,6 +152,13 @@ test('one bad record stops no other, and the others keep their order', async () 
     ],
   )
   await api.call('produce', { params: { name: 'mixed' }, body: good(0) })
+  // These fill several batches, which are in flight together.
+  const many = Array.from({ length: 900 }, (_, i) => ({ key: i % 3 === 0 ? null : 'k', value: 'x'.repeat(1_000) }))
+  const offsets = (await add('mixed', many)).results.flatMap(({ offset }) => offset ?? [])
+  assert.deepEqual(
+    offsets,
+    Array.from({ length: 600 }, (_, i) => 6 + i),
+  )
 })
 
 test('a produce request is limited in bytes, records and JSON values, and must be UTF-8', async () => {

@@ -52,6 +52,26 @@ test('a schedule is refused without its ACLs or with a wrong time, and creates n
   assert.equal((await api.call('cancelSchedule', { params, body: { id: 'a' } })).result, 'not-pending')
 })
 
+test('a full schedule topic refuses the new ids of a list, but not its cancellations', async () => {
+  const configs = {
+    'cleanup.policy': 'compact',
+    'chronik.schedule.target.topic': 'other',
+    'chronik.schedule.pending.max': '1',
+  }
+  await api.call('createTopic', { body: { name: 'full', partitions: 1, configs } })
+  const headers = [{ key: 'chronik-deliver-at', value: String(Date.now() + 9e6) }]
+  const produce = async (records: readonly object[]) =>
+    (await api.call('produceBatch', { params: { name: 'full' }, body: { records } })).results.map(({ code }) => code)
+  await produce([{ key: 'a', value: 'x', headers }])
+  const added = ['b', 'c'].map((key) => ({ key, value: 'x', headers }))
+  assert.deepEqual(await produce([...added, { key: 'bad', value: 'x' }, { key: 'a', value: null }]), [
+    'POLICY_VIOLATION',
+    'POLICY_VIOLATION',
+    'INVALID_RECORD',
+    undefined,
+  ])
+})
+
 test('schedules are delivered, listed in pages, replaced and cancelled', async () => {
   for (const [id, delayMs] of [
     ['a', 9e6],

@@ -58,6 +58,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
     authorizeRedrive(here, may, { ...body, from })
     const filters = filtersOf(body)
     const [sent, failed] = [[] as RedriveResponse['letters'][number][], [] as RedriveResponse['letters'][number][]]
+    const targets = new Set<string>()
     const exchange = visit.watchExchange()
     const redrive = await here.scans.within(async () => {
       const mayRead = readLimit(here, meter, REDRIVE_MS_MAX)
@@ -74,6 +75,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
         onRead: (bytes) => mayRead(bytes) && mayProduce && exchange?.aborted !== true,
         onResult: ({ partition, letter, outcome, message, record }) => {
           if (execute && record !== undefined) mayProduce = meter.produced(contentBytes(record))
+          if (outcome !== 'failed' && record !== undefined) targets.add(record.topic)
           const list = outcome === 'failed' ? failed : sent
           if (list.length === DEAD_LETTERS_SHOWN_MAX) return
           list.push({ ...deadLetterJson(partition, letter, record ?? letter.origin?.copy), outcome, message })
@@ -87,7 +89,10 @@ export const deadLetterHandlers: Handlers<Operations> = {
       until: offsetsText(new Map(redrive.ranges.map(({ partition, end }) => [partition, end]))),
       ...redrive.summary,
       letters: [...sent, ...failed],
-      warnings: [...filterWarnings(filters), ...(sent.length > 0 ? await deliveryWarnings(here, groupId, to) : [])],
+      warnings: [
+        ...filterWarnings(filters),
+        ...(targets.size > 0 && to === undefined ? await deliveryWarnings(here, groupId, targets) : []),
+      ],
     }
   },
 }
@@ -163,16 +168,18 @@ function filterWarnings(filters: readonly FieldFilter[]): string[] {
 async function deliveryWarnings(
   { kafka, controller }: ApiContext,
   groupId: string,
-  to: string | undefined,
+  targets: ReadonlySet<string>,
 ): Promise<string[]> {
-  if (to !== undefined) return []
   const seesAborted =
     controller.groupConfigs(groupId)['share.isolation.level'] === 'read_uncommitted' &&
     (await findGroup(kafka.cluster, groupId))?.type === 'share'
   const twice =
     'If a transaction of the redrive is aborted, this group may get its records twice. ' +
     'Set share.isolation.level to read_committed to prevent that.'
-  return ["Every other group of the records' topics also gets them again.", ...(seesAborted ? [twice] : [])]
+  return [
+    `Every other group of ${[...targets].join(', ')} also gets the records again.`,
+    ...(seesAborted ? [twice] : []),
+  ]
 }
 
 function deadLetterJson(

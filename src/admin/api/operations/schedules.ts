@@ -111,8 +111,8 @@ export const scheduleOperations = {
     body: z.strictObject({ id: id() }),
     answer: z.strictObject({
       result: withDescription(
-        '`was-due`: it is cancelled, but may have been delivered. `unknown`: it is cancelled if it was pending, which an open ' +
-          'transaction hides, or the lack of Read on the schedule topic.',
+        '`was-due`: it is cancelled, but may have been delivered. `unknown`: it is cancelled if it was pending, which is hidden by ' +
+          'an open transaction, an unavailable partition, or the lack of Read on the schedule topic.',
         z.enum(['cancelled', 'was-due', 'not-pending', 'unknown']),
       ),
     }),
