@@ -148,6 +148,14 @@ const PROFILES: readonly Profile[] = [
     budgetSeconds: 90,
     fixed: [slot(65, sim('--mode combined --bugs'))],
   },
+  {
+    name: 'recovery-simulation',
+    what: 'an exactly-once pipeline with a backup, a link and Iceberg tables in the simulation: restores and failovers keep it exact',
+    mode: 'recovery',
+    seeds: { gate: 3, soak: 300 },
+    budgetSeconds: 20,
+    fixed: [slot(40, sim('--mode recovery --bugs'))],
+  },
 ]
 
 /** The soak splits a search into commands of at most this many seeds, so that an interrupted run repeats little. */

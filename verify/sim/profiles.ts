@@ -18,6 +18,7 @@ import { shards } from './features/shards/feature.ts'
 import { sick } from './features/sick/feature.ts'
 import { tiering } from './features/tiering/feature.ts'
 import { transactions } from './features/transactions/feature.ts'
+import { transfers } from './features/transfers/feature.ts'
 import type { Bug } from './world/bug.ts'
 import type { Feature, SeedConstraints } from './world/feature.ts'
 
@@ -28,6 +29,7 @@ import type { Feature, SeedConstraints } from './world/feature.ts'
 export const FEATURES: readonly Feature[] = [
   membership,
   transactions,
+  transfers,
   consumers,
   queues,
   schedules,
@@ -67,6 +69,7 @@ const COMBINED_SCENARIOS = ['reassign', 'replace', 'reassign', 'remove-dead', 'r
 /** The features of the combined profile that write topics, and those that copy these topics. */
 const WORKLOADS = [transactions, consumers, queues, registry]
 const COPIERS = [backup, iceberg, link]
+const RECOVERY = [transfers, ...COPIERS]
 const COMBINED = [membership, ...WORKLOADS, ...COPIERS, tiering]
 
 /**
@@ -78,6 +81,12 @@ function chooseCombined(seed: number, bug: Bug | undefined): readonly Feature[] 
   if (chance.chance(1 / 3)) return COMBINED
   const omitted = [WORKLOADS, COPIERS].flatMap((kind) => shuffled(kind, chance).slice(2))
   return COMBINED.filter((one) => !omitted.includes(one) || (bug !== undefined && one === featureOf(bug)))
+}
+
+/** A planted bug of the cut needs at most one copier. */
+function chooseRecovery(_seed: number, bug: Bug | undefined): readonly Feature[] {
+  if (bug === undefined || featureOf(bug) !== transfers) return RECOVERY
+  return RECOVERY.filter((one) => one === transfers || one.name === bug.needs?.copier)
 }
 
 export const PROFILES = {
@@ -118,6 +127,13 @@ export const PROFILES = {
       feedsConsumers: true,
       scenario: COMBINED_SCENARIOS[seed % COMBINED_SCENARIOS.length]!,
     }),
+  },
+  recovery: {
+    faults: 'aimed',
+    features: RECOVERY,
+    focus: transfers,
+    choose: chooseRecovery,
+    needs: () => ({ ending: 'failover', moments: RECOVERY.flatMap(({ moments = [] }) => moments) }),
   },
 } as const satisfies Record<string, Profile>
 

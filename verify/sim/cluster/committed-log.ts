@@ -1,6 +1,7 @@
 // Everything that one partition has ever committed, and when, whatever DeleteRecords and compaction have removed since.
 
 import { batchPositionsIn } from '../../../src/records/batch-header.ts'
+import { type CommitStamp, stampAt } from '../../../src/records/markers.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import type { RecordHeader } from '../../../src/records/record-cursor.ts'
 import { parseBatches } from '../client/fetch.ts'
@@ -11,6 +12,7 @@ export interface CommittedRecord extends Pick<LoggedRecord, 'offset' | 'endedAt'
   readonly value: Uint8Array | null
   readonly headers: readonly RecordHeader[]
   readonly fate: LoggedRecord['fate'] | 'marker'
+  readonly stamp?: CommitStamp | undefined
 }
 
 /** From `atMs` on, in simulated time, some replica knew that the offsets below `end` were committed. */
@@ -30,10 +32,10 @@ export class CommittedLog {
   constructor(batches: Uint8Array, advances: readonly CommitAdvance[], logStart: number) {
     const outcomes = new Map(withTransactionOutcomes(parseBatches(batches)).map((one) => [one.offset, one]))
     this.records = [...batchPositionsIn(batches)]
-      .flatMap((at) => [...recordsOf(batches, at)])
-      .map(({ offset, key, value, headers }) => {
+      .flatMap((at) => Array.from(recordsOf(batches, at), (record) => ({ record, stamp: stampAt(batches, at) })))
+      .map(({ record: { offset, key, value, headers }, stamp }) => {
         const { fate, endedAt } = outcomes.get(offset) ?? ({ fate: 'marker', endedAt: -1 } as const)
-        return { offset, key, value, headers, fate, endedAt }
+        return { offset, key, value, headers, fate, endedAt, stamp }
       })
     this.logStart = logStart
     this.#advances = advances

@@ -4,6 +4,7 @@ import type { NewTopic } from '../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { BuildMix } from '../cluster/builds.ts'
 import type { ForcedPlanChoices, Plan, PlanOverrides } from '../cluster/plan.ts'
+import type { ForcedBackupChoices } from '../features/backup/continuous-backup.ts'
 import type { ForcedConsumerChoices } from '../features/consumers/feed.ts'
 import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/iceberg/plan.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
@@ -12,11 +13,13 @@ import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
 import type { ForcedProducerChoices } from '../features/replication/clients/short-lived-producers.ts'
 import type { ForcedScheduleChoices } from '../features/schedules/clients.ts'
 import type { ForcedSickChoices } from '../features/sick/plan.ts'
+import type { ForcedTransferChoices } from '../features/transfers/pipeline.ts'
 import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
 
 /** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
 export type SeedConstraints = ForcedPlanChoices &
+  ForcedBackupChoices &
   ForcedConsumerChoices &
   ForcedLinkChoices &
   ForcedMembershipChoices &
@@ -25,7 +28,8 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedScheduleChoices &
   ForcedSickChoices &
   ForcedIcebergChoices &
-  ForcedSuccessionChoices
+  ForcedSuccessionChoices &
+  ForcedTransferChoices
 
 /** The inputs from which a seed's plans are drawn. */
 export interface SeedSpec {

@@ -24,6 +24,7 @@ export const problemMeanings = {
   'second-suspect': 'Repairs left two replicas of one partition as suspects.',
   'record-lost': 'An acknowledged record was missing or changed before retention or a trim could delete it.',
   'backup-lost': 'Data that a backup reported as backed up can no longer be restored.',
+  'cut-inconsistent': 'A cut, or a recovery with one, tore a transaction, or made a pipeline skip or repeat its input.',
   'restore-differs':
     "A restored topic's records, transactions or group offsets were not those that its backup had to hold.",
   'wrongly-fenced': 'The original cluster (not its clone) stayed locked out of its tiered storage bucket.',

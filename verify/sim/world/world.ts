@@ -10,6 +10,7 @@ import type { TargetedFault, Plan } from '../cluster/plan.ts'
 import { RaftInvariants } from '../invariants/raft.ts'
 import type { FeatureGroup, FeatureTopic, SeedSpec } from './feature.ts'
 import { type Problem, formatErrorStack } from './problems.ts'
+import type { Recovery, RecoveryCheck } from './recovery.ts'
 
 /** The default time limit of a stage (`World.stage`), in simulated milliseconds. */
 export const STAGE_MS_MAX = 20_000
@@ -49,6 +50,8 @@ export class World {
   readonly groups: FeatureGroup[] = []
   /** Topics that other features check themselves, so the replication feature's final read skips them. */
   readonly claimedTopics = new Set<string>()
+  /** What the features require of a restore or a failover that has kept transactions whole. */
+  readonly recoveryChecks: RecoveryCheck[] = []
   /** The clients that faults may hit, by host name, each with a function that crashes it. */
   readonly exposed = new Map<string, () => void>()
   /** `healed`: there are no more faults, and clients behave. `ending`: producers stop. */
@@ -140,6 +143,13 @@ export class World {
     if (alike.some(({ where, text }) => where === problem.where && text === problem.text)) return
     this.note(`FOUND ${problem.name}: ${problem.where}`)
     this.problems.push(problem)
+  }
+
+  async checkRecovery(where: string, recovery: Recovery): Promise<void> {
+    for (const check of this.recoveryChecks) {
+      const text = await check(recovery)
+      if (text !== undefined) this.report({ name: 'cut-inconsistent', where, text })
+    }
   }
 
   sleep(ms: number): Promise<void> {

@@ -7,8 +7,9 @@ import { formatTopicPartition, type SimTopicPartition } from '../../client/clien
 import type { CommittedLog } from '../../cluster/committed-log.ts'
 import type { CommittedLogs } from '../../cluster/committed-logs.ts'
 import type { Problem } from '../../world/problems.ts'
+import { isCommittedInCopy, recoverWithCut, type Recovery } from '../../world/recovery.ts'
 import type { World } from '../../world/world.ts'
-import type { BackedUpOffset, BackupPoint } from './store.ts'
+import type { BackedUpOffset, BackupPoint, RestoredPoint } from './store.ts'
 
 export interface OffsetCommit extends BackedUpOffset {
   /** When the group could first have read it. */
@@ -92,6 +93,34 @@ export function checkCaughtUp(point: BackupPoint, source: SourceHistory, sinceMs
     const text = `the backup has offset ${stored.get(where)} instead of ${commits[current]!.offset}`
     return [{ name: 'backup-lost', where, text }]
   })
+}
+
+/** Describes a record of a transaction in the cut whose commit marker the backup lacks (law R13.5). */
+export function findUnmarked({ partitions, cut }: RestoredPoint, { logs }: SourceHistory): string | undefined {
+  for (const [name, log] of logs) {
+    const end = partitions.get(name)?.end ?? 0
+    const unmarked = log.records.find(
+      (record) => record.endedAt >= end && isCommittedInCopy(log, record, { end: Infinity, cut }),
+    )
+    if (unmarked !== undefined) return `${name} ends at ${end}, and the cut commits offset ${unmarked.offset}`
+  }
+  return undefined
+}
+
+/** What a correct restore of a point with a cut would yield. It is much cheaper than a restore, so every point can be checked. */
+export function recoveryOfPoint(point: RestoredPoint, { logs }: SourceHistory): Recovery {
+  return {
+    async partitionOf(place) {
+      const name = formatTopicPartition(place)
+      const recovered = recoverWithCut(logs.get(name)!, point.partitions.get(name)!, point.cut!)
+      const stored = await point.offsetsIn(place)
+      return { ...recovered, visible: new Set([...recovered.visible].filter((offset) => stored.has(offset))) }
+    },
+    offsetOf(group, place) {
+      const where = formatGroupOffset({ ...place, group })
+      return Promise.resolve(point.offsets.find((one) => formatGroupOffset(one) === where)?.offset)
+    },
+  }
 }
 
 /** Describes a partition of which the backup lacks records that were committed before this time. */

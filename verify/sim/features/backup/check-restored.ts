@@ -1,8 +1,10 @@
-// Compares a restored partition with the committed log. A restore decides each transaction in each partition by itself (decision 0038),
-// so a transaction may be torn, but only at the end of the backup: a record is committed exactly if its commit marker lies below that end.
+// Compares a restored partition with the committed log. A record is committed exactly if its commit marker lies below the end of the
+// backup and, if the restore has a cut, in that cut (law R13).
 
+import type { Cut } from '../../../../src/records/cut.ts'
 import type { LogDump } from '../../../../src/server/testing/linked.ts'
 import type { CommittedLog, CommittedRecord } from '../../cluster/committed-log.ts'
+import { isCommittedInCopy } from '../../world/recovery.ts'
 import type { BackedUpPartition } from './store.ts'
 
 export interface RestoredPartition {
@@ -22,8 +24,12 @@ export function tornRecordsOf({ start, end }: BackedUpPartition, source: Committ
 /** Describes the first difference. The backup was written before `writtenBeforeMs`, and the restored log must not have been compacted. */
 export function findRestoreFault(
   { uncommitted, committed }: RestoredPartition,
-  { start, end, isCompacted }: BackedUpPartition,
-  { source, writtenBeforeMs }: { readonly source: CommittedLog; readonly writtenBeforeMs: number },
+  { start, end, isCompacted, trimmedBelow = 0 }: BackedUpPartition,
+  {
+    source,
+    writtenBeforeMs,
+    cut,
+  }: { readonly source: CommittedLog; readonly writtenBeforeMs: number; readonly cut?: Cut | undefined },
 ): string | undefined {
   if (uncommitted.start !== start) return `it starts at ${uncommitted.start}, and the backup at ${start}`
   if (uncommitted.end < end) return `it ends at ${uncommitted.end}, and the backup at ${end}`
@@ -34,16 +40,18 @@ export function findRestoreFault(
   const restored = new Map(uncommitted.records.map((record) => [record.offset, record]))
   const visible = new Set(committed.records.map(({ offset }) => offset))
   const compactable = isCompacted ? source.compactableBefore(writtenBeforeMs) : new Set<number>()
-  for (const { offset, key, value, fate, endedAt } of source.records.slice(start, end)) {
+  for (const record of source.records.slice(start, end)) {
+    const { offset, key, value, fate, endedAt } = record
     const found = restored.get(offset)
-    if (found === undefined && compactable.has(offset)) continue
+    if (found === undefined && (compactable.has(offset) || offset < trimmedBelow)) continue
     if (found === undefined) return `offset ${offset} is missing`
     const isSame =
       fate === 'marker' ? found.value === 'marker' : found.key === textOf(key) && found.value === textOf(value)
     if (!isSame) return `offset ${offset} has another record`
+    if (endedAt < trimmedBelow && endedAt >= 0 && !restored.has(endedAt)) continue
     // If compaction removed the marker before the backup read it, the producer's next marker decides. The manual names that limit.
     if (fate === 'marker' || (endedAt < end && compactable.has(endedAt) && !restored.has(endedAt))) continue
-    const isCommitted = fate === 'commit' && endedAt < end
+    const isCommitted = isCommittedInCopy(source, record, { end, cut })
     if (visible.has(offset) === isCommitted) continue
     return `offset ${offset} is ${isCommitted ? 'hidden, although' : 'visible, although no marker in'} the backup commits it`
   }

@@ -20,6 +20,19 @@ const LIFETIMES_MS: readonly (readonly [number, number])[] = [
   [1_100, 1_600],
   [1_600, 4_500],
 ]
+/** A cut is stored about five seconds after it was taken. */
+const LONG_LIFETIMES_MS: typeof LIFETIMES_MS = [
+  [50, 1_600],
+  [5_000, 8_000],
+  [8_000, 12_000],
+  [8_000, 12_000],
+]
+const CUT_INTERVAL_MS = 700
+
+export interface ForcedBackupChoices {
+  /** If set, most backup processes live long enough to store a cut, and the link's own clients do nothing that voids one. */
+  readonly storesCuts?: true
+}
 
 interface BackupProcess extends Command<void> {
   readonly run: BackupRun
@@ -49,10 +62,13 @@ export class ContinuousBackup {
   async interruptUntilEnding(): Promise<void> {
     const [world, chance] = [this.#world, this.#chance]
     for (let process = this.#first!; ;) {
-      const untilMs = world.nowMs + chance.between(...chance.pick(LIFETIMES_MS))
+      const untilMs =
+        world.nowMs + chance.between(...chance.pick(world.spec.needs.storesCuts ? LONG_LIFETIMES_MS : LIFETIMES_MS))
       await world.until(() => world.nowMs >= untilMs || world.phase === 'ending')
       await this.#end(process, world.isFaulty && chance.chance(0.25) ? 'kill' : 'stop')
-      await world.sleep(chance.between(1, 200))
+      // After a long pause, compaction and trimming have overtaken the backup.
+      const isLong = world.spec.needs.storesCuts === true && world.isFaulty && chance.chance(0.5)
+      await world.sleep(chance.between(1, isLong ? 3_000 : 200))
       if (world.phase === 'ending') return
       process = this.#start({ isNewBase: chance.chance(0.25) }, (run) => run.continuously())
     }
@@ -105,6 +121,7 @@ export class ContinuousBackup {
         isNewBase,
         name: BACKUP_NAME,
         keep: undefined,
+        cutIntervalMs: CUT_INTERVAL_MS,
         renewMs: Infinity,
         store: backupStoreOf(world, env),
         metadata: metadataSourceOf(world.cluster),

@@ -5,19 +5,30 @@ import { isTransient } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import { findShareOffsets } from '../../../../src/client/share/admin-share-offsets.ts'
 import { retry } from '../../../../src/env/retry.ts'
+import { SIM_EPOCH_MS } from '../../../../src/env/sim/sim-clock.ts'
 import { COMMAND_CLIENT_OPTIONS } from '../../client/command.ts'
 import type { CommittedLogs } from '../../cluster/committed-logs.ts'
 import type { Feature, FeatureHooks } from '../../world/feature.ts'
 import { formatErrorStack } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
 import { BACKUP_BUGS } from './bugs.ts'
-import { checkCaughtUp, checkPoint, formatGroupOffset, readSourceHistory, type SourceHistory } from './check-point.ts'
+import {
+  checkCaughtUp,
+  checkPoint,
+  findUnmarked,
+  formatGroupOffset,
+  readSourceHistory,
+  recoveryOfPoint,
+  type SourceHistory,
+} from './check-point.ts'
 import { ContinuousBackup } from './continuous-backup.ts'
-import { type BackupPoint, readBackupPoint } from './store.ts'
+import { type BackupPoint, readBackupPoint, readRestoredPoint } from './store.ts'
 import { RestoreTarget } from './target.ts'
 
 /** A backup or a restore may have to start again several times. */
 const ENDING_MS_MAX = 80_000
+/** Only seeds whose backups live long are sure to reach these. */
+const CUT_COUNTERS = ['restores with a cut', 'cuts of the backup checked']
 const RETRY = { delay: 200, timeoutMs: 30_000, isRetriable: isTransient }
 
 /** By `formatGroupOffset`. They only grow. */
@@ -48,6 +59,7 @@ class BackupScenario implements FeatureHooks {
   readonly #logs: CommittedLogs
   readonly #client: Cluster
   readonly #target: RestoreTarget
+  #completeMs = 0
   #stopped: Promise<void> = Promise.resolve()
   #finished: Promise<void> = Promise.resolve()
 
@@ -57,11 +69,13 @@ class BackupScenario implements FeatureHooks {
     this.#logs = world.recordCommittedLogs()
     this.#client = world.cluster.client(world.simulation.host('backup-auditor').boot(), COMMAND_CLIENT_OPTIONS)
     this.#target = new RestoreTarget(world)
+    if (world.spec.needs.storesCuts) for (const name of CUT_COUNTERS) world.count(name, 0)
   }
 
   /** A copy takes seconds to become complete, which is longer than the faults last. So the first one is made before them. */
-  setUp(): Promise<void> {
-    return this.#backup.startAndComplete()
+  async setUp(): Promise<void> {
+    await this.#backup.startAndComplete()
+    this.#completeMs = this.#world.nowMs
   }
 
   start(): void {
@@ -87,10 +101,25 @@ class BackupScenario implements FeatureHooks {
     const startOffsets = await this.#readShareStartOffsets()
     const source = readSourceHistory(world, this.#logs)
     for (const atMs of stoppedAtMs) this.#checkPoint(await readBackupPoint(world, atMs), source, startOffsets)
+    await this.#checkCuts(source)
     if (world.problems.length > 0) return
     const caughtUp = this.#withStaleTopic(source).then(() => this.#catchUp(startOffsets))
     if (chance.chance(0.3)) return caughtUp.then(() => this.#restore(undefined))
     await Promise.all([caughtUp, this.#restore(chance.pick(stoppedAtMs))])
+  }
+
+  /** Checks the restore of each chunk so far that promises whole transactions. */
+  async #checkCuts(source: SourceHistory): Promise<void> {
+    const world = this.#world
+    let point = await readRestoredPoint(world, undefined)
+    for (; ; point = await readRestoredPoint(world, SIM_EPOCH_MS + point.writtenBeforeMs - 2)) {
+      const where = `the backup before ${point.writtenBeforeMs} ms`
+      const text = point.isWhole ? findUnmarked(point, source) : undefined
+      if (text !== undefined) world.report({ name: 'cut-inconsistent', where, text })
+      if (point.isWhole) await world.checkRecovery(where, recoveryOfPoint(point, source))
+      if (point.isWhole && point.cut?.stateTopicId !== null) world.count('cuts of the backup checked')
+      if (point.writtenBeforeMs - 2 <= this.#completeMs) return
+    }
   }
 
   /** In some seeds, a run can't read one topic. It must back up the others, and claim nothing for that one. */
@@ -138,8 +167,15 @@ class BackupScenario implements FeatureHooks {
 
   async #restore(atMs: number | undefined): Promise<void> {
     const world = this.#world
-    const point = await readBackupPoint(world, atMs)
+    const point = await readRestoredPoint(world, atMs)
     world.note(`restoring the backup that was written before ${point.writtenBeforeMs} ms`)
+    if (atMs === undefined && point.mode !== undefined) {
+      world.report({
+        name: 'backup-lost',
+        where: 'the backup with --once',
+        text: 'it has no cut that a restore accepts',
+      })
+    }
     world.count(atMs === undefined ? 'restores of the last point' : 'restores of an earlier point')
     await this.#target.restore(atMs, point)
     await this.#target.check(point, readSourceHistory(world, this.#logs))

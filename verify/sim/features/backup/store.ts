@@ -2,14 +2,18 @@
 
 import assert from 'node:assert/strict'
 import type { OffsetsOfGroup } from '../../../../src/backup/chunk-index.ts'
-import { PointInTimeBackupView } from '../../../../src/backup/open-backup.ts'
+import { PointInTimeBackupView, readRange } from '../../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
 import { fetchPositionKey } from '../../../../src/client/consumer/fetch-session.ts'
 import { isTopicIncludedInBackup } from '../../../../src/controller/internal-topics.ts'
 import type { Env } from '../../../../src/env/env.ts'
 import { SIM_EPOCH_MS } from '../../../../src/env/sim/sim-clock.ts'
 import type { ObjectStore } from '../../../../src/objects/object-store.ts'
+import type { Cut } from '../../../../src/records/cut.ts'
+import type { TransactionMode } from '../../../../src/restore/chosen-topics.ts'
+import { chooseCut } from '../../../../src/restore/cut-choice.ts'
 import { formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
+import { parseBatches } from '../../client/fetch.ts'
 import type { FeatureGroup } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 
@@ -23,6 +27,8 @@ export interface BackedUpPartition extends SimTopicPartition {
   readonly isCompacted: boolean
   readonly start: number
   readonly end: number
+  /** With a cut, `start` is an earlier log start offset. Records up to the last one may have been deleted before they were read. */
+  readonly trimmedBelow?: number
   /** Set if the backup names the partition as stale: it claims only the records that were acknowledged before this time. */
   readonly staleMs?: number | undefined
 }
@@ -45,14 +51,61 @@ export interface BackupPoint {
   readonly safeOffsets?: readonly BackedUpOffset[] | undefined
 }
 
+/** A point as a restore takes it: with the log start offsets and group offsets of its cut, if it has one. */
+export interface RestoredPoint extends BackupPoint {
+  /** What the operator must choose, because the restore refuses otherwise. */
+  readonly mode: TransactionMode | undefined
+  readonly cut: Cut | undefined
+  /** True if the restore promises to keep transactions whole: it has a cut, and no warning about it. */
+  readonly isWhole: boolean
+  /** The offsets of the partition's records that the backup has. */
+  offsetsIn(place: SimTopicPartition): Promise<ReadonlySet<number>>
+}
+
 /** Reads the point that a restore with `--at` this wall-clock time would choose, bypassing the network and the store's faults. */
 export async function readBackupPoint(world: World, atMs: number | undefined): Promise<BackupPoint> {
+  return pointOf((await openView(world, atMs)).view)
+}
+
+export async function readRestoredPoint(world: World, atMs: number | undefined): Promise<RestoredPoint> {
+  const { store, view: uncut } = await openView(world, atMs)
+  const metadata = await uncut.metadata()
+  const request = { mode: undefined, topicIds: new Set(metadata.topicsById.keys()), earlierCuts: [] }
+  const { cut, warnings, refusals } = await chooseCut(uncut, metadata, request)
+  const view = cut === undefined ? uncut : uncut.withCut(cut)
+  const all = await view.pieces('all')
+  const [point, last] = [await pointOf(view), await pointOf(uncut)]
+  const partitions = Array.from(
+    point.partitions,
+    ([name, one]) => [name, { ...one, trimmedBelow: last.partitions.get(name)!.start }] as const,
+  )
+  return {
+    ...point,
+    partitions: new Map(partitions),
+    offsets: await offsetsIn(view.committedOffsets()),
+    mode: refusals.length === 0 ? undefined : cut === undefined ? 'latest' : 'cut',
+    cut: cut?.cut,
+    isWhole: cut !== undefined && warnings.length === 0,
+    async offsetsIn({ topic, partition }) {
+      const { pieces = [] } = all.get(fetchPositionKey({ topicId: metadata.topics.get(topic)!.id, partition })) ?? {}
+      const read = pieces.map(({ object, at, bytes }) => readRange(store, object, { from: at, to: at + bytes }))
+      const batches = (await Promise.all(read)).flatMap(parseBatches)
+      return new Set(batches.flatMap(({ entries }) => entries.map(({ offset }) => offset)))
+    },
+  }
+}
+
+async function openView(world: World, atMs: number | undefined) {
   const store = new MemoryStore()
   for (const [name, { bytes }] of world.store.server.objects) {
     if (name.startsWith(PREFIX)) store.objects.set(name.slice(PREFIX.length), bytes)
   }
   const view = await PointInTimeBackupView.open(store, { backup: BACKUP_NAME, atMs })
   assert.ok(view !== undefined, `no copy is complete at ${atMs}, although one was before the faults`)
+  return { store, view }
+}
+
+async function pointOf(view: PointInTimeBackupView): Promise<BackupPoint> {
   const [{ topics }, pieces] = [await view.metadata(), await view.pieces('all')]
   const partitions = [...topics.values()].filter(isTopicIncludedInBackup).flatMap((topic) =>
     topic.partitions.map(({ index: partition }): BackedUpPartition => {

@@ -11,10 +11,11 @@ import { groupOffsetOf } from '../../client/group-offsets.ts'
 import { restoreOnce } from '../../client/restore.ts'
 import { bucketConfig } from '../../cluster/bucket.ts'
 import { RESTART_CHECK_INTERVAL_MS, SecondaryCluster } from '../../cluster/side-cluster.ts'
+import { recoveryOfCluster } from '../../world/recovery.ts'
 import type { World } from '../../world/world.ts'
 import { formatGroupOffset, type SourceHistory } from './check-point.ts'
 import { findRestoreFault, type RestoredPartition, tornRecordsOf } from './check-restored.ts'
-import { BACKUP_NAME, type BackedUpPartition, type BackupPoint, backupStoreOf } from './store.ts'
+import { BACKUP_NAME, type BackedUpPartition, backupStoreOf, type RestoredPoint } from './store.ts'
 
 const CONFIG = {
   ...SMALL_INTERNAL_TOPICS,
@@ -45,7 +46,7 @@ export class RestoreTarget {
   }
 
   /** Starts the cluster, and runs `chronik restore` until it is complete. The first attempt may be killed, or lose a node. */
-  async restore(atMs: number | undefined, { partitions }: BackupPoint): Promise<void> {
+  async restore(atMs: number | undefined, { partitions, mode }: RestoredPoint): Promise<void> {
     const [world, chance, cluster] = [this.#world, this.#chance, this.#cluster]
     const names = [...new Set(Array.from(partitions.values(), ({ topic }) => topic))]
     const isDisturbed = chance.chance(0.5)
@@ -55,7 +56,15 @@ export class RestoreTarget {
       const command = runCommand(world, { host: `restore.${attempt}`, cluster }, async (client, env) => {
         const store = backupStoreOf(world, env)
         const backup = (await PointInTimeBackupView.open(store, { backup: BACKUP_NAME, atMs }))!
-        const options = { env, cluster: client, store, backup, topics: undefined, sealer: undefined }
+        const options = {
+          env,
+          cluster: client,
+          store,
+          backup,
+          topics: undefined,
+          sealer: undefined,
+          transactions: mode,
+        }
         await restoreOnce(options, { names, isRepeated: attempt > 1 })
       })
       if (attempt === 1 && isDisturbed) await this.#disturb(command)
@@ -68,13 +77,13 @@ export class RestoreTarget {
     }
   }
 
-  async check(point: BackupPoint, { logs }: SourceHistory): Promise<void> {
+  async check(point: RestoredPoint, { logs }: SourceHistory): Promise<void> {
     const world = this.#world
     const client = this.#cluster.client(world.simulation.host('restore-auditor').boot(), COMMAND_CLIENT_OPTIONS)
     await world.until(() => this.#cluster.isServing)
     for (const [where, partition] of point.partitions) {
       const [restored, source] = [await this.#read(client, partition), logs.get(where)!]
-      const text = findRestoreFault(restored, partition, { source, writtenBeforeMs: point.writtenBeforeMs })
+      const text = findRestoreFault(restored, partition, { ...point, source })
       if (text !== undefined) return world.report({ name: 'restore-differs', where, text })
       world.count('restored records compared', restored.uncommitted.records.length)
       world.count('committed records aborted by a restore', tornRecordsOf(partition, source).length)
@@ -90,6 +99,9 @@ export class RestoreTarget {
       if (found === wanted) continue
       world.report({ name: 'restore-differs', where: formatGroupOffset(stored), text: `${found} instead of ${wanted}` })
     }
+    if (!point.isWhole) return
+    await world.checkRecovery('the restored cluster', recoveryOfCluster(client))
+    world.count('restores with a cut')
   }
 
   /** Switches the cluster off, because even an idle one costs CPU time. */

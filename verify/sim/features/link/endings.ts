@@ -9,6 +9,7 @@ import { failover, promote } from '../../../../src/link/promotion.ts'
 import { commitGroupOffset, dumpLog } from '../../../../src/server/testing/linked.ts'
 import { checkFailedOver, checkProducerIdCollision, findDifference, isPrefix } from './checks.ts'
 import { formatTopicPartition } from '../../client/client.ts'
+import { recoveryOfCluster } from '../../world/recovery.ts'
 import { GROUP, type LinkPlan, PLAIN_PARTITION } from './plan.ts'
 import type { Workload } from './workload.ts'
 import { isOperationalError, type LinkedClusterPair } from './pair.ts'
@@ -46,13 +47,19 @@ export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> 
 
   failover(pair, workload) {
     const names = new Set<string>()
+    let isWhole = false
     return {
       async underLoad() {
         while (!(await describeLinks(pair.to)).some(({ name }) => name === PLAIN_PARTITION.topic))
           await pair.world.sleep(500)
-        const { promoted, alreadyPromoted, aborted } = await runUntilDone(pair, failover, 10)
+        const { promoted, alreadyPromoted, aborted, transactions } = await runUntilDone(pair, failover, 10)
         pair.world.count('transactions aborted by failover', aborted.length)
         for (const { name } of [...promoted, ...alreadyPromoted]) names.add(name)
+        pair.world.note(`failover: ${transactions?.cuts.length} cuts, without [${transactions?.leftOut.join(', ')}]`)
+        // The result says nothing about the topics that an interrupted run has promoted, or that the link has not reached.
+        const isPromoted = (topic: { readonly name: string }): boolean =>
+          promoted.some(({ name }) => name === topic.name)
+        isWhole = transactions?.isWhole === true && pair.world.topics.every(isPromoted)
       },
       async finish() {
         await pair.world.sleep(1_500)
@@ -61,6 +68,8 @@ export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> 
           if (!names.has(topic)) continue
           for (const state of partitions.values()) await checkFailedOver(pair, { topic, partition: state.index }, state)
         }
+        if (isWhole) await pair.world.checkRecovery('the destination of the failover', recoveryOfCluster(pair.to))
+        if (isWhole) pair.world.count('failovers with a cut')
         await checkProducerIdCollision(pair)
       },
     }

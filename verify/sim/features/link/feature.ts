@@ -41,6 +41,7 @@ export const link: Feature = {
     world.featureFaults += faults.length
     // These counters are reached only with a separate source cluster, which has a longer timeline and more endings.
     if (!world.hasCluster) for (const name of ['offsets missed', 'partitions stopped']) world.count(name, 0)
+    if (spec.needs.storesCuts) world.count('failovers with a cut', 0)
     return {
       setUp() {
         world.note(JSON.stringify({ ...plan, faults: faults.length }))

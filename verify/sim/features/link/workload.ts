@@ -38,6 +38,8 @@ export class Workload {
 
   start(): void {
     const { from, chance } = this.#pair
+    // The trims and the new partitions below would void most cuts.
+    if (this.#pair.world.spec.needs.storesCuts) return this.#repeat(1_000, () => this.write(PLAIN_PARTITION))
     this.#repeat(250, () => this.write(chance.pick(this.#places)))
     this.#repeat(700, async () => {
       const place = chance.pick(this.#places)
