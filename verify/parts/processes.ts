@@ -157,6 +157,20 @@ function chaosPart(seed: number): Part {
   }
 }
 
+function recoveryPart(seed: number): Part {
+  const modes = (moments: number): Command[] =>
+    ['restore', 'failover'].map((mode) =>
+      node(`verify/recovery/streams.ts --mode ${mode} --moments ${moments} --seed ${seed}`),
+    )
+  return {
+    name: 'recovery',
+    what: 'an exactly-once Kafka Streams application loses its cluster, and resumes after a restore or a failover',
+    gate: [slot(60, ...modes(1))],
+    soak: modes(10),
+    sample: [],
+  }
+}
+
 const TIMING = node('--test --test-concurrency=1 test/timing/*.test.ts')
 
 export const processParts = (seed: number): Part[] => [
@@ -176,6 +190,7 @@ export const processParts = (seed: number): Part[] => [
     ...whole(145, node('--test verify/slow-network/processes.ts')),
     sample: [],
   },
+  recoveryPart(seed),
   CLIENTS,
   icebergPart(seed),
   failuresPart(seed),
