@@ -5,7 +5,7 @@ import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { type SecretSealer, WrongKey } from '../security/sealed.ts'
 import type { IndexedChunk } from './chain.ts'
-import type { ChunkRecordRange } from './chunk-index.ts'
+import type { ChunkByteRange, ChunkRecordRange } from './chunk-index.ts'
 import { isDamagedBackupError } from './object-footer.ts'
 import { type PointInTimeBackupView, readRange } from './open-backup.ts'
 import { OpenTransactions } from './open-transactions.ts'
@@ -80,8 +80,13 @@ class ChunkCheck {
   }
 
   /** `content` is undefined if the chunk could not be read. */
-  add({ object, index }: NamedChunk, content: Uint8Array | undefined): void {
+  add({ word, object, index }: NamedChunk, content: Uint8Array | undefined): void {
     this.chunks += 1
+    const isDamaged = (part: ChunkByteRange | null | undefined): boolean =>
+      content !== undefined &&
+      part?.chunk === word &&
+      crc32c(content.subarray(part.at, part.at + part.bytes)) !== part.crc
+    if ([index.cut?.body, index.cutOffsets].some(isDamaged)) this.#problems.push(`${object}: its cut is damaged`)
     for (const { topicId, pieces } of index.topics) {
       for (const piece of pieces) {
         const { partition, from, missed, logStart, at, bytes, crc } = piece

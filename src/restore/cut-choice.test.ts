@@ -3,9 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
+import { verifyBackup } from '../backup/verify.ts'
 import { CutBackup } from '../backup/testing/cut-backup.ts'
+import { MemoryStore } from '../backup/testing/memory-store.ts'
 import { markerBatch, rangeOfBatches, recordBatch } from '../backup/testing/transactions.ts'
-import { testRecordRange, TOPIC_ID } from '../backup/testing/written-backup.ts'
+import { collectAsync, testRecordRange, TOPIC_ID } from '../backup/testing/written-backup.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import { chooseCut, type CutRequest } from './cut-choice.ts'
 
@@ -54,6 +56,7 @@ test('an old cut needs a choice if transactions followed it', async () => {
   const refused = await choose(view)
   assert.equal(refused.outcome, 'refused')
   assert.match(refused.text, /cut is 62 s older .*\nchoose: --transactions cut .* --transactions latest/)
+  assert.equal((await choose(view, { topicIds: new Set(['a plain topic']) })).outcome, 'no cut')
   const chosen = await choose(view, { mode: 'cut' })
   assert.deepEqual([chosen.outcome, chosen.text], [1, 'the last consistent cut is 62 s older than the last records'])
 })
@@ -94,4 +97,34 @@ test('a topic whose last commits came from elsewhere is named as not covered', a
   backup.take(rangeOfBatches(2, [markerBatch(RESTORED_PRODUCER_ID_MIN + 1, 0)]))
   const { outcome, text } = await choose(await backup.write())
   assert.deepEqual([outcome, /a link or a restore was writing to orders/.test(text)], [1, true])
+})
+
+test('the backed-up cluster gets every commit back if the rest of a transaction stays in it', async () => {
+  const backup = await withCut()
+  backup.take(transaction(2))
+  assert.equal((await choose(await backup.write(), { isSameCluster: true })).outcome, 1)
+  backup.cut(3, { inputs: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAw', partition: 0 }] })
+  backup.take(transaction(4))
+  const view = await backup.write()
+  const { outcome, text } = await choose(view, { isSameCluster: true })
+  assert.deepEqual([outcome, /the cut is not used/.test(text)], ['may tear', true])
+  assert.equal((await choose(view, { isSameCluster: true, mode: 'cut' })).outcome, 3)
+  assert.equal((await choose(view)).outcome, 3)
+})
+
+test('a damaged cut stops only a restore that needs it, and a verification finds it', async () => {
+  for (const part of ['body', 'offsets'] as const) {
+    const store = new MemoryStore()
+    const backup = new CutBackup(store)
+    backup.take(transaction(0))
+    backup.cut(1)
+    const view = await backup.write()
+    const [chunk] = await collectAsync(view.chunks())
+    const { at } = part === 'body' ? chunk!.index.cut!.body : chunk!.index.cutOffsets!
+    store.objects.get(chunk!.object)![at]! ^= 1
+    assert.match((await choose(view)).text, /is corrupt.*an earlier --at/)
+    assert.equal((await choose(view, { mode: 'latest' })).outcome, 'may tear')
+    assert.equal((await choose(view, { topicIds: new Set(['a plain topic']) })).outcome, 'no cut')
+    assert.match((await verifyBackup(store, view, {})).problems.join(), /its cut is damaged/)
+  }
 })

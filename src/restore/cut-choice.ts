@@ -25,6 +25,8 @@ export interface CutRequest {
   readonly topicIds: ReadonlySet<string>
   /** The id of the cut with which an earlier run created each topic, or '' for none. */
   readonly earlierCuts: readonly string[]
+  /** True if the target is the cluster that was backed up. */
+  readonly isSameCluster?: boolean
 }
 
 export interface CutChoice {
@@ -40,6 +42,10 @@ type Metadata = Pick<MetadataState, 'topicsById'>
 
 const LATEST = '--transactions latest keeps every commit marker in the backup, so the last transactions may be torn'
 const CHOICE = `choose: --transactions cut aborts every transaction after the cut; ${LATEST}`
+const PARTIAL = 'the cut leaves out stale partitions, so a transaction that wrote to one may be torn'
+const SAME_CLUSTER =
+  'the cut is not used, because its aborted transactions would stay committed in the other topics and the offsets of this cluster ' +
+  '(--transactions cut uses it)'
 const MIXED =
   'an earlier run restored topics at another cut, so transactions may be torn: to avoid that, delete them first'
 
@@ -47,9 +53,9 @@ const MIXED =
 export async function chooseCut(
   backup: PointInTimeBackupView,
   metadata: Metadata,
-  { mode, topicIds, earlierCuts }: CutRequest,
+  { mode, topicIds, earlierCuts, isSameCluster = false }: CutRequest,
 ): Promise<CutChoice> {
-  const { cut, transactionalTopics, expectsCuts } = await findCut(
+  const { cut, transactionalTopics, expectsCuts, damage } = await findCut(
     backup,
     earlierCuts.find((id) => id !== ''),
   )
@@ -58,23 +64,34 @@ export async function chooseCut(
   const uncut = { cut: undefined, mayTear: hasTransactions, warnings: mixed(''), refusals: [] }
   const resumesUncut = mode === undefined && earlierCuts.length > 0 && earlierCuts.every((id) => id === '')
   if (mode === 'latest') return uncut
-  if (cut !== undefined && isSuperseded(cut, backup)) return { ...uncut, mayTear: false, warnings: [] }
+  const partial = cut?.isPartial === true ? [PARTIAL] : []
+  if (cut !== undefined && isSuperseded(cut, backup)) return { ...uncut, mayTear: false, warnings: partial }
   if (resumesUncut) return uncut
   if (cut === undefined) {
     if (!hasTransactions || (!expectsCuts && mode === undefined)) return uncut
+    if (damage !== undefined) {
+      return { ...uncut, refusals: [`${damage}: it holds the cut, which an earlier --at may avoid`, LATEST] }
+    }
     const why = expectsCuts
       ? 'at this time'
       : `because the cluster or the backup predates feature level ${FeatureLevel.CUTS}`
     return { ...uncut, refusals: [`this copy has no consistent cut of its transactions ${why}`, LATEST] }
   }
+  const isInvolved = hasTransactions || [...topicIds].some((id) => cut.inputTopics.has(id))
+  // An old cut would only set back these topics' group offsets and log start offsets.
+  if (!isInvolved && cut.ageMs > CUT_AGE_MS_MAX) return uncut
+  const active = new Set([...cut.since.values()].filter((one) => one.hasTransactions).map((one) => one.topicId))
+  const staysInPart = isSameCluster && [...active, ...cut.inputTopics].some((id) => !topicIds.has(id))
+  if (staysInPart && mode === undefined && earlierCuts.length === 0 && active.size > 0) {
+    return { ...uncut, warnings: hasTransactions ? [SAME_CLUSTER] : [] }
+  }
   const objections = [...mixed(cut.id), ...objectionsTo(cut, backup, metadata, topicIds)]
   const refusals = mode === undefined && objections.length > 0 ? [...objections, CHOICE] : []
-  const active = new Set([...cut.since.values()].filter((one) => one.hasTransactions).map((one) => one.topicId))
   const lastPieces = [...transactionalTopics].filter(([id]) => active.has(id) && topicIds.has(id))
   const copied = (await findCopiedTopics(backup, lastPieces)).map((id) => metadata.topicsById.get(id)!.name).sort()
   // The cut does not cover these, but no other choice does better.
   const limits = [
-    ...(cut.isPartial ? ['the cut leaves out stale partitions, so a transaction that wrote to one may be torn'] : []),
+    ...partial,
     ...(copied.length === 0
       ? []
       : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
@@ -94,8 +111,7 @@ function objectionsTo(
   topicIds: ReadonlySet<string>,
 ): string[] {
   const objections: string[] = []
-  const abortsCommits = [...cut.since.values()].some((one) => one.hasTransactions && topicIds.has(one.topicId))
-  if (abortsCommits && cut.ageMs > CUT_AGE_MS_MAX) {
+  if (cut.hasLaterTransactions && cut.ageMs > CUT_AGE_MS_MAX) {
     const isHeldBack = backup.staleness.partitions.length > 0 && !backup.usesLatestOffsets
     const hint = isHeldBack
       ? '; if no application writes to the stale partitions, --latest-offsets may find a newer one'

@@ -189,7 +189,8 @@ async function planTopics(options: RestorePlanOptions, metadata: MetadataState, 
   // A run that restores no records needs no decision.
   const concerned = absent.length + found.begun.length === 0 ? [] : [...absent, ...found.begun, ...found.complete]
   const topicIds = new Set(concerned.map(({ formerId }) => formerId))
-  const transactions = await chooseCut(backup, metadata, { mode, topicIds, earlierCuts })
+  const isSameCluster = there.clusterId === backup.clusterId
+  const transactions = await chooseCut(backup, metadata, { mode, topicIds, earlierCuts, isSameCluster })
   const { cut } = transactions
   return {
     nodes,

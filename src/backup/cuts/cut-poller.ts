@@ -50,6 +50,8 @@ export class CutPoller {
   #isSupported: boolean | undefined
   #hasStateTopic = false
   #hasCaughtUp = false
+  /** When the last reading of all groups' offsets began. */
+  #completeReadingMs = -Infinity
   /** Set while every attempt fails. `sinceMs` is monotonic. */
   #failure: (CutFailure & { readonly sinceMs: number }) | undefined
   #isClosed = false
@@ -144,7 +146,9 @@ export class CutPoller {
     if (!this.#hasCaughtUp || this.#isClosed) return WAIT_MS
     const [atMs, askedMs] = [clock.nowMs(), clock.monotonicMs()]
     gate.request()
-    const outcome = await this.#taker.take(reading.beganMs)
+    // A reading with stale groups lacks their commits, so the taker must not forget those.
+    if (reading.age.staleGroups.length === 0) this.#completeReadingMs = reading.beganMs
+    const outcome = await this.#taker.take(this.#completeReadingMs)
     if (outcome.kind !== 'closed') return this.#failed(outcome)
     const times = { atMs, closedAtMs: clock.nowMs(), closedMs: clock.monotonicMs() }
     gate.hold({ ...outcome, ...times, offsets: reading.bytes, ends: await this.#endsOfTrimmed() })

@@ -81,7 +81,7 @@ export class CutTaker {
       const { cut } = outcome
       // Without the state topic there has been no transaction, so there is nothing to replay.
       if (cut.stateTopicId === null) this.#logs = endsBeforeHold.map((next) => this.#newLog(next))
-      else await this.#replayToEnds()
+      else await this.#replayToEnds(endsBeforeHold)
       const nowMs = this.#cluster.env.clock.monotonicMs()
       const changes = this.#logs.map(({ replay }, partition) =>
         replay.changesAt({ cut, endBeforeHold: endsBeforeHold[partition] ?? 0, readingBeganMs, nowMs }),
@@ -120,15 +120,17 @@ export class CutTaker {
     return (await findOffsets(this.#cluster, wanted, LIST_TIMEOUT_MS, isolation)).map(({ offset }) => offset)
   }
 
-  async #replayToEnds(): Promise<void> {
+  async #replayToEnds(endsBeforeHold: readonly number[]): Promise<void> {
     const ends = await this.#ends('read_uncommitted')
     while (this.#logs.length < ends.length) this.#logs.push(this.#newLog(0))
     // Wait for all, so that no fetch of a failed attempt overlaps the next attempt.
-    const results = await Promise.allSettled(ends.map((end, partition) => this.#replay(partition, end)))
+    const results = await Promise.allSettled(
+      ends.map((end, partition) => this.#replay(partition, end, endsBeforeHold[partition] ?? 0)),
+    )
     for (const result of results) if (result.status === 'rejected') throw result.reason
   }
 
-  async #replay(partition: number, end: number): Promise<void> {
+  async #replay(partition: number, end: number, endBeforeHold: number): Promise<void> {
     const log = this.#logs[partition]!
     const name = `${OFFSETS_TOPIC}-${partition}`
     if (end < log.next) throw new ReplayInterrupted(`${name} lost records`)
@@ -145,6 +147,7 @@ export class CutTaker {
         log.replay.add(bytes, at)
         log.next = header.nextOffsetAt(bytes, at)
       }
+      log.replay.prune({ endBeforeHold, nowMs: this.#cluster.env.clock.monotonicMs() })
       if (log.next === wanted.offset) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `fetch of ${name}`)
     }
   }

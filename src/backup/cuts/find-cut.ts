@@ -3,7 +3,7 @@
 import { fetchPositionKey } from '../../client/consumer/fetch-session.ts'
 import { type Cut, cutFromWire } from '../../records/cut.ts'
 import type { ChunkByteRange, ChunkIndex } from '../chunk-index.ts'
-import { decodeBackupPart } from '../object-footer.ts'
+import { decodeBackupPart, isDamagedBackupError } from '../object-footer.ts'
 import type { PointInTimeBackupView } from '../open-backup.ts'
 import { BackupPositions } from '../positions.ts'
 import type { OffsetChange } from './offsets-replay.ts'
@@ -27,6 +27,8 @@ export interface BackupCut {
   readonly since: ReadonlyMap<string, PartitionSinceCut>
   /** False if the view has no transactional batch that was read after the cut was taken. The cut then aborts no commit. */
   readonly hasLaterTransactions: boolean
+  /** The ids of the topics that transactions have consumed. */
+  readonly inputTopics: ReadonlySet<string>
   /** The partitions that may lack records which a restore at this cut needs. */
   readonly gaps: readonly PartitionSinceCut[]
 }
@@ -37,6 +39,8 @@ export interface FoundCut {
   /** False if the cluster or the backup process was too old to take cuts. */
   readonly expectsCuts: boolean
   readonly cut: BackupCut | undefined
+  /** Set if `cut` is undefined because its bytes are missing or corrupt. */
+  readonly damage?: string
 }
 
 interface Candidate {
@@ -77,8 +81,15 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
     const isUsable = !stored.isPartial || backup.usesLatestOffsets || (chosen?.stored.isPartial ?? true)
     if (isUsable || id === wantedId) chosen = { id, stored, offsets, since: new SinceCut() }
   }
-  const cut = chosen === undefined || transactionalTopics.size === 0 ? undefined : await readCut(backup, chosen, kinds)
-  return { transactionalTopics, expectsCuts, cut }
+  const found = { transactionalTopics, expectsCuts, cut: undefined }
+  if (chosen === undefined || transactionalTopics.size === 0) return found
+  try {
+    await backup.readPart(chosen.offsets)
+    return { ...found, cut: await readCut(backup, chosen, kinds) }
+  } catch (error) {
+    if (!isDamagedBackupError(error)) throw error
+    return { ...found, damage: error.message }
+  }
 }
 
 async function readCut(
@@ -110,6 +121,7 @@ async function readCut(
     changes: stored.changes,
     since: since.partitions,
     hasLaterTransactions: all.some(({ hasTransactions }) => hasTransactions),
+    inputTopics: new Set(stored.inputs.map(({ topicId }) => topicId)),
     gaps: all.filter(isGap),
   }
 }

@@ -46,7 +46,9 @@ const CASES: Record<string, readonly [readonly Uint8Array[], readonly Uint8Array
 
 test('each key gets its last commit that the cut holds', () => {
   for (const [name, [before, after, expected]] of Object.entries(CASES)) {
-    assert.deepEqual(offsetsAt(replayOf([...before, ...after]), 5, before.length), expected, name)
+    const [replay, pruned] = [replayOf([...before, ...after]), replayOf([...before, ...after])]
+    pruned.prune({ endBeforeHold: before.length, nowMs: 1 })
+    for (const one of [replay, pruned]) assert.deepEqual(offsetsAt(one, 5, before.length), expected, name)
   }
 })
 

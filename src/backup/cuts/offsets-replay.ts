@@ -92,6 +92,11 @@ export class OffsetsReplay {
     }
   }
 
+  /** Drops the commits that no cut can need, which bounds the memory while a backlog is added. */
+  prune(query: Pick<ReplayQuery, 'endBeforeHold' | 'nowMs'>): void {
+    for (const commits of this.#keys.values()) settle(commits, { ...query, readingBeganMs: -Infinity })
+  }
+
   /**
    * The log must have been added up to its end after the cut closed. Returns undefined if an offset depends on the outcome of a
    * transaction that is still open. A later cut is then not affected.
@@ -112,7 +117,7 @@ export class OffsetsReplay {
 }
 
 /** The later record wins, as in the coordinator, so a commit that took effect before the hold makes all before it irrelevant. */
-function settle(commits: CommitsOfKey, { endBeforeHold, readingBeganMs, nowMs }: ReplayQuery): void {
+function settle(commits: CommitsOfKey, { endBeforeHold, readingBeganMs, nowMs }: Omit<ReplayQuery, 'cut'>): void {
   const later = commits.later.filter(({ outcome }) => outcome.state !== 'aborted')
   const last = later.findLastIndex(({ outcome }) => outcome.endOffset < endBeforeHold)
   commits.later = later.slice(last + 1)
