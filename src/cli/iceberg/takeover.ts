@@ -91,7 +91,10 @@ async function waitingTopicsOf({ cluster }: TableAccess): Promise<string[]> {
   const ids = new Set(waiting.map(({ topicId }) => topicId))
   const names = topics.filter(({ topicId }) => ids.has(topicId)).map(({ name }) => name)
   if (names.length > 0) return names
-  throw new Failure('no table is waiting for a takeover; after a promotion, name the topics')
+  throw new Failure(
+    'no table is waiting for a takeover: all are taken over already, or the restore has not finished in this cluster. ' +
+      'After a promotion or failover, name the topics',
+  )
 }
 
 function planText(takeover: TableTakeover, plan: TakeoverPlan | undefined, given: IcebergTakeoverOptions): string {
@@ -105,7 +108,7 @@ function planText(takeover: TableTakeover, plan: TakeoverPlan | undefined, given
     ...rowLines(plan, given),
     ...(isReplacing ? [`it replaces this cluster's table, whose files stay in ${icebergLocationOf(record)}`] : []),
     ...(takeover.fencesWholeCluster(table)
-      ? ['warning: its writer is of an earlier version, so all tables of that cluster are fenced']
+      ? ['warning: its writer is of an earlier version, so all tables of that cluster are fenced, within minutes']
       : []),
   ])
 }
@@ -122,11 +125,15 @@ function rowLines(plan: TakeoverPlan, { lostRows = 'keep' }: IcebergTakeoverOpti
     ...line(plan.rowsOf('lost'), `the topic has lost their records; ${lostRows === 'keep' ? kept : 'removed'}`),
     ...warning(
       plan.partitionsWith('isUnproven', 'endsWithErasedRows'),
-      'the logs may differ at deleted or erased offsets, whose new records get no rows',
+      'the logs may differ at deleted, compacted or erased offsets: new records there get no rows, and lost or aborted rows stay',
     ),
     ...warning(
       plan.partitionsWith('mayReviveErasedRows'),
       'erased records are read again; repeat the erasure afterwards',
+    ),
+    ...warning(
+      plan.partitionsWith('mayReviveDeletedRows'),
+      'the last records have no rows, and are read again; if another engine has deleted them, repeat that afterwards',
     ),
   ]
 }

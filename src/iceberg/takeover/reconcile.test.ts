@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RowDigest } from '../convert/converter.ts'
-import type { LogChunk } from '../verify/compare-partition.ts'
 import { Findings } from '../verify/findings.ts'
 import { RowCursor } from '../verify/row-cursor.ts'
-import { PartitionReconciliation } from './reconcile.ts'
+import { type ComparedChunk, PartitionReconciliation } from './reconcile.ts'
 
 const UNUSED = {
   partition: 0,
@@ -26,26 +25,46 @@ async function* once<T>(...items: T[]): AsyncGenerator<T> {
 }
 
 /**
- * Each character is an offset. In the log, a capital is aborted, `|` a marker, `.` compacted and `~` expired. In the table, `.` has no
- * row, `?` is a gap and `!` is erased. Returns where the writer continues, the rows' fates, and the flags.
+ * Each character is an offset. In the log, a capital is aborted, `|` a marker, `#` one that aborts everything since the
+ * previous marker, `^` an emptied aborted batch, `.` compacted and `~` expired. In the table, `.` has no row, `?` is a gap, `!` is
+ * erased and `-` deleted by another engine. Returns where the writer continues, the rows' fates, and the flags.
  */
 async function reconcile(table: string, log: string): Promise<string> {
-  const excluded = log.split('').flatMap((one, from) => (/[A-Z|]/.test(one) ? { from, to: from + 1 } : []))
-  const expired = { to: log.lastIndexOf('~') + 1, isExpired: true, expected: [], excluded: [] }
+  const excluded = log
+    .split('')
+    .flatMap((one, from) => (/[A-Z|#^]/.test(one) ? { from, to: from + 1, isMarker: /[|#]/.test(one) } : []))
+  const abortedSpans = Array.from(log.matchAll(/[^|#]*#/g), ({ index, 0: { length } }) => ({
+    from: index,
+    to: index + length - 1,
+  }))
+  const logEnd = log.length
+  const expired = {
+    to: Math.min(log.lastIndexOf('~') + 1, table.length),
+    isExpired: true,
+    expected: [],
+    excluded: [],
+    logEnd,
+  }
   const done = await new PartitionReconciliation({
     partition: 0,
-    log: once<LogChunk>(expired, {
+    tableEnd: table.length,
+    isChangedByOthers: table.includes('-'),
+    log: once<ComparedChunk>(expired, {
       to: Math.min(log.length, table.length),
       isExpired: false,
       expected: [digestsOf(log)],
       excluded,
+      abortedSpans,
+      logEnd,
     }),
     rows: new RowCursor(once(digestsOf(table)), new Findings()),
-    mayBeSkipped: ({ offset }) => table[offset] === '?',
+    mayBeSkipped: ({ offset }) => table[offset] === '?' || table.includes('-'),
     isErased: ({ offset }) => table[offset] === '!',
     isDropped: () => false,
   }).run()
-  const flags = (['isUnproven', 'endsWithErasedRows', 'mayReviveErasedRows'] as const).filter((flag) => done[flag])
+  const flags = (['isUnproven', 'endsWithErasedRows', 'mayReviveErasedRows', 'mayReviveDeletedRows'] as const).filter(
+    (flag) => done[flag],
+  )
   return [done.nextOffset, ...done.fates.ranges.map(({ fate, from, to }) => `${fate} ${from}-${to}`), ...flags].join(
     ', ',
   )
@@ -69,6 +88,17 @@ for (const [what, table, log, expected] of [
   ['with erased rows after a missing one', 'a.!d', 'abcd', '1, repeated 3-4, mayReviveErasedRows'],
   ['that parts from the log at erased offsets', 'a!c', 'axy', '2, lost 2-3, isUnproven'],
   ['that parts from the log at expired offsets', 'abc', '~~x', '2, lost 2-3, isUnproven'],
+  ['that parts from the log at compacted offsets', 'abc', 'a.x', '2, lost 2-3, isUnproven'],
+  ['that lacks the first record after expired offsets', 'ab.d', '~~xy', '2, lost 3-4, isUnproven'],
+  ['whose end has expired in a longer log', 'abc', '~~~~x', '3, isUnproven'],
+  ['ahead of a log that has expired', 'abc', '~~', '2, lost 2-3, isUnproven'],
+  ['whose end is compacted in a longer log', 'abc', 'a..x', '3, isUnproven'],
+  ['of an idle topic that has expired', 'abc', '~~~', '3'],
+  ['with a compacted row in an aborted transaction', 'abc.', 'a.c#', '4, isUnproven'],
+  ['with compacted rows before and after an aborted transaction', 'a...ef', '.|.#.f', '6'],
+  ['with a row in an emptied aborted batch, and a compacted one after it', 'ab.de', 'a^#.e', '5, lost 1-2'],
+  ['with a row that another engine has deleted', 'a-c', 'abc', '3'],
+  ['whose last rows another engine has deleted', 'a--', 'abc', '1, mayReviveDeletedRows'],
 ] as const) {
   test(`reconciles a table ${what}`, async () => assert.equal(await reconcile(table, log), expected))
 }

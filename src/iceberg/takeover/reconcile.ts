@@ -10,7 +10,7 @@ import type { RowCursor } from '../verify/row-cursor.ts'
 
 /**
  * `aborted`: the log has the row's record in an aborted transaction.
- * `lost`: the log ends before the row's offset, or has something else there.
+ * `lost`: the log ends before the row's offset, or has something else there, which may be an emptied aborted batch.
  * `repeated`: the log has the row's record, but the writer will read it again.
  */
 export type RowFate = 'aborted' | 'lost' | 'repeated'
@@ -20,11 +20,20 @@ export interface FatedRows extends RowRange {
   readonly rows: number
 }
 
+export interface ComparedChunk extends LogChunk {
+  /** Where the whole log ends. */
+  readonly logEnd: number
+}
+
 export interface ReconcileOptions {
   readonly partition: number
+  /** The table's next offset. */
+  readonly tableEnd: number
   /** Up to the table's offset or the end of the log, whichever is lower. `expected` includes the aborted records. */
-  readonly log: AsyncIterable<LogChunk>
+  readonly log: AsyncIterable<ComparedChunk>
   readonly rows: RowCursor
+  /** Whether another engine may have deleted any row. */
+  readonly isChangedByOthers: boolean
   /** Whether the record may lack a row for a reason that does not apply to a new record at its offset, such as a gap. */
   mayBeSkipped(record: RowDigest): boolean
   /** Whether the table's own retention drops the record's row. */
@@ -47,8 +56,13 @@ export class RowFates {
   }
 }
 
-const isExcluded = ({ excluded }: LogChunk, offset: number): boolean =>
-  offset >= (excluded[binarySearchBoundary(excluded.length, (i) => excluded[i]!.to <= offset)]?.from ?? Infinity)
+function exclusionAt({ excluded }: LogChunk, offset: number): 'marker' | 'aborted' | undefined {
+  const found = excluded[binarySearchBoundary(excluded.length, (i) => excluded[i]!.to <= offset)]
+  if (found === undefined || offset < found.from) return undefined
+  return found.isMarker === true ? 'marker' : 'aborted'
+}
+
+const isExcluded = (chunk: LogChunk, offset: number): boolean => exclusionAt(chunk, offset) !== undefined
 
 /**
  * Consumes the rows of one lost partition, which an earlier takeover has kept. Finds those whose records this log has after all, as
@@ -87,8 +101,9 @@ export class PartitionReconciliation {
   keptRows = 0
   /** The rows at whose offset the log has another record. */
   differentRows = 0
-  hasTransactions = false
-  /** True if the logs may part at offsets that can't be compared, so that records of the new one may be skipped there. */
+  /** True if the log has markers, or the table has offsets without rows beyond the log's end, as markers leave them. */
+  mayHaveTransactions = false
+  /** True if the logs may differ at offsets that can't be compared: new records may be skipped there, and aborted rows may stay. */
   isUnproven = false
   readonly #options: ReconcileOptions
   #end = 0
@@ -97,8 +112,11 @@ export class PartitionReconciliation {
   /** The first of the records since the latest matching row that may be skipped. Only a later match shows that they are old ones. */
   #skipped: number | undefined
   #hasDiverged = false
-  /** Whether offsets since the latest matching row could not be compared. */
+  /** Whether offsets since the latest matching row could not be compared, and the writer will not read them. */
   #isBlind = false
+  /** The latest offset that may have a row, and whose record retention or compaction has removed. */
+  #lastRemoved = -1
+  #lastSkipped = -1
   #lastErased = -1
   #lastMatched = -1
 
@@ -117,6 +135,11 @@ export class PartitionReconciliation {
     return this.#lastErased >= this.nextOffset
   }
 
+  /** Whether the writer will read offsets again whose rows another engine may have deleted. */
+  get mayReviveDeletedRows(): boolean {
+    return this.#options.isChangedByOthers && this.#lastSkipped >= this.nextOffset
+  }
+
   /** Whether the last compared records have no rows because of an erasure, so that they can't be told from new ones. */
   get endsWithErasedRows(): boolean {
     return this.#lastErased > this.#lastMatched && !this.#hasDiverged
@@ -124,22 +147,42 @@ export class PartitionReconciliation {
 
   /** Consumes all rows of the partition. */
   async run(): Promise<this> {
-    const { partition, log, rows } = this.#options
-    for await (const chunk of log) await this.#compareChunk(chunk)
-    for (let row; (row = await rows.takeBefore(partition, Infinity)) !== undefined;) this.fates.add(row, 'lost')
+    const { partition, log, rows, tableEnd } = this.#options
+    let logEnd = 0
+    for await (const chunk of log) {
+      await this.#compareChunk(chunk)
+      logEnd = chunk.logEnd
+    }
+    // No later row shows that the removed records were the old ones. Equal ends do, as for an idle topic whose records have expired.
+    if (!this.#hasDiverged && this.#isBlind && this.#lastRemoved > this.#lastMatched && logEnd !== tableEnd)
+      this.isUnproven = true
+    let beyond = 0
+    for (let row; (row = await rows.takeBefore(partition, Infinity)) !== undefined; beyond++)
+      this.fates.add(row, 'lost')
+    this.mayHaveTransactions ||= beyond > 0 && beyond < tableEnd - this.#end
     return this
   }
 
   async #compareChunk(chunk: LogChunk): Promise<void> {
-    const { to, isExpired, expected, excluded } = chunk
+    const { to, isExpired, expected, excluded, abortedSpans = [] } = chunk
     const { partition, rows } = this.#options
-    this.#isBlind ||= isExpired && to > this.#end
-    this.hasTransactions ||= excluded.length > 0
+    if (isExpired && to > this.#end) this.#passRemoved(to - 1)
+    this.mayHaveTransactions ||= excluded.length > 0
+    let passedSpans = 0
+    // A row whose record is gone may belong to a transaction that only this log has aborted.
+    const passAbortMarkers = (before: number): void => {
+      for (let span; (span = abortedSpans[passedSpans]) !== undefined && span.to < before; passedSpans++)
+        this.isUnproven ||= span.from <= this.#lastRemoved
+    }
     const passRowsWithoutRecord = async (before: number): Promise<void> => {
       for (let row; (row = await rows.takeBefore(partition, before)) !== undefined;) {
-        // Compaction removes aborted batches whole, so only a marker can be here.
-        if (isExcluded(chunk, row.offset)) this.#diverge()
-        this.fates.add(row, this.#hasDiverged ? 'lost' : undefined)
+        const exclusion = exclusionAt(chunk, row.offset)
+        if (exclusion === 'marker') this.#diverge()
+        passAbortMarkers(row.offset)
+        // Compaction may keep an aborted batch without its records. They may have been the rows', so the logs need not differ.
+        const isLost = this.#hasDiverged || exclusion === 'aborted'
+        if (!isLost) this.#passRemoved(row.offset)
+        this.fates.add(row, isLost ? 'lost' : undefined)
       }
     }
     for await (const some of expected) {
@@ -149,7 +192,13 @@ export class PartitionReconciliation {
       }
     }
     await passRowsWithoutRecord(to)
+    passAbortMarkers(Infinity)
     this.#end = to
+  }
+
+  #passRemoved(offset: number): void {
+    this.#lastRemoved = Math.max(this.#lastRemoved, offset)
+    this.#isBlind ||= this.#missing === undefined
   }
 
   #compare(record: RowDigest, row: RowDigest | undefined, isAborted: boolean): void {
@@ -168,13 +217,14 @@ export class PartitionReconciliation {
     }
     if (isAborted || isDropped(record)) return
     if (this.#hasDiverged) this.#missing ??= record.offset
-    else if (isErased(record)) [this.#lastErased, this.#isBlind] = [record.offset, true]
-    else if (mayBeSkipped(record)) this.#skipped ??= record.offset
+    else if (isErased(record))
+      [this.#lastErased, this.#isBlind] = [record.offset, this.#isBlind || this.#missing === undefined]
+    else if (mayBeSkipped(record)) [this.#skipped, this.#lastSkipped] = [this.#skipped ?? record.offset, record.offset]
     else this.#missing ??= this.#skipped ?? record.offset
   }
 
   #diverge(): void {
-    this.isUnproven ||= !this.#hasDiverged && this.#isBlind && this.#missing === undefined
+    this.isUnproven ||= !this.#hasDiverged && this.#isBlind
     this.#missing ??= this.#skipped
     this.#hasDiverged = true
   }

@@ -30,7 +30,7 @@ import { chooseFolder, describeTarget, isRelated, type TakeoverTarget } from './
 export interface TakeoverOptions extends VerifyOptions {
   /** The table's location, or the id of the cluster that created it. */
   readonly from?: string | undefined
-  /** Default: `keep`, unless a partition with transactions has lost rows. */
+  /** Default: `keep`, unless there are lost rows and the topic may have transactions. */
   readonly lostRows?: LostRowsChoice | undefined
 }
 
@@ -174,13 +174,10 @@ export class TableTakeover {
     if (unsupported.length > 0)
       throw new Failure(`${unsupportedSettingsText(unsupported)}. ${UNSUPPORTED_SETTINGS_REMEDY}`)
     const plan = await TakeoverPlan.of(table, this.target, this.#options)
-    const hasLostRows = new Set(plan.rangesOf('lost').map(({ partition }) => partition))
-    if (
-      this.#options.lostRows === undefined &&
-      plan.partitionsWith('hasTransactions').some((one) => hasLostRows.has(one))
-    ) {
+    const needsChoice = plan.rowsOf('lost') > 0 && plan.partitionsWith('mayHaveTransactions').length > 0
+    if (needsChoice && this.#options.lostRows === undefined) {
       throw new Failure(
-        `the table has ${plan.rowsOf('lost')} rows whose records the topic has lost, and the topic has transactions. An ` +
+        `the table has ${plan.rowsOf('lost')} rows whose records the topic has lost, and they may come from transactions. An ` +
           'exactly-once pipeline writes such records again, but a row does not tell who wrote it. Add --lost-rows remove if a ' +
           'pipeline writes the topic, or --lost-rows keep if the rows are the only copy',
       )

@@ -11,14 +11,19 @@ import { loadErasedOffsets } from '../rewrite/erased-offsets.ts'
 import { isLostPartition, LOST_PARTITION_STEP } from '../table/lineage.ts'
 import type { IcebergSchema } from '../table/schema.ts'
 import type { IcebergTable } from '../table/table.ts'
-import type { LogChunk } from '../verify/compare-partition.ts'
 import { Findings } from '../verify/findings.ts'
 import { readLogChunks } from '../verify/log-chunks.ts'
 import { RowCursor } from '../verify/row-cursor.ts'
 import { readStoredRows, type VerifyOptions } from '../verify/verify-table.ts'
 import { reportedLedgerOf } from '../writer/table-ledger.ts'
 import { type BoundedFile, boundedFilesOf } from './bounded-files.ts'
-import { type FatedRows, findRecoveredRows, PartitionReconciliation, type RowFate } from './reconcile.ts'
+import {
+  type ComparedChunk,
+  type FatedRows,
+  findRecoveredRows,
+  PartitionReconciliation,
+  type RowFate,
+} from './reconcile.ts'
 
 export interface TakeoverTopic {
   readonly topicId: string
@@ -35,7 +40,12 @@ interface Comparison {
   readonly movedBy: number
 }
 
-type PartitionFlag = 'hasTransactions' | 'isUnproven' | 'endsWithErasedRows' | 'mayReviveErasedRows'
+type PartitionFlag =
+  | 'mayHaveTransactions'
+  | 'isUnproven'
+  | 'endsWithErasedRows'
+  | 'mayReviveErasedRows'
+  | 'mayReviveDeletedRows'
 
 const POLL_MS = 500
 
@@ -76,8 +86,9 @@ export class TakeoverPlan {
         await rows.takeBefore(row.partition, Infinity)
       for (let partition = 0; partition < topic.partitionCount || (await rows.peek()) !== undefined; partition++) {
         if (partition >= topic.partitionCount) partition = (await rows.peek())!.partition
-        const log = logOf(partition, 0, checkpoint.partitions.get(partition)?.nextOffset ?? 0)
-        partitions.push(await new PartitionReconciliation({ partition, log, rows, ...excuses }).run())
+        const tableEnd = checkpoint.partitions.get(partition)?.nextOffset ?? 0
+        const log = logOf(partition, 0, tableEnd)
+        partitions.push(await new PartitionReconciliation({ partition, tableEnd, log, rows, ...excuses }).run())
       }
     } finally {
       await rows.close()
@@ -145,11 +156,13 @@ async function filesToCompare(
 /** The reasons for which a record that the table covers may have no row. */
 async function excusesOf(table: IcebergTable) {
   const { gaps, gapCount } = reportedLedgerOf(table.properties)
-  // Another engine may have deleted any row, and a gap that is only counted may be anywhere.
-  const mayLackAnyRow =
-    gapCount > gaps.filter((gap) => !isLateStart(gap)).length ||
-    (await table.manifests()).some((one) => table.manifestStore.ownNameOf(one.manifest_path) === undefined)
+  const isChangedByOthers = (await table.manifests()).some(
+    (one) => table.manifestStore.ownNameOf(one.manifest_path) === undefined,
+  )
+  // A gap that is only counted may be anywhere.
+  const mayLackAnyRow = isChangedByOthers || gapCount > gaps.filter((gap) => !isLateStart(gap)).length
   return {
+    isChangedByOthers,
     mayBeSkipped: ({ partition, offset }: RowDigest) =>
       mayLackAnyRow || gaps.some((gap) => gap.partition === partition && gap.from <= offset && offset < gap.to),
     isDropped: ({ day }: RowDigest) => day !== null && day < (table.droppedBeforeDay ?? -Infinity),
@@ -162,13 +175,14 @@ async function* readLog(
   wanted: TakeoverTopic & { readonly partition: number; readonly start: number; readonly end: number },
   schema: IcebergSchema,
   { cluster, topic, converter, registry, signal }: VerifyOptions,
-): AsyncGenerator<LogChunk> {
+): AsyncGenerator<ComparedChunk> {
   const { partition } = wanted
   if (partition >= wanted.partitionCount || wanted.end === 0) return
   const { requestTimeoutMs: timeoutMs } = cluster
   const endOf = async (isolation: 'read_committed' | 'read_uncommitted'): Promise<number> =>
     (await findOffsets(cluster, [{ topic, partition, at: 'end' }], timeoutMs, isolation))[0]!.offset
-  const end = Math.min(wanted.end, await endOf('read_uncommitted'))
+  const logEnd = await endOf('read_uncommitted')
+  const end = Math.min(wanted.end, logEnd)
   const until = (offset: number): boolean => offset >= end
   const stable = await poll(cluster.env, { delay: POLL_MS, timeoutMs, signal, until }, () => endOf('read_committed'))
   if (stable < end) {
@@ -178,7 +192,8 @@ async function* readLog(
     )
   }
   const request = { topic, schema, registry, mode: hasValueColumns(schema) ? 'schema' : 'raw' } as const
-  yield* readLogChunks(cluster, { ...wanted, topic, end, withAborted: true }, (run) =>
+  const chunks = readLogChunks(cluster, { ...wanted, topic, end, withAborted: true }, (run) =>
     expectedRows(converter, { ...request, runs: [run] }, signal),
   )
+  for await (const chunk of chunks) yield { ...chunk, logEnd }
 }

@@ -10,6 +10,7 @@ import { callController } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { isoTimeOf } from '../../objects/iso-time.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
 import type { TableVersion } from '../catalog/catalog.ts'
 import { topicIdsOf } from '../table/lineage.ts'
@@ -31,6 +32,11 @@ export interface TakeoverTarget extends TakeoverTopic {
 /** Throws Failure, and the client's errors. */
 export async function describeTarget(cluster: Cluster, topic: string): Promise<TakeoverTarget> {
   const { errorCode, topicId, partitions } = (await cluster.refresh([topic])).topics[0]!
+  if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+    throw new Failure(
+      'this cluster has no such topic: check --bootstrap, and restore the topic or promote its link first',
+    )
+  }
   throwIfError(errorCode, `topic ${topic}`)
   const { clusterId, warehouse, tables, topics } = await describeIceberg(cluster, { topicId })
   if (warehouse === null) {

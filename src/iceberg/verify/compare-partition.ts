@@ -20,7 +20,9 @@ export interface LogChunk {
   /** The rows that the committed records must have, in offset order. */
   readonly expected: AsyncIterable<readonly RowDigest[]> | readonly (readonly RowDigest[])[]
   /** Aborted batches and transaction markers, in offset order. They must have no rows. */
-  readonly excluded: readonly ExcludedOffsets[]
+  readonly excluded: readonly (ExcludedOffsets & { readonly isMarker?: boolean })[]
+  /** For each abort marker in order, the offsets of its transaction (`AbortedSpans`), which may begin in an earlier chunk. */
+  readonly abortedSpans?: readonly ExcludedOffsets[]
 }
 
 export interface PartitionComparison {

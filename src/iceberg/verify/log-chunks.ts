@@ -12,6 +12,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { findWrongCrc } from '../../records/batch-crcs.ts'
 import { baseOffsetAt, completeBatchSizeAt, isControlAt, nextOffsetAt } from '../../records/batch-header.ts'
 import type { CommittedRun, RowDigest } from '../convert/converter.ts'
+import { AbortedSpans } from './aborted-spans.ts'
 import type { LogChunk, ExcludedOffsets } from './compare-partition.ts'
 
 export interface PartitionToRead {
@@ -22,7 +23,7 @@ export interface PartitionToRead {
   readonly end: number
   /** Default: 0. */
   readonly start?: number
-  /** If true, a chunk's `expected` includes the aborted records. */
+  /** If true, a chunk's `expected` includes the aborted records, and it has `abortedSpans`. */
   readonly withAborted?: boolean
 }
 
@@ -35,12 +36,13 @@ export async function* readLogChunks(
   rowsOf: (run: CommittedRun) => AsyncIterable<readonly RowDigest[]>,
 ): AsyncGenerator<LogChunk> {
   const { topic, partition, end } = wanted
+  const spans = wanted.withAborted === true ? new AbortedSpans() : undefined
   for (let next = wanted.start ?? 0; next < end;) {
     const fetched = await fetchAt(cluster, wanted, next)
     if (fetched !== undefined) {
-      const { to, batches, excluded } = splitBatches(fetched, wanted, next)
+      const { to, batches, excluded, abortedSpans } = splitBatches(fetched, wanted, next, spans)
       const expected = batches.length === 0 ? [] : rowsOf({ partition, from: next, batches })
-      yield { to, isExpired: false, expected, excluded }
+      yield { to, isExpired: false, expected, excluded, abortedSpans }
       next = to
       continue
     }
@@ -57,11 +59,12 @@ export async function* readLogChunks(
   }
 }
 
-function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRead, from: number) {
+function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRead, from: number, spans?: AbortedSpans) {
   const { topic, partition, end, withAborted = false } = wanted
   const filter = new AbortedBatchFilter(aborted)
   const committed: Uint8Array[] = []
-  const excluded: ExcludedOffsets[] = []
+  const excluded: LogChunk['excluded'][number][] = []
+  const abortedSpans: ExcludedOffsets[] = []
   let to = from
   for (let at = 0, length; to < end && (length = completeBatchSizeAt(bytes, at)) !== undefined; at += length) {
     const batch = bytes.subarray(at, at + length)
@@ -70,13 +73,15 @@ function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRea
     }
     const span = { from: baseOffsetAt(batch, 0), to: nextOffsetAt(batch, 0) }
     const isAborted = filter.isAborted(batch, 0)
-    if (isAborted || isControlAt(batch, 0)) excluded.push(span)
+    if (isAborted || isControlAt(batch, 0)) excluded.push({ ...span, isMarker: !isAborted })
+    const abortedSpan = spans?.add(batch)
+    if (abortedSpan !== undefined) abortedSpans.push(abortedSpan)
     if (!isControlAt(batch, 0) && (withAborted || !isAborted)) committed.push(batch)
     to = Math.min(Math.max(to, span.to), end)
   }
   if (to === from)
     throw new Failure(`no records came for offset ${from} of partition ${partition} of ${topic}; try again`)
-  return { to, excluded, batches: Buffer.concat(committed) }
+  return { to, excluded, abortedSpans, batches: Buffer.concat(committed) }
 }
 
 /** Returns undefined if the offset is below the log's start, or not below its end. */

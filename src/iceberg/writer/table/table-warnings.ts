@@ -150,8 +150,8 @@ function unprovenTakeover({ properties }: IcebergTable): IcebergWarning | undefi
     kind: 'unproven-takeover',
     message:
       `the table may lack records of partition ${listed(partitions)} that were written between a restore or failover and its ` +
-      'takeover, because their offsets had been deleted from the topic or erased from the table',
-    remedy: 'Nothing adds them. Next time, take the table over before producers start.',
+      'takeover, or have rows of lost or aborted records: the takeover could not compare offsets that were deleted, compacted or erased',
+    remedy: 'Nothing corrects those rows. Next time, take the table over at once, before producers start.',
   }
 }
 

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import type { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
 import { describeIceberg, dropIcebergTable } from '../../../../src/client/admin/iceberg.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../../../src/client/admin/topics.ts'
+import { Producer } from '../../../../src/client/producer/producer.ts'
 import type { Env } from '../../../../src/env/env.ts'
 import { OWNER_CHECK_PROPERTY } from '../../../../src/iceberg/catalog/table-owner.ts'
 import { TableTakeover, type TakeoverOptions } from '../../../../src/iceberg/takeover/table-takeover.ts'
@@ -47,8 +48,8 @@ async function restore(backup: MemoryStore, lake: IcebergCluster, topics?: strin
   return lake
 }
 
-const beside = ({ nodes: { simulation }, store }: IcebergCluster) =>
-  IcebergCluster.start({ simulation, hostPrefix: `new${++clusters}` }, store)
+const beside = ({ nodes: { simulation }, store }: IcebergCluster, config: Record<string, string> = {}) =>
+  IcebergCluster.start({ simulation, config, hostPrefix: `new${++clusters}` }, store)
 
 async function takeOver(lake: IcebergCluster, options: Partial<TakeoverOptions> = {}) {
   const access = { cluster: lake.client, converter: new MemoryConverter(), registry: NO_SCHEMAS }
@@ -137,6 +138,68 @@ test('the rows of a transaction that the restore aborts are removed, and lost on
   assert.deepEqual(await next.valuesOf('a'), ['plain', 'torn', 'beyond'])
 })
 
+test('lost rows of a transaction need a choice although the restored log has no marker', async () => {
+  const { lake } = await production('plain')
+  const backup = await backUp(lake)
+  const producer = await lake.settle(initTransactionalProducer(lake.client, 'p'))
+  await lake.settle(runScriptedTransaction(producer, { topic: 'a', values: ['beyond'], end: 'commit' }))
+  await write(lake)
+  await assert.rejects(takeOver(await restore(backup, await beside(lake))), /--lost-rows remove/)
+})
+
+test('lost rows need a choice if another partition has transactions', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { partitions: 2 })
+  lake.startWriter()
+  const producer = await lake.settle(initTransactionalProducer(lake.client, 'p'))
+  await lake.settle(runScriptedTransaction(producer, { topic: 'a', values: ['whole'], end: 'commit' }))
+  await write(lake)
+  const backup = await backUp(lake)
+  await lake.settle(writeBatch(lake.client, { topic: 'a', partition: 1 }, ['lost']))
+  await write(lake)
+  await assert.rejects(takeOver(await restore(backup, await beside(lake))), /--lost-rows remove/)
+})
+
+test('a row whose aborted record was compacted gets a warning, and an abort in both logs does not', async () => {
+  const lake = await IcebergCluster.start()
+  const compacted = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0' }
+  await lake.create('a', { configs: { ...compacted, 'chronik.iceberg.hold.ms': '0' } })
+  lake.startWriter()
+  const transact = async (where: IcebergCluster, key: string, end: 'commit' | 'abort' | 'open') => {
+    const producer = await where.settle(initTransactionalProducer(where.client, 'p'))
+    await where.settle(producer.begin())
+    await where.settle(producer.send({ ...A, key: Buffer.from(key), value: Buffer.from(key) }))
+    if (end !== 'open') await where.settle(producer[end]())
+    await write(where)
+    return producer
+  }
+  await transact(lake, 'superseded', 'commit')
+  await transact(lake, 'aborted', 'abort')
+  await transact(lake, 'superseded', 'commit')
+  const producer = await transact(lake, 'torn', 'open')
+  // Compaction removes the transaction's first batch, and empties the five that the producer's state remembers.
+  for (const key of 'abcde') await lake.settle(producer.send({ ...A, key: Buffer.from(key), value: Buffer.of(0) }))
+  const plain = new Producer(lake.client)
+  for (const value of [1, 2])
+    await lake.settle(plain.send({ ...A, key: Buffer.from('plain'), value: Buffer.of(value) }))
+  const torn = await backUp(lake)
+  await lake.settle(producer.commit())
+  await write(lake)
+  const takeOverFrom = async (backup: MemoryStore) => {
+    const cleaning = { 'log.cleaner.backoff.ms': '500', 'log.retention.check.interval.ms': '500' }
+    const next = await restore(backup, await beside(lake, cleaning))
+    for (const key of ['x', 'y', 'z']) await transact(next, key, 'commit')
+    const plan = (await takeOver(next, { lostRows: 'keep' }))!
+    return {
+      matched: plan.countOf('matchedRows'),
+      lost: plan.rowsOf('lost'),
+      unproven: plan.partitionsWith('isUnproven'),
+    }
+  }
+  assert.deepEqual(await takeOverFrom(await backUp(lake)), { matched: 8, lost: 0, unproven: [] })
+  assert.deepEqual(await takeOverFrom(torn), { matched: 2, lost: 5, unproven: [0] })
+})
+
 test('a table behind the restored log has a gap, and one whose reused offsets are deleted has a warning', async () => {
   const { lake, writer } = await production('0')
   await writer.stop()
@@ -174,6 +237,7 @@ test('a takeover does not read the files below the start of the log', async (t) 
 test('the table of an unrelated topic is refused, also when it is named', async () => {
   const { lake } = await production('x')
   const other = await beside(lake)
+  await assert.rejects(takeOver(other), /no such topic: .* restore the topic/)
   await other.create('a')
   await write(other, 'y')
   await assert.rejects(takeOver(other), /nothing proves/)

@@ -1,0 +1,30 @@
+// Bounds the offsets of aborted transactions, also of those whose records compaction or retention has removed.
+
+import {
+  baseOffsetAt,
+  baseSequenceAt,
+  exactProducerIdAt,
+  isControlAt,
+  isTransactionalAt,
+} from '../../records/batch-header.ts'
+import { markerAt } from '../../records/markers.ts'
+import type { ExcludedOffsets } from './compare-partition.ts'
+
+export class AbortedSpans {
+  /** For each producer, an offset that its current transaction does not begin before. */
+  readonly #starts = new Map<number | bigint, number>()
+
+  /** Call it for every batch in order. For an abort marker, returns the offsets at which its transaction may have had records. */
+  add(batch: Uint8Array): ExcludedOffsets | undefined {
+    if (!isTransactionalAt(batch, 0)) return undefined
+    const [producerId, offset] = [exactProducerIdAt(batch, 0), baseOffsetAt(batch, 0)]
+    if (!isControlAt(batch, 0)) {
+      // A producer's sequence restarts only with a new epoch, and so with a new transaction.
+      if (baseSequenceAt(batch, 0) === 0) this.#starts.set(producerId, offset)
+      return undefined
+    }
+    const from = this.#starts.get(producerId) ?? 0
+    this.#starts.set(producerId, offset + 1)
+    return markerAt(batch, 0)?.committed === false ? { from, to: offset } : undefined
+  }
+}
