@@ -122,7 +122,7 @@ export class Chronik {
   readonly losses: DataLossAdmin
   /** Starts scrubs on all nodes, and reports on them. */
   readonly scrub: Pick<ClusterScrub, 'ask'>
-  /** What the HTTP API receives and acknowledges with, without its ACLs and quotas. */
+  /** @internal Receives and acknowledges as the HTTP API does, without its ACLs and quotas. For the simulation. */
   readonly queues: OpenHttpQueues
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics

@@ -214,7 +214,8 @@ function jsonLineOf(
 ): string {
   const { origin, offset } = letter
   const original = origin && { topic: origin.topic, partition: origin.partition, offset: origin.offset }
-  return `${JSON.stringify({ topic, partition, offset, original, reason: origin?.reason, outcome, message, to: record?.topic, executed })}\n`
+  const line = { topic, partition, offset, original, reason: origin?.reason, outcome, message, to: record?.topic }
+  return `${JSON.stringify({ ...line, executed })}\n`
 }
 
 function summaryLines(summary: RedriveSummary, topic: string, execute: boolean): string[] {
