@@ -1,8 +1,8 @@
 // Checks what a test passes to `chronik/testing`, and converts it for the supervisor. Tests are often plain JavaScript, so nothing relies
 // on the types. Values may come from another realm, so nothing uses `instanceof`.
 
-import { inspect, types } from 'node:util'
-import { nearestName } from '../../base/nearest.ts'
+import { types } from 'node:util'
+import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../../base/arguments.ts'
 import {
   TEST_CALL_BYTES_MAX,
   TEST_CALL_TIMEOUT_MS,
@@ -15,46 +15,11 @@ import {
   type WireTopic,
 } from './protocol.ts'
 
-const INT32_MAX = 2 ** 31 - 1
-
-function refuse(name: string, value: unknown, wanted: string): never {
-  throw new TypeError(`${name} must be ${wanted}, not ${inspect(value, { depth: 0, maxStringLength: 80 })}`)
-}
-
-export function integerArgument(name: string, value: unknown, min = 0, max = INT32_MAX): number {
-  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value
-  return refuse(name, value, `an integer from ${min} to ${max}`)
-}
-
-export function optionalIntegerArgument(name: string, value: unknown, min?: number, max?: number): number | undefined {
-  return value === undefined ? undefined : integerArgument(name, value, min, max)
-}
-
 export const timeoutArgument = (value: unknown): number =>
   optionalIntegerArgument('timeoutMs', value, 1) ?? TEST_CALL_TIMEOUT_MS
 
 export function topicNameArgument(value: unknown): string {
-  return typeof value === 'string' && value !== '' ? value : refuse('the topic', value, "a topic's name")
-}
-
-/** Undefined counts as empty. With `known`, other properties are refused. */
-export function objectArgument(name: string, value: unknown, known?: readonly string[]): Record<string, unknown> {
-  if (value === undefined) return {}
-  if (Object.prototype.toString.call(value) !== '[object Object]') refuse(name, value, 'a plain object')
-  const fields = value as Record<string, unknown>
-  const unknown = known && Object.keys(fields).find((key) => !known.includes(key))
-  if (known === undefined || unknown === undefined) return fields
-  const near = nearestName(unknown, known)
-  const hint = near === undefined ? `the properties are ${known.join(', ')}` : `did you mean ${near}?`
-  throw new TypeError(`unknown property "${unknown}" in ${name}; ${hint}`)
-}
-
-function configArgument(name: string, value: unknown): Record<string, string> {
-  const entries = Object.entries(objectArgument(name, value)).map(([key, one]) => {
-    const isScalar = typeof one === 'string' || typeof one === 'number' || typeof one === 'boolean'
-    return [key, isScalar ? String(one) : refuse(`${name}['${key}']`, one, 'a string, number or boolean')] as const
-  })
-  return Object.fromEntries(entries)
+  return typeof value === 'string' && value !== '' ? value : refuseArgument('the topic', value, "a topic's name")
 }
 
 export function topicArgument(name: unknown, topic: unknown): WireTopic {
@@ -85,7 +50,7 @@ function bytesArgument(name: string, value: unknown): WireBytes {
   if (value === null) return null
   if (typeof value === 'string') return toWireBytes(Buffer.from(value))
   if (ArrayBuffer.isView(value)) return toWireBytes(value as Uint8Array)
-  return refuse(name, value, 'a string (such as the result of JSON.stringify), a Uint8Array or null')
+  return refuseArgument(name, value, 'a string (such as the result of JSON.stringify), a Uint8Array or null')
 }
 
 function recordArgument(record: unknown): WireRecord {
