@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
-import { loadBuiltTesting } from '../harness/built-testing.ts'
+import { loadBuiltLibrary } from '../harness/built-library.ts'
 import { parseProgramArguments, wholeNumberOf } from '../harness/command-line.ts'
 import { install } from '../harness/install/provide.ts'
 import { KafkaServer } from '../harness/kafka/kafka-server.ts'
@@ -74,7 +74,7 @@ async function measureChronik(nodes: number, resetsMs: number[]): Promise<number
 }
 
 await install('java')
-const { startCluster } = await loadBuiltTesting()
+const { startCluster } = await loadBuiltLibrary('testing')
 
 const TUNED = ['group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=1']
 const resets = { one: [] as number[], three: [] as number[] }

@@ -6,7 +6,7 @@ export const layers: readonly (readonly string[])[] = [
   ['env', 'protocol', 'raft'],
   ['records', 'security', 'schemas'],
   ['storage', 'client', 'objects'],
-  ['peers'],
+  ['peers', 'queue'],
   ['replication', 'health'],
   ['replicated-log'],
   ['partition', 'controller', 'groups', 'transactions', 'share', 'schedule', 'schema-registry', 'tiering'],

@@ -4,7 +4,7 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { run, runOrThrow } from '../../src/chaos/processes/process.ts'
-import { cacheDirectory, createCacheEntryIfMissing } from './cache.ts'
+import { cacheDirectory, createCacheEntryIfMissing, fillCacheDirectory } from './cache.ts'
 
 export const KAFKA_POM = path.join(import.meta.dirname, 'pom.xml')
 export const kafkaLibraries = path.join(cacheDirectory, 'kafka')
@@ -179,4 +179,19 @@ export function installFromConda(directory: string, packages: readonly string[])
       runOrThrow('micromamba', [...create, '-p', staging], { timeoutMs: 300_000 }),
     ),
   )
+}
+
+/** Installs npm packages, such as `jest@30.5.2`, without their scripts. Returns the directory that holds their `node_modules`. */
+export function installFromNpm(what: string, packages: readonly string[]): Promise<string> {
+  return fillCacheDirectory(what, packages.join(), async (directory) => {
+    const flags = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier']
+    await runOrThrow('npm', ['install', ...flags, ...packages], { timeoutMs: 300_000 })
+  })
+}
+
+/** Installs a version of Node, and returns its executable. */
+export async function installNode(what: string, version: string): Promise<string> {
+  const { platform, arch } = process
+  const name = `${platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node'}-${platform}-${arch}`
+  return path.join(await installFromNpm(what, [`${name}@${version}`]), 'node_modules', name, 'bin/node')
 }

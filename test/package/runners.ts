@@ -16,11 +16,10 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
-import { fillCacheDirectory } from '../../harness/install/cache.ts'
+import { installFromNpm, installNode } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { childProcessEnvironment, killAll, Program, signalProcess } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
-import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { run, unpackPackage } from './packed.ts'
 
 const RUNNERS = ['jest@30.5.2', 'vitest@5.1.2']
@@ -33,20 +32,13 @@ const app = join(folder, 'app')
 const temporary = join(folder, 'temporary')
 let runners: string
 
-function installed(what: string, packages: readonly string[]): Promise<string> {
-  return fillCacheDirectory(what, packages.join(), async (directory) => {
-    const flags = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier']
-    await runOrThrow('npm', ['install', ...flags, ...packages], { timeoutMs: 300_000 })
-  })
-}
-
 function write(file: string, text: string): void {
   mkdirSync(dirname(join(app, file)), { recursive: true })
   writeFileSync(join(app, file), text)
 }
 
 before(async () => {
-  const installing = installed('test-runners', RUNNERS)
+  const installing = installFromNpm('test-runners', RUNNERS)
   unpackPackage(app)
   runners = join(await installing, 'node_modules')
   symlinkSync(join(runners, 'vitest'), join(app, 'node_modules', 'vitest'))
@@ -181,6 +173,19 @@ for (const runner of ['jest', 'vitest', 'node'] as const) {
   })
 }
 
+test('jest: a job queue works under fake timers', async () => {
+  const body = `fake()
+    const { Queue, Worker } = require('chronik/queue')
+    const { bootstrap } = await startCluster()
+    const queue = new Queue('emails', { bootstrap })
+    await queue.add({ to: 'a' }, { delay: 10 })
+    const worker = new Worker('emails', (job) => job.data.to, { bootstrap })
+    assert.equal(await new Promise((resolve) => worker.on('completed', (_, result) => resolve(result))), 'a')
+    await Promise.all([worker.close(), queue.close()])`
+  await assertPasses(start('jest', project('jobs', 'jest', [body])), 1)
+  await untilNothingIsLeft()
+})
+
 test("paused nodes end when the runner's process group is killed", async (t) => {
   await (await startHanging(t, 'group', 'node', 1)).kill()
   await untilNothingIsLeft()
@@ -220,8 +225,7 @@ test('the types serve ES modules and CommonJS', () => {
 })
 
 test(`Node ${OLDEST_NODE} runs the nodes, with zstd and the schema registry`, async () => {
-  const name = `${process.platform === 'darwin' && process.arch === 'arm64' ? 'node-bin' : 'node'}-${process.platform}-${process.arch}`
-  const node = join(await installed('oldest-node', [`${name}@${OLDEST_NODE}`]), 'node_modules', name, 'bin/node')
+  const node = await installNode('oldest-node', OLDEST_NODE)
   const body = `const kafka = await startCluster({ nodes: 3, topics: { a: { config: { 'compression.type': 'zstd' } } } })
     await kafka.produce('a', 'x'.repeat(10_000))
     await kafka.restart(await kafka.leader('a'))

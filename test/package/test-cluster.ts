@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test, type TestContext } from 'node:test'
 import kafkajs from 'kafkajs'
-import { loadBuiltTesting } from '../../harness/built-testing.ts'
+import { loadBuiltLibrary } from '../../harness/built-library.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
 import type { TestCluster } from '../../src/chaos/test-cluster/types.ts'
 import { alterConfig, describeConfig } from '../../src/client/admin/configs.ts'
@@ -22,7 +22,7 @@ import { consumerGroupHeartbeat } from '../../src/protocol/messages/consumer-gro
 import { joinGroup } from '../../src/protocol/messages/join-group.ts'
 import { shareGroupHeartbeat } from '../../src/protocol/messages/share-group-heartbeat.ts'
 
-const { startCluster } = await loadBuiltTesting()
+const { startCluster } = await loadBuiltLibrary('testing')
 let kafka: TestCluster
 
 const values = async (topic: string): Promise<(string | null)[]> =>

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 export const LIBRARIES = [
   { name: 'chronik', source: 'src/server/embedded/library.ts', types: 'src/server/chronik.ts' },
   { name: 'testing', source: 'src/chaos/test-cluster/start-cluster.ts' },
+  { name: 'queue', source: 'src/queue/library.ts' },
 ]
 
 export async function bundleLibraries(build, outDir, external) {
@@ -17,7 +18,9 @@ export async function bundleLibraries(build, outDir, external) {
     outdir: join(outDir, 'lib'),
     bundle: true,
     platform: 'node',
-    target: 'node22',
+    // `chronik/queue` runs on Node 20.
+    target: 'node20',
+    inject: ['tools/build/node20.mjs'],
     external,
     logLevel: 'warning',
   }

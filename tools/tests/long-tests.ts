@@ -41,6 +41,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/http/record-browsing.test.ts',
   'test/integration/iceberg/hold.test.ts',
   'test/integration/iceberg/writer.test.ts',
+  'test/integration/jobs/queue-library.test.ts',
   'test/integration/limits/documented-limits.test.ts',
   'test/integration/limits/memory-budget.test.ts',
   'test/integration/schedules/delivery.test.ts',

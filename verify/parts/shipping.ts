@@ -8,6 +8,7 @@ const PACKAGE = [
   node('test/package/git-install.ts'),
   node('--test test/package/runners.ts'),
   node('--test test/package/test-cluster.ts'),
+  node('--test test/package/jobs.ts'),
 ]
 
 const KUBERNETES = [
@@ -24,10 +25,13 @@ const kubernetes = (names: string): Command => scenarios('kubernetes', names)
 export const shippingParts = (): Part[] => [
   {
     name: 'package',
-    what: 'npm installs the package from git; `chronik/testing` works in Jest, Vitest and `node:test`, and leaves nothing behind',
+    what: 'npm installs the package from git; `chronik/testing` works in three test runners, and `chronik/queue` on Node 20',
     gate: [slot(70, ...PACKAGE)],
     soak: PACKAGE,
-    sample: [node('--test --test-name-pattern=guide test/package/runners.ts')],
+    sample: [
+      node('--test --test-name-pattern=guide test/package/runners.ts'),
+      node('--test --test-name-pattern=guide test/package/jobs.ts'),
+    ],
     runsManual: true,
   },
   {

@@ -11,7 +11,11 @@ import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ShareClientConnection } from '../../share/fetch/share-fetch-operation.ts'
-import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
+import {
+  ACKNOWLEDGEMENT_DEFERRED,
+  type SharePartitionResult,
+  type ShareRequestResult,
+} from '../../share/fetch/share-requests.ts'
 import { SHARE_SUCCESS, type ShareErrorStatus } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
 import { ResponseReservation } from '../connection/response-memory.ts'
@@ -46,6 +50,9 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     '`share.partition.max.record.locks` counts only unfinished records, so one slow record does not stall its ' +
       'partition.',
     'Offsets without records are never acquired.',
+    'If the acquired records are at most half of an uncompressed batch, the others are left out, as after compaction.',
+    'With a tagged field, a fetch does not wait for its acknowledgements, and a later request asks for their outcome ' +
+      '([decision 0112](../decisions/0112-the-queue-library.md)).',
     'A consumer that exceeds `consumer_byte_rate` acquires nothing until it may fetch again.',
     'A partition that the request names is in the response even if it has no records. See ' +
       '[queues](../guides/queues.md).',
@@ -79,6 +86,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
         ...outcome,
         acknowledgeErrorCode: acknowledged.errorCode,
         acknowledgeErrorMessage: acknowledged.errorMessage,
+        isAcknowledgementDeferred: acknowledged === ACKNOWLEDGEMENT_DEFERRED,
         currentLeader: redirect(leaders, one, outcome),
         records: fetched?.batches?.chunks ?? [],
         acquiredRecords: fetched?.acquired ?? [],
@@ -132,7 +140,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
 function identify(
   { controller, authorizer }: Services,
   context: RequestContext,
-  { groupId, memberId }: AcknowledgeRequest,
+  { groupId, memberId }: AcknowledgeRequest | FetchRequest,
 ): Member | ShareErrorStatus {
   if (activeFeatureLevelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
     const errorMessage = `Share groups need feature level ${FeatureLevel.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
@@ -177,6 +185,7 @@ function callerOf(
       return fits
     },
     mayFetch: (bytes) => context.charge?.mayFetch(bytes) !== false,
+    refundFetch: (bytes) => context.charge?.refundFetch(bytes),
     onConnectionClosed: context.onConnectionClosed,
   }
 }

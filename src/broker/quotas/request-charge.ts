@@ -62,6 +62,11 @@ export class RequestQuotaCharge {
     return waitMs === 0
   }
 
+  /** Returns bytes that `mayFetch` has charged, but that the response does not carry. */
+  refundFetch(bytes: number): void {
+    this.#options.limits.consumer_byte_rate?.add(-bytes, this.#nowMs())
+  }
+
   /**
    * Whether this many partitions may be created or deleted (KIP-599). A client too old to know the error (`refusable` is false) is
    * allowed, and throttled afterwards.

@@ -59,7 +59,7 @@ export class ShareMember {
 
   async acknowledge(
     acks: readonly AcknowledgedRange[],
-    changes: { shareSessionEpoch?: number; isRenewAck?: boolean } = {},
+    changes: { shareSessionEpoch?: number; isRenewAck?: boolean; confirmsDeferred?: boolean } = {},
   ) {
     const request = { ...this.#names, shareSessionEpoch: this.#epoch++, topics: this.#topics(acks), ...changes }
     const response = await this.client.send(APIS.ShareAcknowledge, 2, request)

@@ -6,6 +6,7 @@ import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alt
 import { KafkaError, throwIfError } from '../client-error.ts'
 import { callController } from './topics.ts'
 import type { Cluster } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
 
 export interface ConfigResource {
   readonly type: 'topic' | 'broker' | 'group'
@@ -49,8 +50,16 @@ const DELETE = 1
 const TOPICS_AT_ONCE = 200
 
 /** Returns the resource's configs, sorted by name. Throws KafkaError, RequestError. */
-export async function describeConfig(cluster: Cluster, { type, name }: ConfigResource): Promise<ConfigEntry[]> {
-  return (await describeSome(cluster, type, [name], false)).flatMap(({ entries }) => entries)
+export function describeConfig(cluster: Cluster, resource: ConfigResource): Promise<ConfigEntry[]> {
+  return callController(cluster, true, (connection) => describeConfigAt(connection, resource))
+}
+
+/** Like `describeConfig`, but returns the configs that one node has applied so far, and does not retry. */
+export async function describeConfigAt(
+  connection: BrokerConnection,
+  { type, name }: ConfigResource,
+): Promise<ConfigEntry[]> {
+  return (await describeSome(connection, type, [name], false)).flatMap(({ entries }) => entries)
 }
 
 /** Returns each topic's configs, or its error if the broker refuses. Nonexistent topics are omitted. Throws KafkaError, RequestError. */
@@ -61,7 +70,8 @@ export async function configsOfTopics(
   const found = new Map<string, ConfigEntry[] | KafkaError>()
   for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
     const names = topics.slice(at, at + TOPICS_AT_ONCE)
-    for (const { name, error, entries } of await describeSome(cluster, 'topic', names, true)) {
+    const described = await callController(cluster, true, (to) => describeSome(to, 'topic', names, true))
+    for (const { name, error, entries } of described) {
       if (error?.code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) found.set(name, error ?? entries)
     }
   }
@@ -72,29 +82,27 @@ export async function configsOfTopics(
  * Describes the configs of several resources. With `returnsErrors`, a resource's error is returned instead of thrown, unless all
  * resources failed with retriable errors.
  */
-function describeSome(
-  cluster: Cluster,
+async function describeSome(
+  connection: BrokerConnection,
   type: ConfigResource['type'],
   names: readonly string[],
   returnsErrors: boolean,
 ): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
-  return callController(cluster, true, async (connection) => {
-    const { results } = await connection.request(describeConfigs, () => ({
-      resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys: null })),
-    }))
-    const isUnavailable = results.every(
-      ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    )
-    return results.map(({ resourceName, errorCode, errorMessage, configs }) => {
-      const context = `configuration of ${type} ${resourceName}`
-      const error = errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, context, errorMessage)
-      if (error !== undefined && (isUnavailable || !returnsErrors)) throw error
-      const entries = configs.map(({ name, value, readOnly, configSource }) => {
-        const source = SOURCES[configSource] ?? 'unknown'
-        return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
-      })
-      return { name: resourceName, error, entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
+  const { results } = await connection.request(describeConfigs, () => ({
+    resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys: null })),
+  }))
+  const isUnavailable = results.every(
+    ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  )
+  return results.map(({ resourceName, errorCode, errorMessage, configs }) => {
+    const context = `configuration of ${type} ${resourceName}`
+    const error = errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, context, errorMessage)
+    if (error !== undefined && (isUnavailable || !returnsErrors)) throw error
+    const entries = configs.map(({ name, value, readOnly, configSource }) => {
+      const source = SOURCES[configSource] ?? 'unknown'
+      return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
     })
+    return { name: resourceName, error, entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
   })
 }
 

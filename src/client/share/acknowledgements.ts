@@ -42,6 +42,10 @@ export class PendingAcknowledgements {
     this.partition = partition
   }
 
+  get outcome(): Promise<AcknowledgeOutcome> {
+    return this.#outcome.promise
+  }
+
   /** The number of acknowledged ranges. */
   get size(): number {
     return this.#ranges.size
@@ -62,7 +66,8 @@ export class PendingAcknowledgements {
     return this.#outcome.promise
   }
 
-  settle(outcome: AcknowledgeOutcome): void {
+  /** Only the first call counts. */
+  settle(outcome: AcknowledgeOutcome | Promise<AcknowledgeOutcome>): void {
     this.#outcome.resolve(outcome)
   }
 

@@ -28,6 +28,8 @@ export interface ShareConsumerOptions {
   readonly fetchBytesMax: number
   /** Renews the locks of unacknowledged records in the background (KIP-1222). */
   readonly renewLocks: boolean
+  /** See `ShareFetchLimits.mayDefer`. Each outcome then takes a little longer, but no fetch waits for an fsync. */
+  readonly mayDefer?: boolean
   /** Called once if the lock of an unacknowledged record is lost, so that another consumer may receive the record. */
   readonly onLockLost?: (record: ShareConsumerRecord, reason: string) => void
   /** Called with each failure that the consumer retries. */
@@ -206,11 +208,11 @@ export class ShareConsumer {
   }
 
   async #fetch([node, partitions]: [NodeInfo, OwnedPartition[]], waitMs: number, recordsMax: number): Promise<void> {
-    const { exact, fetchBytesMax: bytesMax } = this.#options
+    const { exact, mayDefer, fetchBytesMax: bytesMax } = this.#options
     const session = this.#sessionWith(node)
     this.#fetching.add(node.id)
     try {
-      const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact })
+      const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact, mayDefer })
       for (const one of fetched) this.#take(node, session, one)
     } catch (error) {
       this.#backOff(node)

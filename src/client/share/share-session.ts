@@ -5,6 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
+import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { type AcknowledgeType, shareAcknowledge, ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
@@ -26,6 +27,11 @@ export interface ShareFetchLimits {
   readonly recordsMax: number
   /** Never exceed `recordsMax`, even if a batch has to be divided between consumers (KIP-1206). */
   readonly exact: boolean
+  /**
+   * Lets Chronik respond before the acknowledgements that the fetch carries are durable. Their outcome then comes with a later
+   * request, so that consecutive fetches share one fsync.
+   */
+  readonly mayDefer?: boolean | undefined
 }
 
 type PartitionResponse = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
@@ -48,7 +54,9 @@ type SessionRequest<T> = (connection: BrokerConnection, epoch: number) => Promis
 const RESPONSE_GRACE_MS = 10_000
 const EPOCH_MAX = 0x7fff_ffff
 const RENEW_SINCE = 2
-const ENDED: AcknowledgeOutcome = { kind: 'refused', message: 'the share session has ended' }
+/** How long deferred acknowledgements collect. It bounds the finished work that is repeated if the leader fails. */
+const DEFERRAL_MS = 20
+const ENDED = { kind: 'refused', message: 'the share session has ended' } as const
 
 const idOf = (topicId: string, partition: number): string => `${topicId} ${partition}`
 
@@ -66,6 +74,12 @@ export class ClientShareSession {
   #pending = new Map<string, PendingAcknowledgements>()
   /** The requests in flight that are not long polls. Acknowledgements collect meanwhile, for the next request. */
   #shortRequests = 0
+  /** For each partition with deferred acknowledgements, an empty set whose outcome is theirs. */
+  #deferred = new Map<string, PendingAcknowledgements>()
+  #deferralTimer: Timer | undefined
+  #isConfirmationDue = false
+  /** While a fetch may defer acknowledgements, a confirmation would cover some that this side does not know as deferred yet. */
+  #isDeferring = false
   #isFlushScheduled = false
   #isClosing = false
   #hasEnded = false
@@ -117,7 +131,9 @@ export class ClientShareSession {
     // the session, and a ShareFetch with a lock renewal returns no records.
     const canCarry = [...this.#pending].every(([id, one]) => wanted.has(id) && !one.hasRenewal)
     if (!canCarry) this.#sendInBackground(this.#takePending())
+    if ([...this.#deferred.keys()].some((id) => !wanted.has(id))) this.#confirmDeferred()
     const carried = this.#takePending()
+    this.#isDeferring = limits.mayDefer === true && carried.size > 0
     // A long poll would delay the outcome of the acknowledgements that it carries.
     const waitMs = carried.size > 0 ? 0 : limits.waitMs
     const request: SessionRequest<ShareSessionFetchResult[]> = (connection, epoch) =>
@@ -130,6 +146,7 @@ export class ClientShareSession {
     try {
       if (this.#hasEnded || this.#epoch === ShareSessionEpoch.OPEN) return
       this.#isClosing = true
+      this.#confirmDeferred()
       this.#sendInBackground(this.#takePending())
       const none: Pending = new Map()
       await this.#send(none, (to) => this.#acknowledge(to, ShareSessionEpoch.CLOSE, none))
@@ -142,6 +159,7 @@ export class ClientShareSession {
     if (this.#hasEnded) return
     this.#hasEnded = true
     for (const pending of this.#takePending().values()) pending.settle(ENDED)
+    for (const deferred of this.#takeDeferred().values()) deferred.settle(ENDED)
     this.#cluster.closeLane(this.#lane)
     this.#onEnded()
   }
@@ -150,6 +168,28 @@ export class ClientShareSession {
     const pending = this.#pending
     this.#pending = new Map()
     return pending
+  }
+
+  #takeDeferred(): Pending {
+    const deferred = this.#deferred
+    this.#deferred = new Map()
+    this.#deferralTimer?.cancel()
+    this.#deferralTimer = undefined
+    this.#isConfirmationDue = false
+    return deferred
+  }
+
+  /** The node has applied these acknowledgements, so no failure means that they had no effect. */
+  async #outcomeOfDeferred(id: string, partition: OwnedPartition): Promise<AcknowledgeOutcome> {
+    if (this.#hasEnded) return { ...ENDED, kind: 'unknown' }
+    this.#deferralTimer ??= this.#cluster.env.timers.after(DEFERRAL_MS, () => this.#confirmDeferred())
+    const outcome = await getOrInsert(this.#deferred, id, () => new PendingAcknowledgements(partition)).outcome
+    return outcome.kind === 'refused' ? { ...outcome, kind: 'unknown' } : outcome
+  }
+
+  #confirmDeferred(): void {
+    if (this.#isDeferring) this.#isConfirmationDue = true
+    else this.#sendInBackground(this.#takeDeferred(), { confirmsDeferred: true })
   }
 
   #scheduleFlush(): void {
@@ -164,9 +204,9 @@ export class ClientShareSession {
     timers.soon(() => timers.soon(flush))
   }
 
-  #sendInBackground(pending: Pending): void {
+  #sendInBackground(pending: Pending, { confirmsDeferred = false } = {}): void {
     if (pending.size === 0) return
-    this.#send(pending, (connection, epoch) => this.#acknowledge(connection, epoch, pending)).catch(
+    this.#send(pending, (connection, epoch) => this.#acknowledge(connection, epoch, pending, confirmsDeferred)).catch(
       (error: unknown) => {
         // A request failure can be ignored, because `#send` has reported it in each acknowledgement's outcome.
         if (!isRequestFailure(error)) throw error
@@ -226,6 +266,7 @@ export class ClientShareSession {
           named.map(([, one]) => one),
           pending,
         ),
+        mayDeferAcknowledgements: this.#isDeferring && connection.isChronik,
         forgottenTopicsData: byTopicId(forgotten.map(([, one]) => one)),
       }),
       { timeoutMs: limits.waitMs + RESPONSE_GRACE_MS },
@@ -233,18 +274,34 @@ export class ClientShareSession {
     throwIfError(response.errorCode, `share group ${this.#member.groupId}`, response.errorMessage)
     this.#partitions = wanted
     if (response.acquisitionLockTimeoutMs > 0) this.lockTimeoutMs = response.acquisitionLockTimeoutMs
-    return response.responses.flatMap(({ topicId, partitions }) =>
-      partitions.flatMap((one) => {
+    const results: ShareSessionFetchResult[] = []
+    for (const { topicId, partitions } of response.responses) {
+      for (const one of partitions) {
         const id = idOf(topicId, one.partitionIndex)
-        const { acknowledgeErrorCode: code, acknowledgeErrorMessage: message } = one
-        pending.get(id)?.settle(acknowledgeOutcomeOf(code, message))
         const partition = wanted.get(id)
-        return partition === undefined ? [] : [{ partition, response: one }]
-      }),
-    )
+        if (partition === undefined) continue
+        const { acknowledgeErrorCode: code, acknowledgeErrorMessage: message, isAcknowledgementDeferred } = one
+        pending
+          .get(id)
+          ?.settle(
+            isAcknowledgementDeferred ? this.#outcomeOfDeferred(id, partition) : acknowledgeOutcomeOf(code, message),
+          )
+        results.push({ partition, response: one })
+      }
+    }
+    this.#isDeferring = false
+    // Without new records, no further acknowledgement will join the deferred ones soon.
+    const isIdle = results.every((one) => one.response.acquiredRecords.length === 0)
+    if (this.#isConfirmationDue || isIdle) this.#confirmDeferred()
+    return results
   }
 
-  async #acknowledge(connection: BrokerConnection, epoch: number, pending: Pending): Promise<void> {
+  async #acknowledge(
+    connection: BrokerConnection,
+    epoch: number,
+    pending: Pending,
+    confirmsDeferred = false,
+  ): Promise<void> {
     const all = [...pending.values()]
     const isRenewAck = all.some(({ hasRenewal }) => hasRenewal)
     if (isRenewAck && (connection.versionOf(shareAcknowledge) ?? 0) < RENEW_SINCE) {
@@ -256,6 +313,7 @@ export class ClientShareSession {
         ...this.#member,
         shareSessionEpoch: epoch,
         isRenewAck,
+        confirmsDeferred,
         topics: topicsOf(
           all.map(({ partition }) => partition),
           pending,

@@ -21,7 +21,7 @@ export interface ShareTask {
 
 export interface ShareWorkLoopOptions extends Pick<
   ShareConsumerOptions,
-  'groupId' | 'topics' | 'renewLocks' | 'onLockLost' | 'onRetry'
+  'groupId' | 'topics' | 'renewLocks' | 'mayDefer' | 'onLockLost' | 'onRetry'
 > {
   /** The number of slots. A task takes one. */
   readonly concurrency: number

@@ -58,6 +58,8 @@ export const shareAcknowledge = defineApi({
     field('shareSessionEpoch', int32),
     field('isRenewAck', bool, { since: 2, default: false }),
     field('topics', array(acknowledgeTopic)),
+    // Chronik's own: the result of a partition without batches is the outcome of its deferred acknowledgements since the last such request.
+    field('confirmsDeferred', bool, { tag: 10_000, default: false }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),

@@ -46,6 +46,8 @@ const partitionData = struct([
   field('currentLeader', shareCurrentLeader),
   field('records', records),
   field('acquiredRecords', array(acquiredRecords)),
+  // Chronik's own: the acknowledgements were applied, but have no outcome yet. `acknowledgeErrorCode` is then REQUEST_TIMED_OUT.
+  field('isAcknowledgementDeferred', bool, { tag: 10_000, default: false }),
 ])
 
 const topicResponse = struct([field('topicId', uuid), field('partitions', array(partitionData))])
@@ -66,6 +68,8 @@ export const shareFetch = defineApi({
     field('isRenewAck', bool, { since: 2, default: false }),
     field('topics', array(fetchTopic)),
     field('forgottenTopicsData', array(forgottenTopic)),
+    // Chronik's own: the fetch need not wait for its acknowledgements. A later ShareAcknowledge asks for their outcome.
+    field('mayDeferAcknowledgements', bool, { tag: 10_000, default: false }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),

@@ -233,14 +233,24 @@ export class SharePartition {
 
   /** Applies the acknowledgements immediately, so that other consumers can proceed. Resolves once they are durable. */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareErrorStatus> {
-    assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
-    const loaded = this.#loaded
-    if (loaded === undefined) return NO_LOCKS_HELD
-    const errorMessage = loaded.window.acknowledge(memberId, acknowledgements, this.#now())
-    if (errorMessage !== undefined) return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
-    const flushed = loaded.writer.flush()
+    const refusal = this.#apply(memberId, acknowledgements)
+    if (refusal !== undefined) return refusal
+    const flushed = this.#loaded!.writer.flush()
     this.#afterChange()
     return acknowledgementOutcome(await flushed)
+  }
+
+  /** Returns an error if the acknowledgements are refused. Otherwise they are applied and written soon, but have not succeeded yet. */
+  deferAcknowledgements(memberId: string, acknowledgements: readonly Acknowledgement[]): ShareErrorStatus | undefined {
+    const refusal = this.#apply(memberId, acknowledgements)
+    if (refusal === undefined) this.#afterChange()
+    return refusal
+  }
+
+  /** Succeeds once all acknowledgements that this object has applied are durable. */
+  async commitAcknowledgements(): Promise<ShareErrorStatus> {
+    const flushed = this.isOpen ? await this.#loaded?.writer.flush() : undefined
+    return acknowledgementOutcome(flushed ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   onConfigsChanged(): void {
@@ -277,6 +287,13 @@ export class SharePartition {
   #now(): MonotonicAndWallTime {
     const { clock } = this.#context.env
     return { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() }
+  }
+
+  #apply(memberId: string, acknowledgements: readonly Acknowledgement[]): ShareErrorStatus | undefined {
+    assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
+    if (this.#loaded === undefined) return NO_LOCKS_HELD
+    const errorMessage = this.#loaded.window.acknowledge(memberId, acknowledgements, this.#now())
+    return errorMessage === undefined ? undefined : { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
   }
 
   #firstAvailable(): number | undefined {

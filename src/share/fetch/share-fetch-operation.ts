@@ -36,6 +36,7 @@ export interface ShareClientConnection {
   reserveResponse(bytes: number, isFirstBatch: boolean): boolean
   /** Charges the bytes to the caller's quota. Returns false if the quota is exhausted. */
   mayFetch(bytes: number): boolean
+  refundFetch(bytes: number): void
   onConnectionClosed(callback: () => void): () => void
 }
 
@@ -242,7 +243,10 @@ export class ShareFetchOperation implements WaitingShareFetch {
         this.#fetched.length === 0 ? scope : 'ordinary',
       )
       const batches = new DeliveredBatches()
+      const bytesBefore = bytes
       target.attachment!.partition.acquire(acquisition, batches, admit)
+      // Whole batches were admitted, but the response may carry only excerpts.
+      if (bytes - bytesBefore > batches.bytes) caller.refundFetch(bytes - bytesBefore - batches.bytes)
       if (acquisition.count === 0) continue
       maxRecords -= acquisition.count
       source.countFetched(batches.bytes)

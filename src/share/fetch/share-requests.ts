@@ -23,6 +23,15 @@ import { ShareSession, ShareSessions, topicPartitionKey } from './share-sessions
 type Identified<Request> = Request & { readonly groupId: string; readonly memberId: string }
 type FetchRequest = Identified<RequestOf<typeof shareFetch>>
 type AcknowledgeRequest = Identified<RequestOf<typeof shareAcknowledge>>
+type SessionRequest = Omit<AcknowledgeRequest, 'confirmsDeferred'>
+
+/** Like an acknowledgement that timed out at once, it is no success (law R9). The consumer asks for its outcome later. */
+export const ACKNOWLEDGEMENT_DEFERRED: ShareErrorStatus = { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null }
+
+const NOTHING_DEFERRED: ShareErrorStatus = {
+  errorCode: ErrorCode.INVALID_REQUEST,
+  errorMessage: 'The share session has no deferred acknowledgements in this partition.',
+}
 
 export interface SharePartitionResult extends ShareTopicPartition {
   readonly acknowledged: ShareErrorStatus
@@ -40,7 +49,7 @@ export interface ShareRequestHandlerOptions {
   readonly partitions: SharePartitions
   readonly bounds: BoundLog
   readonly longPoll: LongPollTimer
-  /** Called with acknowledgements once they are durable. */
+  /** Called with acknowledgements once they are durable or deferred. */
   readonly onAcknowledged: (acknowledgements: readonly Acknowledgement[]) => void
 }
 
@@ -111,12 +120,17 @@ export class ShareRequestHandler {
     if (!(session instanceof ShareSession)) return { ...session, partitions: [] }
     const named = requestedPartitions(request)
     const acknowledged = this.#acknowledgeAll(session, named, request, caller)
+    for (const key of request.confirmsDeferred ? named.keys() : []) {
+      if (acknowledged.has(key)) continue
+      acknowledged.set(key, session.deferredIn.get(key)?.commitAcknowledgements() ?? Promise.resolve(NOTHING_DEFERRED))
+      session.deferredIn.delete(key)
+    }
     if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
     return resultOf(named, acknowledged, [])
   }
 
   #begin(
-    { groupId, memberId, shareSessionEpoch: epoch }: AcknowledgeRequest,
+    { groupId, memberId, shareSessionEpoch: epoch }: SessionRequest,
     { principal, onConnectionClosed }: ShareClientConnection,
     changes: Record<'added' | 'forgotten', readonly ShareTopicPartition[]>,
   ): ShareSession | ShareErrorStatus {
@@ -143,16 +157,14 @@ export class ShareRequestHandler {
   #acknowledgeAll(
     session: ShareSession,
     named: ReadonlyMap<string, RequestedPartition>,
-    { isRenewAck }: AcknowledgeRequest,
+    { isRenewAck, mayDeferAcknowledgements = false }: SessionRequest & Partial<FetchRequest>,
     caller: ShareClientConnection,
   ): Map<string, Promise<ShareErrorStatus>> {
     const outcomes = new Map<string, Promise<ShareErrorStatus>>()
     for (const [key, { of, batches }] of named) {
       if (batches.length === 0) continue
-      outcomes.set(
-        key,
-        this.#acknowledgeOne(session, key, caller.access(of), parseAcknowledgements(batches, isRenewAck)),
-      )
+      const parsed = parseAcknowledgements(batches, isRenewAck)
+      outcomes.set(key, this.#acknowledgeOne(session, key, caller.access(of), parsed, mayDeferAcknowledgements))
     }
     this.#lastAttempts.endReservationIfObsolete(session)
     return outcomes
@@ -163,6 +175,7 @@ export class ShareRequestHandler {
     key: string,
     source: ReturnType<ShareClientConnection['access']>,
     acknowledgements: readonly Acknowledgement[] | string,
+    mayDefer: boolean,
   ): Promise<ShareErrorStatus> {
     if (typeof source === 'number') return { errorCode: source, errorMessage: null }
     if (typeof acknowledgements === 'string')
@@ -170,6 +183,15 @@ export class ShareRequestHandler {
     if (source.leaderEpoch === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
     const partition = session.attachment(key)?.partition
     if (partition === undefined) return NO_LOCKS_HELD
+    const { deferredIn } = session
+    // The session's limit of partitions also bounds those with deferred acknowledgements.
+    if (mayDefer && (deferredIn.has(key) || deferredIn.size < session.partitions.size)) {
+      const refusal = partition.deferAcknowledgements(session.memberId, acknowledgements)
+      if (refusal !== undefined) return refusal
+      if (!deferredIn.has(key)) deferredIn.set(key, partition)
+      this.#options.onAcknowledged(acknowledgements)
+      return ACKNOWLEDGEMENT_DEFERRED
+    }
     const outcome = await partition.acknowledge(session.memberId, acknowledgements)
     if (outcome.errorCode === ErrorCode.NONE) this.#options.onAcknowledged(acknowledgements)
     return outcome
@@ -177,7 +199,7 @@ export class ShareRequestHandler {
 }
 
 /** Returns the request's partitions and their acknowledgements, by `topicPartitionKey`. */
-function requestedPartitions({ topics }: AcknowledgeRequest): Map<string, RequestedPartition> {
+function requestedPartitions({ topics }: SessionRequest): Map<string, RequestedPartition> {
   const named = new Map<string, RequestedPartition>()
   for (const { topicId, partitions } of topics) {
     for (const { partitionIndex, acknowledgementBatches } of partitions) {

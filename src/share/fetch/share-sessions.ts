@@ -37,6 +37,11 @@ export class ShareSession {
   readonly #attachments = new Map<string, SessionPartitionLink>()
   /** Keys of partitions that were removed from the session. They stay attached while the member still has records to acknowledge. */
   readonly #forgotten = new Set<string>()
+  /**
+   * By `topicPartitionKey`: the share partition that applied the oldest deferred acknowledgement. If it has closed since, the
+   * acknowledgements may be lost, whatever its successor commits.
+   */
+  readonly deferredIn = new Map<string, SharePartition>()
   /** The epoch that the next request must carry. */
   epoch = 1
   /** The principal that last opened the session, whose limits it counts against. */
@@ -92,6 +97,7 @@ export class ShareSession {
   restart(): void {
     this.epoch = 1
     this.partitions.clear()
+    this.deferredIn.clear()
     for (const [key, attachment] of this.#attachments) {
       attachment.verification = 'needed'
       this.#forgotten.add(key)

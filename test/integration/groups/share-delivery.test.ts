@@ -100,6 +100,32 @@ test('acknowledgements, back-offs and pending dead letters survive a coordinator
   await cluster.until('the lock has expired', () => total('in_flight_records') === 0, 15_100)
 })
 
+test('deferred acknowledgements succeed only through the share partition that applied them', async () => {
+  const { cluster, connect, member } = await queue({})
+  const values = Array.from({ length: 10 }, (_, i) => `${i}`.repeat(300))
+  await cluster.settle(produce(await connect(), 'jobs', batchOf(values)))
+  const one = await member('one')
+  const next = (...acks: [number, number, number][]) =>
+    cluster.settle(one.fetch({ acks, maxRecords: 1, shareAcquireMode: 1, mayDeferAcknowledgements: true }))
+  const confirm = () => cluster.settle(one.acknowledge([], { confirmsDeferred: true }))
+  assert.deepEqual((await next()).values, values.slice(0, 1), 'an excerpt of the batch')
+  assert.equal(await confirm(), 'INVALID_REQUEST')
+  assert.partialDeepStrictEqual(await next([0, 0, ACCEPT]), {
+    acknowledgeError: 'REQUEST_TIMED_OUT',
+    acquired: '1-1#1',
+  })
+  assert.equal(await confirm(), 'NONE')
+  await next([1, 1, ACCEPT])
+  const leader = cluster.leaderOf('jobs')!
+  for (const to of [(leader % 3) + 1, leader]) {
+    await cluster.settle(cluster.node(leader).admin.transferLeader({ topic: 'jobs', partition: 0, to }))
+    await cluster.until(`node ${to} leads`, () => cluster.leaderOf('jobs') === to)
+  }
+  const offset = Number.parseInt((await next()).acquired)
+  assert.equal((await next([offset, offset, ACCEPT])).acknowledgeError, 'REQUEST_TIMED_OUT')
+  assert.equal(await confirm(), 'NOT_LEADER_OR_FOLLOWER')
+})
+
 test('`read_committed` waits for a transaction and skips it if aborted; a throttled fetch locks nothing', async () => {
   const { cluster, admin, coordinator, connect, member, total } = await queue({
     'share.isolation.level': 'read_committed',

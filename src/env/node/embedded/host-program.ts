@@ -12,6 +12,4 @@ export function createEmbeddedEnv(): HaltingEnv {
   return new HaltingEnv(nodeEnv({ log: { level: 'warn' } }))
 }
 
-export const warnHostProgram = (text: string): void => process.emitWarning(text, 'ChronikWarning')
-
 export const resolveInHostProgram = (path: string): string => resolve(path)

@@ -1,0 +1,147 @@
+// Measures `chronik/queue` on one node beside BullMQ on Redis: adding jobs, and processing a backlog with a handler that does nothing.
+// The systems take turns in each round, after two rounds that warm them. Exits with 1 if a bar is missed.
+//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only chronik]
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import path from 'node:path'
+import { parseProgramArguments, wholeNumberOf } from '../harness/command-line.ts'
+import { cachePath } from '../harness/paths.ts'
+import { median } from './figures.ts'
+import { type JobSystem, startBullMq, startChronikQueue } from './jobs/systems.ts'
+import { describeHardware, formatMachineStatus, sampleProcess } from './machine.ts'
+
+/** By concurrency: how many times BullMQ's rate with `appendfsync always` Chronik must process. */
+const BARS = new Map([
+  [1, 1],
+  [100, 2],
+])
+const JOBS_MIN = 1000
+/** The first round only finds the rate. The second is longer than the others, for the JIT compiler. */
+const WARMING_SECONDS = [0, 3]
+const JOBS_MAX = 100_000
+const BACKLOG_CONCURRENCY = 100
+
+interface Measurement {
+  readonly perSecond: number
+  readonly clientMicros: number
+  readonly serverMicros: number
+}
+
+interface Series {
+  readonly system: JobSystem
+  readonly action: 'add' | 'process'
+  readonly concurrency: number
+  /** Begins with those of the warming rounds. */
+  readonly measurements: Measurement[]
+}
+
+const { values } = parseProgramArguments(import.meta.filename, {
+  options: {
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '1' },
+    only: { type: 'string', default: '' },
+  },
+})
+const rounds = wholeNumberOf('--rounds', values.rounds)
+const seconds = wholeNumberOf('--seconds', values.seconds)
+
+/** Adds `count` jobs, with `concurrency` calls in progress. */
+async function addJobs(add: (data: object) => Promise<unknown>, count: number, concurrency: number): Promise<void> {
+  let next = 0
+  const caller = async (): Promise<void> => {
+    while (next < count)
+      await add({ to: `user-${next++}@example.com`, template: 'welcome', locale: 'en', campaign: 'spring-2030' })
+  }
+  await Promise.all(Array.from({ length: concurrency }, caller))
+}
+
+/** Starts measuring. The returned function stops, given the number of jobs. */
+function startMeasuring({ serverPid }: JobSystem): (jobs: number) => Measurement {
+  const [startMs, client, server] = [performance.now(), process.cpuUsage(), sampleProcess(serverPid).cpuSeconds]
+  return (jobs) => {
+    const { user, system } = process.cpuUsage(client)
+    return {
+      perSecond: (1000 * jobs) / (performance.now() - startMs),
+      clientMicros: (user + system) / jobs,
+      serverMicros: (1e6 * (sampleProcess(serverPid).cpuSeconds - server)) / jobs,
+    }
+  }
+}
+
+async function measure({ system, action, concurrency, measurements }: Series): Promise<Measurement> {
+  const previous = measurements.at(-1)
+  const count = Math.min(
+    JOBS_MAX,
+    Math.max(JOBS_MIN, Math.round((previous?.perSecond ?? 0) * (WARMING_SECONDS[measurements.length] ?? seconds))),
+  )
+  const queue = await system.openQueue(`${action}-${concurrency}-${measurements.length}`)
+  try {
+    let stop = startMeasuring(system)
+    await addJobs(queue.add, count, action === 'add' ? concurrency : BACKLOG_CONCURRENCY)
+    if (action === 'add') return stop(count)
+    // The time runs from the first job, so that it leaves out the worker's start, until the last completion is confirmed.
+    const { promise, resolve, reject } = Promise.withResolvers<Measurement>()
+    let [started, completed] = [0, 0]
+    queue.work({
+      concurrency,
+      handler: async () => void (started++ === 0 && (stop = startMeasuring(system))),
+      onCompleted: () => void (++completed === count && resolve(stop(count))),
+      onError: reject,
+    })
+    return await promise
+  } finally {
+    await queue.close()
+  }
+}
+
+function report(all: readonly Series[]): void {
+  const medianOf = ({ measurements }: Series, field: keyof Measurement): number =>
+    median(measurements.slice(WARMING_SECONDS.length).map((one) => one[field]))
+  console.log(`${describeHardware()}\n${formatMachineStatus()}\n`)
+  console.log(
+    '| Action | Concurrency | System | Jobs/s | Range | Client CPU, µs/job | Server CPU, µs/job |\n|---|--:|---|--:|--:|--:|--:|',
+  )
+  for (const series of all) {
+    const rates = series.measurements.slice(WARMING_SECONDS.length).map(({ perSecond }) => Math.round(perSecond))
+    const [rate, client, server] = (['perSecond', 'clientMicros', 'serverMicros'] as const).map((field) =>
+      medianOf(series, field).toFixed(0),
+    )
+    const range = `${Math.min(...rates)} to ${Math.max(...rates)}`
+    console.log(
+      `| ${[series.action, series.concurrency, series.system.name, rate, range, client, server].join(' | ')} |`,
+    )
+  }
+  if (values.only !== '') return
+  for (const [concurrency, bar] of BARS) {
+    const [ours, theirs] = all.filter((one) => one.action === 'process' && one.concurrency === concurrency)
+    const ratio = medianOf(ours!, 'perSecond') / medianOf(theirs!, 'perSecond')
+    console.log(
+      `\nprocessing at concurrency ${concurrency}: ${ratio.toFixed(2)} times ${theirs!.system.name}; the bar is ${bar}`,
+    )
+    if (ratio < bar) process.exitCode = 1
+  }
+}
+
+// In the checkout, because the temporary directory may be in memory, where fsync costs nothing.
+const directory = mkdtempSync(cachePath('bench-jobs-'))
+const systems: JobSystem[] = []
+try {
+  const starts = {
+    chronik: () => startChronikQueue(path.join(directory, 'chronik')),
+    'redis-always': () => startBullMq(path.join(directory, 'redis-always'), { fsyncs: true }),
+    'redis-default': () => startBullMq(path.join(directory, 'redis-default'), { fsyncs: false }),
+  }
+  for (const [name, start] of Object.entries(starts)) if (name.includes(values.only)) systems.push(await start())
+  const all = (['add', 'process'] as const).flatMap((action) =>
+    [...BARS.keys()].flatMap((concurrency) =>
+      systems.map((system): Series => ({ system, action, concurrency, measurements: [] })),
+    ),
+  )
+  for (let round = 0; round < WARMING_SECONDS.length + rounds; round++) {
+    for (const series of all) series.measurements.push(await measure(series))
+  }
+  report(all)
+} finally {
+  await Promise.all(systems.map((system) => system.stop()))
+  rmSync(directory, { recursive: true, force: true })
+}

@@ -1,0 +1,18 @@
+// Builds the package and loads one of its libraries. Their processes start several times faster than from the sources.
+
+import { createRequire } from 'node:module'
+import path from 'node:path'
+import { runOrThrow } from '../src/chaos/processes/process.ts'
+import type * as testing from '../src/chaos/test-cluster/start-cluster.ts'
+import type * as queue from '../src/queue/library.ts'
+import { ROOT } from './paths.ts'
+
+interface Libraries {
+  readonly testing: typeof testing
+  readonly queue: typeof queue
+}
+
+export async function loadBuiltLibrary<Name extends keyof Libraries>(name: Name): Promise<Libraries[Name]> {
+  await runOrThrow(process.execPath, [path.join(ROOT, 'tools/run.mjs'), 'build'], { timeoutMs: 300_000 })
+  return createRequire(import.meta.url)(`chronik/${name}`) as Libraries[Name]
+}

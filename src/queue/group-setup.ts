@@ -1,0 +1,235 @@
+// Configures a worker's share group, so that it skips no job and keeps the failed ones. A config that is set stays, unless an option of
+// the worker names another value. Why: docs/decisions/0112-the-queue-library.md
+
+import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '../client/admin/configs.ts'
+import { KafkaError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { groupByLeader } from '../client/partition-offsets.ts'
+import { retryKafkaRequest } from '../client/retrying.ts'
+import { findShareOffsets } from '../client/share/admin-share-offsets.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { shareFetch } from '../protocol/messages/share-fetch.ts'
+import { isMissingAcl, needingAcls, QueueError, toQueueError } from './errors.ts'
+import type { WorkerSettings } from './options.ts'
+import { ensureDeadLetterTopic, type QueueSetupContext } from './topic-setup.ts'
+
+export interface WorkerGroupRules {
+  /** A job that throws on this delivery is rejected. */
+  readonly attempts: number
+  readonly mayRenew: boolean
+}
+
+type Changes = Record<string, string>
+
+const RESET = 'share.auto.offset.reset'
+const ISOLATION = 'share.isolation.level'
+const DELIVERY_LIMIT = 'share.delivery.count.limit'
+const LOCKS_MAX = 'share.partition.max.record.locks'
+const MAY_RENEW = 'share.renew.acknowledge.enable'
+const BACKOFF = 'chronik.share.retry.backoff.ms'
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+const COPY_RECORD = 'errors.deadletterqueue.copy.record.enable'
+
+const ATTEMPTS = 5
+const BACKOFF_MS = 500
+/**
+ * The brokers' default maximum. A group's last delivery runs alone in its worker, which would hold up the other jobs. So the worker
+ * rejects a failing job earlier, and only a job that crashes its workers reaches this limit.
+ */
+const NEW_GROUP_DELIVERY_LIMIT = 10
+/** The first version of ShareFetch with a record limit (KIP-1206) and renewals (KIP-1222). */
+const SHARE_FETCH_VERSION_MIN = 2
+
+/** The queue's topic must exist. Throws QueueError, or an error of the client. */
+export async function prepareWorkerGroup(
+  context: QueueSetupContext,
+  settings: WorkerSettings,
+): Promise<WorkerGroupRules> {
+  const { cluster } = context
+  const limits = { timeoutMs: cluster.requestTimeoutMs }
+  const connection = await retryKafkaRequest(cluster, limits, () => cluster.anyConnection())
+  if ((connection.versionOf(shareFetch) ?? 0) < SHARE_FETCH_VERSION_MIN) {
+    throw new QueueError('unsupported', 'a Worker needs the share groups of Chronik, or of Apache Kafka 4.2 or later')
+  }
+  return new GroupSetup(context, settings).run()
+}
+
+class GroupSetup {
+  readonly #cluster: Cluster
+  readonly #context: QueueSetupContext
+  readonly #settings: WorkerSettings
+  /** The configs that the brokers know, including this worker's changes. */
+  readonly #configs = new Map<string, Pick<ConfigEntry, 'value' | 'isDefault'>>()
+
+  constructor(context: QueueSetupContext, settings: WorkerSettings) {
+    this.#cluster = context.cluster
+    this.#context = context
+    this.#settings = settings
+  }
+
+  async run(): Promise<WorkerGroupRules> {
+    const { group, attempts = ATTEMPTS } = this.#settings
+    try {
+      for (const entry of await describeConfig(this.#cluster, { type: 'group', name: group })) {
+        this.#configs.set(entry.name, entry)
+      }
+    } catch (error) {
+      await this.#goOnWithoutConfigs(error)
+      return { attempts, mayRenew: true }
+    }
+    await this.#configureStart()
+    await this.#configureRetries()
+    await this.#configureDeadLetters()
+    await this.#untilLeadersAgree()
+    this.#warnOfLimits()
+    return {
+      attempts: Math.min(attempts, Number(this.#valueOf(DELIVERY_LIMIT) ?? attempts)),
+      mayRenew: this.#valueOf(MAY_RENEW) !== 'false',
+    }
+  }
+
+  /** Throws unless the group has a start offset, and no option needs its configs. */
+  async #goOnWithoutConfigs(error: unknown): Promise<void> {
+    const { group, topic, backoffMs, deadLetterTopic } = this.#settings
+    const needsConfigs = backoffMs !== undefined || typeof deadLetterTopic === 'string'
+    if (!isMissingAcl(error) || needsConfigs || !(await this.#startedTopics()).has(topic)) {
+      throw toQueueError(
+        error,
+        `DescribeConfigs on group ${group}, and AlterConfigs unless ${RESET} is set to earliest`,
+      )
+    }
+    if (deadLetterTopic === false) return
+    this.#context.warn(
+      `can't check that group ${group} has a dead-letter topic; this needs the ACL DescribeConfigs on the group`,
+    )
+  }
+
+  async #configureStart(): Promise<void> {
+    const { group, topic } = this.#settings
+    if (this.#valueOf(RESET) === 'earliest') return
+    const started = await this.#startedTopics()
+    if (started.has(topic)) {
+      if (!this.#isUnset(RESET)) return
+      // It matters only if the topic is created again, so a worker without the ACL goes on.
+      return this.#alter({ [RESET]: 'earliest' }).catch((error: unknown) => {
+        if (!isMissingAcl(error)) throw error
+      })
+    }
+    if (!this.#isUnset(RESET)) {
+      const reset = `${RESET}=${this.#valueOf(RESET)}`
+      return this.#context.warn(
+        `group ${group} has ${reset}, so it can skip jobs that were added before its first worker`,
+      )
+    }
+    if (started.size > 0) return this.#alter({ [RESET]: 'earliest' })
+    const defaults = { [RESET]: 'earliest', [ISOLATION]: 'read_committed', [BACKOFF]: `${BACKOFF_MS}` }
+    const changes = Object.fromEntries(Object.entries(defaults).filter(([name]) => this.#isUnset(name)))
+    const hasLowLimit =
+      this.#isUnset(DELIVERY_LIMIT) && Number(this.#valueOf(DELIVERY_LIMIT)) < NEW_GROUP_DELIVERY_LIMIT
+    if (!hasLowLimit) return this.#alter(changes)
+    await this.#alter({ ...changes, [DELIVERY_LIMIT]: `${NEW_GROUP_DELIVERY_LIMIT}` }).catch((error: QueueError) => {
+      // The brokers may have a lower maximum.
+      if (error.code !== 'refused') throw error
+      return this.#alter(changes)
+    })
+  }
+
+  async #configureRetries(): Promise<void> {
+    const { attempts = 0, backoffMs = Number(this.#valueOf(BACKOFF) ?? 0) } = this.#settings
+    if (attempts > Number(this.#valueOf(DELIVERY_LIMIT) ?? Infinity))
+      await this.#alter({ [DELIVERY_LIMIT]: `${attempts}` })
+    if (backoffMs === Number(this.#valueOf(BACKOFF) ?? 0)) return
+    if (!this.#configs.has(BACKOFF)) {
+      throw new QueueError('unsupported', 'backoff needs Chronik; this cluster delivers a failed job again at once')
+    }
+    await this.#alter({ [BACKOFF]: `${backoffMs}` })
+  }
+
+  async #configureDeadLetters(): Promise<void> {
+    const { group, topic, deadLetterTopic: given } = this.#settings
+    if (given === false) return
+    const current = this.#valueOf(DEAD_LETTER_TOPIC) ?? ''
+    const name = given ?? (current === '' ? `dlq.${topic}` : current)
+    try {
+      if (!this.#configs.has(DEAD_LETTER_TOPIC)) {
+        throw new QueueError('unsupported', 'dead letters need Chronik, or Apache Kafka 4.4 or later')
+      }
+      await ensureDeadLetterTopic(this.#context, name)
+      if (name === current) return
+      await this.#alter({ [DEAD_LETTER_TOPIC]: name, ...(this.#isUnset(COPY_RECORD) ? { [COPY_RECORD]: 'true' } : {}) })
+    } catch (error) {
+      // The broker writes the dead letters, so a worker needs no ACL for a topic that its group already has.
+      if (name === current && isMissingAcl(error)) return
+      const isImpossible = error instanceof QueueError && (error.code === 'unsupported' || isMissingAcl(error))
+      if (given !== undefined || !isImpossible) throw error
+      this.#context.warn(
+        `group ${group} has no dead-letter topic, so a job that fails for good is only archived: ${error.message}. ` +
+          'To accept that, pass deadLetterTopic: false',
+      )
+    }
+  }
+
+  /** A leader chooses the start offset by its own copy of the configs, which may lag behind a change by this worker or another. */
+  async #untilLeadersAgree(): Promise<void> {
+    const { group, topic } = this.#settings
+    const cluster = this.#cluster
+    const decisive = [RESET, DEAD_LETTER_TOPIC].filter((name) => (this.#valueOf(name) ?? '') !== '')
+    await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+      const partitions = cluster.topic(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? []
+      for (const [node] of await groupByLeader(cluster, partitions)) {
+        const entries = await describeConfigAt(await cluster.connectionTo(node), { type: 'group', name: group })
+        const stale = entries.find(
+          ({ name, isDefault }) => decisive.includes(name) && isDefault && !this.#isUnset(name),
+        )
+        if (stale === undefined) continue
+        const reason = `node ${node.id} has not applied ${stale.name} yet`
+        throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `configs of group ${group}`, reason)
+      }
+    })
+  }
+
+  #warnOfLimits(): void {
+    const { group, topic, concurrency } = this.#settings
+    const { warn } = this.#context
+    const locksMax = Number(this.#valueOf(LOCKS_MAX) ?? Infinity) * (this.#cluster.topic(topic)?.partitions.length ?? 1)
+    if (concurrency > locksMax) {
+      warn(
+        `concurrency is ${concurrency}, but all workers of group ${group} together run at most ${locksMax} jobs at once; ` +
+          `raise the group's ${LOCKS_MAX}, or add partitions to topic ${topic}`,
+      )
+    }
+    if (this.#valueOf(MAY_RENEW) === 'false') {
+      warn(`group ${group} has ${MAY_RENEW}=false, so a job that outlasts share.record.lock.duration.ms runs again`)
+    }
+  }
+
+  #valueOf(name: string): string | undefined {
+    return this.#configs.get(name)?.value ?? undefined
+  }
+
+  /** False also for a config that the brokers do not know. */
+  #isUnset(name: string): boolean {
+    return this.#configs.get(name)?.isDefault === true
+  }
+
+  async #alter(changes: Changes): Promise<void> {
+    const { group } = this.#settings
+    const settings = Object.entries(changes).map(([name, value]) => `${name}=${value}`)
+    const acls = `AlterConfigs on group ${group}${DEAD_LETTER_TOPIC in changes ? ' and Write on the dead-letter topic' : ''}`
+    const altering = alterConfig(this.#cluster, { type: 'group', name: group }, changes)
+    await needingAcls(`${acls}, to set ${settings.join(', ')}`, altering)
+    for (const [name, value] of Object.entries(changes)) this.#configs.set(name, { value, isDefault: false })
+  }
+
+  /** The topics in which the group has a start offset. */
+  async #startedTopics(): Promise<Set<string>> {
+    const { group } = this.#settings
+    try {
+      const offsets = await findShareOffsets(this.#cluster, group)
+      return new Set(offsets.filter(({ startOffset }) => startOffset !== null).map(({ topic }) => topic))
+    } catch (error) {
+      if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return new Set()
+      throw toQueueError(error, `Read on group ${group}`)
+    }
+  }
+}

@@ -1,0 +1,36 @@
+// The entry point of `chronik/queue`: job queues on share groups. It must load nothing of the broker.
+
+import { nodeClientEnv } from '../env/node/embedded/client-env.ts'
+import { JobQueue } from './queue.ts'
+import type { JobHandler, QueueOptions, WorkerOptions } from './types.ts'
+import { JobWorker } from './worker.ts'
+
+/** Adds jobs to the queue `name`, which is a topic. It connects at the first call, and keeps the process alive until `close`. */
+class NodeJobQueue<Data = unknown> extends JobQueue<Data> {
+  constructor(name: string, options: QueueOptions) {
+    super(nodeClientEnv(), name, options)
+  }
+}
+
+/** Runs `handler` for the jobs of the queue `name`, at least once each, from now until `close`. */
+// oxlint-disable-next-line no-explicit-any -- a handler without type arguments must be able to use `job.data`
+class NodeJobWorker<Data = any, Result = unknown> extends JobWorker<Data, Result> {
+  constructor(name: string, handler: JobHandler<Data, Result>, options: WorkerOptions) {
+    super(nodeClientEnv(), name, handler, options)
+  }
+}
+
+export { NodeJobQueue as Queue, NodeJobWorker as Worker }
+export { QueueError, type QueueErrorCode, UnrecoverableError } from './errors.ts'
+export type {
+  AddedJob,
+  Job,
+  JobEncoding,
+  JobHandler,
+  JobOptions,
+  QueueOptions,
+  QueueSaslOptions,
+  QueueTlsOptions,
+  WorkerCloseOptions,
+  WorkerOptions,
+} from './types.ts'

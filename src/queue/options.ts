@@ -1,0 +1,138 @@
+// Checks the options of a Queue and of a Worker, and fills in their defaults. Throws TypeError. No message repeats a secret.
+
+import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
+import { messageOfError } from '../base/error-text.ts'
+import { parseAddresses } from '../base/parse-options.ts'
+import type { BootstrapOptions } from '../client/cluster.ts'
+import { type ClientLogin, LOGIN_MECHANISMS } from '../client/login.ts'
+import { certificatesIn } from '../env/certificates.ts'
+import type { NetAddress } from '../env/network.ts'
+import type { ConnectTls } from '../env/tls.ts'
+import type { JobEncoding } from './types.ts'
+
+export interface CommonQueueSettings {
+  readonly topic: string
+  readonly connection: Pick<BootstrapOptions, 'bootstrap' | 'clientId' | 'requestTimeoutMs' | 'tls' | 'login'>
+  readonly encoding: JobEncoding
+  readonly topicConfig: Readonly<Record<string, string>>
+}
+
+export interface QueueSettings extends CommonQueueSettings {
+  readonly bufferBytes: number
+}
+
+/** An undefined field was not given, so that the group keeps its own value. */
+export interface WorkerSettings extends CommonQueueSettings {
+  readonly group: string
+  readonly concurrency: number
+  readonly attempts: number | undefined
+  readonly backoffMs: number | undefined
+  readonly deadLetterTopic: string | false | undefined
+}
+
+const COMMON = ['bootstrap', 'tls', 'sasl', 'clientId', 'encoding', 'timeout', 'topicConfig']
+const ENCODINGS: readonly JobEncoding[] = ['json', 'text', 'bytes']
+const TIMEOUT_MS = 30_000
+const BUFFER_BYTES = 128 * 1024 * 1024
+/** The highest value of the broker config group.share.max.delivery.count.limit. */
+const ATTEMPTS_MAX = 25
+const DAY_MS = 24 * 60 * 60 * 1000
+
+export function queueSettingsOf(name: unknown, options: unknown): QueueSettings {
+  const fields = objectArgument('the options of Queue', options, [...COMMON, 'bufferBytes'])
+  const bufferBytes = optionalIntegerArgument('bufferBytes', fields['bufferBytes'], 1, Number.MAX_SAFE_INTEGER)
+  return { ...commonSettingsOf(name, fields), bufferBytes: bufferBytes ?? BUFFER_BYTES }
+}
+
+export function workerSettingsOf(name: unknown, options: unknown): WorkerSettings {
+  const known = [...COMMON, 'group', 'concurrency', 'attempts', 'backoff', 'deadLetterTopic']
+  const fields = objectArgument('the options of Worker', options, known)
+  const common = commonSettingsOf(name, fields)
+  const { group = common.topic, deadLetterTopic: letters } = fields
+  if (letters === common.topic) throw new TypeError("deadLetterTopic must not be the queue's own topic")
+  return {
+    ...common,
+    group: textArgument('group', group),
+    concurrency: optionalIntegerArgument('concurrency', fields['concurrency'], 1) ?? 1,
+    attempts: optionalIntegerArgument('attempts', fields['attempts'], 1, ATTEMPTS_MAX),
+    backoffMs: optionalIntegerArgument('backoff', fields['backoff'], 0, DAY_MS),
+    deadLetterTopic: letters === undefined || letters === false ? letters : textArgument('deadLetterTopic', letters),
+  }
+}
+
+/** A string that UTF-8 can carry. */
+export function textArgument(name: string, value: unknown, { mayBeEmpty = false } = {}): string {
+  if (typeof value !== 'string' || (value === '' && !mayBeEmpty)) {
+    return refuseArgument(name, value, mayBeEmpty ? 'a string' : 'a string that is not empty')
+  }
+  return value.isWellFormed() ? value : refuseArgument(name, value, 'a string without lone surrogates')
+}
+
+function commonSettingsOf(name: unknown, fields: Record<string, unknown>): CommonQueueSettings {
+  const { encoding = 'json', clientId = 'chronik-queue' } = fields
+  return {
+    topic: textArgument("the queue's name", name),
+    connection: {
+      bootstrap: bootstrapOf(fields['bootstrap']),
+      clientId: textArgument('clientId', clientId),
+      requestTimeoutMs: optionalIntegerArgument('timeout', fields['timeout'], 1) ?? TIMEOUT_MS,
+      tls: tlsOf(fields['tls']),
+      login: loginOf(fields['sasl']),
+    },
+    encoding: ENCODINGS.find((one) => one === encoding) ?? refuseArgument('encoding', encoding, 'json, text or bytes'),
+    topicConfig: configArgument('topicConfig', fields['topicConfig']),
+  }
+}
+
+function bootstrapOf(value: unknown): NetAddress[] {
+  const parts = [value].flat()
+  if (parts.length === 0 || !parts.every((part) => typeof part === 'string')) {
+    refuseArgument('bootstrap', value, "a broker's address, such as 'localhost:9092', or an array of them")
+  }
+  try {
+    return parseAddresses(parts.join(), 'bootstrap')
+  } catch (error) {
+    throw new TypeError(messageOfError(error))
+  }
+}
+
+function tlsOf(value: unknown): ConnectTls | undefined {
+  if (value === undefined || value === false) return undefined
+  if (value === true) return {}
+  const { ca, cert, key, servername } = secretObjectOf('tls', value, ['ca', 'cert', 'key', 'servername'])
+  if ((cert === undefined) !== (key === undefined)) throw new TypeError('tls.cert and tls.key must be given together')
+  return {
+    ...(ca === undefined ? {} : { authorities: pemOf('ca', ca) }),
+    ...(cert === undefined ? {} : { identity: { certificates: pemOf('cert', cert), key: pemOf('key', key) } }),
+    ...(servername === undefined ? {} : { serverName: textArgument('tls.servername', servername) }),
+  }
+}
+
+function pemOf(name: 'ca' | 'cert' | 'key', value: unknown): Uint8Array {
+  const bytes = Buffer.from(typeof value === 'string' || ArrayBuffer.isView(value) ? (value as Uint8Array) : [])
+  const isPem = name === 'key' ? bytes.includes('PRIVATE KEY-----') : certificatesIn(bytes).length > 0
+  if (!isPem) throw new TypeError(`tls.${name} must be the contents of a PEM file, as a string or a Buffer`)
+  if (name === 'key' && bytes.includes('ENCRYPTED')) throw new TypeError('tls.key must not be encrypted')
+  return bytes
+}
+
+function loginOf(value: unknown): ClientLogin | undefined {
+  if (value === undefined) return undefined
+  const fields = secretObjectOf('sasl', value, ['mechanism', 'username', 'password', 'token'])
+  const { username, password, token } = fields
+  const name = textArgument('sasl.mechanism', fields['mechanism']).toUpperCase()
+  if (name === 'OAUTHBEARER') {
+    if (typeof token !== 'function') throw new TypeError('sasl.token must be a function that returns the token')
+    return { mechanism: name, token: async () => String(await token()), extensions: [] }
+  }
+  const mechanism = LOGIN_MECHANISMS.find((one) => one === name)
+  if (mechanism === undefined) refuseArgument('sasl.mechanism', name, `${LOGIN_MECHANISMS.join(', ')} or OAUTHBEARER`)
+  if (typeof password !== 'string' || password === '')
+    throw new TypeError('sasl.password must be a string that is not empty')
+  return { mechanism, user: textArgument('sasl.username', username), password }
+}
+
+function secretObjectOf(name: string, value: unknown, known: readonly string[]): Record<string, unknown> {
+  if (Object.prototype.toString.call(value) === '[object Object]') return objectArgument(name, value, known)
+  throw new TypeError(`${name} must be an object with the properties ${known.join(', ')}`)
+}

@@ -1,0 +1,8 @@
+// What a Queue and a Worker need from the program around them.
+
+import type { ClientEnv } from '../client/client-env.ts'
+
+export interface QueueEnv extends ClientEnv {
+  /** Shows an error or a warning that has no listener. */
+  readonly warn: (text: string) => void
+}

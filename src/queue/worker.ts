@@ -1,0 +1,210 @@
+// The consuming side of a job queue: a member of a share group that runs a handler for each job. It stops only when it is closed. Any
+// failure is reported as an event, and retried.
+
+// oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
+import { EventEmitter } from 'node:events'
+import { inspect, types } from 'node:util'
+import { objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
+import { Cluster } from '../client/cluster.ts'
+import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'
+import { type ShareTask, ShareWorkLoop } from '../client/share/share-work-loop.ts'
+import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepFor } from '../env/retry.ts'
+import { QueueError, toQueueError, UnrecoverableError } from './errors.ts'
+import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
+import { decodeJobData } from './job-data.ts'
+import { jobOfRecord } from './job-record.ts'
+import { type WorkerSettings, workerSettingsOf } from './options.ts'
+import { OutageReports } from './outage-reports.ts'
+import type { QueueEnv } from './queue-env.ts'
+import { ensureJobTopic } from './topic-setup.ts'
+import type { Job, JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions } from './types.ts'
+
+const CLOSE_TIMEOUT_MS = 30_000
+/** How long a closing worker waits for the brokers. They also release its jobs when it disconnects. */
+const LEAVE_TIMEOUT_MS = 3000
+
+export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<WorkerEventMap<Data, Result>> {
+  readonly name: string
+  readonly #env: QueueEnv
+  readonly #settings: WorkerSettings
+  readonly #handler: JobHandler<Data, Result>
+  readonly #cluster: Cluster
+  readonly #backoff: BackoffPolicy
+  readonly #stopping = new AbortController()
+  readonly #running = new Map<ShareConsumerRecord, AbortController>()
+  readonly #warnings = new Set<string>()
+  /** The latest attempt to set up the topic and the group. */
+  #setup: Promise<WorkerGroupRules> | undefined
+  #loop: ShareWorkLoop | undefined
+  #closing: Promise<void> | undefined
+  /** Resolves when `close` stops waiting for jobs. */
+  readonly #closed = Promise.withResolvers<void>()
+
+  constructor(env: QueueEnv, name: string, handler: JobHandler<Data, Result>, options: WorkerOptions) {
+    super()
+    if (typeof handler !== 'function') refuseArgument('the handler', handler, 'a function')
+    this.#env = env
+    this.#settings = workerSettingsOf(name, options)
+    this.#handler = handler
+    this.#cluster = new Cluster(env, this.#settings.connection)
+    this.#backoff = { firstMs: 250, maxMs: 5000, jitter: narrowJitter(env.random) }
+    this.name = name
+    this.#run().catch((error: unknown) => this.#report(error))
+  }
+
+  /** Resolves once the topic and the group are set up. If that fails, it rejects with QueueError, and the worker tries again. */
+  async waitUntilReady(): Promise<void> {
+    await this.#setup
+  }
+
+  /**
+   * Takes no more jobs, waits for the running ones, and disconnects. After the timeout, their signals are aborted and they are
+   * released for other workers. `close(true)` does that at once.
+   */
+  async close(options?: WorkerCloseOptions | boolean): Promise<void> {
+    const given = typeof options === 'boolean' ? { timeout: options ? 0 : undefined } : options
+    const { timeout } = objectArgument('the options of close', given, ['timeout'])
+    const timeoutMs = optionalIntegerArgument('timeout', timeout) ?? CLOSE_TIMEOUT_MS
+    this.#stopping.abort()
+    this.#loop?.stop()
+    // Each call has its own deadline, so that a second signal can hurry a shutdown.
+    if (this.#loop !== undefined && this.#closing === undefined) {
+      await raceTimeout(this.#env.timers, Promise.race([this.#loop.whenIdle(), this.#closed.promise]), timeoutMs)
+    }
+    await (this.#closing ??= this.#disconnect())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #disconnect(): Promise<void> {
+    this.#closed.resolve()
+    for (const running of this.#running.values()) running.abort(new QueueError('closed', 'the worker was closed'))
+    this.#running.clear()
+    try {
+      if (this.#loop !== undefined) await raceTimeout(this.#env.timers, this.#loop.close(), LEAVE_TIMEOUT_MS)
+    } catch (error) {
+      this.#emitError(toQueueError(error))
+    }
+    this.#loop?.abort()
+    this.#cluster.close()
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopping
+    const isRetriable = (error: unknown): boolean => {
+      this.#report(error)
+      return true
+    }
+    const rules = await retry(
+      this.#env,
+      { delay: this.#backoff, signal, isRetriable },
+      () => (this.#setup = this.#setUp()),
+    )
+    if (signal.aborted) return
+    const { topic, group, concurrency } = this.#settings
+    const outages = new OutageReports(this.#env.clock)
+    let failedPolls = 0
+    this.#loop = new ShareWorkLoop(this.#cluster, {
+      groupId: group,
+      topics: [topic],
+      concurrency,
+      recordsPerTask: 1,
+      recordsMax: Infinity,
+      renewLocks: rules.mayRenew,
+      mayDefer: true,
+      run: (task) => {
+        failedPolls = 0
+        return this.#runJob(task, rules)
+      },
+      onLockLost: (record, reason) =>
+        this.#running.get(record)?.abort(new QueueError('lock-lost', `the job's lock is lost: ${reason}`)),
+      onRetry: (error) => void (outages.isReportDue(error) && this.#report(error)),
+      onPollError: (error) => {
+        this.#report(error)
+        return sleepFor(this.#env.timers, backoffMs(this.#backoff, ++failedPolls), signal)
+      },
+    })
+    await this.#loop.run()
+  }
+
+  async #setUp(): Promise<WorkerGroupRules> {
+    const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
+    try {
+      await ensureJobTopic(context, this.#settings, 'Read')
+      return await prepareWorkerGroup(context, this.#settings)
+    } catch (error) {
+      throw toQueueError(error)
+    }
+  }
+
+  async #runJob({ records, acknowledge }: ShareTask, { attempts }: WorkerGroupRules): Promise<void> {
+    const record = records[0]!
+    const running = new AbortController()
+    this.#running.set(record, running)
+    let job: Job<Data> | undefined
+    let result: Result | undefined
+    let failure: Error | undefined
+    try {
+      job = jobOfRecord(record, decodeJobData(record.value, this.#settings.encoding) as Data, running.signal)
+      result = await this.#handler(job, running.signal)
+    } catch (error) {
+      failure = errorOf(error)
+    }
+    // `close` has given up on this job, and released it.
+    if (!this.#running.delete(record)) return
+    job ??= jobOfRecord(record, undefined as Data, running.signal)
+    // A handler may return early because of its signal, and the broker may hold the lock after all, so such a job must run again.
+    const { aborted, reason } = running.signal
+    // Also go by the name, because the error may come from another copy of this library.
+    const isUnrecoverable = failure instanceof UnrecoverableError || failure?.name === 'UnrecoverableError'
+    const isFinal = !aborted && (isUnrecoverable || record.deliveryCount >= attempts)
+    if (aborted) failure ??= errorOf(reason)
+    const outcome = (await acknowledge(failure === undefined ? 'accept' : isFinal ? 'reject' : 'release'))[0]!
+    if (failure !== undefined)
+      this.#notify(() => this.emit('failed', job, failure, !isFinal || outcome.kind === 'refused'))
+    if (outcome.kind !== 'confirmed') {
+      const message = `job ${job.id} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
+      this.#emitError(new QueueError(outcome.kind === 'refused' ? 'lock-lost' : 'unknown-outcome', message))
+    } else if (failure === undefined) {
+      this.#notify(() => this.emit('completed', job, result as Result))
+    }
+  }
+
+  /** Reports a failed request, unless closing the worker may have caused it. */
+  #report(error: unknown): void {
+    if (this.#stopping.signal.aborted) return
+    const { topic, group } = this.#settings
+    this.#emitError(toQueueError(error, `Read on group ${group} and on topic ${topic}`))
+  }
+
+  /** Runs listeners. One that throws must not stop the worker. */
+  #notify(emit: () => void): void {
+    try {
+      emit()
+    } catch (error) {
+      this.#emitError(errorOf(error))
+    }
+  }
+
+  #emitError(error: Error): void {
+    try {
+      // Without a listener, `emit` throws the error.
+      this.emit('error', error)
+    } catch (unhandled) {
+      this.#env.warn(`worker of queue ${this.name}: ${errorOf(unhandled).message}`)
+    }
+  }
+
+  #warn(message: string): void {
+    if (this.#warnings.has(message)) return
+    this.#warnings.add(message)
+    this.#notify(() => this.emit('warning', message) || this.#env.warn(message))
+  }
+}
+
+function errorOf(thrown: unknown): Error {
+  if (thrown instanceof Error || types.isNativeError(thrown)) return thrown
+  return new Error(typeof thrown === 'string' ? thrown : inspect(thrown), { cause: thrown })
+}

@@ -1,0 +1,372 @@
+// Tests `chronik/queue` against simulated nodes.
+
+import assert from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { STANDARD_AUTHORIZER } from '../../../src/base/config/broker-configs.ts'
+import { addAcls } from '../../../src/client/admin/acls.ts'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { deleteTopic } from '../../../src/client/admin/topics.ts'
+import { alterQuotas } from '../../../src/client/admin/quotas.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
+import { Coordinator } from '../../../src/client/coordinator.ts'
+import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
+import { sleepFor } from '../../../src/env/retry.ts'
+import { type QueueError, UnrecoverableError } from '../../../src/queue/errors.ts'
+import { JobQueue } from '../../../src/queue/queue.ts'
+import type { Job, JobHandler, QueueOptions, WorkerOptions } from '../../../src/queue/types.ts'
+import { JobWorker } from '../../../src/queue/worker.ts'
+import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const CONFIG = {
+  'share.coordinator.state.topic.num.partitions': '1',
+  'offsets.topic.num.partitions': '1',
+  'group.share.min.record.lock.duration.ms': '1000',
+}
+
+/** A program that uses the library. `events` has what its workers have reported. */
+class App {
+  readonly events: string[] = []
+  readonly cluster: SimCluster
+  readonly #env
+  readonly #bootstrap: string[]
+  readonly admin
+
+  constructor(cluster: SimCluster) {
+    this.cluster = cluster
+    const env = cluster.simulation.host('app').boot()
+    this.#env = { ...env, warn: (text: string) => void this.events.push(`unheard ${text}`) }
+    this.#bootstrap = cluster.ids.map((id) => `node-${id}:9092`)
+    this.admin = cluster.client()
+  }
+
+  queue(name: string, options: Partial<QueueOptions> = {}): JobQueue {
+    return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, ...options })
+  }
+
+  async add(name: string, ...jobs: unknown[]): Promise<void> {
+    const queue = this.queue(name)
+    await this.settle(Promise.all([...jobs.map((data) => queue.add(data)), queue.close()]))
+  }
+
+  worker(name: string, handler: JobHandler, options: Partial<WorkerOptions> = {}): JobWorker {
+    this.events.length = 0
+    return new JobWorker(this.#env, name, handler, { bootstrap: this.#bootstrap, ...options })
+      .on('completed', (job) => this.events.push(`completed ${job.data}`))
+      .on('failed', (job, error, willRetry) =>
+        this.events.push(`${willRetry ? 'retried' : 'dead'} ${job.data}: ${error.message}`),
+      )
+      .on('warning', (message) => this.events.push(`warning ${message}`))
+      .on('error', (error) => this.events.push(`error ${(error as QueueError).code} ${error.message}`))
+  }
+
+  count(pattern: RegExp): number {
+    return this.events.filter((event) => pattern.test(event)).length
+  }
+
+  /** Returns the time that it took. */
+  until(pattern: RegExp, count = 1): Promise<number> {
+    return this.cluster
+      .until(`${count} of ${pattern}`, () => this.count(pattern) >= count, 60_000)
+      .catch((error: Error) => {
+        throw new Error(`${error.message}; the events are\n${this.events.join('\n')}`)
+      })
+  }
+
+  settle<T>(work: Promise<T>): Promise<T> {
+    return this.cluster.settle(work, 120_000)
+  }
+
+  sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    return sleepFor(this.#env.timers, ms, signal)
+  }
+
+  configureGroup(name: string, configs: Record<string, string>): Promise<void> {
+    return this.settle(alterConfig(this.admin, { type: 'group', name }, configs))
+  }
+
+  async progress(group: string) {
+    return (await this.settle(findShareOffsets(this.admin, group)))[0]!
+  }
+
+  async values(topic: string): Promise<string[]> {
+    const consumer = new Consumer(this.admin)
+    consumer.assign([{ topic, partition: 0, from: 'beginning' }])
+    const records = await this.settle(consumer.poll(1000))
+    consumer.close()
+    return records.map(({ value }) => Buffer.from(value ?? []).toString())
+  }
+}
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i)
+
+let app: App
+before(async () => {
+  app = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
+})
+
+test('a job that was added before the first worker runs, with its key and headers', async () => {
+  const queue = app.queue('emails')
+  const added = await app.settle(queue.add({ to: 'a' }, { key: 'k', headers: { trace: 'ü' } }))
+  const jobs: Job[] = []
+  const worker = app.worker('emails', (job) => jobs.push(job), { group: 'mailers' })
+  await app.until(/^completed/)
+  const { id, data, key, headers, attemptsMade } = jobs[0]!
+  assert.deepEqual(
+    { id, data, key, headers, attemptsMade },
+    { ...added, key: 'k', headers: { trace: 'ü' }, attemptsMade: 0 },
+  )
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+  assert.equal(app.events.length, 1)
+  await assert.rejects(queue.add(1), { code: 'closed' })
+})
+
+test('failing, unrecoverable and undecodable jobs become dead letters, and hold up no other', async () => {
+  await app.add('failing', 'slow', 'always', 'once', 'never again')
+  const raw = app.queue('failing', { encoding: 'text' })
+  await app.settle(Promise.all([raw.add('not JSON'), raw.close()]))
+  const handler: JobHandler = ({ data, attemptsMade }) => {
+    if (data === 'never again') throw new UnrecoverableError('no')
+    if (data === 'always' || (data === 'once' && attemptsMade === 0)) throw 'text'
+    return data === 'slow' ? app.sleep(40_000) : undefined
+  }
+  const worker = app.worker('failing', handler, { concurrency: 2 })
+  worker.once('failed', () => assert.fail('a listener throws'))
+  assert.ok((await app.until(/^dead/, 3)) < 10_000)
+  await app.until(/^completed slow/)
+  const counts = [
+    /^retried always: text/,
+    /^dead undefined: .*not JSON/,
+    /^completed once/,
+    /^error.*a listener throws/,
+    /./,
+  ]
+  assert.deepEqual(
+    counts.map((pattern) => app.count(pattern)),
+    [4, 1, 1, 1, 11],
+  )
+  assert.deepEqual((await app.values('dlq.failing')).toSorted(), ['"always"', '"never again"', 'not JSON'])
+  await app.settle(worker.close())
+})
+
+test('a worker acquires only as many jobs as it has free slots, and close waits up to its timeout', async () => {
+  await app.add('slots', 1000, 99_000, 99_000, 10, 10)
+  const reasons: string[] = []
+  const handler: JobHandler = async ({ data }, signal) => {
+    await app.sleep(data as number, signal)
+    if (signal.aborted) reasons.push(signal.reason.code)
+  }
+  const worker = app.worker('slots', handler, { concurrency: 3 })
+  await app.settle(worker.waitUntilReady())
+  await app.cluster.pass(900)
+  assert.equal((await app.progress('slots')).inFlight, 3)
+  await app.settle(worker.close({ timeout: 2000 }))
+  assert.deepEqual([app.events, reasons], [['completed 1000'], ['closed', 'closed']])
+  const { inFlight, lag } = await app.progress('slots')
+  assert.deepEqual({ inFlight, lag }, { inFlight: 0, lag: 4 })
+})
+
+test("a completion does not wait for the worker's long poll", async () => {
+  await app.add('prompt', 1)
+  let finishedMs = 0
+  const handler = () => app.sleep(30).then(() => (finishedMs = app.cluster.simulation.nowMs))
+  const worker = app.worker('prompt', handler, { concurrency: 2 })
+  await app.until(/^completed/)
+  assert.ok(app.cluster.simulation.nowMs - finishedMs < 100)
+  await app.settle(worker.close())
+})
+
+test('an expired lock aborts its job, and fails no acknowledgement of another', async () => {
+  const configs = { 'share.record.lock.duration.ms': '1000', 'share.renew.acknowledge.enable': 'false' }
+  await app.configureGroup('expiring', configs)
+  await app.add('expiring', 'old')
+  const together = Promise.withResolvers<void>()
+  const handler: JobHandler = async ({ data, attemptsMade, signal }) => {
+    if (data === 'new') together.resolve()
+    else if (attemptsMade === 0)
+      signal.addEventListener('abort', () => app.events.push(`aborted ${signal.reason.code}`))
+    await together.promise
+  }
+  const worker = app.worker('expiring', handler, { concurrency: 2, backoff: 5000 })
+  await app.until(/^aborted lock-lost/)
+  await app.add('expiring', 'new')
+  await app.until(/^completed old/)
+  assert.deepEqual(app.events.map((event) => event.split(' ', 2).join(' ')).toSorted(), [
+    'aborted lock-lost',
+    'completed new',
+    'completed old',
+    'error lock-lost',
+    'retried old:',
+    'warning group',
+  ])
+  assert.equal((await app.progress('expiring')).redelivered, 1)
+  await app.settle(worker.close())
+})
+
+test('add bounds its memory, refuses only the job that is too large, and survives the deletion of its topic', async () => {
+  const queue = app.queue('bounded', { bufferBytes: 4000, timeout: 2000, topicConfig: { 'max.message.bytes': 1000 } })
+  const outcomes = await app.settle(
+    Promise.allSettled([1, 'x'.repeat(1000), 2, 3, 4, 5].map((data) => queue.add(data))),
+  )
+  const codes = outcomes.map((one) => (one.status === 'fulfilled' ? 'added' : one.reason.code))
+  assert.deepEqual(codes, ['added', 'refused', 'added', 'added', 'added', 'buffer-full'])
+  await app.settle(deleteTopic(app.admin, 'bounded'))
+  await assert.rejects(app.settle(queue.add(6)), { code: 'unavailable' })
+  await app.settle(Promise.all([queue.add(7), queue.close()]))
+  assert.deepEqual(await app.values('bounded'), ['7'])
+})
+
+test('configs that lose or hold up jobs stay, and cause warnings', async () => {
+  await app.cluster.create('risky')
+  await app.configureGroup('risky', { 'share.auto.offset.reset': 'latest' })
+  const worker = app.worker('risky', () => undefined, { concurrency: 2001 })
+  await app.settle(worker.waitUntilReady().then(() => worker.close()))
+  await app.add('risky', 1)
+  const expected = [
+    /^warning .*retention.ms=604800000/,
+    /^warning .*reset=latest/,
+    /^warning .*at most 2000 jobs/,
+    /^unheard .*retention/,
+  ]
+  assert.deepEqual(
+    app.events.map((event, i) => expected[i]?.test(event)),
+    [true, true, true, true],
+  )
+})
+
+test('a scheduled job runs when it is due, unless it is replaced or removed', async () => {
+  const queue = app.queue('later')
+  const startMs = app.cluster.simulation.nowMs
+  const runs: unknown[] = []
+  const handler: JobHandler = ({ id, data, key }) =>
+    runs.push([id, data, key, Math.floor((app.cluster.simulation.nowMs - startMs) / 1000)])
+  const worker = app.worker('later', handler)
+  const outcomes = await app.settle(
+    Promise.allSettled([
+      queue.add('removed', { delay: 4000, jobId: 'a' }),
+      queue.add('replaced', { delay: 4000, jobId: 'b' }),
+      queue.add('too late', { delay: 400 * 24 * 3600_000 }),
+      queue.add('kept', { delay: 6000, jobId: 'b', key: 'k' }),
+      queue.remove('a'),
+      queue.remove('unknown'),
+    ]),
+  )
+  assert.deepEqual(
+    outcomes.flatMap((one, i) => (one.status === 'rejected' ? [i, one.reason.code] : [])),
+    [2, 'refused'],
+  )
+  await app.until(/^completed kept/)
+  assert.deepEqual(runs, [['b', 'kept', 'k', 6]])
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test('clean deletes only old jobs that every group has finished', async () => {
+  await app.add('tidy', ...numbers(5))
+  const queue = app.queue('tidy')
+  const archiver = new Coordinator(app.admin, 'archiver')
+  await app.settle(
+    commitOffsets(archiver, 'archiver', [{ topic: 'tidy', partition: 0, offset: 5 }], NON_MEMBER_COMMITTER, 10_000),
+  )
+  assert.equal(await app.settle(queue.clean(0)), 0)
+  const fast = app.worker('tidy', () => undefined)
+  const slow = app.worker('tidy', ({ data }, signal) => data === 3 && app.sleep(99_000, signal), {
+    group: 'slow',
+    concurrency: 2,
+  })
+  await app.until(/^completed/, 9)
+  assert.equal(await app.settle(queue.clean(60_000)), 0)
+  assert.equal(await app.settle(queue.clean(0)), 3)
+  assert.deepEqual(await app.values('tidy'), ['3', '4'])
+  await app.settle(Promise.all([fast.close(), slow.close(true), queue.close()]))
+})
+
+test('clean keeps a dead job only if its dead letter has no copy', async () => {
+  const queue = app.queue('copies', { topicConfig: { 'max.message.bytes': 2_000_000 } })
+  await app.settle(Promise.all(['small', 'x'.repeat(1_500_000), 'small'].map((data) => queue.add(data))))
+  const worker = app.worker('copies', () => Promise.reject(new Error('no')), { attempts: 1 })
+  await app.until(/^dead/, 3)
+  await app.cluster.pass(1000)
+  assert.equal((await app.progress('copies')).lag, 0)
+  assert.equal(await app.settle(queue.clean(0)), 1)
+  await app.settle(Promise.all([worker.close(), queue.close()]))
+})
+
+test("a job counts against its worker's quota without the rest of its batch", async () => {
+  await app.add('metered', ...numbers(40).map(() => 'x'.repeat(1000)))
+  await app.settle(alterQuotas(app.admin, { 'client-id': 'metered' }, { consumer_byte_rate: 10_000 }))
+  const worker = app.worker('metered', () => undefined, { clientId: 'metered' })
+  assert.ok((await app.until(/^completed/, 40)) < 5000)
+  await app.settle(worker.close())
+})
+
+test('a missing ACL is named, and the worker starts once it is granted', async () => {
+  const config = { ...CONFIG, 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
+  const secured = new App(await SimCluster.start({ nodes: 1, config }))
+  const allow = (resource: string, operation: string, principal = 'User:ANONYMOUS') => {
+    const pattern = { resourceType: ACL_RESOURCES[resource]!, resourceName: 'q', patternType: PatternType.literal }
+    const rule = { principal, host: '*', operation: ACL_OPERATIONS[operation]!, permission: Permission.allow }
+    return secured.settle(addAcls(secured.admin, [{ ...pattern, ...rule }]))
+  }
+  await secured.add('q', 'waiting')
+  for (const resource of ['topic', 'group']) await allow(resource, 'all', 'User:other')
+  await assert.rejects(secured.add('q', 1), { code: 'unauthorized', message: /ACL Write on topic q$/ })
+  const worker = secured.worker('q', () => undefined)
+  await assert.rejects(secured.settle(worker.waitUntilReady()), {
+    code: 'unauthorized',
+    message: /ACL Read on topic q$/,
+  })
+  await allow('topic', 'read')
+  for (const name of ['Read', 'DescribeConfigs', 'AlterConfigs']) {
+    await secured.until(new RegExp(`^error unauthorized .*ACL ${name} on group q`))
+    await allow('group', name[0]!.toLowerCase() + name.slice(1))
+  }
+  await secured.until(/^completed waiting/)
+  await secured.settle(worker.close())
+})
+
+test('a worker reports an outage of the whole cluster, loses its locks, and goes on afterwards', async () => {
+  const three = new App(await SimCluster.start({ config: CONFIG }))
+  const { cluster } = three
+  await cluster.create('spread', { partitions: 3, configs: { 'retention.ms': '-1' } })
+  const queue = three.queue('spread')
+  await three.settle(Promise.all(numbers(30).map((i) => queue.add(i, { key: `${i}` }))))
+  const runs = new Set<unknown>()
+  const handler: JobHandler = async ({ data }, signal) => {
+    await three.sleep(runs.size < 4 && !runs.has(data) && runs.add(data) ? 99_000 : 10, signal)
+    signal.throwIfAborted()
+  }
+  const worker = three.worker('spread', handler, { concurrency: 5 })
+  await three.until(/^completed/, 26)
+  for (const id of cluster.ids) cluster.kill(id)
+  assert.ok((await three.until(/^retried .*lock is lost/, 4)) < 1000)
+  await assert.rejects(three.settle(queue.add('refused')), { code: 'unavailable' })
+  await cluster.pass(30_000)
+  assert.ok(three.count(/^error unavailable/) >= 2 && three.count(/^error unavailable/) < 10)
+  await cluster.boot(...cluster.ids)
+  await three.settle(queue.add('later'))
+  await three.until(/^completed/, 31)
+  for (const id of cluster.ids) cluster.kill(id)
+  await cluster.settle(Promise.all([worker.close(), queue.close()]), 5000)
+})
+
+test('a completed job never runs again, although nodes fail during a stream of jobs', async () => {
+  const three = new App(await SimCluster.start({ config: CONFIG }))
+  const { cluster } = three
+  await three.add('stream', ...numbers(200))
+  const completed = new Set<unknown>()
+  const repeated: unknown[] = []
+  let runs = 0
+  const worker = three.worker('stream', ({ data }) => void (runs++, completed.has(data) && repeated.push(data)))
+  worker.on('completed', ({ data }) => completed.add(data))
+  for (const count of [33, 67, 101]) {
+    await cluster.until(`${count} runs`, () => runs >= count, 60_000)
+    const leader = cluster.leaderOf('stream') ?? 1
+    cluster.kill(leader)
+    await cluster.boot(leader)
+  }
+  await three.until(/^completed 199/)
+  await three.settle(worker.close())
+  assert.deepEqual([repeated, (await three.progress('stream')).lag], [[], 0])
+  assert.ok(three.count(/^error unknown-outcome/) > 0)
+})
