@@ -34,6 +34,7 @@ import { schedulesSuite } from './suites/schedules.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
 import { icebergDevSuite } from './suites/iceberg-dev.ts'
+import { jobKillsSuite } from './suites/job-kills.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
 import { objectStoreSuites } from './suites/stores.ts'
@@ -53,6 +54,7 @@ export const suites: readonly Suite[] = [
   consumerProtocolSuite,
   shareConsumersSuite,
   schedulesSuite,
+  jobKillsSuite,
   responseParitySuite,
   compactionSuite,
   debianIndexRoundTripSuite,

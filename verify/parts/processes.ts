@@ -64,6 +64,7 @@ const CLIENTS: Part = {
       ...CLIENT_SUITES,
       compat('link-metadata mirror'),
       compat('debezium'),
+      compat('job-kills'),
       ...shares(compat('migration'), 6),
       ...shares(compat('ecosystem'), 3),
       ...shares(compat('installs'), 2),
@@ -72,7 +73,7 @@ const CLIENTS: Part = {
   soak: [
     compat(MAIN_CLIENTS),
     ...CLIENT_SUITES,
-    ...['link-metadata mirror', 'migration', 'ecosystem', 'debezium', 'installs'].map(compat),
+    ...['link-metadata mirror', 'migration', 'ecosystem', 'debezium', 'installs', 'job-kills'].map(compat),
   ],
   sample: [compat('kcat confluent kafka-python java acls')],
   runsManual: true,

@@ -8,18 +8,23 @@ import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processe
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { describeGroupsAtCoordinator, type DescribedGroup } from '../../../src/client/admin/group-descriptions.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import type { SuiteContext } from '../suite.ts'
 import { buildWorkers, GroupWorkerPool } from './workers.ts'
 
 export const TOPIC = 'work'
 export const GROUP = 'workers'
+export const DEAD_LETTERS = 'dlq.work'
 export const TIMEOUT_MS = 120_000
 const PRODUCE_EVERY_MS = 200
 const RECORDS_AT_ONCE = 48
+/** Makes the batches large enough that a redelivered record arrives as an excerpt of its batch. */
+const KEY = Buffer.alloc(200, 'k')
 const NODE_DOWN_MS = 3_000
 
 const SETTINGS = [
@@ -54,7 +59,8 @@ export class GroupFixture {
     const bootstrap = this.nodes.bootstrap()
     this.cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(bootstrap) })
     this.#producer = new Producer(this.cluster, { deliveryTimeoutMs: TIMEOUT_MS })
-    this.workers = new GroupWorkerPool({ bootstrap, topic: TOPIC, group: GROUP })
+    const http = this.nodes.ids.map((id) => `127.0.0.1:${this.nodes.httpPort(id)}`).join()
+    this.workers = new GroupWorkerPool({ bootstrap, http, topic: TOPIC, group: GROUP })
   }
 
   /** Starts the fixture, which is closed when the suite ends. */
@@ -72,7 +78,7 @@ export class GroupFixture {
     this.#producing = setInterval(() => {
       for (let i = 0; i < RECORDS_AT_ONCE; i++) {
         const value = valueOf(index++)
-        this.#producer.send({ topic: TOPIC, partition: i % partitions, key: null, value: Buffer.from(value) }).then(
+        this.#producer.send({ topic: TOPIC, partition: i % partitions, key: KEY, value: Buffer.from(value) }).then(
           (record) => this.produced.set(recordKey(record), value),
           (error: unknown) => (this.#produceFailure ??= error),
         )
@@ -112,6 +118,38 @@ export class GroupFixture {
         ),
       )
     }
+  }
+
+  async untilShareGroupHasNoLag(partitions: number): Promise<void> {
+    await this.until('a lag of 0', async () => {
+      const offsets = await findShareOffsets(this.cluster, GROUP)
+      return offsets.length === partitions && offsets.every(({ lag }) => lag === 0)
+    })
+  }
+
+  /** Returns the headers of a partition's records, by `recordKey`. */
+  async readHeaders(partition: { topic: string; partition: number }): Promise<Map<string, Record<string, string>>> {
+    const consumer = new Consumer(this.cluster)
+    consumer.assign([{ ...partition, from: 'beginning' }])
+    const found = new Map<string, Record<string, string>>()
+    let next = 0
+    do {
+      for (const record of await consumer.poll(1_000)) {
+        const entries = record.headers.map(({ key, value }) =>
+          [key, value].map((one) => Buffer.from(one ?? []).toString()),
+        )
+        found.set(recordKey(record), Object.fromEntries(entries))
+        next = record.offset + 1
+      }
+    } while (next !== consumer.highWatermark(partition))
+    consumer.close()
+    return found
+  }
+
+  /** Returns the `recordKey` of each record that was dead-lettered. */
+  async readDeadLetters(): Promise<Set<string>> {
+    const letters = await this.readHeaders({ topic: DEAD_LETTERS, partition: 0 })
+    return new Set([...letters.values()].map((one) => `${one['__dlq.errors.partition']}@${one['__dlq.errors.offset']}`))
   }
 
   /** Waits until `isDone` returns true. Fails early if a worker exits unexpectedly. */

@@ -9,7 +9,7 @@ import { LineProtocolProcess } from '../../../src/chaos/processes/line-protocol-
 import { pythonWithNewestClients } from '../../../harness/install/provide.ts'
 import { javaClients } from '../needs.ts'
 
-export type Library = 'java' | 'librdkafka' | 'franz-go' | 'platformatic'
+export type Library = 'java' | 'librdkafka' | 'franz-go' | 'platformatic' | 'chronik-queue' | 'http'
 export type Protocol = 'classic' | 'consumer' | 'share'
 
 export interface WorkerEvent {
@@ -24,6 +24,8 @@ export interface WorkerEvent {
 
 export interface Subscription {
   readonly bootstrap: string
+  /** The nodes' HTTP addresses, which the HTTP worker gets in place of `bootstrap`. */
+  readonly http?: string
   readonly topic: string
   readonly group: string
 }
@@ -46,6 +48,10 @@ function commandOf(library: Library): string[] {
       return [goWorker.path]
     case 'platformatic':
       return [process.execPath, here('worker-platformatic.ts')]
+    case 'chronik-queue':
+      return [process.execPath, here('worker-queue.ts')]
+    case 'http':
+      return [process.execPath, here('worker-http.ts')]
   }
 }
 
@@ -74,10 +80,10 @@ export class GroupWorkerPool {
 
   start(library: Library, protocol: Protocol): Worker {
     const worker = { name: `${library}-${protocol}-${++this.#started}`, library, protocol }
-    const { bootstrap, topic, group } = this.#subscription
+    const { bootstrap, http = '', topic, group } = this.#subscription
     const program = new LineProtocolProcess({
       name: worker.name,
-      command: [...commandOf(library), protocol, bootstrap, topic, group],
+      command: [...commandOf(library), protocol, library === 'http' ? http : bootstrap, topic, group],
       onLine: (line) => {
         const [timeMs, type, partition, offset] = line.split(' ')
         this.events.push({

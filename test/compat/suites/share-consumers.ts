@@ -4,10 +4,8 @@
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
-import { Consumer } from '../../../src/client/consumer/consumer.ts'
-import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { check } from '../clients/host.ts'
-import { GROUP, TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
+import { DEAD_LETTERS, GROUP, TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
 import {
   assertNoViolations,
   countDeliveriesAfterAccept,
@@ -21,7 +19,6 @@ import type { Suite } from '../suite.ts'
 const PARTITIONS = 3
 const CONSUMERS = 10
 const LIBRARIES: readonly Library[] = ['franz-go', 'librdkafka', 'java']
-const DEAD_LETTERS = 'dlq.work'
 const CONSUMER_KILL_MS = 5_000
 const NODE_KILL_MS = 30_000
 
@@ -83,12 +80,9 @@ async function kill(trial: GroupFixture, forMs: number): Promise<void> {
 async function judge(trial: GroupFixture): Promise<void> {
   const { workers, produced } = trial
   await trial.stopProducing()
-  await trial.until('a lag of 0', async () => {
-    const offsets = await findShareOffsets(trial.cluster, GROUP)
-    return offsets.length === PARTITIONS && offsets.every(({ lag }) => lag === 0)
-  })
+  await trial.untilShareGroupHasNoLag(PARTITIONS)
   await Promise.all(workers.running.map((worker) => workers.stop(worker)))
-  const deadLetters = await readDeadLetters(trial)
+  const deadLetters = await trial.readDeadLetters()
   assertNoViolations([
     ...unfinishedRecords(produced.keys(), workers.events, deadLetters),
     ...redeliveryViolations(workers.events, deadLetters),
@@ -98,25 +92,4 @@ async function judge(trial: GroupFixture): Promise<void> {
     `        ${produced.size} records: ${confirmed} confirmed acceptances, ${deadLetters.size} dead-lettered, ` +
       `${countDeliveriesAfterAccept(workers.events)} reads after a confirmed acceptance`,
   )
-}
-
-/** Returns the `recordKey` of each record that was dead-lettered. */
-async function readDeadLetters(trial: GroupFixture): Promise<Set<string>> {
-  const partition = { topic: DEAD_LETTERS, partition: 0 }
-  const consumer = new Consumer(trial.cluster)
-  consumer.assign([{ ...partition, from: 'beginning' }])
-  const keys = new Set<string>()
-  let next = 0
-  do {
-    for (const { headers, offset } of await consumer.poll(1_000)) {
-      const header = (name: string): string => {
-        const found = headers.find(({ key }) => Buffer.from(key).toString() === `__dlq.errors.${name}`)
-        return Buffer.from(found?.value ?? []).toString()
-      }
-      keys.add(`${header('partition')}@${header('offset')}`)
-      next = offset + 1
-    }
-  } while (next !== consumer.highWatermark(partition))
-  consumer.close()
-  return keys
 }
