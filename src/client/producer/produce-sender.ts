@@ -158,7 +158,7 @@ export class ProduceSender {
     }
     for (const batch of batches) {
       const answered = answers.get(`${batch.topic} ${batch.partition}`)
-      const outcome = outcomeOf(batch, answered)
+      const outcome = outcomeOf(batch, answered, connection.isChronik)
       const leaderId = this.#cluster.leaderOf(batch.topic, batch.partition)?.node.id ?? node.id
       const isRedirected = leaderId !== node.id && leaderId === answered?.currentLeader.leaderId
       settle(batch, outcome.kind === 'retry' ? { ...outcome, isRedirected } : outcome)
@@ -215,13 +215,13 @@ function topicData(batches: readonly ProduceBatch[], ids: ReadonlyMap<string, st
   return [...topics].map(([name, partitionData]) => ({ name, topicId: ids.get(name) ?? ZERO_UUID, partitionData }))
 }
 
-function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined): SendOutcome {
+function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined, isChronik: boolean): SendOutcome {
   const where = `${batch.topic}-${batch.partition}`
   if (answer === undefined) {
     const message = `${where}: missing from the response`
     return { kind: 'retry', uncertain: true, refreshLeader: true, message }
   }
-  const verdict = classifyProduceError(answer.errorCode)
+  const verdict = classifyProduceError(answer.errorCode, isChronik)
   const error = errorName(answer.errorCode)
   const message = `${where}: ${error}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`
   switch (verdict.kind) {

@@ -11,7 +11,7 @@ export type ProduceErrorClass =
   /** A retry would not help. */
   | { readonly kind: 'fail'; readonly uncertain: boolean }
 
-export function classifyProduceError(code: number): ProduceErrorClass {
+export function classifyProduceError(code: number, isChronik: boolean): ProduceErrorClass {
   switch (code) {
     case ErrorCode.NONE:
     case ErrorCode.DUPLICATE_SEQUENCE_NUMBER:
@@ -21,6 +21,10 @@ export function classifyProduceError(code: number): ProduceErrorClass {
     case ErrorCode.NETWORK_EXCEPTION:
     case ErrorCode.KAFKA_STORAGE_ERROR:
       return { kind: 'retry', uncertain: true, refreshLeader: true }
+    case ErrorCode.NOT_LEADER_OR_FOLLOWER:
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+      // Apache Kafka also returns these after the append, if the leadership moves while the request waits for the followers.
+      return { kind: 'retry', uncertain: !isChronik, refreshLeader: true }
     case ErrorCode.UNKNOWN_SERVER_ERROR:
       return { kind: 'fail', uncertain: true }
     case ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:

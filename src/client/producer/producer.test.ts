@@ -88,7 +88,8 @@ function randomFault(chance: Prng): ProduceFault | undefined {
     ErrorCode.INVALID_RECORD,
   ]
   const code = codes[chance.below(codes.length)] ?? 0
-  const unsure = code === ErrorCode.REQUEST_TIMED_OUT || code === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+  // The broker acts as Apache Kafka, which also responds with NOT_LEADER_OR_FOLLOWER after an append.
+  const unsure = code !== ErrorCode.NOT_ENOUGH_REPLICAS && code !== ErrorCode.INVALID_RECORD
   if (chance.chance(0.3)) return { kind: 'cut', written }
   if (code === ErrorCode.INVALID_RECORD && !chance.chance(0.1)) return undefined
   return { kind: 'error', code, written: unsure && written }
