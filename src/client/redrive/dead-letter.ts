@@ -1,4 +1,4 @@
-// Reads the headers of a dead letter: those of share groups (KIP-1191), and those of Spring's DeadLetterPublishingRecoverer.
+// Reads the headers of a dead letter: those of share groups (KIP-1191), and those of Spring Kafka.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
@@ -25,40 +25,71 @@ export interface DeadLetterOrigin extends TopicPartition {
   readonly copyHasHeaders: boolean
 }
 
-const SHARE_PREFIX = '__dlq.errors.'
-const SPRING_PREFIX = 'kafka_dlt-'
+/** The header names of one kind of dead letter. */
+interface Dialect {
+  /** Precedes `topic`, `partition`, `offset` and `timestamp`. */
+  readonly originPrefix: string
+  readonly group: string
+  /** The first that is present counts. */
+  readonly reasons: readonly string[]
+  /** Matches the headers that are not the original's. */
+  readonly added: RegExp
+  readonly isSpring: boolean
+}
+
+const SHARE_GROUP: Dialect = {
+  originPrefix: '__dlq.errors.',
+  group: '__dlq.errors.group',
+  reasons: ['__dlq.errors.message'],
+  added: /^__dlq\.errors\./,
+  isSpring: false,
+}
+
+const springDialect = (prefix: string): Dialect => ({
+  originPrefix: `${prefix}original-`,
+  group: 'kafka_dlt-original-consumer-group',
+  reasons: [`${prefix}exception-message`, `${prefix}key-exception-message`],
+  // Spring would count the attempts of `retry_topic-attempts` against a redriven record.
+  added: /^(?:kafka_(?:dlt|original|exception|key-exception)|retry_topic)-/,
+  isSpring: true,
+})
+
+/** Spring's DeadLetterPublishingRecoverer and its @RetryableTopic have different prefixes. */
+const DIALECTS = [SHARE_GROUP, springDialect('kafka_dlt-'), springDialect('kafka_')]
 const TOPIC_NAME = /^[\w.-]{1,249}$/
 
 const nameOf = ({ key }: RecordHeader): string => Buffer.from(key).toString('latin1')
 
 /** Returns undefined if the record's headers do not name an original. */
 export function parseDeadLetter(record: LogRecord): DeadLetterOrigin | undefined {
-  // Spring keeps a record's headers, so its own are the newer ones if a record has both kinds.
-  const isSpring = record.headers.some((header) => nameOf(header) === `${SPRING_PREFIX}original-topic`)
-  const prefix = isSpring ? SPRING_PREFIX : SHARE_PREFIX
+  // A record that failed in several systems may have the headers of each. The last ones are the newest.
+  const dialect = record.headers
+    .flatMap((header) => DIALECTS.filter(({ originPrefix }) => nameOf(header) === `${originPrefix}topic`))
+    .at(-1)
+  if (dialect === undefined) return undefined
+  const { originPrefix, isSpring } = dialect
   const values = (name: string): Uint8Array[] =>
-    record.headers.flatMap((header) =>
-      header.value !== null && nameOf(header) === prefix + name ? [header.value] : [],
-    )
+    record.headers.flatMap((header) => (header.value !== null && nameOf(header) === name ? [header.value] : []))
   const texts = (name: string): string[] => values(name).flatMap((value) => tryDecodeUtf8(value) ?? [])
-  // Spring appends its headers at each failure, so the first ones name the record as it was produced.
-  const number = (name: string): number | undefined => (isSpring ? binaryNumber : decimalNumber)(values(name)[0])
-  const place = isSpring ? 'original-' : ''
-  const [topic = ''] = texts(`${place}topic`)
-  const [partition, offset] = [number(`${place}partition`), number(`${place}offset`)]
+  // Spring appends its headers at each retry topic, so the first ones name the record as it was produced.
+  const which = isSpring ? 0 : -1
+  const number = (name: string): number | undefined =>
+    (isSpring ? binaryNumber : decimalNumber)(values(originPrefix + name).at(which))
+  const topic = texts(`${originPrefix}topic`).at(which) ?? ''
+  const [partition, offset] = [number('partition'), number('offset')]
   if (!TOPIC_NAME.test(topic) || partition === undefined || offset === undefined) return undefined
   const { key, value } = record
-  const headers = record.headers.filter((header) => !nameOf(header).startsWith(prefix))
+  const headers = record.headers.filter((header) => !dialect.added.test(nameOf(header)))
   return {
     topic,
     partition,
     offset,
-    groups: texts(isSpring ? 'original-consumer-group' : 'group'),
-    reason: texts(isSpring ? 'exception-message' : 'message').at(-1) ?? null,
+    groups: isSpring ? texts(dialect.group) : texts(dialect.group).slice(-1),
+    reason: dialect.reasons.flatMap((name) => texts(name).slice(-1))[0] ?? null,
     deliveryCount: number('delivery.count') ?? null,
-    timestampMs: number('original-timestamp'),
+    timestampMs: number('timestamp'),
     copy: key === null && value === null ? undefined : { key, value, headers },
-    copyHasHeaders: isSpring,
+    copyHasHeaders: isSpring || headers.length > 0,
   }
 }
 
