@@ -139,6 +139,8 @@ export class ScheduledPartition {
     }
     const found = this.#select(request)
     const page = found.slice(0, request.limit)
+    // The index leaves out the schedules whose tombstone is not committed yet.
+    if ((await log.whenCommitted(log.logEnd)).kind !== 'committed') return undefined
     const described = new Map<ListedSchedule, ScheduleListing['schedules'][number]>()
     await readSchedules(log, env.timers, page, (one, read) => {
       const isDue = one.dueMs <= nowMs

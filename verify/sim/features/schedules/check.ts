@@ -55,7 +55,8 @@ export function checkScheduleHistory({ schedules, targets, listed, skewMsMax, co
       const receipt = next && receiptIn(next.headers)
       if (next === undefined) {
         const isFar = dueMsOf(record) >= FAR_MS
-        if (!isFar || !pending.delete(record.offset)) report('job-lost', record, 'it is neither ended nor pending')
+        if (!isFar || !pending.delete(record.offset))
+          report('job-lost', record, `it is neither ended nor pending, and has ${isDelivered ? 'a' : 'no'} copy`)
       } else if (receipt !== undefined) {
         const copy = targets[receipt.partition]?.records[receipt.offset]
         const isItsCopy =
