@@ -34,6 +34,7 @@ const KINDS: Readonly<Record<string, string>> = {
   acl: 'ACLs',
   quota: 'Quotas',
   schema: 'Schemas',
+  transaction: 'Transactions',
 }
 
 const lagText = (seconds: number): string => (seconds < 10 ? `${seconds.toFixed(1)} s` : duration(seconds * 1000))

@@ -103,10 +103,10 @@ export interface MarkedTransaction extends TopicPartition {
 
 /** What a failover did to the transactions of the topics that it promoted. */
 export interface FailoverTransactions {
-  /** True if one cut covers all partitions, so that every transaction is whole or absent, and group offsets match. */
+  /** True if one cut covers all linked topics of the source, so that every transaction is whole or absent, and group offsets match. */
   readonly isWhole: boolean
   readonly cuts: readonly { readonly takenAtMs: number; readonly topics: readonly string[] }[]
-  /** The names of the partitions that may lack any part of a transaction. */
+  /** The names of the partitions and topics that the cuts do not cover. They may lack any part of a transaction. */
   readonly leftOut: readonly string[]
   /** The transactions that were open at the end of the copy, and that the failover aborted. */
   readonly aborted: readonly MarkedTransaction[]

@@ -8,7 +8,7 @@ import type { Cluster } from '../client/cluster.ts'
 import { clientPartitionKey } from '../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { readSourceTopics } from './copy/source-topics.ts'
-import { readLinkStates, type LinkStates } from './link-state.ts'
+import { describeLinks, readLinkStates, type LinkStates } from './link-state.ts'
 import {
   type FailoverOptions,
   isExpectedLinkError,
@@ -49,6 +49,7 @@ export async function failover(options: FailoverOptions): Promise<PromotionResul
     withSkipAdvice,
   )
   const unpaused = await pauseIncompleteSchedules(destination, inPhase(links, LinkPhase.linked))
+  let others: LinkedTopic[] = []
   let starts: TransactionStarts = new Map()
   const { cuts, ...released } = await makeLinkedTopicsWritable(
     destination,
@@ -57,10 +58,21 @@ export async function failover(options: FailoverOptions): Promise<PromotionResul
     ),
     async (topics) => {
       starts = await readTransactionStarts(destination, topics)
-      return usesCut ? readCompletedCuts(destination, topics).catch(withSkipAdvice) : new Map()
+      const [sources, ids] = [
+        new Set(topics.map((one) => one.sourceClusterId)),
+        new Set(topics.map((one) => one.topicId)),
+      ]
+      const all = (await describeLinks(destination)).filter(({ sourceClusterId }) => sources.has(sourceClusterId))
+      others = all.filter(({ topicId }) => !ids.has(topicId))
+      const ended = all.filter(({ phase }) => phase !== LinkPhase.linked)
+      return usesCut ? readCompletedCuts(destination, ended).catch(withSkipAdvice) : new Map()
     },
   )
-  const transactions = await describeFailoverTransactions(destination, released.promoted, cuts, starts)
+  const transactions = await describeFailoverTransactions(destination, released.promoted, {
+    cuts,
+    others,
+    openSince: starts,
+  })
   // Within a cut, some of the sealing markers may be commits.
   const aborts = Map.groupBy(transactions.aborted, clientPartitionKey)
   const unchecked = new Set(transactions.unchecked.map(({ partition }) => partition))

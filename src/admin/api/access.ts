@@ -1,5 +1,6 @@
 // Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
+import { isLinkStagingTopic } from '../../base/link-status.ts'
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { scheduleTargetOf, scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
@@ -87,7 +88,7 @@ export function requirePermission(may: IsAuthorized, ...permission: Parameters<I
 
 /** As in Kafka, Create on the cluster is enough. Throws ApiError. */
 export function requireCreateOnTopic(may: IsAuthorized, topic: string): void {
-  if (may(AclOperation.create, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return
+  if (!isLinkStagingTopic(topic) && may(AclOperation.create, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return
   requirePermission(may, AclOperation.create, AclResource.topic, topic)
 }
 

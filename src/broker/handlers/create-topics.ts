@@ -1,5 +1,6 @@
 // CreateTopics: creates topics through the controller, and responds once they are usable on this node.
 
+import { isLinkStagingTopic } from '../../base/link-status.ts'
 import { describeTopicConfigs } from '../../base/config/resolve.ts'
 import type { CreateTopicResult } from '../../controller/create-topics.ts'
 import { Turns } from '../../env/turns.ts'
@@ -40,7 +41,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
     const results = await handleAuthorizedItems(topics, {
       refusalOf: (topic) => {
         const { name } = topic
-        if (!anyName && !authorizer.allows(context, create, AclResource.topic, name)) {
+        if ((!anyName || isLinkStagingTopic(name)) && !authorizer.allows(context, create, AclResource.topic, name)) {
           return refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         }
         const missing = missingAclForConfigs(authorizer, context, name, topic.configs)

@@ -26,7 +26,7 @@ export function transactionParagraphs(transactions: FailoverTransactions): strin
   })
   const general = [
     ...(cuts.length > 1 ? ['any that spans the topics of two cuts'] : []),
-    ...(leftOut.length > 0 ? [`any that includes ${formatNameList(leftOut)}, which no cut covers`] : []),
+    ...(leftOut.length > 0 ? [`any that includes ${formatNameList(leftOut)}, which the cut does not cover`] : []),
     ...Array.from(
       Map.groupBy(unchecked, ({ reason }) => reason),
       ([reason, same]) => `others in ${formatNameList(same.map(({ partition }) => partition))}: ${reason}`,

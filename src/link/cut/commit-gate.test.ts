@@ -34,7 +34,7 @@ function gated() {
     if (queue.isReady) queue.commit(queue.cut(Infinity).to)
     return queue.end
   }
-  const fetch = (words: string, nowMs = 50): number => {
+  const fetch = (words: string, nowMs = 150): number => {
     const { next } = queue
     const batches = words.split(' ').map(batchOf)
     for (const [i, batch] of batches.entries()) setBatchOffsetAndEpoch(batch, 0, asOffset(next + i), asLeaderEpoch(0))
@@ -73,6 +73,13 @@ for (const [words, committed] of [
     )
   })
 }
+
+test('a commit that was fetched before the call is in the cut, whatever its stamp', () => {
+  const { gate, fetch } = gated()
+  fetch('d1 C1', 50)
+  fetch('d1 C1', 150)
+  assert.equal(gate.plan(CUT, 4)?.to, 3)
+})
 
 test('a hole waits for a cut that was taken after it was fetched', () => {
   const { gate, fetch, write } = gated()

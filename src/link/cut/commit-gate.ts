@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { isControlAt, producerEpochAt, producerIdAt } from '../../records/batch-header.ts'
 import { type Cut, isCommitBeyondCutAt } from '../../records/cut.ts'
 import { isCompactedAt } from '../../records/filter.ts'
-import { isTransactionalOrControlAt, markerAt } from '../../records/markers.ts'
+import { isTransactionalOrControlAt, markerAt, stampAt } from '../../records/markers.ts'
 import type { QueuedBatch, WriteQueue } from '../copy/write-queue.ts'
 
 /** A cut, and when the link asked for it, on the monotonic clock. */
@@ -45,6 +45,8 @@ export class CommitGate {
   #closedSinceMs: number | undefined
   /** The first hole of each fetch response that has not been released, ascending. */
   #holes: { readonly offset: number; readonly fetchedMs: number }[] = []
+  /** Where each fetch response ends that arrived while the gate held batches back, ascending. */
+  #responses: { readonly end: number; readonly fetchedMs: number }[] = []
 
   /** A new gate is open, so it holds nothing back. */
   constructor(queue: WriteQueue) {
@@ -67,6 +69,7 @@ export class CommitGate {
   open(): void {
     this.#closedSinceMs = undefined
     this.#holes = []
+    this.#responses = []
     this.#queue.limit = Infinity
     this.heldBytes = 0
   }
@@ -91,7 +94,9 @@ export class CommitGate {
     if (expected < queue.next) hole = Math.min(hole, expected)
     if (hole !== Infinity) this.#holes.push({ offset: hole, fetchedMs: nowMs })
     queue.limit = Math.min(queue.limit, hole, commit)
-    if (this.isHolding) this.heldBytes += bytes
+    if (!this.isHolding) return
+    this.heldBytes += bytes
+    this.#responses.push({ end: queue.next, fetchedMs: nowMs })
   }
 
   /** Whether the queue is fetched up to `goal`, the source's high watermark after the cut closed, and written up to the gate. */
@@ -116,7 +121,8 @@ export class CommitGate {
       const earlier = hasRecords.get(producerId)
       hasRecords.set(producerId, earlier === true || !isControlAt(bytes, at))
       if (!isCommit(batch) || isCommitBeyondCutAt(bytes, at, timed.cut)) continue
-      if (earlier === true) return undefined
+      // A cut says nothing about the transactions that the source has copied from elsewhere.
+      if (earlier === true && stampAt(bytes, at)?.clusterId === timed.cut.clusterId) return undefined
       if (earlier === undefined) commits.push({ producerId, producerEpoch: producerEpochAt(bytes, at) })
     }
     return { from, to, commits }
@@ -125,7 +131,9 @@ export class CommitGate {
   /** The first offset that the cut does not let through, at most `goal`. */
   endOf({ cut, calledMs }: TimedCut, goal: number): number {
     const end = Math.min(goal, this.firstHoleSince(calledMs))
-    for (const { bytes, at, offset } of this.#queue.batchesFrom(this.#queue.limit)) {
+    // A commit that was visible before the call is in the cut, even if an earlier life of the source has stamped it.
+    const visibleEnd = this.#responses.findLast(({ fetchedMs }) => fetchedMs < calledMs)?.end ?? 0
+    for (const { bytes, at, offset } of this.#queue.batchesFrom(Math.max(this.#queue.limit, visibleEnd))) {
       if (offset >= end) break
       if (isCommitBeyondCutAt(bytes, at, cut)) return offset
     }
@@ -139,6 +147,7 @@ export class CommitGate {
     if (to <= queue.limit) return
     // Only the first hole of a response is listed, but all of them were fetched before the cut, and so before any later one.
     this.#holes = this.#holes.filter(({ offset }) => offset >= to)
+    this.#responses = this.#responses.filter(({ end }) => end > to)
     queue.limit = Math.min(this.#holes[0]?.offset ?? Infinity, this.#firstCommitFrom(to))
     this.heldBytes = queue.bytesFrom(queue.limit)
   }

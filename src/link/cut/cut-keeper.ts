@@ -24,7 +24,7 @@ const PATIENCE_MS = { plain: 10_000, transactional: 30_000 }
 const RECENT_MS = 2_000
 const RETRY_UNAVAILABLE_MS = 5_000
 const TORN = 'a failover may tear transactions'
-const LEFT_OUT = `${TORN} that include it: the link's cuts leave it out until its copy has caught up`
+const LEFT_OUT = `${TORN} that include it: the link's cuts leave it out, because its copy is behind or the source itself copies it`
 
 interface LinkParts {
   readonly copier: RecordCopier
@@ -139,8 +139,15 @@ export class CutKeeper {
     const awaited = this.#awaited(partitions)
     for (const cut of this.#pending.all.toReversed()) {
       const unlinked = this.#unlinkedAt(cut)
-      const releases = unlinked === undefined ? undefined : planReleases(cut, partitions, awaited)
-      if (unlinked === undefined || releases === undefined) continue
+      if (unlinked === undefined || !awaited.every((partition) => cut.isReachedBy(partition))) continue
+      const releases = planReleases(
+        cut,
+        partitions.filter((partition) => !this.#isChained(partition)),
+      )
+      if (releases === undefined) {
+        this.#pending.drop(cut)
+        continue
+      }
       const others = partitions.filter((partition) => !releases.has(partition))
       const leftOut = [...others.map(({ name }) => name), ...unlinked]
       this.#isStaging = true
@@ -178,9 +185,9 @@ export class CutKeeper {
     // The margin lets `advance` leave out the lagging partitions first.
     if (copier.gatesNewPartitions && this.#stalledMs > PATIENCE_MS.transactional + RECENT_MS) this.#openAll()
     for (const cut of this.#pending.all) cut.noteGoals()
-    const [oldest] = this.#pending.all
-    const isTight = oldest !== undefined && copier.heldBytes >= copier.heldBytesMax / 2
-    copier.pauseOnly(new Set(isTight ? partitions.filter((one) => one.gate.isHolding && oldest.isReachedBy(one)) : []))
+    const isUsable = (cut: PendingCut): boolean => !partitions.some((one) => cut.isVoidFor(one))
+    const awaited = copier.heldBytes >= copier.heldBytesMax / 2 ? this.#pending.all.find(isUsable) : undefined
+    copier.pauseOnly(new Set(awaited && partitions.filter((one) => one.gate.isHolding && awaited.isReachedBy(one))))
     if (this.#isStaging || copier.heldBytes < copier.heldBytesMax) return
     for (const partition of partitions.toSorted((a, b) => b.gate.heldBytes - a.gate.heldBytes)) {
       if (copier.heldBytes >= copier.heldBytesMax) this.#open(partition)
@@ -199,11 +206,18 @@ export class CutKeeper {
     return { atMs: this.#nowMs, text: isoTimeOf(Math.floor(this.#options.source.env.clock.nowMs() / 1000) * 1000) }
   }
 
+  #isChained({ topic, gate }: PartitionCopyState): boolean {
+    return gate.hasTransactions && this.#source.chainedTopics.has(topic)
+  }
+
   /** The partitions that a cut must cover. Also drops the cuts that one of them can never reach. */
   #awaited(partitions: readonly PartitionCopyState[]): PartitionCopyState[] {
-    const wanted = partitions.filter(
-      ({ name, isStopped, delay }) => !isStopped && delay !== SOURCE_TOPIC_MISSING_MESSAGE && !this.#leftOut.has(name),
-    )
+    const wanted = partitions
+      .filter((partition) => !this.#isChained(partition))
+      .filter(
+        ({ name, isStopped, delay }) =>
+          !isStopped && delay !== SOURCE_TOPIC_MISSING_MESSAGE && !this.#leftOut.has(name),
+      )
     this.#pending.dropBefore(
       wanted.reduce((max, { gate }) => (gate.isOpen ? max : Math.max(max, gate.closedSinceMs)), -Infinity),
     )
@@ -253,7 +267,9 @@ export class CutKeeper {
     this.#stalledMs = 0
     this.#released = this.#now
     copier.gatesNewPartitions = true
-    for (const { gate, name, isStopped, delay, copiedUpToMs } of copier.partitions) {
+    for (const partition of copier.partitions) {
+      const { gate, name, isStopped, delay, copiedUpToMs } = partition
+      if (this.#isChained(partition)) continue
       if (!gate.isOpen || isStopped || delay !== undefined || nowMs - copiedUpToMs >= PATIENCE_MS.plain) continue
       gate.close(nowMs)
       this.#leftOut.delete(name)
@@ -283,13 +299,8 @@ export class CutKeeper {
   }
 }
 
-/** Plans the releases of all partitions that have reached the cut. Returns undefined unless these include the `awaited` ones. */
-function planReleases(
-  cut: PendingCut,
-  partitions: readonly PartitionCopyState[],
-  awaited: readonly PartitionCopyState[],
-): PlannedReleases | undefined {
-  if (!awaited.every((partition) => cut.isReachedBy(partition))) return undefined
+/** Plans the releases of all partitions that have reached the cut. Returns undefined if the cut is of no use to one of them. */
+function planReleases(cut: PendingCut, partitions: readonly PartitionCopyState[]): PlannedReleases | undefined {
   const releases = new Map<PartitionCopyState, GateRelease>()
   for (const partition of partitions.filter((one) => cut.isReachedBy(one))) {
     const release = partition.gate.plan(cut.closed, cut.goals.get(partition)!)

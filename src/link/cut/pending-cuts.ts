@@ -38,6 +38,11 @@ export class PendingCut {
     })
   }
 
+  /** Whether the partition can never reach this cut, because of a hole (R13.8). */
+  isVoidFor(partition: PartitionCopyState): boolean {
+    return partition.gate.firstHoleSince(this.closed.calledMs) < (this.goals.get(partition) ?? -1)
+  }
+
   isReachedBy(partition: PartitionCopyState): boolean {
     const goal = this.goals.get(partition)
     return goal !== undefined && !partition.isStopped && partition.gate.isReadyFor(this.closed, goal)
@@ -60,6 +65,10 @@ export class PendingCuts {
   /** Drops the cuts that were called before this time. */
   dropBefore(calledMs: number): void {
     this.#cuts = this.#cuts.filter(({ closed }) => closed.calledMs >= calledMs)
+  }
+
+  drop(cut: PendingCut): void {
+    this.#cuts = this.#cuts.filter((other) => other !== cut)
   }
 
   dropUpTo(cut: PendingCut): void {

@@ -2,14 +2,18 @@
 
 import { type CutFailure, CutTaker } from '../../backup/cuts/cut-taker.ts'
 import { applyOffsetChanges, type OffsetChange } from '../../backup/cuts/offsets-replay.ts'
+import { isLinked } from '../../base/topic-link.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'
 import { takeCut } from '../../client/transactions/take-cut.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
 import { readSourceTopics, type SourceTopics } from '../copy/source-topics.ts'
+import { describeLinks } from '../link-state.ts'
 import type { LinkOptions } from '../link-types.ts'
 import type { ClosedCut } from './pending-cuts.ts'
+
+const CHAINED_INTERVAL_MS = 5_000
 
 /** The cut of a source that has never had a transaction. */
 export type EmptyCut = Pick<ClosedCut, 'cut' | 'calledMs' | 'logStarts'>
@@ -28,6 +32,9 @@ export interface PolledGroupOffsets {
 export class SourceCuts {
   /** True once the source is known to have had a transaction. Until then, `__consumer_offsets` is not read. */
   hasTransactions = false
+  /** The topics that the source itself copies from another cluster. Its cuts say nothing about their transactions. */
+  chainedTopics: ReadonlySet<string> = new Set()
+  #chainedMs = -Infinity
   readonly #options: LinkOptions
   readonly #taker: CutTaker
   #reading: PolledGroupOffsets | undefined
@@ -60,6 +67,11 @@ export class SourceCuts {
     if (isFirst && copiesGroups) return this.take(partitions, sourceClusterId)
     const closedMs = clock.monotonicMs()
     const listed = await readSourceTopics(this.#options, sourceClusterId)
+    if (closedMs - this.#chainedMs >= CHAINED_INTERVAL_MS) {
+      const links = await describeLinks(source, { includePartitions: false })
+      this.chainedTopics = new Set(links.filter(isLinked).map(({ name }) => name))
+      this.#chainedMs = closedMs
+    }
     this.#taker.keepOnly(new Set(Array.from(listed.topics.values(), ({ topicId }) => topicId)))
     const changes = 'changes' in outcome ? (outcome.changes as readonly OffsetChange[]) : []
     const offsets = offsetsAtCut(reading?.groups ?? [], changes, listed)

@@ -7,6 +7,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { clientPartitionKey, groupByLeader } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
+import { findProducers } from '../../client/transactions/admin-transactions.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import { LinkAction, writeLinkedApi } from '../../protocol/messages/link.ts'
 import { BatchWriteBuilder, DamagedPiece } from '../../restore/batch-cut.ts'
@@ -21,6 +22,8 @@ import { listStagingTopics, readLatestCuts, type TopicCut } from './staged-cuts.
 
 /** A running link takes the topics back after this time, unless they are promoted by then. */
 const LEASE_MS = 120_000
+/** A link that uses cuts stores one at least this often while it copies records. */
+const CURRENT_MS = 60_000
 const WRITE_BYTES = 4 * 1024 * 1024
 const GROUPS_AT_ONCE = 100
 
@@ -55,12 +58,13 @@ export async function completeStagedCuts(destination: Cluster, linked: readonly 
     if (failures.has(link.name)) outcome.unfinished.set(link.name, failures.get(link.name)!)
   for (const [cut, topics] of Map.groupBy(claimed, (one) => one.cut)) {
     const reachable = topics.filter(({ link }) => !failures.has(link.name))
-    if (await hasLaterCommits(destination, reachable, ends)) continue
+    const passed = await findPassedPartitions(destination, reachable, ends)
+    if (passed === undefined) continue
     const { staging } = topics[0]!
     // Store the choice, so that a repeated failover does not take a cut that the fenced link stages meanwhile.
     const generations = new Map(topics.map(({ link }) => [link.topicId, link.generation]))
     const chosen = cut.topics.map((one) => ({ ...one, generation: generations.get(one.topicId) ?? -1 }))
-    await staging.choose({ ...cut, topics: chosen })
+    await staging.choose({ ...cut, topics: chosen, leftOut: [...new Set([...cut.leftOut, ...passed])] })
     await appendRest(destination, reachable, ends, outcome)
     await commitOffsets(destination, reachable, ends, outcome)
   }
@@ -88,31 +92,56 @@ async function claim(
   })
 }
 
-/** Whether a link has copied commit markers beyond the cut, or may have. The cut is then out of date. */
-async function hasLaterCommits(destination: Cluster, topics: readonly Claimed[], ends: LogEnds): Promise<boolean> {
+/**
+ * Returns the names of the cut's partitions in which a link has copied commit markers beyond the cut, or may have. Returns undefined if
+ * the whole cut is out of date.
+ */
+async function findPassedPartitions(
+  destination: Cluster,
+  topics: readonly Claimed[],
+  ends: LogEnds,
+): Promise<Set<string> | undefined> {
+  const all = partitionsOf(topics)
+  // The leaders may have forgotten the producers of an old cut's successors, so its logs are all read.
+  const isOld = topics.some(({ link, cut }) => link.caughtUpAtMs - cut.takenAtMs > CURRENT_MS)
+  const producers = await findProducers(
+    destination,
+    all.map(({ place }) => place),
+  )
+  const transactional = new Set(
+    producers.filter((one) => one.coordinatorEpoch >= 0 || one.openSince !== null).map(clientPartitionKey),
+  )
   const reader = new MarkerReader(destination)
-  let isFound = false
-  await mapConcurrently(partitionsOf(topics), async ({ place, staged }) => {
-    const end = ends.get(clientPartitionKey(place))!
+  const isPassed = async ({ place, staged }: (typeof all)[number]): Promise<boolean> => {
+    const key = clientPartitionKey(place)
+    const end = ends.get(key)!
     // The destination has lost records since the cut was staged.
-    isFound ||= end < staged.from
+    if (end < staged.from) return true
+    if (!isOld && !transactional.has(key)) return false
     try {
-      for await (const { outcome } of isFound ? [] : reader.read(place, staged.to, end)) {
-        isFound ||= outcome === 'committed'
-        if (isFound) return
-      }
+      for await (const { outcome } of reader.read(place, staged.to, end)) if (outcome === 'committed') return true
+      return false
     } catch (error) {
       const isTrimmed = error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE'
       if (!isTrimmed && !(error instanceof LinkError)) throw error
-      isFound = true
+      return true
     }
-  })
-  return isFound
+  }
+  const verdicts = await mapConcurrently(all, isPassed)
+  const passed = all.filter((_, i) => verdicts[i])
+  const hasOthers = all.some(({ place }, i) => !verdicts[i] && transactional.has(clientPartitionKey(place)))
+  if (passed.length > 0 && (isOld || !hasOthers)) return undefined
+  return new Set(passed.map(({ name }) => name))
 }
 
 const partitionsOf = (topics: readonly Claimed[]) =>
   topics.flatMap(({ link, staged }) =>
-    staged.partitions.map((one) => ({ link, staged: one, place: { topic: link.name, partition: one.index } })),
+    staged.partitions.map((one) => ({
+      link,
+      staged: one,
+      name: `${link.name}-${one.index}`,
+      place: { topic: link.name, partition: one.index },
+    })),
   )
 
 /** Also advances `ends`. */
@@ -122,7 +151,10 @@ async function appendRest(
   ends: LogEnds,
   { unfinished }: CompletedCuts,
 ): Promise<void> {
-  const behind = partitionsOf(topics).filter(({ place, staged }) => ends.get(clientPartitionKey(place))! < staged.to)
+  const behind = partitionsOf(topics).filter(({ place, staged }) => {
+    const end = ends.get(clientPartitionKey(place))!
+    return end >= staged.from && end < staged.to
+  })
   if (behind.length === 0) return
   const batches = await topics[0]!.staging.batchesOf(topics[0]!.cut)
   await mapConcurrently(behind, async ({ link, staged, place }) => {

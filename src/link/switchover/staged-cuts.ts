@@ -36,8 +36,8 @@ export async function readLatestCuts(stagings: readonly StagingTopic[]): Promise
 }
 
 /**
- * Returns, by topic id, the cuts that a failover completed right before it began to promote these topics. The generations prove that no
- * link has written since. Throws as `readLatestCuts` does.
+ * Returns, by topic id, the cuts that a failover completed right before it began to promote these topics, with only the partitions that
+ * they cover. The generations prove that no link has written since. Throws as `readLatestCuts` does.
  */
 export async function readCompletedCuts(
   destination: Cluster,
@@ -46,13 +46,13 @@ export async function readCompletedCuts(
   const latest =
     promoting.length === 0 ? undefined : await readLatestCuts(await listStagingTopics(destination, promoting))
   return new Map(
-    promoting.flatMap(({ topicId, generation, partitions }) => {
+    promoting.flatMap(({ name, topicId, generation, partitions }) => {
       const found = latest?.get(topicId)
       if (found?.cut.isChosen !== true || found.staged.generation + 1 !== generation) return []
-      const isAppended = found.staged.partitions.every(
-        ({ index, to }) => (partitions.get(index)?.copiedEnd ?? -1) >= to,
-      )
-      return isAppended ? [[topicId, found] as const] : []
+      const leftOut = new Set(found.cut.leftOut)
+      const covered = found.staged.partitions.filter(({ index }) => !leftOut.has(`${name}-${index}`))
+      const isAppended = covered.every(({ index, to }) => (partitions.get(index)?.copiedEnd ?? -1) >= to)
+      return isAppended ? [[topicId, { ...found, staged: { ...found.staged, partitions: covered } }] as const] : []
     }),
   )
 }

@@ -44,12 +44,19 @@ export async function readTransactionStarts(
   }
 }
 
-/** `promoted` are the topics that have just been sealed, and `cuts` their completed cuts by topic id. Never throws a client's error. */
+interface BeforeSealing {
+  /** The completed cuts, by topic id. */
+  readonly cuts: ReadonlyMap<string, TopicCut>
+  /** The other topics of the same sources, in any phase. */
+  readonly others: readonly LinkedTopic[]
+  readonly openSince: TransactionStarts
+}
+
+/** `promoted` are the topics that have just been sealed. Never throws a client's error. */
 export async function describeFailoverTransactions(
   destination: Cluster,
   promoted: readonly LinkedTopic[],
-  cuts: ReadonlyMap<string, TopicCut>,
-  openSince: TransactionStarts,
+  { cuts, others, openSince }: BeforeSealing,
 ): Promise<FailoverTransactions> {
   const all = promoted.flatMap((link) => {
     const covered = new Set(cuts.get(link.topicId)?.staged.partitions.map(({ index }) => index))
@@ -95,6 +102,9 @@ export async function describeFailoverTransactions(
   // Without a cut, only a partition that has stopped can lack records from before the time that the search began at.
   const leftOut = [
     ...described.flatMap((cut) => cut.leftOut),
+    ...others
+      .filter(({ topicId }) => used.size > 0 && !used.has(cuts.get(topicId)?.cut.id ?? ''))
+      .map(({ name }) => name),
     ...uncovered.filter(({ state }) => used.size > 0 || isLinkStoppedPermanently(state)).map(({ name }) => name),
   ]
   return {

@@ -6,6 +6,8 @@ import { isLinkStagingTopic } from '../../../src/base/link-status.ts'
 import { listTopics } from '../../../src/client/admin/topics.ts'
 import { RequestError } from '../../../src/client/client-error.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
+import { sleepFor } from '../../../src/env/retry.ts'
+import { StagingTopic } from '../../../src/link/cut/staging-topic.ts'
 import { CommitGate } from '../../../src/link/cut/commit-gate.ts'
 import type { PromoteOptions } from '../../../src/link/link-types.ts'
 import { failover, promote } from '../../../src/link/promotion.ts'
@@ -15,10 +17,18 @@ import { alterLinksApi, commitLinkedOffsets, writeLinkedApi } from '../../../src
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { takeCutApi } from '../../../src/protocol/messages/take-cut.ts'
 import { LinkedPipeline } from '../../../src/server/testing/linked-pipeline.ts'
-import { dumpLog, LinkedClusters, rewriteResponses, writeBatch } from '../../../src/server/testing/linked.ts'
-import type { SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
+import {
+  dumpLog,
+  LinkedClusters,
+  linkOptions,
+  rewriteResponses,
+  writeBatch,
+} from '../../../src/server/testing/linked.ts'
+import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
+import { initTransactionalProducer, runScriptedTransaction } from '../../../src/server/testing/transaction-script.ts'
 
-const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 16
+const IS_EXHAUSTIVE = process.env['EXHAUSTIVE_TESTS'] !== undefined
+const SEEDS = IS_EXHAUSTIVE ? 16 : 1
 
 async function started(options: SimClusterOptions = {}, ofDestination: SimClusterOptions = {}) {
   const pair = await LinkedClusters.start(options, ofDestination)
@@ -32,15 +42,16 @@ async function started(options: SimClusterOptions = {}, ofDestination: SimCluste
 
 for (let seed = 1; seed <= SEEDS; seed++) {
   test(`links and failovers that are killed at any step keep transactions whole (seed ${seed})`, async () => {
+    const nodes = IS_EXHAUSTIVE ? 3 : 1
     const config = { 'transaction.state.log.num.partitions': '3' }
-    const { pair, pipeline, stagingTopics, failOver } = await started({ seed, nodes: 3, config }, { nodes: 3 })
+    const { pair, pipeline, stagingTopics, failOver } = await started({ seed, nodes, config }, { nodes })
     const { source, destination, to } = pair
     const { random } = to.env
     const stop = pipeline.run({ pauseMs: 100 })
     let link = pair.link()
     await source.pass(1_500)
     const moved = [source, destination][seed % 2]!
-    moved.kill(1 + random.below(3))
+    if (nodes > 1) moved.kill(1 + random.below(3))
     await source.pass(random.below(1_000))
     link.host.kill()
     link = pair.link()
@@ -131,24 +142,6 @@ test('an idle source causes no writes to the staging topic, and a promotion dele
   assert.deepEqual(await stagingTopics(), [])
 })
 
-test('an offline partition is left out of the cuts, and is named', async () => {
-  const { pair, pipeline, failOver } = await started({ nodes: 3 })
-  const { source, from, settle } = pair
-  await source.create('scratch', { assignments: [[3]] })
-  await settle(writeBatch(from, { topic: 'scratch', partition: 0 }, ['x']))
-  pair.link()
-  await source.pass(2_000)
-  source.kill(3)
-  await source.pass(5_000)
-  const stop = pipeline.run({ pauseMs: 2_000 })
-  await source.pass(12_000)
-  assert.deepEqual(await pair.problems(), ['warning transaction scratch-0'])
-  stop()
-  const { isWhole, leftOut } = await failOver()
-  assert.deepEqual([isWhole, leftOut], [false, ['scratch-0']])
-  assert.ok((await pipeline.assertWhole()) > 10)
-})
-
 test('without cuts, commits wait for 30 s and are then copied with an error, but a lost source never opens a gate', async () => {
   const { pair, pipeline, failOver } = await started()
   const { source, to } = pair
@@ -181,18 +174,6 @@ test('without cuts, commits wait for 30 s and are then copied with an error, but
   await pipeline.assertWhole()
 })
 
-test('a backlog beyond the memory limit is copied without a cut, and cuts resume once it is done', async () => {
-  const { pair, pipeline, failOver } = await started()
-  const stop = pipeline.run({ pauseMs: 400, bytes: 5_000 })
-  await pair.source.pass(4_000)
-  const { run } = pair.link({ heldBytesMax: 100_000, bytesPerSecondMax: 400_000 })
-  await pair.source.until('a gate opens', () => run.progress.problems.some(({ kind }) => kind === 'transaction'))
-  await pair.source.pass(4_000)
-  stop()
-  assert.equal((await failOver()).isWhole, true)
-  await pipeline.assertWhole()
-})
-
 test('a cut is not used once a link has copied later commits', async () => {
   const { pair, pipeline, failOver } = await started()
   const stop = pipeline.run({ pauseMs: 200 })
@@ -203,6 +184,62 @@ test('a cut is not used once a link has copied later commits', async () => {
   stop()
   const { isWhole, cuts, possiblyTorn } = await failOver()
   assert.deepEqual([isWhole, cuts, possiblyTorn.length > 0], [false, [], true])
+})
+
+test('topics that fail over at different cuts are not called whole', async () => {
+  const { pair, pipeline, failOver } = await started()
+  pipeline.run({ pauseMs: 500 })
+  pair.link()
+  await pair.source.pass(2_000)
+  const first = await failOver({ includesTopic: (name) => name === 'debits' })
+  assert.deepEqual([first.isWhole, first.leftOut], [false, ['credits', 'input']])
+  await pair.source.pass(3_000)
+  const second = await failOver()
+  assert.deepEqual([second.isWhole, second.leftOut], [false, ['debits']])
+})
+
+test('a commit beyond the cut in one partition leaves out only that partition', async () => {
+  const { pair, pipeline, failOver } = await started()
+  pipeline.run({ pauseMs: 200 })
+  const options = pair.process()
+  let isFailing = false
+  rewriteResponses(options.source, takeCutApi, (response) => (isFailing ? { ...response, cut: null } : response))
+  const { run } = pair.link(options)
+  await pair.source.pass(2_000)
+  isFailing = true
+  await pair.source.pass(1_000)
+  run.copier.topics.get('debits')!.partitions[0]!.gate.open()
+  await pair.source.pass(1_000)
+  const { cuts, leftOut, possiblyTorn } = await failOver()
+  assert.deepEqual(
+    [cuts.length, leftOut, [...new Set(possiblyTorn.map(({ topic }) => topic))]],
+    [1, ['debits-0'], ['debits']],
+  )
+})
+
+test('while the staging topic is slow, partitions pause instead of losing their cut', async (t) => {
+  const { pair, pipeline, failOver } = await started()
+  pipeline.run({ pauseMs: 200, bytes: 2_000 })
+  const { run } = pair.link({ heldBytesMax: 200_000 })
+  await pair.source.pass(1_500)
+  const write = Reflect.get(StagingTopic.prototype, 'write')
+  const slow = t.mock.method(
+    StagingTopic.prototype,
+    'write',
+    async function (this: StagingTopic, ...args: Parameters<typeof write>) {
+      slow.mock.restore()
+      await sleepFor(pair.to.env.timers, 2_000)
+      return write.apply(this, args)
+    },
+  )
+  await pair.source.until('partitions pause', () => run.copier.heldBytes >= 100_000)
+  await pair.source.pass(500)
+  assert.ok(run.copier.heldBytes < 140_000)
+  const { records } = run.copier.copied
+  await pair.source.pass(2_500)
+  assert.ok(run.copier.copied.records > records + 100 && run.copier.partitions.every(({ gate }) => !gate.isOpen))
+  assert.equal((await failOver()).isWhole, true)
+  await pipeline.assertWhole()
 })
 
 test('a failover whose staging topic is unreadable promotes nothing, and says what to do', async () => {
@@ -217,3 +254,61 @@ test('a failover whose staging topic is unreadable promotes nothing, and says wh
   await assert.rejects(pair.settle(failover(options)), /could not be completed.*--transactions latest/)
   assert.equal((await pair.stateOf('debits')).phase, 0)
 })
+
+if (IS_EXHAUSTIVE) {
+  test('an offline partition is left out of the cuts, and is named', async () => {
+    const { pair, pipeline, failOver } = await started({ nodes: 3 })
+    const { source, from, settle } = pair
+    await source.create('scratch', { assignments: [[3]] })
+    await settle(writeBatch(from, { topic: 'scratch', partition: 0 }, ['x']))
+    pair.link()
+    await source.pass(2_000)
+    source.kill(3)
+    await source.pass(5_000)
+    const stop = pipeline.run({ pauseMs: 2_000 })
+    await source.pass(12_000)
+    assert.deepEqual(await pair.problems(), ['warning transaction scratch-0'])
+    stop()
+    const { isWhole, leftOut } = await failOver()
+    assert.deepEqual([isWhole, leftOut], [false, ['scratch-0']])
+    assert.ok((await pipeline.assertWhole()) > 10)
+  })
+
+  test('the topics that the source itself copies are left out, and hold back no other', async () => {
+    const { pair, pipeline } = await started()
+    const { source, destination: middle, to, settle } = pair
+    const last = await SimCluster.start({ nodes: 1, hostPrefix: 'last', simulation: source.simulation })
+    const env = source.simulation.host('second-link').boot()
+    const options = () => linkOptions(env, middle.client(env), last.client(env))
+    await middle.create('own')
+    await settle(
+      runScriptedTransaction(await settle(initTransactionalProducer(to, 'own')), {
+        topic: 'own',
+        values: ['x'],
+        end: 'commit',
+      }),
+    )
+    pipeline.run({ pauseMs: 500 })
+    pair.link()
+    await source.pass(1_000)
+    pair.link(options())
+    await source.pass(2_500)
+    const { isWhole, cuts, leftOut } = (await settle(failover(options()))).transactions!
+    assert.deepEqual(
+      [isWhole, cuts[0]!.topics, leftOut],
+      [false, ['input', 'own'], ['credits-0', 'credits-1', 'debits-0']],
+    )
+  })
+
+  test('a backlog beyond the memory limit is copied without a cut, and cuts resume once it is done', async () => {
+    const { pair, pipeline, failOver } = await started()
+    const stop = pipeline.run({ pauseMs: 400, bytes: 5_000 })
+    await pair.source.pass(4_000)
+    const { run } = pair.link({ heldBytesMax: 100_000, bytesPerSecondMax: 400_000 })
+    await pair.source.until('a gate opens', () => run.progress.problems.some(({ kind }) => kind === 'transaction'))
+    await pair.source.pass(4_000)
+    stop()
+    assert.equal((await failOver()).isWhole, true)
+    await pipeline.assertWhole()
+  })
+}

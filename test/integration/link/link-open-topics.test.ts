@@ -268,7 +268,8 @@ test('any access to a staging topic needs Alter on the cluster', async () => {
   await settle(writeBatch(to, place, ['secret']))
   const everything = { ...ALICE, resourceName: '*', principal: 'User:*', operation: AclOperation.delete }
   const cluster = { ...ALICE, resourceType: AclResource.cluster, resourceName: 'kafka-cluster' }
-  await settle(addAcls(to, [everything, { ...cluster, operation: AclOperation.alter }]))
+  await settle(addAcls(to, [everything, { ...cluster, principal: 'User:*', operation: AclOperation.create }]))
   await assert.rejects(settle(describeTopics(to, [place.topic])), /TOPIC_AUTHORIZATION_FAILED/)
+  await assert.rejects(settle(createTopic(to, { name: `${place.topic}2` })), /TOPIC_AUTHORIZATION_FAILED/)
   await assert.rejects(settle(deleteTopic(to, place.topic)), /TOPIC_AUTHORIZATION_FAILED/)
 })

@@ -46,7 +46,7 @@ const problemRow = namedSchema(
   'LinkProblem',
   z.strictObject({
     sourceClusterId: z.string(),
-    kind: withDescription('`topic`, `config`, `group`, `acl`, `quota` or `schema`.', z.string()),
+    kind: withDescription('`topic`, `config`, `group`, `acl`, `quota`, `schema` or `transaction`.', z.string()),
     severity: withDescription(
       '`error` if something is missing or stale here; `warning` if it differs from the source by design.',
       z.string(),
