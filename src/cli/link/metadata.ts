@@ -138,7 +138,7 @@ export async function leftoverUsersProblem(given: LinkCommandOptions, scope: Lin
   const names = escapeControlCharacters(formatNameList(users))
   return (
     `the source took over from this cluster, and may have deleted these SCRAM users since: ${names}. ` +
-    'Remove them here with "chronik user remove", or give --keep-users'
+    'Remove them here with "chronik user delete", or give --keep-users'
   )
 }
 
