@@ -70,16 +70,17 @@ const COMBINED_SCENARIOS = ['reassign', 'replace', 'reassign', 'remove-dead', 'r
 const WORKLOADS = [transactions, consumers, queues, registry]
 const COPIERS = [backup, iceberg, link]
 const RECOVERY = [transfers, ...COPIERS]
-const COMBINED = [membership, ...WORKLOADS, ...COPIERS, tiering]
+const COMBINED = [membership, ...WORKLOADS, schedules, ...COPIERS, tiering]
 
 /**
  * A third of the seeds run every feature. The others run two workloads and two copiers, which is cheaper and aims more faults at each.
- * Replicas move and topics are tiered in all of them.
+ * Replicas move and topics are tiered in all of them. Schedules join a third of the others, and no search for another feature's bug.
  */
 function chooseCombined(seed: number, bug: Bug | undefined): readonly Feature[] {
   const chance = new Prng(`features of seed ${seed}`)
-  if (chance.chance(1 / 3)) return COMBINED
-  const omitted = [WORKLOADS, COPIERS].flatMap((kind) => shuffled(kind, chance).slice(2))
+  const isComplete = chance.chance(1 / 3)
+  const omitted = isComplete ? [] : [WORKLOADS, COPIERS].flatMap((kind) => shuffled(kind, chance).slice(2))
+  if (bug !== undefined || (!isComplete && chance.chance(2 / 3))) omitted.push(schedules)
   return COMBINED.filter((one) => !omitted.includes(one) || (bug !== undefined && one === featureOf(bug)))
 }
 

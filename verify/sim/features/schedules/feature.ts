@@ -53,7 +53,8 @@ class ScheduleWorkload implements FeatureHooks {
     const compaction = {
       'segment.ms': '300',
       'min.cleanable.dirty.ratio': '0.01',
-      'delete.retention.ms': String(chance.pick([0, 300])),
+      // A link or a backup that misses a tombstone has a different log, which their checks report.
+      'delete.retention.ms': String(world.spec.needs.isScheduleProfile === true ? chance.pick([0, 300]) : 3_600_000),
     }
     this.#topic = { name: SCHEDULES.topic, partitions: 1, configs: { ...scheduleConfigs(TARGET), ...compaction } }
     // While a released build runs, the feature level is too low for a schedule topic.
