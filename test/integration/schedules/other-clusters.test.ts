@@ -55,7 +55,7 @@ test('a linked schedule topic delivers only after its promotion, and a failover 
   assert.deepEqual((await settle(valuesIn(to))).toSorted(), ['copied', 'missing', 'pending'])
 })
 
-test('a restored schedule topic is paused and follows its renamed target, and the schedules of missing copies are pending again', async () => {
+test('a restored schedule topic is paused, follows its renamed target, and has its missing copies pending again', async () => {
   const old = await SimCluster.start({ nodes: 1 })
   await old.create(JOBS)
   await old.create(SCHEDULED, { configs: scheduleConfigs() })
