@@ -181,7 +181,7 @@ export class Partition implements LogObserver {
         // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
         return end === undefined
           ? end
-          : asOffset(Math.min(end, index.firstOpenOffset ?? end, schedules?.compactableTo ?? end))
+          : asOffset(Math.min(end, index.firstOpenOffset ?? end, schedules?.appliedTo ?? end))
       },
       abortedIn: (from, to) => stable.abortedIn(from, to),
       isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),

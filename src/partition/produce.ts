@@ -58,7 +58,7 @@ export interface ProduceRequest {
 /** What a partition of a schedule topic has in addition. */
 export interface PartitionSchedules {
   /** Compaction stops here. */
-  readonly compactableTo: Offset
+  readonly appliedTo: Offset
   /** Returns undefined if this valid batch, which is not a duplicate, may be appended. */
   check(batch: Uint8Array): Omit<ProduceRefused, 'kind'> | undefined
   close(): void

@@ -1,7 +1,7 @@
 // One local replica of a schedule topic: its index, the checks of produced batches, the list of pending schedules, and, while it
 // leads, their delivery.
 
-import { asOffset, type Offset } from '../base/brand.ts'
+import type { Offset } from '../base/brand.ts'
 import {
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_PENDING_MAX_CONFIG,
@@ -68,12 +68,9 @@ export class ScheduledPartition {
     })
   }
 
-  /**
-   * Compaction must not remove a record that the index has noted but not applied. It also keeps the last record: once all schedules
-   * are delivered the log would end without any, and a link could neither verify its copy nor reach the log end.
-   */
-  get compactableTo(): Offset {
-    return asOffset(Math.max(0, this.#tracker.appliedTo - 1))
+  /** Compaction must not pass this offset, or it could remove a record that the index has noted but not applied. */
+  get appliedTo(): Offset {
+    return this.#tracker.appliedTo
   }
 
   /** Leader only. How long the oldest schedule has been due. While they are being loaded, any of them may be. */

@@ -46,6 +46,8 @@ export interface CompactionOptions {
   readonly dirtyFrom?: Offset
   /** Tombstones at or above this offset are retained. Defaults to no such limit. */
   readonly tombstonesUpTo?: Offset
+  /** The log's last committed offset. A tombstone there is retained, or consumers could never reach the log end. */
+  readonly lastOffset?: Offset
   /** Absent only for a log without transactional batches. */
   readonly transactions?: CompactionTransactionState
   /** The approximate memory limit for the keys of one pass. */
@@ -266,13 +268,13 @@ function compactBatch(
   chunk: Uint8Array,
   at: number,
   newest: LatestOffsetsByKey,
-  options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo'>,
+  options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo' | 'lastOffset'>,
   cleaner = new TransactionCleaner(NO_TRANSACTIONS),
 ): CompactedBatch {
   const same = unchanged(chunk, at)
   if (isFillerAt(chunk, at)) return { ...same, bytes: undefined }
   const { base, last, epoch } = same
-  const upTo = options.tombstonesUpTo ?? newest.upTo
+  const upTo = asOffset(Math.min(options.tombstonesUpTo ?? newest.upTo, options.lastOffset ?? Infinity))
   const tombstones = { upTo, before: expiryOf(chunk, at, options) }
   // Only batches that this pass has scanned get a delete horizon.
   const horizonMs =
@@ -300,6 +302,8 @@ function compactBatch(
   const removed = asOffset(tombstonesRemovedBelow)
   const before = deleteHorizonAt(chunk, at)
   const after = batch && deleteHorizonAt(batch, 0)
+  // Only a new record frees the last tombstone, so an idle log must not be compacted again and again for it.
+  const waitsForRecord = last === options.lastOffset && left === 1 && tombstones.before === Infinity
   return {
     base,
     last,
@@ -308,7 +312,7 @@ function compactBatch(
     records,
     kept,
     tombstonesRemovedBelow: removed,
-    deleteHorizonMs: left > 0 ? (after ?? NO_DELETE_HORIZON) : NO_DELETE_HORIZON,
+    deleteHorizonMs: left > 0 && !waitsForRecord ? (after ?? NO_DELETE_HORIZON) : NO_DELETE_HORIZON,
     saysMore: before === undefined && after !== undefined,
   }
 }

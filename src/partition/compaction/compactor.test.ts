@@ -226,3 +226,27 @@ test('a tombstone of any age is removed delete.retention.ms after the first comp
   clock.stall(100 * 60_000)
   assert.equal(await world.run(), undefined)
 })
+
+test('a tombstone at the log end stays until a record follows it, and does not keep an idle log due', async () => {
+  const world = await rig()
+  const { machine, log, replica, clock, level } = world
+  level.inForce = 2
+  await write(world, 6)
+  append(log, [
+    { key: 'k0', value: null },
+    { key: 'k1', value: null },
+  ])
+  const end = (replica.highWatermark = log.end.offset)
+  await sealSegments(machine, log)
+  await world.run()
+  clock.stall(2 * CONFIG['delete.retention.ms'])
+  assert.equal((await world.run())?.kind, 'compacted')
+  assert.equal(log.tombstonesRemovedBelow, end - 1)
+  clock.stall(3_600_000)
+  assert.equal(await world.run(), undefined)
+  for (let i = 0; i < 20; i++) append(log, [{ key: 'k2', value: paddedRecordValue(i) }])
+  await sealSegments(machine, log)
+  replica.highWatermark = log.end.offset
+  await world.run()
+  assert.equal(log.tombstonesRemovedBelow, end)
+})

@@ -100,6 +100,7 @@ export class Compactor {
       segmentBytes: config['segment.bytes'],
       ...(this.#resumeFrom === undefined ? {} : { dirtyFrom: this.#resumeFrom }),
       tombstonesUpTo: this.#tombstonesUpTo(),
+      lastOffset: asOffset(Math.max(0, log.highWatermark - 1)),
       transactions: this.#transactions,
       pause,
       keyBytesMax,
