@@ -117,7 +117,7 @@ test('an illegal state transition fails an assertion', () => {
     [{ ...released, state: ACKNOWLEDGED }, released, /finished record/],
     [held, { ...held, memberId: 'other' }, /changes its holder/],
     [held, { ...held, state: AVAILABLE }, /have a holder/],
-    [held, { ...released, count: 0 }, /delivery count/],
+    [held, { ...released, count: 2 }, /delivery count/],
     [released, held, /not counted once/],
     [{ ...released, dueMs: 5 }, { ...held, count: 2 }, /back-off/],
     [released, { ...released, state: ACKNOWLEDGED }, /without a delivery/],
