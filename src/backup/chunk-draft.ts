@@ -62,7 +62,7 @@ export class ChunkDraft {
     const pieces = getOrInsert(partitions, taken.partition, () => [])
     const last = pieces.at(-1)
     this.#bytes += batches.length
-    const traits = traitsOfBatches(batches)
+    const traits = traitsOfBatches(batches, taken)
     if (last === undefined || last.piece.to !== taken.from || taken.missed > 0) {
       pieces.push({ piece: { ...taken, crc: crc32c(batches), ...traits }, batches: [batches] })
       return traits

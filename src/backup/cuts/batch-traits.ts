@@ -1,6 +1,6 @@
 // What a cut needs to know about a run of record batches, read from their headers.
 
-import { batchPositionsIn } from '../../records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { isFillerAt } from '../../records/filler.ts'
 import { isCompactedAt } from '../../records/filter.ts'
 import { isTransactionalOrControlAt } from '../../records/markers.ts'
@@ -14,12 +14,19 @@ export interface BatchTraits {
   readonly isCompacted: boolean
 }
 
-export function traitsOfBatches(batches: Uint8Array): BatchTraits {
+/** The batches were fetched for the offsets `from` up to `to`. A fetch leaves out fillers, so compaction may show only as a gap. */
+export function traitsOfBatches(
+  batches: Uint8Array,
+  { from, to }: { readonly from: number; readonly to: number },
+): BatchTraits {
   let [isTransactional, hasPlain, isCompacted] = [false, false, false]
+  let next = from
   for (const at of batchPositionsIn(batches)) {
     if (isTransactionalOrControlAt(batches, at)) isTransactional = true
     else hasPlain ||= !isFillerAt(batches, at)
-    isCompacted ||= isCompactedAt(batches, at)
+    isCompacted ||= baseOffsetAt(batches, at) > next || isCompactedAt(batches, at)
+    next = nextOffsetAt(batches, at)
   }
+  isCompacted ||= next < to
   return { isTransactional, hasOnlyTransactions: batches.length > 0 && !hasPlain, isCompacted }
 }
