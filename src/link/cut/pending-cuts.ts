@@ -13,6 +13,8 @@ export interface ClosedCut extends TimedCut {
   readonly closedMs: number
   /** The source's log start offsets before the call, for each partition that the link had then. */
   readonly logStarts: ReadonlyMap<PartitionCopyState, number>
+  /** The log ends after the closing, which are added as the leaders respond. Unlike a fetch, they never come from a deposed leader. */
+  readonly ends: ReadonlyMap<PartitionCopyState, number>
   /** Listed after the closing, so the cut's transactions have no other selected topics. */
   readonly source: SourceTopics
   /** The consumer groups' offsets at the cut. May leave out those that the destination already has. */
@@ -32,8 +34,9 @@ export class PendingCut {
 
   noteGoals(): void {
     this.#withoutGoal = this.#withoutGoal.filter((partition) => {
-      const isKnown = partition.confirmedMs >= this.closed.closedMs && !partition.isStopped
-      if (isKnown) this.goals.set(partition, partition.cursor.highWatermark)
+      const end = this.closed.ends.get(partition)
+      const isKnown = end !== undefined && partition.confirmedMs >= this.closed.closedMs && !partition.isStopped
+      if (isKnown) this.goals.set(partition, Math.max(end, partition.cursor.highWatermark))
       return !isKnown
     })
   }

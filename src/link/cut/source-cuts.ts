@@ -3,9 +3,12 @@
 import { type CutFailure, CutTaker } from '../../backup/cuts/cut-taker.ts'
 import { applyOffsetChanges, type OffsetChange } from '../../backup/cuts/offsets-replay.ts'
 import { isLinked } from '../../base/topic-link.ts'
+import { messageOfError } from '../../base/error-text.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'
+import { clientPartitionKey, LATEST_OFFSET_TIMESTAMP, requestListOffsets } from '../../client/partition-offsets.ts'
 import { takeCut } from '../../client/transactions/take-cut.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
 import { readSourceTopics, type SourceTopics } from '../copy/source-topics.ts'
@@ -72,10 +75,34 @@ export class SourceCuts {
       this.chainedTopics = new Set(links.filter(isLinked).map(({ name }) => name))
       this.#chainedMs = closedMs
     }
+    const ends = this.#requestEnds(partitions)
     this.#taker.keepOnly(new Set(Array.from(listed.topics.values(), ({ topicId }) => topicId)))
     const changes = 'changes' in outcome ? (outcome.changes as readonly OffsetChange[]) : []
     const offsets = offsetsAtCut(reading?.groups ?? [], changes, listed)
-    return { kind: 'closed', closed: { cut, calledMs, takenAtMs, closedMs, logStarts, source: listed, offsets } }
+    return { kind: 'closed', closed: { cut, calledMs, takenAtMs, closedMs, logStarts, ends, source: listed, offsets } }
+  }
+
+  /** Waits for no leader, so that one that hangs delays only its own partitions. Those that get no end never reach this cut. */
+  #requestEnds(partitions: readonly PartitionCopyState[]): ReadonlyMap<PartitionCopyState, number> {
+    const { source, log } = this.#options
+    const ends = new Map<PartitionCopyState, number>()
+    const leaderOf = ({ topic, partition }: PartitionCopyState) => source.leaderOf(topic, partition)?.node
+    for (const some of Map.groupBy(partitions, (one) => leaderOf(one)?.id).values()) {
+      const node = leaderOf(some[0]!)
+      if (node === undefined) continue
+      const byKey = new Map(some.map((one) => [clientPartitionKey(one), one]))
+      const wanted = some.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST_OFFSET_TIMESTAMP }))
+      requestListOffsets(source, node, wanted, 'read_uncommitted').then(
+        (found) => {
+          for (const end of found) {
+            const partition = byKey.get(clientPartitionKey(end))
+            if (partition !== undefined && end.errorCode === ErrorCode.NONE) ends.set(partition, end.offset)
+          }
+        },
+        (error: unknown) => log.debug("a leader did not return a cut's log ends", { error: messageOfError(error) }),
+      )
+    }
+    return ends
   }
 
   async #usableReading(): Promise<PolledGroupOffsets | CutFailure> {
