@@ -221,6 +221,9 @@ tests:
       # A new copy begins, and is behind for some minutes.
       - { series: 'chronik_backup_behind_seconds{job="backup", instance="a"}', values: 5x34 120x1 5x48 }
       - { series: 'chronik_backup_behind_seconds{job="backup", instance="backup-ill"}', values: 5x36 90+300x48 }
+      # A coordinator is offline for some minutes.
+      - { series: 'chronik_backup_cut_age_seconds{job="backup", instance="a"}', values: 6x58 120x1 6x24 }
+      - { series: 'chronik_backup_cut_age_seconds{job="backup", instance="cut-ill"}', values: 6x36 90+300x48 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 3h
@@ -232,6 +235,7 @@ tests:
           - { labels: '{alertname="ChronikBucketFenced", instance="fenced-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBucketNotCleaned", instance="delete-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBackupBehind", instance="backup-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikBackupCutStale", instance="cut-ill"}', value: 1 }
 
   - name: slow sync, a disk that does not answer, a late event loop
     interval: 15s

@@ -261,6 +261,16 @@ groups:
             If the cluster were lost now, the records that it acknowledged during that time would be lost too.
           runbook: docs/operations/alerts.md#chronikbackupbehind
 
+      - alert: ChronikBackupCutStale
+        expr: chronik_backup_cut_age_seconds > 60
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: the backup has stored no consistent cut for {{ $value | humanizeDuration }}"
+          description: >-
+            If the cluster were lost now, a restore would have to abort the transactions of that time, or might tear the last ones.
+          runbook: docs/operations/alerts.md#chronikbackupcutstale
+
       - alert: ChronikClusterLinkDown
         expr: count by (job) (chronik_link_up == 0)
         for: 5m

@@ -69,7 +69,7 @@ export class BackupRun {
       name: 'chronik_backup_cut_age_seconds',
       help:
         'How much older the last consistent cut is than the newest records in the backup. A restore aborts the transactions after it. ' +
-        'Absent without transactions, and until this process has stored a cut',
+        'Until this process has stored a cut, it counts from its first write to a complete copy. Absent without transactions',
     }
     metrics.read('gauge', cutAge, () => {
       const ageMs = this.#bases[0]?.cutAgeMs

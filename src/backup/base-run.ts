@@ -96,7 +96,7 @@ export class BackupBaseRun {
   #hasStoredOwnOffsets = false
   /** The coverage in the last chunk. */
   #storedCoverage: Coverage | null
-  /** When the last complete cut in the store was taken, and when the last records were written. */
+  /** When this run's last complete cut was taken. Until it has one, when it first wrote to a complete copy. */
   #storedCutMs: number | undefined
   #storedRecordsMs = -Infinity
   /** Why the last read of the metadata failed. */
@@ -212,7 +212,7 @@ export class BackupBaseRun {
     return [...metadata, ...groups.values(), ...this.#follower.problems, ...this.#cuts.problems]
   }
 
-  /** How much older the last stored cut is than the last stored records. Undefined if this run needs no cut, or has stored none. */
+  /** How much older the last stored cut is than the last stored records. Undefined if this run needs no cut, or its copy is new. */
   get cutAgeMs(): number | undefined {
     if (!this.#cuts.isNeeded || this.#storedCutMs === undefined) return undefined
     return Math.max(0, this.#storedRecordsMs - this.#storedCutMs)
@@ -324,6 +324,7 @@ export class BackupBaseRun {
     this.#storedCoverage = coverage
     this.#hasStoredOwnOffsets = hasOwnOffsets
     if (parts.cut?.isPartial === false) this.#storedCutMs = parts.cut.atMs
+    else if (this.#writer.upToMs >= 0) this.#storedCutMs ??= sealedMs
     if (draft.bytes > 0) this.#storedRecordsMs = sealedMs
     this.#written.wake()
     counts.chunks.add(this.#writer.written - writtenBefore)
