@@ -9,16 +9,17 @@ import { MemoryStore } from '../backup/testing/memory-store.ts'
 import { markerBatch, rangeOfBatches, recordBatch } from '../backup/testing/transactions.ts'
 import { collectAsync, testRecordRange, TOPIC_ID } from '../backup/testing/written-backup.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
-import { chooseCut, type CutRequest } from './cut-choice.ts'
+import { chooseCut, type CutRequest, cutWarningsOf } from './cut-choice.ts'
 
 const transaction = (from: number, options = {}) =>
   rangeOfBatches(from, [recordBatch(1), markerBatch(1, from)], options)
 
 async function choose(view: PointInTimeBackupView, request: Partial<CutRequest> = {}) {
   const all = { mode: undefined, topicIds: new Set([TOPIC_ID]), earlierCuts: [], ...request }
-  const { cut, mayTear, warnings, refusals } = await chooseCut(view, await view.metadata(), all)
+  const choice = await chooseCut(view, await view.metadata(), all)
+  const { cut, mayTear, refusals } = choice
   const outcome = refusals.length > 0 ? 'refused' : (cut?.cut.positions[0]?.offset ?? (mayTear ? 'may tear' : 'no cut'))
-  return { outcome, id: cut?.id ?? '', text: [...warnings, ...refusals].join('\n') }
+  return { outcome, id: cut?.id ?? '', text: [...cutWarningsOf(choice), ...refusals].join('\n') }
 }
 
 async function withCut(): Promise<CutBackup> {
@@ -40,6 +41,10 @@ test('without a cut, only transactions of a cluster that takes cuts need a choic
     backup.take(transaction(0))
     const view = await backup.write()
     assert.equal((await choose(view)).outcome, expectsCuts ? 'refused' : 'may tear')
+    assert.match(
+      (await choose(view)).text,
+      expectsCuts ? /Read ACL on __consumer_offsets/ : /^without a consistent cut/,
+    )
     assert.equal((await choose(view, { mode: 'cut' })).outcome, 'refused')
     assert.equal((await choose(view, { mode: 'latest' })).outcome, 'may tear')
     assert.equal((await choose(view, { topicIds: new Set(['another topic']) })).outcome, 'no cut')

@@ -6,6 +6,7 @@ import { type BackupCut, findCut } from '../backup/cuts/find-cut.ts'
 import { isDamagedBackupError } from '../backup/object-footer.ts'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import { OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { batchPositionsIn } from '../records/batch-header.ts'
 import { markerAt, stampAt } from '../records/markers.ts'
@@ -36,6 +37,8 @@ export interface CutChoice {
   readonly warnings: readonly string[]
   /** If there are any, the restore must not start. */
   readonly refusals: readonly string[]
+  /** The other topics that transactions wrote to or consumed. They match the restored ones only if they are restored at the same cut. */
+  readonly otherTopics?: readonly string[]
 }
 
 type Metadata = Pick<MetadataState, 'topicsById'>
@@ -46,6 +49,7 @@ const PARTIAL = 'the cut leaves out stale partitions, so a transaction that wrot
 const SAME_CLUSTER =
   'the cut is not used, because its aborted transactions would stay committed in the other topics and the offsets of this cluster ' +
   '(--transactions cut uses it)'
+const NO_CUT = 'without a consistent cut, the last transactions may be committed in only some of their partitions'
 const MIXED =
   'an earlier run restored topics at another cut, so transactions may be torn: to avoid that, delete them first'
 
@@ -73,7 +77,7 @@ export async function chooseCut(
       return { ...uncut, refusals: [`${damage}: it holds the cut, which an earlier --at may avoid`, LATEST] }
     }
     const why = expectsCuts
-      ? 'at this time'
+      ? `at this time (the backup needs all coordinators, and the Read ACL on ${OFFSETS_TOPIC}; its log says what it lacked)`
       : `because the cluster or the backup predates feature level ${FeatureLevel.CUTS}`
     return { ...uncut, refusals: [`this copy has no consistent cut of its transactions ${why}`, LATEST] }
   }
@@ -96,8 +100,15 @@ export async function chooseCut(
       ? []
       : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
   ]
-  return { cut, mayTear: false, warnings: [...objections, ...limits], refusals }
+  const otherTopics = [...new Set(isInvolved ? [...transactionalTopics.keys(), ...cut.inputTopics] : [])]
+    .flatMap((id) => (topicIds.has(id) ? [] : (metadata.topicsById.get(id)?.name ?? [])))
+    .sort()
+  return { cut, mayTear: false, warnings: [...objections, ...limits], refusals, otherTopics }
 }
+
+/** What a restore, a drill and a verification say about the choice. */
+export const cutWarningsOf = ({ mayTear, warnings, refusals }: CutChoice): readonly string[] =>
+  mayTear && refusals.length === 0 ? [NO_CUT, ...warnings] : warnings
 
 /** Cuts have stopped, but so have transactions. The backup's own offsets and log start offsets are then as right, and newer. */
 function isSuperseded(cut: BackupCut, backup: PointInTimeBackupView): boolean {

@@ -19,7 +19,8 @@ export async function finishRestoredSchedules(
   for (const { name: topic, formerId, partitions, configs } of restored) {
     const target = configs[SCHEDULE_TARGET_CONFIG] ?? ''
     if (target === '') continue
-    notes.push(`${topic} is paused; delete its config ${SCHEDULE_PAUSED_CONFIG} to deliver its schedules to ${target}`)
+    const resume = `chronik topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`
+    notes.push(`${topic} is paused; to deliver its schedules to ${target}, run "${resume}"`)
     const formerTarget = metadata.topics.get(scheduleTargetOf(metadata.topicsById.get(formerId)!.configs))
     if (formerTarget === undefined) continue
     const pieces = await backup.pieces(new Set([formerTarget.id]))

@@ -2,8 +2,12 @@
 
 import type { Command } from 'commander'
 import type { BackupCut } from '../../backup/cuts/find-cut.ts'
+import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { usageError } from '../../base/failure.ts'
+import { formatLocalTime } from '../../env/node/dates.ts'
 import { TRANSACTION_MODES, type TransactionMode } from '../../restore/chosen-topics.ts'
+import type { CutChoice } from '../../restore/cut-choice.ts'
+import { namesOf } from '../../restore/plan-warnings.ts'
 import { formatTimeToSecond } from './backup-copy.ts'
 
 export type CutSummary = Pick<BackupCut, 'id' | 'atMs' | 'ageMs' | 'isPartial'>
@@ -29,4 +33,16 @@ export function cutLines(cut: CutSummary | null | undefined): string[] {
   if (cut === null || cut === undefined) return []
   const age = `${(cut.ageMs / 1000).toFixed(1)} s before the end of the backup`
   return [`cut        ${formatTimeToSecond(cut.atMs)}, ${age}: transactions that committed later are aborted`]
+}
+
+/** Warns that topics which another command restores may end at another cut, and gives the options that select this one. */
+export function otherTopicsLines(
+  { otherTopics = [] }: CutChoice,
+  { copy, atMs }: Pick<PointInTimeBackupView, 'copy' | 'atMs'>,
+): string[] {
+  if (otherTopics.length === 0) return []
+  return [
+    `transactions also used ${namesOf(otherTopics)}, which this command does not restore: an application that uses both sets of topics ` +
+      `skips or repeats input unless all of them are restored with --copy ${copy} --at "${formatLocalTime(atMs)}"`,
+  ]
 }

@@ -9,6 +9,7 @@ import { isTopicIncludedInBackup } from '../../controller/internal-topics.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { checkRestored } from '../../restore/check-restored.ts'
 import type { TransactionMode } from '../../restore/chosen-topics.ts'
+import { cutWarningsOf } from '../../restore/cut-choice.ts'
 import { readBackedUpGroupOffsets } from '../../restore/group-offsets.ts'
 import { type RestorePlan, RestoreRefused } from '../../restore/restore-plan.ts'
 import { RestoreEnded, RestoreIncomplete, RestoreRun } from '../../restore/restore-run.ts'
@@ -137,7 +138,7 @@ async function restoreAndCheck(
     groups,
     abortedTransactions: aborted.reduce((sum, { commits = 1 }) => sum + commits, 0),
     cut: summarizeCut(plan.transactions.cut),
-    warnings: plan.transactions.warnings,
+    warnings: cutWarningsOf(plan.transactions),
     restoreMs,
     stale: chosen === undefined ? plan.stale : await staleAmong(plan),
     problems: [...failures.map(({ what, error }) => `${what}: ${error.message}`), ...problems],

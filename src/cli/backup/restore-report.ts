@@ -3,13 +3,14 @@
 import { ICEBERG_MODE_CONFIG } from '../../base/config/iceberg-configs.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { TopicToRestore } from '../../restore/chosen-topics.ts'
+import { cutWarningsOf } from '../../restore/cut-choice.ts'
 import type { TransactionAbortedByRestore } from '../../restore/finish-topic.ts'
 import { namesOf, type RestorePlanWarning } from '../../restore/plan-warnings.ts'
 import type { RestoreFailure } from '../../restore/restore-failures.ts'
 import { nameConflictAdvice, type RestorePlan } from '../../restore/restore-plan.ts'
 import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { cutLines, summarizeCut } from './cut-report.ts'
+import { cutLines, otherTopicsLines, summarizeCut } from './cut-report.ts'
 import { staleLines } from './staleness-report.ts'
 
 const ABORTED_SHOWN = 1000
@@ -174,9 +175,8 @@ const offsetsAheadText = (groups: readonly string[]): string =>
   `the offsets of ${plural(groups.length, 'group')} are newer than the stale partitions, so an application that writes to one of those ` +
   `may skip input whose output is missing: ${namesOf(groups)}`
 
-const NO_CUT = 'without a consistent cut, the last transactions may be committed in only some of their partitions'
-
 function warningLines({
+  backup,
   transactions,
   warnings,
   skipped,
@@ -191,8 +191,8 @@ function warningLines({
     ...skipped.map(
       (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
     ),
-    ...(transactions.mayTear ? [NO_CUT] : []),
-    ...transactions.warnings,
+    ...cutWarningsOf(transactions),
+    ...otherTopicsLines(transactions, backup),
     ...staleLines(stale),
     ...(holdsOffsetsBack ? [OFFSETS_HELD_BACK] : []),
     ...(groupsAhead.length === 0 ? [] : [offsetsAheadText(groupsAhead)]),

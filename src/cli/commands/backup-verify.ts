@@ -5,7 +5,7 @@ import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { listStaleItems } from '../../backup/stale-items.ts'
 import { type BackupVerification, verifyBackup } from '../../backup/verify.ts'
 import { Failure } from '../../base/failure.ts'
-import { chooseCut } from '../../restore/cut-choice.ts'
+import { chooseCut, cutWarningsOf } from '../../restore/cut-choice.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import {
   DamagedCopy,
@@ -65,8 +65,8 @@ const NOT_ASSESSED = { cut: null, cutWarnings: [] }
 async function assessCut(backup: PointInTimeBackupView) {
   const metadata = await backup.metadata()
   const request = { mode: undefined, topicIds: new Set(metadata.topicsById.keys()), earlierCuts: [] }
-  const { cut, warnings, refusals } = await chooseCut(backup, metadata, request)
-  return { cut: summarizeCut(cut), cutWarnings: [...new Set([...warnings, ...refusals])] }
+  const choice = await chooseCut(backup, metadata, request)
+  return { cut: summarizeCut(choice.cut), cutWarnings: [...new Set([...cutWarningsOf(choice), ...choice.refusals])] }
 }
 
 function textOf(

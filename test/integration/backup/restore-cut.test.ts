@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { findCut } from '../../../src/backup/cuts/find-cut.ts'
 import { PointInTimeBackupView } from '../../../src/backup/open-backup.ts'
 import { Metrics } from '../../../src/base/metrics/registry.ts'
+import { restorePlanText } from '../../../src/cli/backup/restore-report.ts'
 import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { fetchCommitted } from '../../../src/client/consumer/group-offsets.ts'
@@ -119,6 +120,13 @@ test('at any time, output, offsets and input match, and a stale partition holds 
   const resumed = await restore(cluster, store, '-resumed', { atMs: times[1]! })
   assertInStep(resumed)
   assert.equal(resumed.plan.backup.cut!.id, begun.backup.cut!.id)
+  const some = await newRestoreRun(cluster, store, { topics: ['debits'], atMs: times[1]! })
+  const part = await cluster.settle(some.plan())
+  const text = restorePlanText(part, [])
+  const [, copy, at] = /warning: transactions also used credits, in, .* --copy (\S+) --at "(.*)"/.exec(text) ?? []
+  const named = await PointInTimeBackupView.open(store, { backup: 'test', copy, atMs: Date.parse(at!) })
+  assert.equal((await findCut(named!)).cut?.id, part.backup.cut!.id)
+  assert.doesNotMatch(restorePlanText(resumed.plan, []), /also used/)
   const safe = await restore(cluster, store, '-safe', {})
   const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!.withLatestOffsets()
   const partial = await restore(cluster, store, '-partial', { backup })
@@ -157,8 +165,24 @@ test('a run that gets no cut backs up the records, and says what is missing', as
   const producer = await old.settle(initTransactionalProducer(world.client(), 'p'))
   await old.settle(runScriptedTransaction(producer, { topic: 'out', values: ['a'], end: 'commit' }))
   await old.pass(100)
-  old.kill(old.partition(1, '__transaction_state').leader!)
+  const coordinator = old.partition(1, '__transaction_state').leader!
+  const alive = coordinator === 1 ? 2 : 1
+  old.kill(coordinator)
   await assert.rejects(old.settle(world.backup().once(), 120_000), /can't take a consistent cut/)
+  const metrics = new Metrics()
+  const restarted = world.backup({ metrics })
+  const running = restarted.continuously()
+  await old.create('plain', { assignments: [[alive]] })
+  for (let i = 0; i < 3; i++) {
+    await old.write(await old.connect(alive), 'plain', ['b'])
+    await old.pass(20_000)
+  }
+  assert.ok(
+    metrics.sum('chronik_backup_cut_age_seconds') > 15,
+    'a process that never had a cut must raise the alert too',
+  )
+  restarted.end()
+  await old.settle(running, 60_000)
   const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
   const store = await copyBackupStore(world)
   await assert.rejects(cluster.settle((await newRestoreRun(cluster, store)).plan()), /no consistent cut/)

@@ -82,7 +82,8 @@ test('a restored schedule topic is paused, follows its renamed target, and has i
   const run = await newRestoreRun(cluster, copy, { renames: new Map([[JOBS, 'renamed']]) })
   const { schedules } = await cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
   assert.deepEqual(schedules, [
-    'jobs-scheduled is paused; delete its config chronik.schedule.paused to deliver its schedules to renamed',
+    'jobs-scheduled is paused; to deliver its schedules to renamed, ' +
+      'run "chronik topic alter jobs-scheduled --reset-config chronik.schedule.paused"',
     'jobs-scheduled: 1 delivered schedule is pending again, because the copy was missing',
   ])
   const client = cluster.client()
