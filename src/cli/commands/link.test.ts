@@ -132,7 +132,22 @@ test("a failover warns of a topic whose link has ended, and not of an earlier li
     })
   }
   assert.equal((await run('link failover --topic b --yes')).match(/after the link last reported/g)?.length, 1)
-  assert.match(await run('link failover --topic a --yes'), /a: group offsets and configs that changed after its link/)
+  assert.match(
+    await run('link failover --topic a --yes', { stopsAtOnce: true }),
+    /a: group offsets and configs that changed after its link[^]*a second Ctrl-C/,
+  )
+})
+
+test('the check warns if the link could take no cut', async (t) => {
+  const open = { ...AUTHORIZER, 'super.users': 'User:admin', 'allow.everyone.if.no.acl.found': 'true' }
+  const [source, { run }] = [await side(t, { ...open, 'offsets.topic.num.partitions': '1' }), await side(t, {})]
+  const check = `link check --from ${source.node.bootstrap} --skip acls`
+  await source.run('topic create a --partitions 1')
+  await source.run('group reset-offsets g --topic a --to-latest --execute')
+  assert.doesNotMatch(await run(check), /may tear/)
+  await source.run('acl add --user * --allow describe --topic __consumer_offsets')
+  assert.match(await run(check), /may tear transactions: .* read topic __consumer_offsets/)
+  assert.doesNotMatch(await run(`${check},groups`), /may tear/)
 })
 
 test('a fail-back refuses to start while this cluster has a user that the source lacks', async (t) => {

@@ -49,6 +49,7 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
     for (const text of await unmatchedTopicPatternWarnings(given, 'topic', scope.source)) checker.problem(text)
     for (const text of await unmatchedTopicPatternWarnings(given, 'exclude', scope.source)) checker.warn(text)
     const groups = isDataKindCopied(given, 'groups') ? await checker.groups() : null
+    await checker.cuts(groups !== null)
     const counts: Record<LinkDataKind, number | null> = { groups, acls: null, quotas: null, schemas: null }
     for (const part of metadataKindsToSync(given)) {
       try {

@@ -223,16 +223,31 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
         nothing: NOTHING,
       })
     }
-    const result = await failover({ destination, includesTopic, transactions: given.transactions }).catch(
-      unlessUnfinished,
-    )
-    const notes = result.promoted.length === 0 ? [] : [failoverCaution(result.transactions!)]
-    await finish(world, given, destination, {
-      result,
-      notes,
-      missing: [...result.promoted.map(possiblyMissing), ...unknown],
+    await withFirstStopIgnored(world, async () => {
+      const result = await failover({ destination, includesTopic, transactions: given.transactions }).catch(
+        unlessUnfinished,
+      )
+      const notes = result.promoted.length === 0 ? [] : [failoverCaution(result.transactions!)]
+      await finish(world, given, destination, {
+        result,
+        notes,
+        missing: [...result.promoted.map(possiblyMissing), ...unknown],
+      })
     })
   })
+}
+
+/** Only the run that promotes a topic can report what it lacks, so the first Ctrl-C does not end that run. */
+async function withFirstStopIgnored(world: LinkCliContext, action: () => Promise<void>): Promise<void> {
+  let off = (): void => undefined
+  off = world.onStop(() => {
+    off()
+    world.say(
+      'the failover continues, because a repeated command does not report what is missing from topics that are already promoted; ' +
+        'a second Ctrl-C interrupts it',
+    )
+  })
+  await action().finally(off)
 }
 
 /** Returns warnings that metadata may be missing, for each source and topic whose link process has stopped reporting or never reported. */

@@ -5,10 +5,11 @@ import { isLinked, isLinkStoppedPermanently } from '../../base/topic-link.ts'
 import { readAcls } from '../../client/admin/acls.ts'
 import { createTopic, listTopics } from '../../client/admin/topics.ts'
 import { listUsers } from '../../client/admin/users.ts'
-import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
+import { ClientError, KafkaError, RequestError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { describePartitionSizes } from '../../client/admin/log-dirs.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import { OFFSETS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BadBatchError } from '../../records/read.ts'
@@ -142,6 +143,21 @@ export class LinkCheck {
     return groups.length
   }
 
+  /** Warns if a failover from a Chronik source would have no cut. Other sources never have one, and `failover` names what may be torn. */
+  async cuts(readsOffsets: boolean): Promise<void> {
+    const { source, destination } = this.#scope
+    if (!(await source.anyConnection()).isChronik) return
+    const warn = (why: string): void => this.warn(`a failover may tear transactions: ${why}`)
+    for (const [name, cluster] of Object.entries({ 'the source': source, 'this cluster': destination })) {
+      if ((await fetchClusterFeatureLevel(cluster)) >= FeatureLevel.CUTS) continue
+      warn(`${name} is below feature level ${FeatureLevel.CUTS}: upgrade its nodes, and run "chronik cluster upgrade"`)
+    }
+    if (!readsOffsets) return
+    await refusalOr(readOffsetsTopic(source), (why) =>
+      warn(`the link's user must be able to read topic ${OFFSETS_TOPIC} in the source (${why})`),
+    )
+  }
+
   problem(message: string, topic: string | null = null): void {
     this.findings.push({ severity: 'problem', topic, message })
   }
@@ -215,6 +231,15 @@ async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[])
     )
   const [starts, ends] = await Promise.all([find('beginning'), find('end')])
   return partitions.map((one, i) => ({ ...one, start: starts[i]!.offset, end: ends[i]!.offset }))
+}
+
+/** Reads one batch of the topic from which cuts take their offsets, if it has any. */
+async function readOffsetsTopic(source: Cluster): Promise<void> {
+  const info = (await source.refresh([OFFSETS_TOPIC])).topics.find(({ name }) => name === OFFSETS_TOPIC)
+  if (info === undefined || info.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return
+  throwIfError(info.errorCode, `topic ${OFFSETS_TOPIC}`)
+  const filled = (await rangesOf(source, availablePartitions(info))).find(({ start, end }) => start < end)
+  if (filled !== undefined) await readStoredBatches(source, filled, filled.start, 1).next()
 }
 
 const FAIL_BACK =
