@@ -80,7 +80,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'election-storm-of-0.3.0': { seed: 1, finding: /^wrongly-down: [^:]*: \d{2,} times/ },
     'elections-unpaced': from(1, 'wrongly-down'),
   },
-  // Two bugs of each feature. The seeds draw that feature but not all features, so they are cheap.
+  // Bugs of each feature. The seeds draw that feature but not all features, so they are cheap.
   combined: {
     'committed-by-one-set': from(1, 'no-quorum'),
     'learner-skips-unuploaded': from(1, 'released-too-much'),
@@ -100,6 +100,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'iceberg-hides-gap': from(19, 'table-differs'),
     'link-leaves-transactions-open': from(1, 'copy-differs'),
     'link-offset-off-by-one': from(1, 'copy-differs'),
+    'tombstone-unconditional': from(1, 'job-lost'),
     'released-before-copied': from(1, 'released-too-much'),
     'deleted-before-committed': from(1, 'bucket-incomplete'),
   },
