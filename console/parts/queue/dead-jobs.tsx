@@ -62,7 +62,7 @@ export function DeadJobs({ id, dead }: { readonly id: string; readonly dead: Api
           ) : (
             <EmptyPlaceholder title={isComplete ? 'No dead jobs' : 'No dead jobs in the part that was read'}>
               {topic === null
-                ? 'The group has no dead-letter topic.'
+                ? 'The group names no dead-letter topic, or that topic does not exist.'
                 : 'Jobs that are rejected or run out of attempts appear here.'}
             </EmptyPlaceholder>
           )

@@ -8,7 +8,13 @@ import { describeConfig } from '../../client/admin/configs.ts'
 import { findGroup } from '../../client/admin/groups.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { Redrive, type RedriveOptions, type RedriveResult, type RedriveSummary } from '../../client/redrive/redrive.ts'
+import {
+  Redrive,
+  type RedriveOptions,
+  type RedriveResult,
+  type RedriveSummary,
+  transactionalIdOf,
+} from '../../client/redrive/redrive.ts'
 import { TransactionError } from '../../client/transactions/transaction-error.ts'
 import { BadBatchError, TooManyPartsError } from '../../records/read.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -116,8 +122,12 @@ async function redrive(
   const execute = given.execute === true
   const configs = await shareGroupConfigs(cluster, groupId, given)
   const deadLetterTopic = given.from ?? configs.get(DEAD_LETTER_TOPIC_CONFIG)
-  if (!deadLetterTopic)
-    throw usageError(`group ${escapeControlCharacters(groupId)} has no ${DEAD_LETTER_TOPIC_CONFIG}; give --from`)
+  if (!deadLetterTopic) {
+    const name = escapeControlCharacters(groupId)
+    if ((await findGroup(cluster, groupId)) !== undefined)
+      throw usageError(`group ${name} has no ${DEAD_LETTER_TOPIC_CONFIG}; give --from`)
+    throw new Failure(`there is no group ${name}; ${suggestedCommand(world, given, 'group list')} lists the groups`)
+  }
   if (given.to === deadLetterTopic) throw usageError('--to names the dead-letter topic itself')
   if (configs.get('share.isolation.level') === 'read_uncommitted') {
     const fix = suggestedCommand(world, given, 'group alter --config share.isolation.level=read_committed', groupId)
@@ -152,7 +162,7 @@ async function redrive(
       world.say(
         `stopped after at least ${plural(original + copy, 'record')}; running it again continues without repeating any`,
       )
-    throw explained(error)
+    throw explained(error, deadLetterTopic)
   } finally {
     stopListening()
     world.progress?.('')
@@ -188,9 +198,13 @@ async function shareGroupConfigs(cluster: Cluster, name: string, given: Given): 
   }
 }
 
-function explained(error: unknown): unknown {
+function explained(error: unknown, deadLetterTopic: string): unknown {
   if (!(error instanceof TransactionError || error instanceof BadBatchError || error instanceof TooManyPartsError))
     return error
+  if (error instanceof TransactionError && error.error === 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED') {
+    const id = transactionalIdOf(deadLetterTopic)
+    return new Failure(`not authorized: a redrive needs the ACL Write on the transactional id ${id}`, { cause: error })
+  }
   const isFenced =
     error instanceof TransactionError && (error.kind === 'fenced' || error.error === 'INVALID_PRODUCER_EPOCH')
   const hint = isFenced ? ' (another redrive of this dead-letter topic has started, or the transaction timed out)' : ''

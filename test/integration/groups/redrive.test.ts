@@ -178,6 +178,7 @@ test('each dead letter has its own outcome, and those that fail stay', async () 
     '9 original',
   ])
   assert.match((await cli.run('group redrive other --from dlq.jobs')).said, /would send 1 record/)
+  assert.match((await cli.run('group redrive other')).said, /there is no group other/)
 })
 
 test('a dead letter whose record is refused stays pending, also if it was written twice', async () => {
