@@ -16,7 +16,7 @@ import type { Api } from '../protocol/message.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
 import { decodeResponse, encodeRequest } from '../protocol/requests.ts'
 import type { ClientEnv } from './client-env.ts'
-import { ClientError, RequestError } from './client-error.ts'
+import { ClientError, CLOSED_BY_BROKER, RequestError } from './client-error.ts'
 import { type ClientLogin, authenticateWithSasl } from './login.ts'
 
 export interface ConnectionOptions {
@@ -125,7 +125,7 @@ export class BrokerConnection {
     this.#frames = new FrameSplitter({ frameBytesMax: options.responseBytesMax })
     connection.start({
       onData: (chunk) => this.#receive(chunk),
-      onClose: (error) => this.#end(error?.message ?? 'the broker closed the connection'),
+      onClose: (error) => this.#end(error?.message ?? CLOSED_BY_BROKER),
       onDrain: () => {
         this.#blocked = false
         this.#flush()

@@ -4,6 +4,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
+import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from '../base/topic-names.ts'
 import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
@@ -20,7 +21,6 @@ import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
 import { scheduleConfigProblem } from './schedule-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
-import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from './topic-names.ts'
 import { whyLevelUpgradeBlocked } from './levels.ts'
 
 export const configEntryJson = json.object({ name: json.string, value: json.nullable(json.string) })

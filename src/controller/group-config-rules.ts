@@ -2,9 +2,9 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
+import { topicNameProblem } from '../base/topic-names.ts'
 import { type CommandResult, commandError } from './commands.ts'
 import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
-import { topicNameProblem } from './topic-names.ts'
 
 /** Limited because every node keeps the group id in memory, and each of the group's config records repeats it. */
 export const CONFIGURED_GROUP_ID_LENGTH_MAX = 1_000

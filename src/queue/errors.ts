@@ -1,7 +1,8 @@
 // The errors of `chronik/queue`, and the translation of the client's errors into them.
 
 import { messageOfError } from '../base/error-text.ts'
-import { ClientError, isTransient, KafkaError, RequestError } from '../client/client-error.ts'
+import { ClientError, CLOSED_BY_BROKER, isTransient, KafkaError, RequestError } from '../client/client-error.ts'
+import type { BootstrapOptions } from '../client/cluster.ts'
 import { ProduceError } from '../client/producer/produce-batch.ts'
 
 /** Thrown by a handler, it makes the job a dead letter without further attempts. */
@@ -45,6 +46,17 @@ export function toQueueError(error: unknown, acls?: string): QueueError {
   if (error instanceof QueueError) return error
   const hint = acls !== undefined && isMissingAcl(error) ? `; this client needs the ACL ${acls}` : ''
   return new QueueError(codeOf(error), `${messageOfError(error).replace(/\.$/, '')}${hint}`, { cause: error })
+}
+
+/** For a failed set-up: names the security options that the listener may require. */
+export function withSecurityHint(
+  error: QueueError,
+  { tls, login }: Pick<BootstrapOptions, 'tls' | 'login'>,
+): QueueError {
+  const missing = [...(tls === undefined ? ['tls'] : []), ...(login === undefined ? ['sasl'] : [])]
+  if (missing.length === 0 || !error.message.endsWith(CLOSED_BY_BROKER)) return error
+  const message = `${error.message}; the listener may require the option ${missing.join(' or ')}`
+  return new QueueError(error.code, message, { cause: error.cause })
 }
 
 /** Settles as `work` does, but with a QueueError that names `acls` if authorization fails. */

@@ -1,6 +1,7 @@
 // Configures a worker's share group, so that it skips no job and keeps the failed ones. A config that is set stays, unless an option of
 // the worker names another value. Why: docs/decisions/0112-the-queue-library.md
 
+import { derivedTopicName } from '../base/derived-topic-name.ts'
 import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '../client/admin/configs.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -149,7 +150,7 @@ class GroupSetup {
     const { group, topic, deadLetterTopic: given } = this.#settings
     if (given === false) return
     const current = this.#valueOf(DEAD_LETTER_TOPIC) ?? ''
-    const name = given ?? (current === '' ? `dlq.${topic}` : current)
+    const name = given ?? (current === '' ? derivedTopicName(`dlq.${topic}`, '') : current)
     try {
       if (!this.#configs.has(DEAD_LETTER_TOPIC)) {
         throw new QueueError('unsupported', 'dead letters need Chronik, or Apache Kafka 4.4 or later')

@@ -14,7 +14,7 @@ import type { ClientEnv } from '../client/client-env.ts'
 import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import { utf8TextOf } from './job-data.ts'
-import { textArgument } from './options.ts'
+import { optionsArgument, textArgument } from './options.ts'
 import type { Job } from './types.ts'
 
 export interface JobRecord {
@@ -25,6 +25,7 @@ export interface JobRecord {
   readonly scheduleId: string | undefined
 }
 
+export const ADD_USAGE = 'the call is add(data, options); jobs have no name'
 const OPTIONS = ['key', 'headers', 'delay', 'at', 'jobId']
 const RESERVED_HEADER_PREFIX = 'chronik-'
 const RANDOM_ID_BYTES = 16
@@ -83,9 +84,9 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
 
 function addOptionsOf(options: unknown): Record<string, unknown> {
   try {
-    return objectArgument('the options of add', options, OPTIONS)
+    return optionsArgument('the options of add', options, OPTIONS)
   } catch (error) {
-    throw new TypeError(`${messageOfError(error)} (the call is add(data, options); jobs have no name)`)
+    throw new TypeError(`${messageOfError(error)} (${ADD_USAGE})`)
   }
 }
 

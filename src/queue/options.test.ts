@@ -11,7 +11,9 @@ test('options of a queue or a worker that are not valid are refused, without sho
     [{ bootstrap: undefined }, /bootstrap must be a broker's address/],
     [{ bootstrap: 'localhost' }, /has no port/],
     [{ concurency: 2 }, /did you mean concurrency\?/],
-    [{ connection: {} }, /unknown property "connection"/],
+    [{ connection: {} }, /unknown property "connection".*use bootstrap/],
+    [{ ssl: true }, /use tls$/],
+    [{ deadLetterTopic: 'dlq:q' }, /deadLetterTopic must be a topic's name/],
     [{ concurrency: 0 }, /concurrency must be an integer from 1/],
     [{ attempts: 26 }, /attempts must be an integer from 1 to 25/],
     [{ group: '' }, /group must be a string that is not empty/],
@@ -31,6 +33,7 @@ test('options of a queue or a worker that are not valid are refused, without sho
     assert.throws(() => workerSettingsOf('q', { bootstrap, ...options }), isExpected, String(message))
   }
   assert.throws(() => queueSettingsOf(undefined, { bootstrap }), /the queue's name must be a string/)
+  assert.throws(() => queueSettingsOf('a:b', { bootstrap }), /ASCII letters, digits, .* not 'a:b'/)
   assert.equal(queueSettingsOf('q', { bootstrap: ['a:1, b:2', '[::1]:3'] }).connection.bootstrap.length, 3)
 })
 
@@ -39,6 +42,7 @@ test('options of a job that are not valid are refused', () => {
   const recordOf = (options: unknown) => jobRecordOf(env, Buffer.from('1'), options)
   const refused: [unknown, RegExp][] = [
     [{ to: 'a@example.com' }, /the call is add\(data, options\)/],
+    [{ attempts: 3 }, /an option of Worker/],
     [{ jobId: 'a' }, /jobId needs delay or at/],
     [{ delay: 1, at: new Date() }, /not both/],
     [{ delay: -1 }, /delay must be/],

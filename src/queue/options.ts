@@ -3,6 +3,7 @@
 import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
 import { parseAddresses } from '../base/parse-options.ts'
+import { topicNameProblem } from '../base/topic-names.ts'
 import type { BootstrapOptions } from '../client/cluster.ts'
 import { type ClientLogin, LOGIN_MECHANISMS } from '../client/login.ts'
 import { certificatesIn } from '../env/certificates.ts'
@@ -31,6 +32,14 @@ export interface WorkerSettings extends CommonQueueSettings {
 }
 
 const COMMON = ['bootstrap', 'tls', 'sasl', 'clientId', 'encoding', 'timeout', 'topicConfig']
+const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
+  ['connection', "use bootstrap, such as 'localhost:9092'"],
+  ['brokers', 'use bootstrap'],
+  ['ssl', 'use tls'],
+  ['attempts', 'it is an option of Worker'],
+  ['backoff', 'it is an option of Worker'],
+  ['removeOnComplete', 'call queue.clean(grace) periodically instead'],
+])
 const ENCODINGS: readonly JobEncoding[] = ['json', 'text', 'bytes']
 const TIMEOUT_MS = 30_000
 const BUFFER_BYTES = 128 * 1024 * 1024
@@ -39,14 +48,14 @@ const ATTEMPTS_MAX = 25
 const DAY_MS = 24 * 60 * 60 * 1000
 
 export function queueSettingsOf(name: unknown, options: unknown): QueueSettings {
-  const fields = objectArgument('the options of Queue', options, [...COMMON, 'bufferBytes'])
+  const fields = optionsArgument('the options of Queue', options, [...COMMON, 'bufferBytes'])
   const bufferBytes = optionalIntegerArgument('bufferBytes', fields['bufferBytes'], 1, Number.MAX_SAFE_INTEGER)
   return { ...commonSettingsOf(name, fields), bufferBytes: bufferBytes ?? BUFFER_BYTES }
 }
 
 export function workerSettingsOf(name: unknown, options: unknown): WorkerSettings {
   const known = [...COMMON, 'group', 'concurrency', 'attempts', 'backoff', 'deadLetterTopic']
-  const fields = objectArgument('the options of Worker', options, known)
+  const fields = optionsArgument('the options of Worker', options, known)
   const common = commonSettingsOf(name, fields)
   const { group = common.topic, deadLetterTopic: letters } = fields
   if (letters === common.topic) throw new TypeError("deadLetterTopic must not be the queue's own topic")
@@ -56,7 +65,7 @@ export function workerSettingsOf(name: unknown, options: unknown): WorkerSetting
     concurrency: optionalIntegerArgument('concurrency', fields['concurrency'], 1) ?? 1,
     attempts: optionalIntegerArgument('attempts', fields['attempts'], 1, ATTEMPTS_MAX),
     backoffMs: optionalIntegerArgument('backoff', fields['backoff'], 0, DAY_MS),
-    deadLetterTopic: letters === undefined || letters === false ? letters : textArgument('deadLetterTopic', letters),
+    deadLetterTopic: letters === undefined || letters === false ? letters : topicArgument('deadLetterTopic', letters),
   }
 }
 
@@ -68,10 +77,23 @@ export function textArgument(name: string, value: unknown, { mayBeEmpty = false 
   return value.isWellFormed() ? value : refuseArgument(name, value, 'a string without lone surrogates')
 }
 
+function topicArgument(name: string, value: unknown): string {
+  const topic = textArgument(name, value)
+  if (topicNameProblem(topic) === undefined) return topic
+  return refuseArgument(name, value, "a topic's name, with at most 249 ASCII letters, digits, '.', '_' and '-'")
+}
+
+/** Like `objectArgument`, but it names the replacement of an option of BullMQ or KafkaJS. */
+export function optionsArgument(name: string, value: unknown, known: readonly string[]): Record<string, unknown> {
+  const foreign = Object.keys(objectArgument(name, value)).find((key) => !known.includes(key) && REPLACEMENTS.has(key))
+  if (foreign === undefined) return objectArgument(name, value, known)
+  throw new TypeError(`unknown property "${foreign}" in ${name}; ${REPLACEMENTS.get(foreign)}`)
+}
+
 function commonSettingsOf(name: unknown, fields: Record<string, unknown>): CommonQueueSettings {
   const { encoding = 'json', clientId = 'chronik-queue' } = fields
   return {
-    topic: textArgument("the queue's name", name),
+    topic: topicArgument("the queue's name", name),
     connection: {
       bootstrap: bootstrapOf(fields['bootstrap']),
       clientId: textArgument('clientId', clientId),

@@ -4,25 +4,26 @@
 import { EventEmitter } from 'node:events'
 import { integerArgument } from '../base/arguments.ts'
 import { scheduleTopicOf } from '../base/schedule-terms.ts'
-import { ensureScheduleTopic } from '../client/admin/schedules.ts'
 import { Cluster } from '../client/cluster.ts'
-import type { ProducedRecordMetadata } from '../client/producer/produce-batch.ts'
+import { type ProducedRecordMetadata, ProduceError } from '../client/producer/produce-batch.ts'
 import { Producer } from '../client/producer/producer.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { Condition } from '../env/condition.ts'
 import { deleteFinishedJobs } from './clean.ts'
-import { QueueError, toQueueError } from './errors.ts'
+import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { encodeJobData } from './job-data.ts'
-import { cancellationOf, jobIdAt, type JobRecord, jobRecordOf } from './job-record.ts'
+import { ADD_USAGE, cancellationOf, jobIdAt, type JobRecord, jobRecordOf } from './job-record.ts'
 import { type QueueSettings, queueSettingsOf } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
-import { ensureJobTopic } from './topic-setup.ts'
+import { ensureJobTopic, ensureScheduledJobTopic } from './topic-setup.ts'
 import type { AddedJob, JobOptions, QueueEventMap, QueueOptions } from './types.ts'
 
 /** What a waiting job counts against `bufferBytes` beyond its record, for the objects that track it. */
 const JOB_OVERHEAD_BYTES = 512
 /** Kafka sends a worker the whole batch for each job that it takes from it. Chronik sends only the job. */
 const KAFKA_BATCH_BYTES = 16 * 1024
+
+type TopicKind = 'jobs' | 'schedules'
 
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly name: string
@@ -33,7 +34,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #warnings = new Set<string>()
   #producer: Producer | undefined
   /** The set-up of the queue's topic and of its schedule topic. All calls wait for the same promise, which keeps them in order. */
-  readonly #setups = new Map<'jobs' | 'schedules', Promise<Producer>>()
+  readonly #setups = new Map<TopicKind, Promise<Producer>>()
+  /** The ids that the topics had when they were set up. */
+  readonly #topicIds = new Map<string, string | undefined>()
   #bufferedBytes = 0
   #closing: Promise<void> | undefined
 
@@ -49,7 +52,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * Adds a job, and resolves once the cluster has acknowledged it. Concurrent calls share requests. Rejects with TypeError for data
    * or options that are not valid, and otherwise with QueueError.
    */
-  async add(data: Data, options?: JobOptions): Promise<AddedJob<Data>> {
+  async add(data: Data, options?: JobOptions, ...excess: never[]): Promise<AddedJob<Data>> {
+    // BullMQ's add(name, data, options) would otherwise add the name as a job, without its delay.
+    if (excess.length > 0) throw new TypeError(`add got a third argument (${ADD_USAGE})`)
     const record = jobRecordOf(this.#env, encodeJobData(data, this.#settings.encoding), options)
     const stored = await this.#send(record)
     return { id: record.scheduleId ?? jobIdAt(stored), data }
@@ -67,7 +72,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * Deletes the jobs that are older than `grace` and that every group has finished, up to the first one that is not. Resolves with
    * their number.
    */
-  async clean(grace: number): Promise<number> {
+  async clean(grace: number, ...excess: never[]): Promise<number> {
+    if (excess.length > 0)
+      throw new TypeError('the call is clean(grace); it has no limit, and deletes only finished jobs')
     const beforeMs = this.#env.clock.nowMs() - integerArgument('grace', grace, 0, Number.MAX_SAFE_INTEGER)
     await this.waitUntilReady()
     return deleteFinishedJobs(this.#cluster, this.name, Math.max(0, beforeMs)).catch((error: unknown) => {
@@ -113,42 +120,71 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       )
     }
     const kind = scheduleId === undefined ? 'jobs' : 'schedules'
-    const topic = kind === 'jobs' ? this.name : scheduleTopicOf(this.name)
+    const topic = this.#topicOf(kind)
     const setup = this.#setUp(kind)
     this.#bufferedBytes += bytes
     try {
-      return await (await setup).send({ topic, key, value, headers })
+      const stored = await (await setup).send({ topic, key, value, headers })
+      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) {
+        // The topic was deleted and created again, perhaps automatically and so with the default configs.
+        this.#forgetSetup(kind, setup)
+        if (kind === 'schedules') await this.#confirmScheduleTopic()
+      }
+      return stored
     } catch (cause) {
       const error = toQueueError(cause, `Write on topic ${topic}${kind === 'jobs' ? '' : ` and on topic ${this.name}`}`)
+      if (error.code !== 'unavailable') throw error
       // The topic may have been deleted, so the next call sets it up again.
-      if (error.code === 'unavailable' && this.#setups.get(kind) === setup) this.#setups.delete(kind)
-      throw error
+      this.#forgetSetup(kind, setup)
+      if (!(cause instanceof ProduceError) || this.#cluster.topic(topic) !== undefined) throw error
+      throw new QueueError('unavailable', `topic ${topic} was deleted; the next call creates it again`, { cause })
     } finally {
       this.#bufferedBytes -= bytes
       if (this.#bufferedBytes === 0 && this.#closing !== undefined) this.#drained.wake()
     }
   }
 
-  #setUp(kind: 'jobs' | 'schedules'): Promise<Producer> {
+  /** An ordinary topic acknowledges a scheduled job too, but never delivers it. */
+  async #confirmScheduleTopic(): Promise<void> {
+    await this.#setUp('schedules').catch((error: QueueError) => {
+      if (error.code === 'refused') throw error
+      const problem = `topic ${scheduleTopicOf(this.name)} was created again, and can't be checked: ${error.message}`
+      throw new QueueError('unknown-outcome', problem, { cause: error })
+    })
+  }
+
+  #topicOf(kind: TopicKind): string {
+    return kind === 'jobs' ? this.name : scheduleTopicOf(this.name)
+  }
+
+  #forgetSetup(kind: TopicKind, setup: Promise<Producer>): void {
+    if (this.#setups.get(kind) === setup) this.#setups.delete(kind)
+  }
+
+  #setUp(kind: TopicKind): Promise<Producer> {
     const known = this.#setups.get(kind)
     if (known !== undefined) return known
     const setup = this.#createTopics(kind).catch((error: unknown) => {
       this.#setups.delete(kind)
-      throw toQueueError(error, `Write on topic ${scheduleTopicOf(this.name)}`)
+      const acls = `Write on topic ${scheduleTopicOf(this.name)}, and Create and Read if it does not exist yet`
+      throw withSecurityHint(toQueueError(error, acls), this.#settings.connection)
     })
     this.#setups.set(kind, setup)
     return setup
   }
 
-  async #createTopics(kind: 'jobs' | 'schedules'): Promise<Producer> {
+  async #createTopics(kind: TopicKind): Promise<Producer> {
     const cluster = this.#cluster
     const timeoutMs = cluster.requestTimeoutMs
     const { isChronik } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.anyConnection())
     if (kind === 'schedules' && !isChronik) {
       throw new QueueError('unsupported', 'delay, at and remove need Chronik; this cluster has no scheduled delivery')
     }
-    await ensureJobTopic({ cluster, warn: (message) => this.#warn(message) }, this.#settings, 'Write')
-    if (kind === 'schedules') await ensureScheduleTopic(cluster, this.name)
+    const context = { cluster, warn: (message: string) => this.#warn(message) }
+    await ensureJobTopic(context, this.#settings, 'Write')
+    if (kind === 'schedules') await ensureScheduledJobTopic(context, this.name)
+    const topic = this.#topicOf(kind)
+    this.#topicIds.set(topic, cluster.topic(topic)?.topicId)
     return (this.#producer ??= new Producer(cluster, {
       lingerMs: 0,
       bufferBytes: Infinity,

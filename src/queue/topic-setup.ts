@@ -1,6 +1,7 @@
 // Creates a queue's topics if they are missing, and warns of configs of existing ones that would lose jobs.
 
 import { describeConfig } from '../client/admin/configs.ts'
+import { describeScheduleTopic, ensureScheduleTopic, pausedScheduleTopicText } from '../client/admin/schedules.ts'
 import { createTopic, describeTopics } from '../client/admin/topics.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -50,11 +51,23 @@ export async function ensureDeadLetterTopic({ cluster, warn }: QueueSetupContext
   warn(`topic ${topic} takes no dead letters, which can stop the queue; set ${TAKES_DEAD_LETTERS}=true on it`)
 }
 
+export function topicExists(cluster: Cluster, name: string): Promise<boolean> {
+  return succeedsUnless('UNKNOWN_TOPIC_OR_PARTITION', describeTopics(cluster, [name]))
+}
+
+/** Creates the schedule topic of `target` if it is missing, and caches its metadata. */
+export async function ensureScheduledJobTopic({ cluster, warn }: QueueSetupContext, target: string): Promise<void> {
+  const topic = await ensureScheduleTopic(cluster, target)
+  await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => describeTopics(cluster, [topic]))
+  const scheduleTopic = await describeScheduleTopic(cluster, topic)
+  if (scheduleTopic.isPaused) warn(pausedScheduleTopicText(topic))
+}
+
 /** Returns whether this call created the topic. Its metadata is then cached. */
 async function createIfMissing(cluster: Cluster, name: string, configs: Configs, operation: string): Promise<boolean> {
   const describe = () => describeTopics(cluster, [name])
   const acl = `${operation} on topic ${name}`
-  if (await needingAcls(acl, succeedsUnless('UNKNOWN_TOPIC_OR_PARTITION', describe()))) return false
+  if (await needingAcls(acl, topicExists(cluster, name))) return false
   // One partition, because all workers then share all jobs. With more, a partition's jobs wait for the workers that it is assigned to.
   const creating = createTopic(cluster, { name, partitions: 1, configs }, { repeat: true })
   const isCreated = await needingAcls(`Create on topic ${name}`, succeedsUnless('TOPIC_ALREADY_EXISTS', creating))

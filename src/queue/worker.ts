@@ -5,23 +5,26 @@
 import { EventEmitter } from 'node:events'
 import { inspect, types } from 'node:util'
 import { objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
+import { DELIVER_AT_HEADER, scheduleTopicOf } from '../base/schedule-terms.ts'
+import { isTransient } from '../client/client-error.ts'
 import { Cluster } from '../client/cluster.ts'
 import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'
 import { type ShareTask, ShareWorkLoop } from '../client/share/share-work-loop.ts'
 import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepFor } from '../env/retry.ts'
-import { QueueError, toQueueError, UnrecoverableError } from './errors.ts'
+import { QueueError, toQueueError, UnrecoverableError, withSecurityHint } from './errors.ts'
 import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
 import { decodeJobData } from './job-data.ts'
 import { jobOfRecord } from './job-record.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
 import { OutageReports } from './outage-reports.ts'
 import type { QueueEnv } from './queue-env.ts'
-import { ensureJobTopic } from './topic-setup.ts'
+import { ensureJobTopic, topicExists } from './topic-setup.ts'
 import type { Job, JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions } from './types.ts'
 
 const CLOSE_TIMEOUT_MS = 30_000
 /** How long a closing worker waits for the brokers. They also release its jobs when it disconnects. */
 const LEAVE_TIMEOUT_MS = 3000
+const TOPIC_CHECK_INTERVAL_MS = 10_000
 
 export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<WorkerEventMap<Data, Result>> {
   readonly name: string
@@ -126,7 +129,26 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
         return sleepFor(this.#env.timers, backoffMs(this.#backoff, ++failedPolls), signal)
       },
     })
-    await this.#loop.run()
+    await Promise.all([this.#loop.run(), this.#watchTopic(this.#loop)])
+  }
+
+  /** The members of a group get no error when their topic is deleted, only no partitions. */
+  async #watchTopic(loop: ShareWorkLoop): Promise<void> {
+    const { signal } = this.#stopping
+    const { topic } = this.#settings
+    for (;;) {
+      await sleepFor(this.#env.timers, TOPIC_CHECK_INTERVAL_MS, signal)
+      if (signal.aborted) return
+      try {
+        if (loop.hasPartitions || (await topicExists(this.#cluster, topic))) continue
+        this.#report(
+          new QueueError('unavailable', `topic ${topic} was deleted; the worker waits until it is created again`),
+        )
+      } catch (error) {
+        // The loop reports outages.
+        if (!isTransient(error)) this.#report(error)
+      }
+    }
   }
 
   async #setUp(): Promise<WorkerGroupRules> {
@@ -135,7 +157,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       await ensureJobTopic(context, this.#settings, 'Read')
       return await prepareWorkerGroup(context, this.#settings)
     } catch (error) {
-      throw toQueueError(error)
+      throw withSecurityHint(toQueueError(error), this.#settings.connection)
     }
   }
 
@@ -148,6 +170,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     let failure: Error | undefined
     try {
       job = jobOfRecord(record, decodeJobData(record.value, this.#settings.encoding) as Data, running.signal)
+      if (DELIVER_AT_HEADER in job.headers) this.#warnOfIgnoredDueTime()
       result = await this.#handler(job, running.signal)
     } catch (error) {
       failure = errorOf(error)
@@ -170,6 +193,13 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     } else if (failure === undefined) {
       this.#notify(() => this.emit('completed', job, result as Result))
     }
+  }
+
+  #warnOfIgnoredDueTime(): void {
+    this.#warn(
+      `a job in topic ${this.name} has the header ${DELIVER_AT_HEADER}, which does not delay it there; ` +
+        `produce it to the schedule topic, such as ${scheduleTopicOf(this.name)}`,
+    )
   }
 
   /** Reports a failed request, unless closing the worker may have caused it. */

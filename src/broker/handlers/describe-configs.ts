@@ -9,8 +9,8 @@ import {
   type DescribedConfig,
 } from '../../base/config/resolve.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
+import { topicNameProblem } from '../../base/topic-names.ts'
 import { ResourceType } from '../../controller/commands.ts'
-import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeConfigs } from '../../protocol/messages/describe-configs.ts'

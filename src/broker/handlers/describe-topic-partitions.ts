@@ -1,7 +1,7 @@
 // DescribeTopicPartitions: describes topics in name order, with pagination (KIP-966).
 
 import { isLinkStagingTopic } from '../../base/link-status.ts'
-import { topicNameProblem } from '../../controller/topic-names.ts'
+import { topicNameProblem } from '../../base/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeTopicPartitions } from '../../protocol/messages/describe-topic-partitions.ts'

@@ -1,8 +1,8 @@
 // Metadata: the nodes with their addresses on the client's listener, and the topics with their partition leaders.
 
 import { isLinkStagingTopic } from '../../base/link-status.ts'
+import { topicNameProblem } from '../../base/topic-names.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
-import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { metadata } from '../../protocol/messages/metadata.ts'

@@ -162,6 +162,7 @@ export function command(world: () => CliContext = realCliContext): Command {
           await (transaction === undefined
             ? produceLines(here, cluster, given, checked)
             : produceInTransaction(here, cluster, checked, transaction))
+          await scheduler?.confirm(cluster)
         })
       } finally {
         await encoder?.close()
@@ -317,6 +318,8 @@ function transactionOf(world: CliContext, given: Given): ProduceTransactionOptio
 function producerOptions(given: Given): Partial<ProducerOptions> {
   const timeoutMs = timeoutMsOf(given)
   return {
+    // A schedule topic that is created automatically would be an ordinary topic, which delivers nothing.
+    autoCreateTopics: (given.delay ?? given.at) === undefined,
     acks: given.acks === 'all' ? 'all' : given.acks === '1' ? 1 : 0,
     codec: given.codec,
     deliveryTimeoutMs: timeoutMs,

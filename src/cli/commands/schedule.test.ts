@@ -38,4 +38,21 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
     assert.notEqual(code, 0, options)
     assert.match(said, message)
   }
+  await cli.out('topic alter mail-scheduled --config chronik.schedule.paused=true')
+  assert.match(
+    (await cli.run('produce mail --delay 1s', { input: 'x' })).said,
+    /warning: topic mail-scheduled is paused/,
+  )
+
+  // The schedule topic is deleted before the second line, and then also replaced by an ordinary topic.
+  for (const isReplaced of [false, true]) {
+    const stream = cli.start('produce mail --delay 1h --timeout 5', { input: 'x\ny', open: true })
+    await cluster.pass(1000)
+    await cli.out('topic delete mail-scheduled --yes')
+    if (isReplaced) await cli.out('topic create mail-scheduled')
+    stream.endInput()
+    const { code, said } = await stream.result()
+    assert.equal(code, 1, said)
+    assert.match(said, isReplaced ? /not a schedule topic/ : /1 not written/)
+  }
 })

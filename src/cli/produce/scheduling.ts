@@ -4,7 +4,12 @@ import { Failure, usageError } from '../../base/failure.ts'
 import { parseDuration } from '../../base/point-in-time.ts'
 import { scheduleTopicOf } from '../../base/schedule-terms.ts'
 import { randomScheduleId, scheduleRecordOf } from '../../client/admin/schedule-records.ts'
-import { ensureScheduleTopic, listScheduleTopics } from '../../client/admin/schedules.ts'
+import {
+  describeScheduleTopic,
+  ensureScheduleTopic,
+  listScheduleTopics,
+  pausedScheduleTopicText,
+} from '../../client/admin/schedules.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
@@ -61,9 +66,18 @@ export class InputScheduler {
 
   /** Finds the schedule topic, and creates it if necessary. The named topic may itself be one. */
   async open(cluster: Cluster): Promise<void> {
-    const isScheduleTopic = (await listScheduleTopics(cluster)).some(({ topic }) => topic === this.#target)
+    const known = await listScheduleTopics(cluster)
+    const isScheduleTopic = known.some(({ topic }) => topic === this.#target)
     await cluster.refresh([this.#target], { autoCreate: true })
     this.#topic = isScheduleTopic ? this.#target : await ensureScheduleTopic(cluster, this.#target)
+    if (known.some(({ topic, isPaused }) => topic === this.#topic && isPaused)) {
+      this.#world.say(`warning: ${pausedScheduleTopicText(this.#topic)}`)
+    }
+  }
+
+  /** Call this after the last record. Throws if an ordinary topic has replaced the schedule topic, and so acknowledged the records. */
+  async confirm(cluster: Cluster): Promise<void> {
+    await describeScheduleTopic(cluster, this.#topic)
   }
 
   /** Returns a function for one pass over the input, which throws Failure for a record that cannot be scheduled. */

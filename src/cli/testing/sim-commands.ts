@@ -38,6 +38,8 @@ export interface SimProcess {
   readonly out: readonly string[]
   /** The messages so far. */
   readonly said: readonly string[]
+  /** Ends an input that `open` has kept open. */
+  endInput(): void
   /** Simulates Ctrl-C. */
   stop(): void
   /** Simulates SIGKILL. */
@@ -121,6 +123,7 @@ export class SimulatedCliRunner {
       },
       out,
       said,
+      endInput: inputEnded.resolve,
       stop: () => onStop(),
       kill: () => host.kill(),
     }

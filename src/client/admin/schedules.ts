@@ -3,6 +3,7 @@
 
 import {
   SCHEDULE_LIST_MAX,
+  SCHEDULE_PAUSED_CONFIG,
   SCHEDULE_TARGET_CONFIG,
   type SchedulePartitionState,
   type ScheduleState,
@@ -208,11 +209,16 @@ function offsetAfter(after: ScheduleCursor | undefined, partition: number): numb
   return partition === after.partition ? after.offset : Number.MAX_SAFE_INTEGER
 }
 
-async function describeScheduleTopic(cluster: Cluster, topic: string): Promise<ScheduleTopic> {
+export async function describeScheduleTopic(cluster: Cluster, topic: string): Promise<ScheduleTopic> {
   const [found] = await requestScheduleTopics(cluster, topic)
   if (found !== undefined) return found
-  throw new ClientError('invalid', `topic ${topic} is not a schedule topic: it has no ${SCHEDULE_TARGET_CONFIG}`)
+  const problem = `it has no ${SCHEDULE_TARGET_CONFIG}, and delivers nothing`
+  const advice = 'If a producer created it automatically, delete it, and schedule its records again'
+  throw new ClientError('invalid', `topic ${topic} is not a schedule topic: ${problem}. ${advice}`)
 }
+
+export const pausedScheduleTopicText = (topic: string): string =>
+  `topic ${topic} is paused, so it delivers nothing until its config ${SCHEDULE_PAUSED_CONFIG} is deleted`
 
 function requestScheduleTopics(cluster: Cluster, topic: string | null): Promise<readonly ScheduleTopic[]> {
   return callController(cluster, true, async (connection) => {

@@ -61,6 +61,10 @@ export class ShareWorkLoop {
     this.#consumer = new ShareConsumer(cluster, { ...options, exact })
   }
 
+  get hasPartitions(): boolean {
+    return this.#consumer.assignment.length > 0
+  }
+
   /** Works until the loop stops, and then waits for its tasks. Throws the first error of a callback. */
   async run(): Promise<void> {
     try {

@@ -1,9 +1,9 @@
 // The metadata record that deletes a topic.
 
 import { asLogId } from '../../base/brand.ts'
+import { hasCollisionCharacters, unifyCollisionCharacters } from '../../base/topic-names.ts'
 import { field, uuid } from '../../protocol/schema.ts'
 import { recountReplicas } from '../metadata/replica-counts.ts'
-import { hasCollisionCharacters, unifyCollisionCharacters } from '../topic-names.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 import { topicOf } from './topics.ts'
 

@@ -1,8 +1,8 @@
 // The metadata record that creates a topic with its first partitions.
 
 import { assert } from '../../base/assert.ts'
+import { hasCollisionCharacters, unifyCollisionCharacters } from '../../base/topic-names.ts'
 import { array, bool, field, string, uuid } from '../../protocol/schema.ts'
-import { hasCollisionCharacters, unifyCollisionCharacters } from '../topic-names.ts'
 import { defineRecord, recordFormat, nodeIdType } from './definition.ts'
 import { newPartitions, PARTITIONS_PER_RECORD_MAX, withTopic } from './topics.ts'
 

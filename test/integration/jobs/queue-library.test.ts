@@ -5,11 +5,12 @@ import { before, test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '../../../src/base/config/broker-configs.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
-import { deleteTopic } from '../../../src/client/admin/topics.ts'
+import { createTopic, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { sleepFor } from '../../../src/env/retry.ts'
 import { type QueueError, UnrecoverableError } from '../../../src/queue/errors.ts'
@@ -17,7 +18,7 @@ import { JobQueue } from '../../../src/queue/queue.ts'
 import type { Job, JobHandler, QueueOptions, WorkerOptions } from '../../../src/queue/types.ts'
 import { JobWorker } from '../../../src/queue/worker.ts'
 import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '../../../src/security/acl-binding.ts'
-import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { SIM_SASL_PORT, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const CONFIG = {
   'share.coordinator.state.topic.num.partitions': '1',
@@ -103,7 +104,7 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, i
 
 let app: App
 before(async () => {
-  app = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
+  app = new App(await SimCluster.start({ nodes: 1, config: CONFIG, asksForLogin: true }))
 })
 
 test('a job that was added before the first worker runs, with its key and headers', async () => {
@@ -212,7 +213,7 @@ test('add bounds its memory, refuses only the job that is too large, and survive
   const codes = outcomes.map((one) => (one.status === 'fulfilled' ? 'added' : one.reason.code))
   assert.deepEqual(codes, ['added', 'refused', 'added', 'added', 'added', 'buffer-full'])
   await app.settle(deleteTopic(app.admin, 'bounded'))
-  await assert.rejects(app.settle(queue.add(6)), { code: 'unavailable' })
+  await assert.rejects(app.settle(queue.add(6)), { code: 'unavailable', message: /bounded was deleted/ })
   await app.settle(Promise.all([queue.add(7), queue.close()]))
   assert.deepEqual(await app.values('bounded'), ['7'])
 })
@@ -261,6 +262,49 @@ test('a scheduled job runs when it is due, unless it is replaced or removed', as
   await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 
+test("BullMQ's further arguments are refused, not ignored", async () => {
+  const queue = app.queue('arguments')
+  await assert.rejects(queue.add('name', {}, { delay: 1000 } as never), /third argument/)
+  await assert.rejects(queue.clean(0, 100 as never, 'failed' as never), /the call is clean\(grace\)/)
+})
+
+test('a scheduled job is refused if an ordinary topic has replaced the schedule topic, and a pause causes a warning', async () => {
+  const queue = app.queue('replaced')
+  const name = 'replaced-scheduled'
+  const schedule = () => app.settle(queue.add(1, { delay: 1000 }))
+  await schedule()
+  await app.settle(deleteTopic(app.admin, name))
+  await app.settle(createTopic(app.admin, { name, partitions: 1 }))
+  for (const _ of numbers(2)) await assert.rejects(schedule(), { code: 'refused', message: /not a schedule topic/ })
+  await app.settle(deleteTopic(app.admin, name))
+  const configs = {
+    'cleanup.policy': 'compact',
+    'chronik.schedule.target.topic': 'replaced',
+    'chronik.schedule.paused': 'true',
+  }
+  await app.settle(createTopic(app.admin, { name, partitions: 1, configs }))
+  await schedule()
+  assert.equal(app.count(/^unheard .*replaced-scheduled is paused/), 1)
+  await app.settle(queue.close())
+})
+
+test('a worker reports a deleted topic and an ignored due time, also with the longest name', async () => {
+  const topic = 'x'.repeat(249)
+  const worker = app.worker(topic, () => undefined)
+  await app.settle(worker.waitUntilReady())
+  const producer = new Producer(app.admin)
+  const headers = [{ key: Buffer.from('chronik-deliver-at'), value: Buffer.from('2100-01-01T00:00:00Z') }]
+  await app.settle(producer.send({ topic, key: null, value: Buffer.from('1'), headers }))
+  producer.abort()
+  await app.until(/^completed 1/)
+  assert.equal(app.count(/^warning .* does not delay it/), 1)
+  await app.settle(deleteTopic(app.admin, topic))
+  await app.until(/^error unavailable topic x+ was deleted/)
+  await app.add(topic, 2)
+  await app.until(/^completed 2/)
+  await app.settle(worker.close())
+})
+
 test('clean deletes only old jobs that every group has finished', async () => {
   await app.add('tidy', ...numbers(5))
   const queue = app.queue('tidy')
@@ -298,6 +342,15 @@ test("a job counts against its worker's quota without the rest of its batch", as
   const worker = app.worker('metered', () => undefined, { clientId: 'metered' })
   assert.ok((await app.until(/^completed/, 40)) < 5000)
   await app.settle(worker.close())
+})
+
+test('a client without credentials is told which options it may lack', async () => {
+  const queue = app.queue('q', { bootstrap: `node-1:${SIM_SASL_PORT}`, timeout: 500 })
+  await assert.rejects(app.settle(queue.add(1)), {
+    code: 'unavailable',
+    message: /may require the option tls or sasl$/,
+  })
+  await app.settle(queue.close())
 })
 
 test('a missing ACL is named, and the worker starts once it is granted', async () => {

@@ -1,6 +1,6 @@
 // WriteTxnMarkers: lets an operator abort a transaction (KIP-664). Nodes send their own markers over internal RPCs instead.
 
-import { topicNameProblem } from '../../../controller/topic-names.ts'
+import { topicNameProblem } from '../../../base/topic-names.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { writeTxnMarkers } from '../../../protocol/messages/write-txn-markers.ts'

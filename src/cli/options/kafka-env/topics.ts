@@ -1,7 +1,7 @@
 // Parses KAFKA_CREATE_TOPICS of wurstmeister's image: `name:partitions:replicas[:cleanup.policy]`, separated by commas.
 
 import { validateTopicConfigs } from '../../../base/config/validate.ts'
-import { topicNameProblem } from '../../../controller/topic-names.ts'
+import { topicNameProblem } from '../../../base/topic-names.ts'
 import type { InitialTopic } from '../../../server/options.ts'
 import { commaSeparated } from '../kafka-file.ts'
 import type { PropertiesDraft } from './draft.ts'
