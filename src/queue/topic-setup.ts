@@ -1,7 +1,8 @@
 // Creates a queue's topics if they are missing, and warns of configs of existing ones that would lose jobs.
 
 import { describeConfig } from '../client/admin/configs.ts'
-import { describeScheduleTopic, ensureScheduleTopic, pausedScheduleTopicText } from '../client/admin/schedules.ts'
+import { noDeliveryWarning } from '../client/admin/schedule-warnings.ts'
+import { describeScheduleTopic, ensureScheduleTopic } from '../client/admin/schedules.ts'
 import { createTopic, describeTopics } from '../client/admin/topics.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -60,7 +61,7 @@ export async function ensureScheduledJobTopic({ cluster, warn }: QueueSetupConte
   const topic = await ensureScheduleTopic(cluster, target)
   await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => describeTopics(cluster, [topic]))
   const scheduleTopic = await describeScheduleTopic(cluster, topic)
-  if (scheduleTopic.isPaused) warn(pausedScheduleTopicText(topic))
+  if (scheduleTopic.isPaused) warn(noDeliveryWarning(topic, 'paused'))
 }
 
 /** Returns whether this call created the topic. Its metadata is then cached. */

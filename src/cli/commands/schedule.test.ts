@@ -41,7 +41,7 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
   await cli.out('topic alter mail-scheduled --config chronik.schedule.paused=true')
   assert.match(
     (await cli.run('produce mail --delay 1s', { input: 'x' })).said,
-    /warning: topic mail-scheduled is paused/,
+    /warning: mail-scheduled does not deliver/,
   )
 
   // The schedule topic is deleted before the second line, and then also replaced by an ordinary topic.

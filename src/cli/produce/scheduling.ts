@@ -4,12 +4,8 @@ import { Failure, usageError } from '../../base/failure.ts'
 import { parseDuration } from '../../base/point-in-time.ts'
 import { scheduleTopicOf } from '../../base/schedule-terms.ts'
 import { randomScheduleId, scheduleRecordOf } from '../../client/admin/schedule-records.ts'
-import {
-  describeScheduleTopic,
-  ensureScheduleTopic,
-  listScheduleTopics,
-  pausedScheduleTopicText,
-} from '../../client/admin/schedules.ts'
+import { noDeliveryWarning } from '../../client/admin/schedule-warnings.ts'
+import { describeScheduleTopic, ensureScheduleTopic, listScheduleTopics } from '../../client/admin/schedules.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
@@ -71,7 +67,7 @@ export class InputScheduler {
     await cluster.refresh([this.#target], { autoCreate: true })
     this.#topic = isScheduleTopic ? this.#target : await ensureScheduleTopic(cluster, this.#target)
     if (known.some(({ topic, isPaused }) => topic === this.#topic && isPaused)) {
-      this.#world.say(`warning: ${pausedScheduleTopicText(this.#topic)}`)
+      this.#world.say(`warning: ${noDeliveryWarning(this.#topic, 'paused')}`)
     }
   }
 

@@ -10,9 +10,12 @@ const STATES: Readonly<Record<Exclude<SchedulePartitionState, 'active'>, string>
   'clock-skew': "a leader's clock differs from those of the other nodes",
 }
 
+export const noDeliveryWarning = (topic: string, state: keyof typeof STATES): string =>
+  `${topic} does not deliver, because ${STATES[state]}`
+
 export function scheduleWarnings({ topic, partitions }: Pick<ScheduleList, 'topic' | 'partitions'>): string[] {
   const warnings = partitions.flatMap(({ partition, state, heldBackFrom, problem }) => [
-    ...(state === 'active' ? [] : [`${topic} does not deliver, because ${STATES[state]}`]),
+    ...(state === 'active' ? [] : [noDeliveryWarning(topic, state)]),
     ...(heldBackFrom === null
       ? []
       : [

@@ -3,7 +3,6 @@
 
 import {
   SCHEDULE_LIST_MAX,
-  SCHEDULE_PAUSED_CONFIG,
   SCHEDULE_TARGET_CONFIG,
   type SchedulePartitionState,
   type ScheduleState,
@@ -216,9 +215,6 @@ export async function describeScheduleTopic(cluster: Cluster, topic: string): Pr
   const advice = 'If a producer created it automatically, delete it, and schedule its records again'
   throw new ClientError('invalid', `topic ${topic} is not a schedule topic: ${problem}. ${advice}`)
 }
-
-export const pausedScheduleTopicText = (topic: string): string =>
-  `topic ${topic} is paused, so it delivers nothing until its config ${SCHEDULE_PAUSED_CONFIG} is deleted`
 
 function requestScheduleTopics(cluster: Cluster, topic: string | null): Promise<readonly ScheduleTopic[]> {
   return callController(cluster, true, async (connection) => {

@@ -105,3 +105,12 @@ test('schedules are delivered, listed in pages, replaced and cancelled', async (
   assert.equal((await api.refused('cancelSchedule', { ...direct, body: { id: 'b' } })).status, 403)
   assert.equal((await api.refused('schedule', { ...direct, body: { delayMs: 0, value: 'x' } })).status, 403)
 })
+
+test('the response warns if the schedule topic is paused', async () => {
+  denied = undefined
+  const warnings = async () => (await api.call('schedule', { params, body: { delayMs: 9e6, value: 'x' } })).warnings
+  assert.equal(await warnings(), undefined)
+  const set = { 'chronik.schedule.paused': 'true' }
+  await api.call('changeTopicConfigs', { params: { name: 'mail-scheduled' }, body: { set } })
+  assert.match(String(await warnings()), /mail-scheduled does not deliver/)
+})

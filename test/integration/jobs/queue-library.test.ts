@@ -284,7 +284,7 @@ test('a scheduled job is refused if an ordinary topic has replaced the schedule 
   }
   await app.settle(createTopic(app.admin, { name, partitions: 1, configs }))
   await schedule()
-  assert.equal(app.count(/^unheard .*replaced-scheduled is paused/), 1)
+  assert.equal(app.count(/^unheard .*replaced-scheduled does not deliver/), 1)
   await app.settle(queue.close())
 })
 

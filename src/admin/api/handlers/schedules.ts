@@ -1,9 +1,9 @@
 // Handlers for scheduled delivery. The node's client has every permission, so they check the schedule topic and its target themselves.
 
 import { scheduleTargetOf } from '../../../base/config/schedule-configs.ts'
-import { parseDeliverAt, scheduleTopicOf } from '../../../base/schedule-terms.ts'
+import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '../../../base/schedule-terms.ts'
 import { cancelSchedule, randomScheduleId, scheduleRecordOf } from '../../../client/admin/schedule-records.ts'
-import { scheduleWarnings } from '../../../client/admin/schedule-warnings.ts'
+import { noDeliveryWarning, scheduleWarnings } from '../../../client/admin/schedule-warnings.ts'
 import { ensureScheduleTopic, listSchedules } from '../../../client/admin/schedules.ts'
 import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
@@ -74,7 +74,10 @@ export const scheduleHandlers: Handlers<Operations> = {
       await ensureScheduleTopic(cluster, target)
     }
     await producer.send(record)
-    return { topic, id: bytesJson(id), dueMs, ...encoder.warnings }
+    const image = here.controller.image.topics.get(topic)
+    const isPaused = image !== undefined && here.controller.topicConfigs(image)[SCHEDULE_PAUSED_CONFIG]
+    const warnings = [...(encoder.warnings.warnings ?? []), ...(isPaused ? [noDeliveryWarning(topic, 'paused')] : [])]
+    return { topic, id: bytesJson(id), dueMs, ...(warnings.length > 0 && { warnings }) }
   },
 
   cancelSchedule: async ({ params: { name }, body }, here, may) => {

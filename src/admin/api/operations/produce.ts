@@ -33,7 +33,7 @@ const partition = withDescription(
   z.optional(nodeIdOrPartitionField()),
 )
 
-export const encodingWarningsField = withDescription(
+const encodingWarningsField = withDescription(
   'Present if the key or value was written with neither a schema nor a format, although the registry has the subject ' +
     '`TOPIC-key` or `TOPIC-value`.',
   z.optional(z.array(z.string())),

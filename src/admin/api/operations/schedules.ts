@@ -5,7 +5,7 @@ import { SCHEDULE_LIST_MAX } from '../../../base/schedule-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, jsonBytesSchema, namedSchema, nextPageField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
-import { encodingFields, encodingWarningsField, requestBytesField, requestRecordFields } from './produce.ts'
+import { encodingFields, requestBytesField, requestRecordFields } from './produce.ts'
 
 const NAME =
   '`name` is the topic that the records are for, whose schedule topic is `NAME-scheduled`, or any schedule topic.'
@@ -94,7 +94,10 @@ export const scheduleOperations = {
       topic: z.string(),
       id: jsonBytesSchema,
       dueMs: integerField(),
-      warnings: encodingWarningsField,
+      warnings: withDescription(
+        'Present if the schedule topic is paused, or a registered schema was not used.',
+        z.optional(z.array(z.string())),
+      ),
     }),
     status: 201,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'POLICY_VIOLATION', 'TIMED_OUT'],
