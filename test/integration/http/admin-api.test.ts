@@ -272,7 +272,7 @@ describe('impossible requests are rejected with the reason', () => {
     ['produce', { params: a, body: { value: '\ud800' } }, 400, 'BAD_REQUEST', /well-formed/],
     ['produce', { params: a, body: { value: '*', base64: true } }, 400, 'BAD_REQUEST', /base64/],
     ['produce', { params: a, body: { value: '', partition: 7 } }, 404, 'UNKNOWN_TOPIC_OR_PARTITION', /0/],
-    ['produce', { params: a, body: { value: 'x'.repeat(70_000) } }, 413, 'TOO_LARGE', /65536/],
+    ['produce', { params: a, body: { value: 'x'.repeat(1_100_000) } }, 413, 'MESSAGE_TOO_LARGE', /max.message.bytes/],
     ['records', { params: a, query: { time: 'soon' } }, 400, 'BAD_REQUEST', /give a time as/],
     ['records', { params: a, query: { time: '-1' } }, 400, 'BAD_REQUEST', /give a time as/],
     ['records', { params: a, query: { offset: 1, latest: 1 } }, 400, 'BAD_REQUEST', /exclude/],
