@@ -8,7 +8,7 @@ import type { TypeNode } from '../protocol/schema.ts'
 import { Writer } from '../protocol/writer.ts'
 import { TRANSACTIONAL_BIT } from '../records/batch-header.ts'
 import { BOUNDARY_VALUES, buildUncheckedBatch, clampToSafeInteger } from '../records/testing/boundary-values.ts'
-import { AbortedBatchFilter } from './consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../records/aborted-batch-filter.ts'
 
 function strictFields(node: TypeNode, path: string): string[] {
   if (node.kind === 'array') return strictFields(node.element, path)

@@ -23,6 +23,8 @@ export const BASE_SEQUENCE_FIELD_POS = 53
 export const RECORD_COUNT_FIELD_POS = 57
 /** Bytes of the whole header; the records (or their compressed form) start here. */
 export const BATCH_HEADER_BYTES = 61
+/** The most that a node decodes of one batch. A few compressed kilobytes can expand to millions of objects. */
+export const BATCH_RECORDS_AND_HEADERS_MAX = 500_000
 /** The hard limit on a batch's size, regardless of topic configs. A batch must fit in one inter-node frame. */
 export const BATCH_BYTES_MAX = 120 << 20
 /** Bytes before and including the length field: base offset and length. */

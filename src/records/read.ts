@@ -36,9 +36,6 @@ export class TooManyPartsError extends Error {
   override readonly name = 'TooManyPartsError'
 }
 
-/** The `partsMax` of readers that run inside a node. A few compressed kilobytes can expand to millions of objects. */
-export const BATCH_RECORDS_AND_HEADERS_MAX = 500_000
-
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /**

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
-import { partitionOfKey } from '../client/producer/partitioner.ts'
+import { partitionOfKey } from '../records/partitioner.ts'
 import type { Clock } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'

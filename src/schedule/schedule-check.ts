@@ -7,7 +7,7 @@ import {
   SCHEDULE_TARGET_CONFIG,
   TARGET_KEY_HEADER,
 } from '../base/schedule-terms.ts'
-import { partitionOfKey } from '../client/producer/partitioner.ts'
+import { partitionOfKey } from '../records/partitioner.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, isTransactionalAt, recordCountAt } from '../records/batch-header.ts'
 import { BatchBuilder } from '../records/build.ts'

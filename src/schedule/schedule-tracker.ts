@@ -3,7 +3,7 @@
 
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { stackOfError } from '../base/error-text.ts'
-import { AbortedBatchFilter } from '../client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../records/aborted-batch-filter.ts'
 import { Condition } from '../env/condition.ts'
 import type { Env } from '../env/env.ts'
 import type { QuietLog } from '../env/quiet-log.ts'

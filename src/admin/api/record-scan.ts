@@ -1,7 +1,7 @@
 // Scans partitions of a topic from given offsets until enough records match, the ranges are exhausted, or the request's byte or time
 // budget is used up. The result includes the positions from which the next request continues.
 
-import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches, decodeRecordsFromOffset } from '../../client/consumer/fetch-request.ts'
@@ -9,10 +9,10 @@ import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { STEP_BYTES, Turns } from '../../env/turns.ts'
-import { codecIdAt, completeBatchSizeAt } from '../../records/batch-header.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX, codecIdAt, completeBatchSizeAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import { contentBytes } from '../../records/content-bytes.ts'
-import { BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord } from '../../records/read.ts'
+import type { LogRecord } from '../../records/read.ts'
 import type { ApiContext } from './context.ts'
 import { RECORDS_RESPONSE_BYTES_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { FilterableRecord } from './record-filter.ts'

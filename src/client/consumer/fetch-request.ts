@@ -12,7 +12,7 @@ import {
   completeBatchSizeAt,
 } from '../../records/batch-header.ts'
 import { BadBatchError, recordsOf, type LogRecord } from '../../records/read.ts'
-import { AbortedBatchFilter, type AbortedTransactionStart } from './aborted-batch-filter.ts'
+import { AbortedBatchFilter, type AbortedTransactionStart } from '../../records/aborted-batch-filter.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'

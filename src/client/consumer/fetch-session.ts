@@ -8,7 +8,7 @@ import { fetch } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
-import type { AbortedTransactionStart } from './aborted-batch-filter.ts'
+import type { AbortedTransactionStart } from '../../records/aborted-batch-filter.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
 
 export interface SessionFetchPosition {

@@ -4,6 +4,7 @@ import { crc32c } from '../../base/crc32c.ts'
 import type { NetAddress } from '../../env/network.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import {
+  BATCH_RECORDS_AND_HEADERS_MAX,
   ATTRIBUTES_FIELD_POS,
   codecIdAt,
   completeBatchSizeAt,
@@ -12,7 +13,7 @@ import {
   nextOffsetAt,
 } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
-import { BadBatchError, BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord, selectedRecordsOf } from '../../records/read.ts'
+import { BadBatchError, type LogRecord, selectedRecordsOf } from '../../records/read.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'

@@ -1,7 +1,7 @@
 // Reads the batches of one partition as they are stored, with the outcome of their transactions.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { AbortedBatchFilter } from './aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import type { Cluster } from '../cluster.ts'
 import { CONSUMER_DEFAULTS } from './consumer-options.ts'
 import { fetchFromLeader } from './leader-fetch.ts'

@@ -4,7 +4,7 @@ import { errorMessage, errorName, isRetriable } from '../../protocol/error-codes
 import type { RecordHeader } from '../../records/record-cursor.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster, ClusterInfo } from '../cluster.ts'
-import { partitionOfKey, StickyPartitioner } from './partitioner.ts'
+import { partitionOfKey, StickyPartitioner } from '../../records/partitioner.ts'
 import { ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import type { ProducerOptions } from './producer-options.ts'
 

@@ -2,10 +2,11 @@
 
 import { Deadline } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { BATCH_RECORDS_AND_HEADERS_MAX, type LogRecord } from '../../records/read.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../records/batch-header.ts'
+import type { LogRecord } from '../../records/read.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { AbortedBatchFilter } from '../consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import { decodeRecordsFromOffset } from '../consumer/fetch-request.ts'
 import { fetchFromLeader } from '../consumer/leader-fetch.ts'
 import type { TopicPartition } from '../partition-offsets.ts'

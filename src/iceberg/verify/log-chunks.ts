@@ -2,7 +2,7 @@
 
 import { KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'
 import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
 import { clientPartitionKey, findOffsets, groupByLeader } from '../../client/partition-offsets.ts'

@@ -1,7 +1,7 @@
 // Picks the committed data batches of a range from one partition's fetch response. It reads batch headers and transaction markers, and
 // leaves decompressing and decoding to the engine.
 
-import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import type { FetchedBatches } from '../../client/consumer/fetch-request.ts'
 import { findWrongCrc } from '../../records/batch-crcs.ts'
 import * as header from '../../records/batch-header.ts'

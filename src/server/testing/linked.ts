@@ -1,7 +1,7 @@
 // Test support: two simulated clusters with a link between them, and dumps of their logs.
 
 import { currentLinkProblems } from '../../base/link-report.ts'
-import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'

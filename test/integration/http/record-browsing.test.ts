@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../src/records/read.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../src/records/batch-header.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { produce } from '../../../src/broker/testing/requests.ts'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { ensureScheduleTopic, listSchedules, listScheduleTopics } from '../../../src/client/admin/schedules.ts'
-import { partitionOfKey } from '../../../src/client/producer/partitioner.ts'
+import { partitionOfKey } from '../../../src/records/partitioner.ts'
 import type { ProducerRecord } from '../../../src/client/producer/record-partitioner.ts'
 import { COPIES_IN_FLIGHT_MAX } from '../../../src/schedule/schedule-delivery.ts'
 import {

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
-import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../records/read.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../records/batch-header.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,

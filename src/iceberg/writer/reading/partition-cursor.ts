@@ -3,7 +3,7 @@
 
 import { FollowedPartition, type FollowedPartitionId } from '../../../backup/followed-partition.ts'
 import type { FetchablePartition } from '../../../backup/node-reader.ts'
-import { AbortedBatchFilter } from '../../../client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../../records/aborted-batch-filter.ts'
 import type { SessionFetchPosition, SessionFetchResult } from '../../../client/consumer/fetch-session.ts'
 import {
   baseOffsetAt,

@@ -1,6 +1,6 @@
 // Planted bugs of the Iceberg writer. Each removes one safeguard of law R11.
 
-import { AbortedBatchFilter } from '../../../../src/client/consumer/aborted-batch-filter.ts'
+import { AbortedBatchFilter } from '../../../../src/records/aborted-batch-filter.ts'
 import { FetchSession } from '../../../../src/client/consumer/fetch-session.ts'
 import { TableOwnership } from '../../../../src/iceberg/catalog/table-owner.ts'
 import { DeletionQueue } from '../../../../src/iceberg/maintenance/deletion-queue.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Simulation } from '../../env/sim/simulation.ts'
+import { Simulation } from '../env/sim/simulation.ts'
 import { murmur2, partitionOfKey, StickyPartitioner } from './partitioner.ts'
 
 test("murmur2 matches Kafka's values", () => {

@@ -1,7 +1,7 @@
 // Identifies the batches of aborted transactions in one partition's `read_committed` fetch response (KIP-98).
 
-import { exactProducerIdAt, isControlAt, isTransactionalAt, lastOffsetAt } from '../../records/batch-header.ts'
-import { markerAt } from '../../records/markers.ts'
+import { exactProducerIdAt, isControlAt, isTransactionalAt, lastOffsetAt } from './batch-header.ts'
+import { markerAt } from './markers.ts'
 
 /** An entry of the response's list of aborted transactions. */
 export interface AbortedTransactionStart {

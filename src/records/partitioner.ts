@@ -1,7 +1,7 @@
 // Chooses a record's partition as Kafka's Java client does. Keys are hashed with murmur2, so that all clients send a key to the same
 // partition. Records without a key stick to one partition per batch (KIP-480).
 
-import type { Random } from '../../env/env.ts'
+import type { Random } from '../env/env.ts'
 
 const SEED = 0x9747b28c | 0
 const MIX = 0x5bd1e995
