@@ -208,3 +208,18 @@ test('progress outlasts a new topic id if the records are the same, but not a ne
   await send('dlq.jobs', [letter(0), letter(1), letter(2)])
   assert.match((await cli.run('group redrive g')).said, /would send 3 records/)
 })
+
+// Stored progress must always be read, so this record never changes.
+test('version 1 of the stored progress skips the dead letters that it lists', async () => {
+  const { cluster, cli, client, send, redriven, fail } = await start()
+  await fail(4)
+  await cluster.create('dlq.jobs-redriven', { configs: { 'cleanup.policy': 'compact' } })
+  const { topicId } = client.topic('dlq.jobs')!
+  const value = `{"version":1,"topicId":"${topicId}","done":[0,1,2,3],"lastTimestampMs":0,"end":3}`
+  await send('dlq.jobs-redriven', [{ key: '["g",0,0]', value }])
+  await cli.out('group redrive g --execute')
+  assert.deepEqual(
+    (await redriven()).map((row) => (JSON.parse(row.value) as { n: number }).n),
+    [1, 3],
+  )
+})
