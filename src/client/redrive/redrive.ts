@@ -108,8 +108,9 @@ export class Redrive {
         await this.#redrivePartition(scan, progress)
         await this.#flush(scan, progress)
         this.#foreign = []
-        if (!this.summary.isComplete) return
+        if (!this.summary.isComplete) break
       }
+      await this.#writer?.waitUntilVisible()
     } finally {
       this.#writer?.close()
     }

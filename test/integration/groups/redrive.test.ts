@@ -17,8 +17,9 @@ interface Row {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-async function start() {
-  const cluster = await SimCluster.start({ nodes: 1, config: { 'share.coordinator.state.topic.num.partitions': '1' } })
+async function start(nodes = 1) {
+  const config = { 'share.coordinator.state.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' }
+  const cluster = await SimCluster.start({ nodes, config })
   const cli = new SimulatedCliRunner(cluster)
   await cluster.create('jobs', { partitions: 2 })
   await cluster.create('dlq.jobs', { configs: OPTED_IN })
@@ -120,6 +121,18 @@ test('filtered, killed and concurrent redrives neither lose nor repeat a dead le
     numbers.toSorted((a, b) => a - b),
     Array.from({ length: COUNT }, (_, n) => n),
   )
+})
+
+test('a preview right after a redrive shows nothing, although the commit marker is slow', async () => {
+  const { cluster, cli, fail } = await start(3)
+  await fail(2)
+  await cli.out('group redrive g --where n=0 --execute')
+  const far = cluster.ids.find((id) => id !== cluster.leaderOf('__transaction_state'))!
+  await cli.out('topic delete dlq.jobs-redriven --yes')
+  await cluster.create('dlq.jobs-redriven', { assignments: [[far]] })
+  cluster.sicken(far, 'slow-links')
+  assert.match((await cli.run('group redrive g --execute')).said, /^sent 2 records/m)
+  assert.match((await cli.run('group redrive g')).said, /would send 0 records/)
 })
 
 test('each dead letter has its own outcome, and those that fail stay', async () => {
