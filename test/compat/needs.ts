@@ -3,12 +3,12 @@
 import path from 'node:path'
 import { goProgram, javaClasses } from '../../harness/install/compile.ts'
 import { type ToolDependency, tryInstall, rejectionMessage } from '../../harness/install/provide.ts'
+import { s3Server } from '../../harness/s3/server-commands.ts'
 
 export type SuiteDependency = ToolDependency | 'go' | 's3-server'
 
 export const javaClients = javaClasses('classes', path.join(import.meta.dirname, 'clients/java'))
 export const goClients = goProgram('go', path.join(import.meta.dirname, 'clients/go'))
-export const s3Server = goProgram('s3-server', path.join(import.meta.dirname, 's3-server'))
 
 /** Installs or builds a dependency. Returns undefined on success, or the reason for the failure. */
 export async function installSuiteDependency(need: SuiteDependency): Promise<string | undefined> {

@@ -8,7 +8,7 @@ import { findDirectory } from '../../src/chaos/processes/server.ts'
 import type { Client, PartitionDigest } from './client.ts'
 import { check } from './clients/host.ts'
 import type { KcatClient } from './kcat.ts'
-import { ACCESS_KEY, ObjectServer, SECRET_KEY } from './object-server.ts'
+import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../harness/s3/object-server.ts'
 import { expectedDigests, loadPackageIndex } from './packages.ts'
 import { type ClientName, type SuiteContext, startClient } from './suite.ts'
 

@@ -4,7 +4,7 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { S3Client } from '../../../src/objects/s3-client.ts'
 import { staticS3CredentialsProvider } from '../../../src/objects/s3-keys.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
-import { ACCESS_KEY, SECRET_KEY } from '../object-server.ts'
+import { ACCESS_KEY, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 
 /** The smallest part that S3 accepts. */
 export const PART_BYTES_MIN = 5 * 1024 * 1024

@@ -22,7 +22,7 @@ import { staticS3CredentialsProvider } from '../../../src/objects/s3-keys.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
 import { parseProgramArguments } from '../../../harness/command-line.ts'
-import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
+import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 
 const { values: given } = parseProgramArguments(import.meta.filename, {
   options: { directory: { type: 'string', default: '' }, port: { type: 'string', default: '' } },

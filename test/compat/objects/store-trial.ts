@@ -11,9 +11,9 @@ import { runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
-import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
+import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 import { createTestS3Client } from './client-of.ts'
-import { S3_SERVER_PORT_COUNT, type ServerKind } from './server-commands.ts'
+import { S3_SERVER_PORT_COUNT, type ServerKind } from '../../../harness/s3/server-commands.ts'
 
 export const BUCKET = 'trial'
 export const FIXTURE_PORT_COUNT = PORTS_PER_CLUSTER + S3_SERVER_PORT_COUNT

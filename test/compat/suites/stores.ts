@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
-import { SERVER_KINDS, type ServerKind } from '../objects/server-commands.ts'
+import { SERVER_KINDS, type ServerKind } from '../../../harness/s3/server-commands.ts'
 import { BUCKET, ObjectStoreFixture, FIXTURE_PORT_COUNT } from '../objects/store-trial.ts'
 import type { Suite } from '../suite.ts'
 import { type SuiteDependency } from '../needs.ts'

@@ -2,8 +2,10 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { rclone, seaweedfs } from '../../../harness/install/provide.ts'
-import { s3Server } from '../needs.ts'
+import { goProgram } from '../install/compile.ts'
+import { rclone, seaweedfs } from '../install/provide.ts'
+
+export const s3Server = goProgram('s3-server', path.join(import.meta.dirname, 'versitygw'))
 
 export const SERVER_KINDS = ['versitygw', 'SeaweedFS', 'rclone'] as const
 export type ServerKind = (typeof SERVER_KINDS)[number]

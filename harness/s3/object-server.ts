@@ -3,9 +3,9 @@
 import { connect } from 'node:net'
 import { mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
-import { Program } from '../../harness/program.ts'
+import { Program } from '../program.ts'
 import { isFree } from '../../src/env/node/network/free-port.ts'
-import { serverCommands, type ServerKind } from './objects/server-commands.ts'
+import { serverCommands, type ServerKind } from './server-commands.ts'
 
 export const ACCESS_KEY = 'compat'
 export const SECRET_KEY = 'only-on-this-machine'
