@@ -1,13 +1,12 @@
 // Writes redriven records together with their progress, in transactions.
 
-import { poll } from '../../env/retry.ts'
-import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts'
+import type { ErrorName } from '../../protocol/error-codes.ts'
 import { createTopic } from '../admin/topics.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { findOffsets, type TopicPartition } from '../partition-offsets.ts'
 import { ProduceError } from '../producer/produce-batch.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
+import { waitForTransactionMarkers } from '../transactions/open-transactions.ts'
 import { TransactionError } from '../transactions/transaction-error.ts'
 import { TransactionalProducer } from '../transactions/transactional-producer.ts'
 import { findTopic } from './originals.ts'
@@ -27,12 +26,13 @@ const RECORD_REFUSALS: ReadonlySet<ErrorName | undefined> = new Set([
 
 export class RedriveWriter {
   readonly #cluster: Cluster
+  readonly #transactionalId: string
   readonly #producer: TransactionalProducer
-  #lastProgress: (TopicPartition & { readonly offset: number }) | undefined
 
   constructor(cluster: Cluster, transactionalId: string) {
     const timeoutMs = cluster.requestTimeoutMs
     this.#cluster = cluster
+    this.#transactionalId = transactionalId
     this.#producer = new TransactionalProducer(cluster, {
       transactionalId,
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
@@ -62,12 +62,11 @@ export class RedriveWriter {
     await producer.begin()
     try {
       // Write the progress first. If its topic refuses it, nothing has been written that a `read_uncommitted` consumer could see.
-      const sent = progress.map((record) => producer.send(record))
+      for (const record of progress) void producer.send(record)
       await producer.flush()
       if (producer.failure !== undefined) throw new TransactionError('fatal', producer.failure)
       for (const record of records) void producer.send(record)
       await producer.commit()
-      this.#lastProgress = await sent.at(-1)
       return undefined
     } catch (error) {
       if (!(error instanceof TransactionError) || producer.state !== 'abortable') throw error
@@ -77,22 +76,9 @@ export class RedriveWriter {
     }
   }
 
-  /**
-   * A commit is answered before its markers are written. Until then, a preview or a count would show its dead letters as pending.
-   * Throws KafkaError, RequestError.
-   */
+  /** A commit is answered before its markers are written. Until then, a preview would list its dead letters. Throws KafkaError. */
   async waitUntilVisible(): Promise<void> {
-    if (this.#lastProgress === undefined) return
-    const { topic, partition, offset } = this.#lastProgress
-    const cluster = this.#cluster
-    const policy = { delay: { firstMs: 5, maxMs: 500 }, timeoutMs: cluster.requestTimeoutMs }
-    const isVisible = await poll(cluster.env, policy, async () => {
-      const [end] = await findOffsets(cluster, [{ topic, partition, at: 'end' }], undefined, 'read_committed')
-      return end!.offset > offset
-    })
-    if (isVisible) return
-    const detail = 'the redrive is committed, but consumers do not see it yet; repeating it sends nothing twice'
-    throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `commit to ${topic}-${partition}`, detail)
+    await waitForTransactionMarkers(this.#cluster, this.#transactionalId)
   }
 
   close(): void {
