@@ -80,10 +80,6 @@ const cluster: Row = {
       'They are being repaired from their leaders.',
       1,
     ),
-    chart('Unhealthy nodes', 'none', "The causes in each node's health verdict. Empty while all nodes are healthy.", {
-      expr: `chronik_unhealthy{${at}} > 0`,
-      legend: '{{instance}} {{cause}}',
-    }),
   ],
 }
 
@@ -146,6 +142,10 @@ const latency: Row = {
 const replication: Row = {
   title: 'Replication',
   panels: [
+    chart('Unhealthy nodes', 'none', "The causes in each node's health verdict. Empty while all nodes are healthy.", {
+      expr: `chronik_unhealthy{${at}} > 0`,
+      legend: '{{instance}} {{cause}}',
+    }),
     chart('Partitions led', 'short', 'By node; balanced while all nodes are up.', {
       expr: `chronik_partitions_led{${at}}`,
       legend: '{{instance}} {{shard}}',

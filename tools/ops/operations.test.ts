@@ -37,6 +37,15 @@ test('alerts and the dashboard query only metrics that nodes, backups and links 
   assert.ok(new Set(asked).size > 30)
 })
 
+test("the dashboard's panels lie on Grafana's grid, whose coordinates are integers", () => {
+  const coordinates = all(dashboardText(), /"[xywh]": ([\d.]+)/g)
+  assert.ok(coordinates.length > 100)
+  assert.deepEqual(
+    coordinates.filter((value) => value.includes('.')),
+    [],
+  )
+})
+
 describe('the systemd unit', () => {
   const values = (name: string): string[] =>
     all(read('ops/systemd/chronik.service'), new RegExp(`^${name}=(.*)$`, 'gm'))
