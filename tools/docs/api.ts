@@ -64,7 +64,8 @@ const intro = [
   '  is delayed, or gets status 429 with `Retry-After`.',
   '- **Errors** are `{"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "there is no topic orders"}}` with a matching HTTP',
   "  status. Errors from the Kafka protocol have Kafka's name as their code. `TIMED_OUT` means that the outcome of the request is",
-  '  unknown.',
+  '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
+  '  `NOT_READY`; ask another node.',
   '- **Pages**: if a response has the field `next`, pass its value as the `after` parameter to get the next page; `next` is null on the',
   '  last page.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',
@@ -78,7 +79,10 @@ function section(operation: Operation, components: Record<string, JsonSchema>): 
   const parts = [`### ${summary}`, `\`${method} ${API_PATH}${path}\``]
   if (details !== undefined) parts.push(details)
   if (query !== undefined) parts.push(fields('parameter', toOpenApiSchema(query, 'input', components)))
-  if (body !== undefined) parts.push(fields('field', toOpenApiSchema(body, 'input', components)))
+  if (body !== undefined) {
+    const schema = toOpenApiSchema(body, 'input', components)
+    parts.push(Object.keys(schema.properties ?? {}).length > 0 ? fields('field', schema) : 'The request body is `{}`.')
+  }
   if (answer !== undefined) {
     const schema = toOpenApiSchema(answer, 'output', components)
     const type = describeAcceptedValues(schema)

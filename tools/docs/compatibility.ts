@@ -136,7 +136,7 @@ function notServed(served: readonly number[]): string {
   const rest = missing.filter(([, { key }]) => !listed.includes(key)).map(([name]) => name)
   const rows = [...subjects.map(([subject, keys]) => [subject, named(keys)] as const), ['Others', rest] as const]
   return [
-    'The following APIs are not implemented yet, and ApiVersions does not advertise them:',
+    'The following APIs are not implemented, and ApiVersions does not advertise them:',
     '',
     ...rows.filter(([, names]) => names.length > 0).map(([subject, names]) => `- ${subject}: ${names.join(', ')}`),
   ].join('\n')

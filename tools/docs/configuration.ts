@@ -212,7 +212,9 @@ function probes({ type, default: fallback, values, min, max }: AnyConfigDefiniti
       case 'enum':
         return [...(values ?? [])]
       case 'list':
-        return values === undefined ? [['other']] : values.map((value) => [value])
+        if (values !== undefined) return values.map((value) => [value])
+        // A list that is empty by default has a syntax of its own, so the refusal of a made-up item says nothing about other values.
+        return String(fallback) === '' ? [] : [['other']]
       case 'string':
       case 'password':
         return []

@@ -19,6 +19,24 @@ test('the API page shows every path', () => {
   assert.ok(unlistedOperations('').length > 15)
 })
 
+test('the configuration page tells a list with a syntax from one that accepts only its default', () => {
+  const rows = configurationPage().split('\n')
+  const rowOf = (name: string): string => rows.find((row) => row.startsWith(`| \`${name}\` |`))!
+  assert.doesNotMatch(rowOf('leader.replication.throttled.replicas'), /Only the default/)
+  assert.match(rowOf('group.share.assignors'), /Only the default/)
+})
+
+test('the audit log page lists every action', () => {
+  const read = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
+  const actions = read('src/security/audit.ts').match(/(?<=^ {2}\| ')[a-z.]+(?='$)/gm) ?? []
+  const page = read('docs/operations/audit-log.md')
+  assert.ok(actions.length > 30)
+  assert.deepEqual(
+    actions.filter((action) => !page.includes(`\`${action}\``)),
+    [],
+  )
+})
+
 test('the configuration page shows every config', () => {
   assert.deepEqual(unlistedConfigs(configurationPage()), [])
   assert.deepEqual(unlistedConfigs('').length > 50, true)

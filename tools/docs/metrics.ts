@@ -31,7 +31,7 @@ export async function metricsPage(): Promise<string> {
 const intro = [
   'Every node serves `GET /metrics` on its HTTP port (`http`, by default 127.0.0.1:6092) in the Prometheus text format, from the',
   'moment it starts. Anyone who can reach the port may read the metrics, unless',
-  '[`http.metrics=rights`](../operations/security.md#the-http-api-and-the-console) restricts them to callers',
+  '[`http.metrics=rights`](../operations/security.md#prometheus) restricts them to callers',
   'with the Describe ACL on the cluster.',
   '',
   '```yaml',
@@ -45,7 +45,7 @@ const intro = [
   '- A node reports metrics for every partition of which it holds a replica, so each partition appears once per replica. Values that',
   '  only the leader knows, such as the ISR size, are reported only by the leader.',
   '- Consumer lag is reported by the coordinator of the group, for every partition in which the group has a committed',
-  '  offset, whichever nodes hold that partition.',
+  '  offset, whichever nodes hold that partition. A node exports at most `chronik.metrics.group.series.max` series for groups.',
   '- Time series that have no value yet are omitted.',
 ].join('\n')
 

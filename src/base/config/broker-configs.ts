@@ -404,7 +404,7 @@ export const brokerConfigs = {
     documentation:
       'How long a node keeps serving after a stop signal, waiting until it can stop without making partitions unavailable ' +
       '(controlled shutdown). With 0, the node stops immediately. The stop timeout of the process supervisor must be at ' +
-      'least 5 s longer than chronik.stop.wait.ms.',
+      'least 5 s longer than chronik.stop.wait.ms, or 25 s if the node has more than 10,000 replicas.',
   }),
   ...foundingConfigs,
   'chronik.cluster.encryption': enumConfig({

@@ -134,7 +134,11 @@ const kafkaOnly: readonly KafkaOnlyConfig[] = [
     why: 'metrics are served at /metrics, in the Prometheus format',
   },
   ...kafkaOnlySecurityConfigs,
-  { names: ['alter.log.dirs.replication.quota.', 'replication.quota.'], why: 'replication quotas are not supported' },
+  {
+    names: ['alter.log.dirs.replication.quota.'],
+    why: 'a node has one data directory, so no replica moves between directories',
+  },
+  { names: ['replication.quota.'], why: 'the replication throttles have no windows to configure' },
   {
     names: ['add.partitions.to.txn.retry.backoff.ms', 'add.partitions.to.txn.retry.backoff.max.ms'],
     why: 'the transaction coordinator holds such a request until it can go on, so nothing is retried',
@@ -174,7 +178,7 @@ const kafkaOnly: readonly KafkaOnlyConfig[] = [
   },
   {
     names: ['cordoned.log.dirs'],
-    why: 'a node has one data directory; `chronik cluster drain` keeps new replicas off it',
+    why: 'a node has one data directory, which gets new replicas until `chronik cluster remove` removes the node',
   },
   {
     names: ['unstable.api.versions.enable', 'unstable.feature.versions.enable'],

@@ -43,7 +43,7 @@ export const sqlConfigs = {
     min: 384 * MIB,
     max: 1024 * 1024 * MIB,
     documentation:
-      "The memory that a query's process may use beyond chronik.sql.memory.bytes. The operating system enforces the sum, and " +
+      "The memory that a query's process may use beyond chronik.sql.memory.bytes. A query that exceeds the sum is killed, and " +
       'a query is refused if the machine or container has less than the sum available.',
   }),
   'chronik.sql.threads': intConfig({

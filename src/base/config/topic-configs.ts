@@ -290,7 +290,7 @@ export const topicConfigs = {
     values: ['majority', 'leader'],
     documentation:
       'What acks=1 waits for: an fsync on a majority of the replicas. Acknowledging a write after only the leader has ' +
-      'stored it is not supported yet.',
+      'stored it is not supported.',
     refuse: rejectNonDefault('majority', 'acks=1 always waits for a majority in this version'),
   }),
 }

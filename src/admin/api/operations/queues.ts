@@ -36,9 +36,12 @@ export const queueOperations = {
     ].join('\n'),
     body: z.strictObject({
       topic: textField(),
-      limit: withDescription('The maximum number of records.', z._default(integerField(1, RECEIVE_RECORDS_MAX), 1)),
+      limit: withDescription(
+        'The maximum number of records; default 1.',
+        z._default(integerField(1, RECEIVE_RECORDS_MAX), 1),
+      ),
       waitMs: withDescription(
-        'How long to wait if no record is available.',
+        'How long to wait if no record is available; default 0.',
         z._default(integerField(0, RECEIVE_WAIT_MS_MAX), 0),
       ),
     }),

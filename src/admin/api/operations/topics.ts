@@ -140,6 +140,7 @@ export const topicOperations = {
       'INVALID_CONFIG',
       'INVALID_PARTITIONS',
       'INVALID_REPLICATION_FACTOR',
+      'POLICY_VIOLATION',
     ],
   },
   topic: {
@@ -175,7 +176,7 @@ export const topicOperations = {
       'After partitions are added, new records may go to a different partition than older records with the same key.',
     body: z.strictObject({ total: withDescription('The new total number of partitions.', integerField(1, INT32_MAX)) }),
     answer: topicDetail,
-    errors: [...UNKNOWN, 'INVALID_PARTITIONS'],
+    errors: [...UNKNOWN, 'INVALID_PARTITIONS', 'POLICY_VIOLATION'],
   },
   emptyTopic: {
     method: 'DELETE',
