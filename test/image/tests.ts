@@ -193,8 +193,7 @@ describe('SQL', () => {
     await queryIn(container)
     const script = `chronik topic alter events --config chronik.iceberg.mode=raw || exit
       chronik iceberg run &
-      tries=0
-      until chronik iceberg verify events || [ $((tries += 1)) = 20 ]; do :; done
+      chronik iceberg status events --wait 60 && chronik iceberg verify events
       kill $! && wait $!`
     const { code, stdout, stderr } = await container.execute('/bin/sh', '-c', script)
     assert.match(stdout.toString(), /^compared +1$/m, stderr)
