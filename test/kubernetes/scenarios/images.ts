@@ -15,7 +15,13 @@ import path from 'node:path'
 import { cachePath } from '../../../harness/paths.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
-import { FIRST_RELEASE, RELEASE_0_3_RC, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
+import {
+  FIRST_RELEASE,
+  RELEASE_0_3,
+  RELEASE_0_3_RC,
+  type Release,
+  RELEASE_0_2,
+} from '../../../harness/released/releases.ts'
 import { buildImageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
@@ -38,6 +44,7 @@ export async function currentImage(): Promise<PodImage> {
 export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
 export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
 export const releaseCandidateImage = (): Promise<PodImage> => imageOf(RELEASE_0_3_RC)
+export const release03Image = (): Promise<PodImage> => imageOf(RELEASE_0_3)
 
 /** Returns the current image with its program replaced by a released build. */
 async function imageOf(release: Release): Promise<PodImage> {
