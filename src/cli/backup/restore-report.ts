@@ -220,8 +220,8 @@ function linesOf(warning: RestorePlanWarning): string[] {
   if (warning.kind === 'renamed-table') {
     return [
       `the Iceberg table of ${warning.topic} decodes plain JSON with ${warning.topic}-value, not ${warning.formerName}-value: ` +
-        'register the JSON Schema there before the restore ends, or the rows have no fields until "chronik iceberg drop" rebuilds ' +
-        'the table (--topic-config chronik.iceberg.mode=off restores without a table)',
+        'register the JSON Schema there before the restore ends, or the rows have no fields until "chronik iceberg rewrite" decodes ' +
+        'them again (--topic-config chronik.iceberg.mode=off restores without a table)',
     ]
   }
   if (warning.kind === 'renamed-acls') {

@@ -55,7 +55,7 @@ test('status names each problem with its remedy, and drop asks first', async (t)
   assert.match(await run('topic alter orders --config chronik.iceberg.warehouse=/x', 1), /is a broker config/)
   assert.match(
     await run('topic alter orders --config chronik.iceberg.mode=schema'),
-    /until the subject orders-value has a JSON Schema/,
+    /until the subject orders-value has a JSON Schema.*"chronik iceberg rewrite orders\b/,
   )
   assert.doesNotMatch(await run('topic alter orders --config chronik.iceberg.mode=raw'), /subject/)
   assert.equal(isNeeded, true)

@@ -10,6 +10,7 @@ import { findOffsets } from '../../client/partition-offsets.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import { plural } from '../terminal/amounts.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
 const LOOKUP_MS_MAX = 5000
 
@@ -62,7 +63,7 @@ export async function warnOfMissingSubject(
   if (subjects?.includes(subject) === true) return
   world.say(
     `${subjects === undefined ? 'note: unless the subject' : 'warning: until the subject'} ${subject} has a JSON Schema, ` +
-      'values of plain JSON become rows without fields. Rows never change: if there are any, register the schema, ' +
-      'and rebuild the table with "chronik iceberg drop"',
+      'values of plain JSON become rows without fields. After you register the schema, ' +
+      `${suggestedCommand(world, given, 'iceberg rewrite', name)} fills in the fields of such rows`,
   )
 }
