@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { isMainThread, Worker } from 'node:worker_threads'
 import kafkajs from 'kafkajs'
+import { sampleProcess } from '../harness/process-sample.ts'
 import { createServerOfKind } from '../harness/kafka/kafka-server.ts'
 import { waitFor } from '../harness/wait.ts'
 import { FrameSplitter } from '../src/protocol/frames.ts'
@@ -20,7 +21,7 @@ import { decodeResponse, encodeRequest } from '../src/protocol/requests.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import { formatMachineStatus, sampleProcess } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {

@@ -7,12 +7,13 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Browser, Page } from 'playwright-core'
+import { sampleProcess } from '../harness/process-sample.ts'
 import { waitFor } from '../harness/wait.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
 import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../harness/browser.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import { formatMachineStatus, sampleProcess } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {

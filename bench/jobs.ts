@@ -4,11 +4,12 @@
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import path from 'node:path'
+import { sampleProcess } from '../harness/process-sample.ts'
 import { parseProgramArguments, wholeNumberOf } from '../harness/command-line.ts'
 import { cachePath } from '../harness/paths.ts'
 import { median } from './figures.ts'
 import { type JobSystem, startBullMq, startChronikQueue } from './jobs/systems.ts'
-import { describeHardware, formatMachineStatus, sampleProcess } from './machine.ts'
+import { describeHardware, formatMachineStatus } from './machine.ts'
 
 /** By concurrency: how many times BullMQ's rate with `appendfsync always` Chronik must process. */
 const BARS = new Map([

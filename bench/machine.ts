@@ -1,4 +1,4 @@
-// Measures the machine during a benchmark: process and system CPU time, resident memory, load, and durable write throughput. The disk
+// Measures the machine during a benchmark: system CPU time, load, and durable write throughput. The disk
 // is measured along with each workload because its speed changes from minute to minute.
 
 import { randomFillSync } from 'node:crypto'
@@ -8,30 +8,11 @@ import { type AddressInfo, createServer } from 'node:net'
 import { cpus, loadavg, release, totalmem } from 'node:os'
 import path from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { ticksPerSecond } from '../harness/process-sample.ts'
 import { signalProcess } from '../harness/program.ts'
 import { waitFor } from '../harness/wait.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { median } from './figures.ts'
-
-const ticksPerSecond = 100
-
-export interface ProcessSample {
-  readonly cpuSeconds: number
-  readonly residentMegabytes: number
-  readonly peakMegabytes: number
-}
-
-export function sampleProcess(pid: number): ProcessSample {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  const kilobytes = (name: string): number => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)?.[1] ?? 0)
-  return {
-    cpuSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond,
-    residentMegabytes: kilobytes('VmRSS') / 1000,
-    peakMegabytes: kilobytes('VmHWM') / 1000,
-  }
-}
 
 /** Sends SIGKILL to every child process. */
 export function killChildren(): void {

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { sampleProcess } from '../harness/process-sample.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
 import { createServerOfKind } from '../harness/kafka/kafka-server.ts'
 import { waitFor } from '../harness/wait.ts'
@@ -15,7 +16,7 @@ import { sleep } from '../src/chaos/processes/process.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { APIS } from '../src/protocol/apis.ts'
 import { encodeRequest } from '../src/protocol/requests.ts'
-import { formatMachineStatus, sampleProcess } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { sampleProcess } from '../harness/process-sample.ts'
 import { waitFor } from '../harness/wait.ts'
 import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
 import { Cluster } from '../src/client/cluster.ts'
@@ -20,7 +21,7 @@ import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
 import { markRestored, createRestoreTopics } from '../src/restore/target-topics.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
-import { formatMachineStatus, sampleProcess } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {

@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { sampleProcess } from '../harness/process-sample.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
 import { waitFor } from '../harness/wait.ts'
 import { SCHEDULE_PENDING_MAX_CONFIG } from '../src/base/schedule-terms.ts'
@@ -20,7 +21,7 @@ import { Consumer } from '../src/client/consumer/consumer.ts'
 import { Producer } from '../src/client/producer/producer.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { JOBS, SCHEDULED, scheduleOf } from '../src/server/testing/schedules.ts'
-import { formatMachineStatus, sampleProcess } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {

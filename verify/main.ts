@@ -2,7 +2,7 @@
 //
 //   npm run verify                      the gate: every part and every planted bug, within two hours on two cores
 //   npm run verify simulation clients   these parts
-//   --soak                              every client, scenario and model, and many more seeds; takes about 12 hours
+//   --soak                              every client, scenario and model, and many more seeds; takes about 13 hours
 //   --sample                            what CI runs, always with the same seeds; it writes no report
 //   --seed N                            use this seed instead of the commit's, to repeat another commit's run; it writes no report
 //   --list                              print the parts and their commands, and run nothing

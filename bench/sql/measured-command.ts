@@ -1,8 +1,8 @@
 // Runs a shell command, and measures its whole process tree.
 
 import { readFileSync } from 'node:fs'
+import { sampleProcess } from '../../harness/process-sample.ts'
 import { Program } from '../../harness/program.ts'
-import { sampleProcess } from '../machine.ts'
 
 const SAMPLE_MS = 50
 const TICKS_PER_SECOND = 100

@@ -9,13 +9,14 @@ import select
 import sys
 import time
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 
 from cells import cell, kafka_columns
+from outcome import until_known
 
 bootstrap, registries, partitions, seed = sys.argv[1:]
 TRANSACTIONS_PER_SCHEMA = 25
@@ -51,19 +52,6 @@ def send(topic, serialize, version, n, rows):
 
     timestamp_ms = time.time_ns() // 1_000_000 - (DAY_MS if draw.random() < 0.05 else 0)
     producer.produce(topic, value, f"key {n}", draw.randrange(int(partitions)), delivered, timestamp=timestamp_ms)
-
-
-def until_known(end):
-    """Returns False if the transaction must be aborted instead."""
-    while True:
-        try:
-            end(60)
-            return True
-        except KafkaException as exception:
-            if exception.args[0].txn_requires_abort():
-                return False
-            if not exception.args[0].retriable():
-                raise
 
 
 for topic in ("avro", "json"):

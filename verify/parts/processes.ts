@@ -127,6 +127,7 @@ function failuresPart(seed: number): Part {
       node('bench/scale.ts'),
       idempotence('--repeat 10'),
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
+      node(`verify/soak/main.ts --seed ${seed}`),
     ],
     sample: [task('kill', '--cycles 3 --seed 1'), task('failures', '--short')],
   }

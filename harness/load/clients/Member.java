@@ -1,3 +1,4 @@
+import java.io.FileReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -16,8 +17,13 @@ public final class Member {
     private static final long COMMIT_EVERY_MS = 200;
     private static volatile boolean over;
 
-    public static void main(String[] arguments) {
+    public static void main(String[] arguments) throws IOException {
+        long commitEveryMs = arguments.length > 4 ? Long.parseLong(arguments[4]) : COMMIT_EVERY_MS;
         Properties properties = new Properties();
+        String access = System.getenv("LOAD_ACCESS");
+        if (access != null) try (FileReader file = new FileReader(access + ".properties")) {
+            properties.load(file);
+        }
         properties.put("bootstrap.servers", arguments[0]);
         properties.put("group.id", arguments[2]);
         properties.put("client.id", arguments[3]);
@@ -31,7 +37,7 @@ public final class Member {
         long committed = 0;
         while (!over) {
             telling("poll", () -> tell(consumer.poll(Duration.ofMillis(100))));
-            if (System.currentTimeMillis() - committed < COMMIT_EVERY_MS) continue;
+            if (System.currentTimeMillis() - committed < commitEveryMs) continue;
             committed = System.currentTimeMillis();
             telling("commit", consumer::commitSync);
         }

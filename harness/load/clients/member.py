@@ -1,16 +1,20 @@
 """confluent_kafka (librdkafka) as a member of a consumer group (member.ts tells the protocol); it commits by itself, else stock."""
 
+import os
 import sys
 import threading
 import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException
 
-COMMIT_EVERY = 0.2
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../../src/chaos/clients"))
+from load import access  # noqa: E402
+
+COMMIT_EVERY = int(sys.argv[5]) / 1000 if len(sys.argv) > 5 else 0.2
 # That a node is away, which is no error of the cluster.
 AWAY = (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN)
 
-bootstrap, topic, group, name = sys.argv[1:]
+bootstrap, topic, group, name = sys.argv[1:5]
 over = threading.Event()
 
 
@@ -41,6 +45,7 @@ consumer = Consumer(
         "enable.auto.commit": False,
         "error_cb": failed,
         "log_level": 0,
+        **access(),
     }
 )
 consumer.subscribe([topic], on_assign=share)

@@ -1,6 +1,7 @@
 // A consumer group member that uses Chronik's own client. The Python and Java members use the same line protocol.
 //
 // Arguments: BOOTSTRAP TOPIC GROUP NAME. The member consumes from the beginning and commits five times a second.
+// The Python and Java members also take the commit interval in milliseconds as a fifth argument, and `LOAD_ACCESS` as a load driver does.
 // Standard input: at EOF the member leaves the group and exits.
 // Standard output:
 //   `share P …`                            the assigned partitions, after each rebalance

@@ -16,8 +16,7 @@ export function credentialsFile(): string | undefined {
 }
 
 /** Throws unless the file is for SASL_SSL with SCRAM-SHA-512, as `chronik user add --client-files` writes it. */
-export function readDriverCredentials(): DriverCredentials | undefined {
-  const file = credentialsFile()
+export function readDriverCredentials(file = credentialsFile()): DriverCredentials | undefined {
   if (file === undefined) return undefined
   const lines = readFileSync(file, 'utf8').split('\n')
   const valueOf = (name: string): string => {

@@ -21,6 +21,8 @@ export interface ClusterProcessesOptions {
   readonly proxied?: boolean | 'by the program'
   /** Whether the nodes' disks can be made sick. `program` must then begin with Node.js. */
   readonly sickDisks?: boolean
+  /** The module that `sickDisks` preloads. Default: `clients/sick-disk.ts`, built if this module is. */
+  readonly sickDiskModule?: string
   /** Creates proxies through which clients reach the nodes. */
   readonly taps?: ((cluster: ClusterProcesses) => ClientProxies) | undefined
   /** Called if a node exits by itself after it has started. `how` is its exit code or signal. */
@@ -231,7 +233,9 @@ export class ClusterProcesses {
       startMsMax: this.#options.startMsMax,
       httpPort: this.httpPort(id),
       onCrash: (how) => this.#options.onCrash?.(id, how),
-      ...(program === undefined ? {} : { program: sickDisks ? withSickDisk(program) : program }),
+      ...(program === undefined
+        ? {}
+        : { program: sickDisks ? withSickDisk(program, this.#options.sickDiskModule) : program }),
       hasEcho: sickDisks,
       settings: [
         '--raft',
@@ -293,7 +297,9 @@ export class ClusterProcesses {
   }
 }
 
-function withSickDisk([node, ...args]: readonly [string, ...string[]]): [string, ...string[]] {
-  const [, preload] = nodeJsLoadDriverCommand('sick-disk')
+function withSickDisk(
+  [node, ...args]: readonly [string, ...string[]],
+  preload: string = nodeJsLoadDriverCommand('sick-disk')[1],
+): [string, ...string[]] {
   return [node, '--import', pathToFileURL(preload).href, ...args]
 }

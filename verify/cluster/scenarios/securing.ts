@@ -2,10 +2,8 @@
 // accepts authenticated clients, then the clients migrate, then unauthenticated access is closed. No produce may fail.
 
 import path from 'node:path'
-import { randomText } from '../../../src/env/node/random-text.ts'
 import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { ADMIN_USER, CONFIG_FILE, nodeFiles, SECRET_FILE } from '../../../src/cli/secure/node-config.ts'
-import { SecureDirectory } from '../../../src/cli/secure/secure-directory.ts'
+import { ADMIN_USER, SECRET_FILE } from '../../../src/cli/secure/node-config.ts'
 import { everythingAcknowledged } from '../../../src/chaos/expectations.ts'
 import type { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
 import type { DriverAccess } from '../../../src/chaos/run-resources.ts'
@@ -13,6 +11,14 @@ import type { ScenarioContext } from '../../../src/chaos/scenario-context.ts'
 import { finishLoad } from '../checks.ts'
 import { CURRENT_EXECUTABLE, restart, SPREAD_TOPIC, type AdminClientSettings } from '../restarting.ts'
 import type { FailureScenario } from '../failure-scenario.ts'
+import {
+  adminFile,
+  makeSecureFiles,
+  nodeFile,
+  secureDirectory,
+  securedBootstrap,
+  securedFlags,
+} from '../secure-files.ts'
 
 const USER = 'load'
 
@@ -27,8 +33,8 @@ export const enableSecurityScenario: FailureScenario = {
   deliveryMs: 60_000,
   roundMs: 45_000,
   async prepare(processes) {
-    await makeFiles(processes)
-    for (const id of processes.ids) processes.configure(id, await flagsOf(processes, id, 'off'))
+    await makeSecureFiles(processes)
+    for (const id of processes.ids) processes.configure(id, flagsOf(processes, id, 'off'))
   },
   async run(stage) {
     const access = { commandConfig: adminFile(stage.local.processes) }
@@ -48,42 +54,9 @@ export const enableSecurityScenario: FailureScenario = {
 
 type Authentication = 'off' | 'optional' | 'required'
 
-const secureDirectory = (processes: ClusterProcesses): string => path.join(processes.directory, 'secure')
-const adminFile = (processes: ClusterProcesses): string =>
-  path.join(secureDirectory(processes), `${ADMIN_USER}.properties`)
-
-const securedBootstrap = (processes: ClusterProcesses): string =>
-  processes.ids.map((id) => `127.0.0.1:${processes.tapPort(id)}`).join(',')
-
-/** Creates the same files as `chronik secure init`. */
-async function makeFiles(cluster: ClusterProcesses): Promise<void> {
-  const made = await SecureDirectory.open(secureDirectory(cluster))
-  const shared = { secret: randomText(), adminPassword: randomText(), httpToken: randomText() }
-  const peers = cluster.ids.map((nodeId) => ({ nodeId, host: '127.0.0.1', port: cluster.raftPort(nodeId) }))
-  for (const nodeId of cluster.ids) {
-    const node = {
-      nodeId,
-      kafka: { host: '127.0.0.1', port: cluster.tapPort(nodeId) },
-      http: { host: '127.0.0.1', port: cluster.httpPort(nodeId) },
-      peers,
-      directory: made.nodePath(nodeId),
-      dataDir: cluster.dataOf(nodeId),
-    }
-    await made.addNode(nodeId, { hosts: [], days: 1 }, nodeFiles(node, shared))
-  }
-  await made.writeClientFiles(ADMIN_USER, {
-    bootstrap: securedBootstrap(cluster),
-    protocol: 'SASL_SSL',
-    authorities: made.authorityPath,
-    login: { user: ADMIN_USER, password: shared.adminPassword },
-  })
-}
-
-async function flagsOf(processes: ClusterProcesses, id: number, authentication: Authentication): Promise<string[]> {
-  const files = (await SecureDirectory.open(secureDirectory(processes))).nodePath(id)
-  if (authentication === 'off') return ['--cluster-secret-file', `${files}/${SECRET_FILE}`]
-  // Each node keeps a plaintext listener for the harness.
-  const secured = ['--config', `${files}/${CONFIG_FILE}`, '--kafka', `SASL_SSL://127.0.0.1:${processes.tapPort(id)}`]
+function flagsOf(processes: ClusterProcesses, id: number, authentication: Authentication): string[] {
+  if (authentication === 'off') return ['--cluster-secret-file', nodeFile(processes, id, SECRET_FILE)]
+  const secured = securedFlags(processes, id)
   if (authentication === 'required') return secured
   const lenient = [
     `super.users=User:${ADMIN_USER};User:ANONYMOUS`,
@@ -102,7 +75,7 @@ function restartAll(
   const { processes } = stage.local
   return stage.phase(`authentication ${authentication}`, everythingAcknowledged, async () => {
     for (const id of stage.ids) {
-      processes.configure(id, await flagsOf(processes, id, authentication))
+      processes.configure(id, flagsOf(processes, id, authentication))
       await restart(stage, id, { access })
     }
   })
