@@ -21,6 +21,10 @@ export async function finishRestoredSchedules(
     if (target === '') continue
     const resume = `chronik topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`
     notes.push(`${topic} is paused; to deliver its schedules to ${target}, run "${resume}"`)
+    notes.push(
+      `${topic}: if the backup ever stopped for longer than the topic's delete.retention.ms, ` +
+        'cancelled and delivered schedules may be pending again; check the overdue ones first',
+    )
     const formerTarget = metadata.topics.get(scheduleTargetOf(metadata.topicsById.get(formerId)!.configs))
     if (formerTarget === undefined) continue
     const pieces = await backup.pieces(new Set([formerTarget.id]))
