@@ -1,7 +1,7 @@
 // Finds the nodes' HTTP addresses through the bootstrap servers (decision 0101). An address gets credentials only after it has
 // identified itself as a node of that cluster, and only if the transport exposes them no more than the Kafka connection does.
 
-import { IDENTITY_PATH } from '../../admin/api-path.ts'
+import { CLUSTER_PATH, IDENTITY_PATH } from '../../admin/api-path.ts'
 import { Failure } from '../../base/failure.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Address } from '../../base/parse-options.ts'
@@ -85,7 +85,7 @@ export class HttpDiscovery {
       const advice = "a node's HTTP address, given with --http host:port, works without its Kafka listener"
       throw new HttpNotFound(`${error.message}; ${advice}`, { mayPass: error.cause instanceof RequestError })
     }
-    const { asked, nodes } = endpoints
+    const { asked, clusterId, nodes } = endpoints
     const at = hostPort(asked)
     if (nodes === 'not-chronik') {
       throw new HttpNotFound(
@@ -93,7 +93,8 @@ export class HttpDiscovery {
       )
     }
     if (nodes === 'older-version') {
-      if (fallback !== undefined) return fallback
+      const route = fallback ?? (await this.#defaultRouteOf(clusterId))
+      if (route !== undefined) return route
       throw new HttpNotFound(
         `${at} runs an older version of Chronik, which does not report its HTTP address; give it with --http host:port`,
       )
@@ -109,6 +110,26 @@ export class HttpDiscovery {
     const { access, cluster } = this.#options
     if (cluster !== undefined) return describeHttpEndpoints(cluster)
     return withUnconnectedCluster(this.#world, access, (own) => retryOnceIfLost(() => describeHttpEndpoints(own)))
+  }
+
+  /**
+   * Version 0.3.0 uses the default addresses whatever the bootstrap servers are, so a script on a node's machine may rely on them during
+   * a rolling upgrade. Such nodes have no fingerprint, but their cluster id is always random. Sends no password or token.
+   */
+  async #defaultRouteOf(clusterId: string | undefined): Promise<HttpRoute | undefined> {
+    const { entry, probeTimeoutMs: timeoutMs } = this.#options
+    const addresses: Address[] = []
+    for (const address of DEFAULT_HTTP_ADDRESSES) {
+      const call = { method: 'GET', path: CLUSTER_PATH, tls: entry.tls, timeoutMs } as const
+      try {
+        const { body } = await this.#world.callHttp(address, call)
+        const status = tryParseJson(body) as { readonly clusterId?: unknown } | null | undefined
+        if (clusterId !== undefined && status?.clusterId === clusterId) addresses.push(address)
+      } catch (error) {
+        if (!(error instanceof NetError)) throw error
+      }
+    }
+    return addresses.length === 0 ? undefined : { addresses, entry }
   }
 
   async #firstUsable(
