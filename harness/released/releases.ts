@@ -37,6 +37,15 @@ export const RELEASE_0_3 = {
   level: FeatureLevel.ICEBERG,
 } as const satisfies Release
 
+/**
+ * The commit that users of 0.3.0 run. It has the formats of `RELEASE_0_3` and a few later fixes to the command line. The fixtures
+ * and the simulation's regression seeds stay with that earlier commit.
+ */
+export const RELEASE_0_3_PUBLISHED = {
+  ...RELEASE_0_3,
+  commit: '9ee6c53bf6264d9e720f77da38cca41c18fad10c',
+} as const satisfies Release
+
 /** Oldest first. */
 export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3] as const
 

@@ -3,6 +3,7 @@
 import { type Command, node, type Part, slot, task, whole } from '../runner/part.ts'
 
 const OPEN_FIXTURES = node('--test verify/released/open-fixtures.ts')
+const SURFACE = node('--test verify/released/surface.ts')
 
 const EXHAUSTIVE: readonly Command[] = [
   'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches records/scratch',
@@ -47,8 +48,9 @@ export function sourceParts(seed: number): Part[] {
     },
     {
       name: 'released',
-      what: 'the data directories, buckets and backups of released builds open whole',
-      ...whole(35, OPEN_FIXTURES),
+      what: 'the data directories, buckets and backups of released builds open whole, and their public names remain',
+      gate: [slot(35, OPEN_FIXTURES), slot(15, SURFACE)],
+      soak: [OPEN_FIXTURES, SURFACE],
       sample: [OPEN_FIXTURES],
       isCpuBound: true,
     },

@@ -1,0 +1,42 @@
+// Checks that every name which a user's program can depend on in the last release still exists: commands and flags, HTTP routes and
+// their fields, configs and their values, metrics and their labels, alerts, Helm values and package exports.
+//
+//   node --test verify/released/surface.ts
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ROOT } from '../../harness/paths.ts'
+import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
+import { RELEASE_0_3_PUBLISHED } from '../../harness/released/releases.ts'
+import { type Surface, SURFACES } from './surfaces.ts'
+
+function breaksOf(released: Surface, current: Surface): string[] {
+  const offers = new Set(current.offers)
+  const demands = current.demands.filter(({ of, what }) => {
+    return released.offers.includes(of) && !released.demands.some((old) => old.of === of && old.what === what)
+  })
+  const narrowed = released.ranges.filter(({ of, min, max }) => {
+    return current.ranges.some((now) => now.of === of && (now.min > min || now.max < max))
+  })
+  return [
+    ...[...new Set(released.offers)].filter((offer) => !offers.has(offer)).map((offer) => `gone: ${offer}`),
+    ...demands.map(({ of, what }) => `newly required: ${of} ${what}`),
+    ...narrowed.map(({ of }) => `narrower range: ${of}`),
+  ]
+}
+
+for (const [name, surfaceOf] of Object.entries(SURFACES)) {
+  test(`the ${name} of ${RELEASE_0_3_PUBLISHED.version} remain`, { skip: whyReleasesMissing() ?? false }, async (t) => {
+    const released = await surfaceOf(buildRelease(RELEASE_0_3_PUBLISHED))
+    assert.notEqual(released.offers.length, 0)
+    t.diagnostic(`${released.offers.length} facts`)
+    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), [])
+  })
+}
+
+test('a removed name, a new requirement and a narrower range are breaks', () => {
+  const released = { offers: ['a', 'b'], demands: [], ranges: [{ of: 'a', min: 0, max: 9 }] }
+  const demands = ['a', 'c'].map((of) => ({ of, what: 'x' }))
+  const current = { offers: ['a', 'c'], demands, ranges: [{ of: 'a', min: 1, max: 9 }] }
+  assert.deepEqual(breaksOf(released, current), ['gone: b', 'newly required: a x', 'narrower range: a'])
+})
