@@ -24,17 +24,24 @@ export interface ClientContext {
 
 /** One node is faulty at a time, and for less than a minute, so no record may fail within this time. */
 const DELIVERY_MS = 300_000
-const LINGER_MS = 100
-const COMMIT_EVERY_MS = 10_000
+const LINGER_MS = 250
+const COMMIT_EVERY_MS = 20_000
 const PYTHONPATH = ['src/chaos/clients', 'harness/iceberg'].map((folder) => path.join(ROOT, folder)).join(':')
 
 export const installClientPython = async (directory: string): Promise<string> =>
   (await prepareEngine('PyIceberg', path.join(directory, 'PyIceberg'))).python
 
+/** A member whose cluster is gone would never finish leaving its group. */
+const started: LineProtocolProcess[] = []
+process.once('exit', () => {
+  for (const client of started) void client.close()
+})
+
 function start(context: ClientContext, name: string, command: readonly string[], onWords: (words: string[]) => void) {
   const environment = { LOAD_ACCESS: context.accessFiles, PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' }
   const onLine = (line: string): void => onWords(line.split(' '))
-  return new LineProtocolProcess({ name, command, environment, onLine, onFailure: context.onFailure })
+  started.push(new LineProtocolProcess({ name, command, environment, onLine, onFailure: context.onFailure }))
+  return started.at(-1)!
 }
 
 function commandOf({ python }: ClientContext, client: ForeignClient, files: Record<ForeignClient, string>): string[] {
@@ -92,7 +99,7 @@ export class StreamProducer {
   }
 }
 
-/** The only member of a consumer group that follows a producer's topic. */
+/** The only member of a consumer group that follows a producer's topic, with the same client. */
 export class GroupMember {
   readonly audit: Audit
   readonly group: string
@@ -103,7 +110,7 @@ export class GroupMember {
   readonly #command: readonly string[]
   #process: Promise<LineProtocolProcess>
 
-  constructor(context: ClientContext, client: ForeignClient, { stream: { topic }, ledger }: StreamProducer) {
+  constructor(context: ClientContext, { stream: { topic, client }, ledger }: StreamProducer) {
     this.audit = new Audit(ledger, { mayReread: true })
     this.group = `soak-${client}`
     const files = { java: clientProgramPath('Member.java'), librdkafka: clientProgramPath('member.py') }

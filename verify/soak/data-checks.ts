@@ -5,11 +5,11 @@ import { Engine } from '../../harness/iceberg/engine.ts'
 import { offsetOf, partitionOf } from '../../harness/iceberg/rows.ts'
 import { CHRONIK } from '../../harness/paths.ts'
 import { realClockAndTimers, runOrThrow } from '../../src/chaos/processes/process.ts'
+import { parseMetricTotals } from '../../src/chaos/scrape.ts'
 import { ADMIN_USER } from '../../src/cli/secure/node-config.ts'
 import { poll } from '../../src/env/retry.ts'
 import { Audit } from './audit.ts'
 import { readBack } from './clients.ts'
-import { metricsOf } from './observer.ts'
 import { seconds } from './quiet.ts'
 import type { Report } from './report.ts'
 import { SecuredCluster } from './secured-cluster.ts'
@@ -53,8 +53,9 @@ export async function checkLog({ cluster, workload, report }: Soaked): Promise<v
     const measured = `${audits[i]!.count} records${aborted > 0 ? `, and none of ${aborted} aborted ones` : ''}`
     report.check(`read back ${name}`, measured, [...audits[i]!.finish(), ...idle])
   }
-  const metrics = await Promise.all(cluster.nodes.ids.map((id) => metricsOf(cluster, id)))
-  const total = (name: string): number => sum(metrics.map((metric) => metric(name)))
+  const pages = await Promise.all(cluster.nodes.ids.map((id) => cluster.get(id, '/metrics')))
+  const metrics = pages.map(({ body }) => parseMetricTotals(body))
+  const total = (name: string): number => sum(metrics.map((totals) => totals[name] ?? 0))
   const [segments, readBytes] = [total('chronik_remote_log_segments'), total('chronik_remote_read_bytes_total')]
   await cluster.admin('tier check')
   const measured = `${segments} segments in the bucket, ${readBytes} bytes read from it`

@@ -1,8 +1,9 @@
-// Observes a cluster over HTTP, as an operator would: each node's view of the cluster, and its count of elections.
+// Observes a cluster as an operator would: each node's view of the cluster, and the elections in its log.
 
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import path from 'node:path'
 import { API_PATH } from '../../src/admin/api-path.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { parseMetricTotals } from '../../src/chaos/scrape.ts'
 import { formatNodeCauses, type NodeHealthStatus } from '../../src/chaos/sick/health.ts'
 import { NetError } from '../../src/env/network.ts'
 import { hasComeToRest, type Observation, seconds } from './quiet.ts'
@@ -16,31 +17,40 @@ interface ClusterStatus {
 const OBSERVE_EVERY_MS = 3_000
 const REST_MS_MAX = 600_000
 
-/** A node's metrics, each summed over its labels. */
-export async function metricsOf(cluster: SecuredCluster, id: number): Promise<(name: string) => number> {
-  const { status, body } = await cluster.get(id, '/metrics')
-  if (status !== 200) throw new Error(`node ${id} responded to /metrics with ${status}: ${body}`)
-  const totals = parseMetricTotals(body)
-  return (name) => {
-    if (!body.includes(`# TYPE ${name} `)) throw new Error(`node ${id} has no metric ${name}`)
-    return totals[name] ?? 0
+const ELECTION_LINE = / event=(election|leader-change)\b/g
+
+/** Follows a node's log. Its metrics count elections too, but a scrape of 5,000 partitions every few seconds would disturb the node. */
+class ElectionLog {
+  readonly #file: string
+  #position = 0
+
+  constructor(file: string) {
+    this.#file = file
+    // Each node took part in the first elections. Without this, a change of the log's format would make every cluster look quiet.
+    if (this.countNew() === 0) throw new Error(`no line of ${file} matches ${ELECTION_LINE.source}`)
+  }
+
+  /** The number of lines about elections and leader changes since the last call. */
+  countNew(): number {
+    const fd = openSync(this.#file, 'r')
+    const added = Buffer.alloc(fstatSync(fd).size - this.#position)
+    readSync(fd, added, { position: this.#position })
+    closeSync(fd)
+    const wholeLines = added.subarray(0, added.lastIndexOf('\n') + 1)
+    this.#position += wholeLines.length
+    return wholeLines.toString().match(ELECTION_LINE)?.length ?? 0
   }
 }
 
-/** `changes` holds each node's number of elections and leader changes at its previous observation. */
-async function observeNode(cluster: SecuredCluster, id: number, changes: Map<number, number>) {
+async function observeNode(cluster: SecuredCluster, id: number, log: ElectionLog) {
   const { status, body } = await cluster.get(id, `${API_PATH}/cluster`)
   if (status !== 200) return { unrest: [`node ${id} responds with ${status}`], backingOff: [] }
   const { nodes, partitions } = JSON.parse(body) as ClusterStatus
-  const metric = await metricsOf(cluster, id)
-  const count = metric('chronik_elections_total') + metric('chronik_leader_changes_total')
-  const added = count - (changes.get(id) ?? count)
-  changes.set(id, count)
   const own = nodes.find(({ nodeId }) => nodeId === id)!
   const verdict = `node ${id}, ${formatNodeCauses(own)}`
   const isBackingOff = own.health?.isBackingOff === true
   const findings: readonly (readonly [boolean, string])[] = [
-    [added !== 0, `${added} elections and leader changes on node ${id}`],
+    [log.countNew() > 0, `node ${id} logs elections or leader changes`],
     [partitions.underReplicated > 0, `node ${id} sees ${partitions.underReplicated} under-replicated partitions`],
     [partitions.offline > 0, `node ${id} sees ${partitions.offline} offline partitions`],
     [nodes.some(({ up }) => !up), `node ${id} sees a node down`],
@@ -58,15 +68,16 @@ export async function observeUntilRest(
   isEnough: (atMs: number) => boolean = () => true,
 ): Promise<Observation[]> {
   const startMs = performance.now()
-  const changes = new Map<number, number>()
+  const { nodes } = cluster
+  const logs = new Map(nodes.ids.map((id) => [id, new ElectionLog(path.join(nodes.directoryOf(id), 'server.out'))]))
   const observations: Observation[] = []
   const observe = (id: number) =>
-    observeNode(cluster, id, changes).catch((error: unknown) => {
+    observeNode(cluster, id, logs.get(id)!).catch((error: unknown) => {
       if (!(error instanceof NetError)) throw error
       return { unrest: [`node ${id} does not respond`], backingOff: [] }
     })
   for (;;) {
-    const seen = await Promise.all(cluster.nodes.ids.map(observe))
+    const seen = await Promise.all(nodes.ids.map(observe))
     const atMs = Math.round(performance.now() - startMs)
     const last = { atMs, unrest: seen.flatMap((one) => one.unrest), backingOff: seen.flatMap((one) => one.backingOff) }
     observations.push(last)

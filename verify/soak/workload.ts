@@ -24,9 +24,9 @@ export interface WorkloadOptions {
 export const ICEBERG_TOPIC = 'soak-orders'
 const COMPACTED_TOPIC = 'soak-payments'
 const FEW_PARTITIONS = 3
-const FILL_RATE = 250
-/** Its rate exceeds that of a narrow link. */
-const TIERED: Stream = { topic: 'soak-tiered', partitions: 6, client: 'librdkafka', recordBytes: 2_000, rate: 30 }
+const FILL_RATE = 150
+/** Its rate exceeds that of a narrow link. At this rate, librdkafka would spin whenever a node is slow to respond. */
+const TIERED: Stream = { topic: 'soak-tiered', partitions: 6, client: 'java', recordBytes: 6_000, rate: 10 }
 const TIERING = ['remote.storage.enable=true', 'local.retention.ms=10000']
 const ICEBERG = ['chronik.iceberg.mode=raw', 'chronik.iceberg.commit.ms=10000']
 
@@ -45,17 +45,18 @@ const USERS = {
   iceberg: ['--allow read --topic *', '--allow alter --cluster'],
 }
 
-/** Without these, each record would wake a fetch of thousands of partitions. */
-const CONSUMER_CONFIGS = {
-  properties: 'fetch.min.bytes=1000000\nfetch.max.wait.ms=2000\n',
+/** Without these, each record would wake a fetch of thousands of partitions, and each retry would request their metadata. */
+const CLIENT_CONFIGS = {
+  properties: 'fetch.min.bytes=1000000\nfetch.max.wait.ms=2000\nretry.backoff.ms=500\n',
   kcat: 'fetch.min.bytes=1000000\nfetch.wait.max.ms=2000\n',
 }
 
+/** librdkafka gets a tenth of the partitions, because it sends a request for each, and has no fetch sessions. */
 function wideStreams(partitions: number): [Stream, Stream] {
-  const [half, load] = [Math.floor(partitions / 2), { recordBytes: 200, rate: 20 }]
+  const tenth = Math.ceil(partitions / 10)
   return [
-    { topic: 'soak-java', partitions: partitions - half, client: 'java', ...load },
-    { topic: 'soak-librdkafka', partitions: half, client: 'librdkafka', ...load },
+    { topic: 'soak-java', partitions: partitions - tenth, client: 'java', recordBytes: 200, rate: 15 },
+    { topic: 'soak-librdkafka', partitions: tenth, client: 'librdkafka', recordBytes: 200, rate: 5 },
   ]
 }
 
@@ -93,7 +94,7 @@ export class Workload {
     this.context = context
     this.tiered = new StreamProducer(context, TIERED)
     this.producers = [java!, librdkafka!, this.tiered]
-    this.members = [new GroupMember(context, 'librdkafka', java!), new GroupMember(context, 'java', librdkafka!)]
+    this.members = [java!, librdkafka!].map((producer) => new GroupMember(context, producer))
     const topics = [ICEBERG_TOPIC, COMPACTED_TOPIC]
     this.transactions = startTransactions(context, {
       name: 'soak-transactions',
@@ -121,7 +122,7 @@ export class Workload {
   /** Resolves when every partition has a record, and the load has its steady rate. */
   static async start(cluster: SecuredCluster, options: WorkloadOptions): Promise<Workload> {
     await createTopicsAndUsers(cluster, wideStreams(options.partitions))
-    for (const [extension, text] of Object.entries(CONSUMER_CONFIGS))
+    for (const [extension, text] of Object.entries(CLIENT_CONFIGS))
       appendFileSync(`${cluster.accessFiles('app')}.${extension}`, text)
     const workload = new Workload(cluster, options)
     const produce = async (producer: StreamProducer): Promise<void> => {
