@@ -108,6 +108,7 @@ const FAILURES = [
 /** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = ['upgrade', 'upgrade-from-0.3-rc', 'upgrade-from-0.2', 'upgrade-from-0.1']
+const LOADED_UPGRADE = node('verify/released/loaded/upgrade.ts')
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)
@@ -119,7 +120,7 @@ function failuresPart(seed: number): Part {
       slot(25, kill(5)),
       slot(560, oneClient(FAILURES.join(' '))),
       slot(40, idempotence(`--repeat 5 --rotate ${seed}`)),
-      slot(270, ...UPGRADES.map(oneClient)),
+      slot(270, ...UPGRADES.map(oneClient), LOADED_UPGRADE),
     ],
     soak: [
       kill(20),
@@ -127,6 +128,7 @@ function failuresPart(seed: number): Part {
       node('bench/scale.ts'),
       idempotence('--repeat 10'),
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
+      LOADED_UPGRADE,
       node(`verify/soak/main.ts --seed ${seed}`),
     ],
     sample: [task('kill', '--cycles 3 --seed 1'), task('failures', '--short')],
