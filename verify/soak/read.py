@@ -1,7 +1,8 @@
 """Reads the committed records of whole topics with librdkafka. Usage: read.py BOOTSTRAP TOPIC...
 
-Prints `TOPIC PARTITION OFFSET TOKEN` for each record, where TOKEN is the value's first line, and `end` once it has reached the end of
-every partition. It then waits for the end of its input. It fails after five minutes without progress.
+Prints `TOPIC PARTITION OFFSET TOKEN` for each record, where TOKEN is the value's first line, and `end` once every partition has
+reached its end, or a record that is newer than this process. It then waits for the end of its input.
+It fails after five minutes without progress.
 """
 
 import sys
@@ -12,6 +13,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartiti
 from load import access
 
 bootstrap, *topics = sys.argv[1:]
+started_ms = time.time() * 1000
 consumer = Consumer(
     {
         "bootstrap.servers": bootstrap,
@@ -38,7 +40,8 @@ while unread:
             last_error = error
         elif place in unread:
             progressed = time.time()
-            if error is None:
+            # librdkafka reports the end only after an empty fetch, which a busy partition never returns.
+            if error is None and message.timestamp()[1] <= started_ms:
                 print(*place, message.offset(), message.value().split(b"\n", 1)[0].decode())
             else:
                 unread.remove(place)
