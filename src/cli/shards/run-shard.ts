@@ -1,6 +1,7 @@
 // The process of one shard, which the supervisor starts as `chronik start --as-shard INDEX`.
 
 import { usageError } from '../../base/failure.ts'
+import { tuneWhenHeapIsLarge } from '../../env/node/host/garbage-collector.ts'
 import { linkToParent } from '../../env/node/processes/linked-process.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { scheduleV8Tuning } from '../start/real-start-context.ts'
@@ -17,6 +18,7 @@ export function runShard(signals: Signals): void {
     if (message.kind !== 'start') return shard?.receive(message)
     const env = nodeEnv({ log: message.spec.options.log })
     shard = new ShardNode(message.spec, env, link)
-    void shard.start().then(() => scheduleV8Tuning(env))
+    tuneWhenHeapIsLarge()
+    void shard.start().then((node) => node && scheduleV8Tuning(env, node.metrics))
   })
 }

@@ -1,9 +1,15 @@
 // The real I/O dependencies of `chronik start`. The server is imported lazily, so that other commands do not pay for loading it.
 
 import type { RunningNode, StartCliContext } from '../commands/start.ts'
+import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { flushCompileCache, disabledOptimizationsWarning } from '../../env/node/host/runtime.ts'
-import { afterAccepting, tuneGarbageCollector } from '../../env/node/host/garbage-collector.ts'
+import {
+  afterAccepting,
+  fitHeapToBudget,
+  tuneGarbageCollector,
+  tuneWhenHeapIsLarge,
+} from '../../env/node/host/garbage-collector.ts'
 import { hostName } from '../../env/node/host/host-name.ts'
 import { readPrivateFile } from '../../env/node/files/private-file.ts'
 import { readSecretFile } from '../../env/node/files/secret-file.ts'
@@ -18,17 +24,20 @@ const TUNING_DELAY_MS = 3_000
 /** A node that this many clients connect to is tuned at once, because V8 never revises what it has decided to pretenure by then. */
 const TUNING_CONNECTIONS = 50
 
-export function scheduleV8Tuning({ timers, log }: Env): Timer {
+export function scheduleV8Tuning({ timers, log }: Env, metrics: Metrics): Timer {
   const warning = disabledOptimizationsWarning()
   if (warning !== undefined) log.warn(warning)
+  let stopFitting: (() => void) | undefined
   const cancel = (): void => {
     timer.cancel()
     stopCounting()
+    stopFitting?.()
   }
   const tune = (): void => {
     cancel()
     flushCompileCache()
     tuneGarbageCollector()
+    stopFitting = fitHeapToBudget(metrics.sum('chronik_memory_budget_bytes'))
   }
   const timer = timers.after(TUNING_DELAY_MS, tune)
   const stopCounting = afterAccepting(TUNING_CONNECTIONS, tune)
@@ -55,12 +64,13 @@ export function realStartCliContext(): StartCliContext {
         : async (env) => (await import('./supervisor-notifications.ts')).createSystemdNotifier(process.env, env),
     startNode: async (options, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('../../server/chronik.ts')
+      tuneWhenHeapIsLarge()
       const node = await Chronik.start({
         ...toChronikOptions(options),
         ...(signs === undefined ? {} : { onReadiness: signs.follow }),
         env,
       })
-      const started = scheduleV8Tuning(env)
+      const started = scheduleV8Tuning(env, node.metrics)
       return {
         nodeId: node.nodeId,
         removed: node.removed,

@@ -2,7 +2,15 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
-import { FLAGS, tuneGarbageCollector } from './garbage-collector.ts'
+import { cachedDataVersionTag } from 'node:v8'
+import { eventually } from '../testing/event-loop.ts'
+import {
+  fitHeapToBudget,
+  FLAGS,
+  heapGrowthPercent,
+  tuneGarbageCollector,
+  tuneWhenHeapIsLarge,
+} from './garbage-collector.ts'
 
 /** Counts full garbage collections while buffers are allocated and some are kept for a while, as on a busy node. */
 async function collections(): Promise<number> {
@@ -32,6 +40,23 @@ if (process.argv[2] === 'count') {
   process.exit(0)
 }
 
+if (process.argv[2] === 'grow') {
+  // The tag is a hash of V8's flags.
+  const tags = [cachedDataVersionTag()]
+  const large = new Array<number>(7_000_000).fill(0.5)
+  for (const start of [tuneWhenHeapIsLarge, () => fitHeapToBudget(1)]) {
+    start()
+    await eventually(() => cachedDataVersionTag() !== tags.at(-1))
+    tags.push(cachedDataVersionTag())
+  }
+  console.log(new Set(tags).size, large.at(-1))
+  process.exit(0)
+}
+
+test('a large heap is tuned at once, and again when the budget is used up', () => {
+  assert.equal(execFileSync(process.execPath, [import.meta.filename, 'grow'], { encoding: 'utf8' }), '3 0.5\n')
+})
+
 test('with the tuning, short-lived buffers trigger fewer full collections', () => {
   // Use a child process, which starts with V8's defaults and keeps the tuning out of this process.
   const counts = execFileSync(process.execPath, [import.meta.filename, 'count'], { encoding: 'utf8' })
@@ -45,4 +70,12 @@ test('V8 recognizes the flags', () => {
     const [name = ''] = flag.replace('--no-', '--').split('=')
     assert.ok(known.includes(`${name} `), flag)
   }
+})
+
+test('the heap grows less when the budget is nearly used, unless it is small', () => {
+  const percentOf = (freeMiB: number, heapMiB: number): number => heapGrowthPercent(freeMiB << 20, heapMiB << 20)
+  assert.deepEqual(
+    [percentOf(1000, 150), percentOf(60, 150), percentOf(-20, 100), percentOf(-20, 700), percentOf(-20, 40)],
+    [40, 20, 16, 10, 40],
+  )
 })

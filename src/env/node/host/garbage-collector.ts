@@ -1,15 +1,26 @@
 // Tunes V8's garbage collector. Its defaults suit a heap of objects, but a node's memory is mostly off-heap buffers that live for a
 // few seconds at most.
 
+import { realTime } from '../real-time.ts'
 import { nodeSupports } from './runtime.ts'
+
+const GROWTH_PERCENT = { min: 10, max: 40 }
+/** With less garbage between them, full GCs would dominate p99 latency, and save little. */
+const GARBAGE_BYTES_MIN = 16 * 1024 * 1024
+const BUDGET_CHECK_MS = 1_000
+/** More than a node without data needs to start, and less than the heap at which V8 runs its second full GC. */
+const LARGE_HEAP_BYTES = 40 * 1024 * 1024
+const HEAP_CHECK_MS = 50
+
+let heapWatch: NodeJS.Timeout | undefined
 
 export const FLAGS = [
   // Without this flag, every dozen or so megabytes of buffers trigger a full GC, costing over half of a busy node's CPU time.
   '--external-memory-accounted-in-global-limit',
-  // Let the heap grow by a fixed 40% between full GCs. V8's adaptive limit allows only 8 MB under steady load, so GC pauses dominate
+  // Let the heap grow by 40% between full GCs. V8's adaptive limit allows only 8 MB under steady load, so GC pauses dominate
   // p99 latency, and allows far too much at full load. 40% is affordable only because storage reuses its buffers
   // (`storage/cache/memory-pool.ts`).
-  '--heap-growing-percent=40',
+  `--heap-growing-percent=${GROWTH_PERCENT.max}`,
   // Few objects survive a young-generation GC, so coordinating several threads costs more than it saves.
   '--no-parallel-scavenge',
   // With many requests in flight, most of their objects survive one young-generation GC, so V8 would allocate them in the old
@@ -21,9 +32,43 @@ export const FLAGS = [
 
 /** Applies the flags to the whole process. It loads `node:v8`, which takes a few milliseconds. */
 export function tuneGarbageCollector(): void {
+  realTime.clearInterval(heapWatch)
   if (!nodeSupports('garbage collector tuning')) return
   const { setFlagsFromString } = process.getBuiltinModule('node:v8')
   for (const flag of FLAGS) setFlagsFromString(flag)
+}
+
+/**
+ * Tunes as soon as the heap is large, unless that has happened by then. After a full GC during the recovery of many partitions, V8's
+ * defaults would let the heap grow to over three times its live data.
+ */
+export function tuneWhenHeapIsLarge(): void {
+  heapWatch ??= realTime
+    .setInterval(() => {
+      if (process.memoryUsage().heapUsed > LARGE_HEAP_BYTES) tuneGarbageCollector()
+    }, HEAP_CHECK_MS)
+    .unref()
+}
+
+/** Garbage may take half of what is left of the budget. V8 keeps the pages that it has used, so a peak stays resident. */
+export function heapGrowthPercent(freeBytes: number, heapBytes: number): number {
+  const percent = Math.round((100 * Math.max(freeBytes / 2, GARBAGE_BYTES_MIN)) / heapBytes)
+  return Math.min(Math.max(percent, GROWTH_PERCENT.min), GROWTH_PERCENT.max)
+}
+
+/** Makes full GCs more frequent while the process is close to its memory budget. Returns a function that stops that. */
+export function fitHeapToBudget(budgetBytes: number): () => void {
+  if (!nodeSupports('garbage collector tuning')) return () => undefined
+  const { getHeapStatistics, setFlagsFromString } = process.getBuiltinModule('node:v8')
+  let current = GROWTH_PERCENT.max
+  const timer = realTime
+    .setInterval(() => {
+      const percent = heapGrowthPercent(budgetBytes - process.memoryUsage.rss(), getHeapStatistics().used_heap_size)
+      if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
+      current = percent
+    }, BUDGET_CHECK_MS)
+    .unref()
+  return () => realTime.clearInterval(timer)
 }
 
 /** Calls `callback` when this process has accepted `count` more connections. Returns a function that stops counting. */
