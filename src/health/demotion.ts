@@ -26,8 +26,12 @@ export interface DemotionInput {
 export class Demotion {
   readonly #nodeId: NodeId
   readonly #demotions = new Incidents(0)
+  /** The times that this node had to give its place among the demoted nodes to another one. */
+  readonly #displacements = new Incidents(0)
+  #isDisplaced = false
   #verdict = HEALTHY
   #urgency: number = Urgency.NONE
+  #askedUrgency: number = Urgency.NONE
   #checks = 0
   /** The causes of the current or latest demotion for a symptom. */
   #lastCauses: readonly string[] = []
@@ -40,8 +44,9 @@ export class Demotion {
     return this.#verdict
   }
 
+  /** How urgently this node asks for a place. */
   get urgency(): number {
-    return this.#urgency
+    return this.#askedUrgency
   }
 
   check({ symptoms, isCurrent, describe, peers, nodes, nowMs }: DemotionInput): void {
@@ -55,8 +60,14 @@ export class Demotion {
     this.#checks = urgency === Urgency.NONE || isAcute(urgency) !== isAcute(this.#urgency) ? 0 : this.#checks + 1
     this.#urgency = urgency
     const isConfirmed = this.#checks >= CONFIRMING_CHECKS
-    const request = { nodeId: this.#nodeId, urgency, isDemoted: wasDemoted }
+    this.#askedUrgency = this.#abstains(nowMs) ? Urgency.NONE : urgency
+    const request = { nodeId: this.#nodeId, urgency: this.#askedUrgency, isDemoted: wasDemoted }
     const isDemoted = (wasDemoted || isConfirmed) && peers.length > 0 && mayBeDemoted(request, peers, nodes)
+    if (isDemoted) this.#isDisplaced = false
+    else if (wasDemoted && urgency !== Urgency.NONE && peers.length > 0) {
+      this.#isDisplaced = true
+      this.#displacements.add(nowMs)
+    }
     const isSick = isDemoted && isAcute(urgency) && (wasSick || isConfirmed)
     if (isSick) {
       if (wasSick) this.#demotions.prolong(nowMs)
@@ -72,6 +83,15 @@ export class Demotion {
       causes.push(...over.map((cause) => ({ cause, detail })))
     }
     this.#verdict = { isDemoted, isBackingOff: isDemoted && !isSick, causes }
+  }
+
+  /**
+   * Moving thousands of leaderships can make each node of a busy cluster stand out in turn. So that they do not move for ever, a
+   * displaced node waits longer each time before it asks again, unless its symptom is severe. A mere back-off is no reason to ask.
+   */
+  #abstains(nowMs: number): boolean {
+    if (!this.#isDisplaced || this.#urgency === Urgency.FAILED) return false
+    return this.#urgency === Urgency.RECOVERED || this.#displacements.backOffMs(nowMs) > 0
   }
 }
 
