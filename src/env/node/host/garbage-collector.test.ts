@@ -43,7 +43,7 @@ if (process.argv[2] === 'count') {
 if (process.argv[2] === 'grow') {
   // The tag is a hash of V8's flags.
   const tags = [cachedDataVersionTag()]
-  const large = new Array<number>(7_000_000).fill(0.5)
+  const large = new Array<number>(12_000_000).fill(0.5)
   for (const start of [tuneWhenHeapIsLarge, () => fitHeapToBudget(1)]) {
     start()
     await eventually(() => cachedDataVersionTag() !== tags.at(-1))
@@ -75,7 +75,7 @@ test('V8 recognizes the flags', () => {
 test('the heap grows less when the budget is nearly used, unless it is small', () => {
   const percentOf = (freeMiB: number, heapMiB: number): number => heapGrowthPercent(freeMiB << 20, heapMiB << 20)
   assert.deepEqual(
-    [percentOf(1000, 150), percentOf(60, 150), percentOf(-20, 100), percentOf(-20, 700), percentOf(-20, 40)],
-    [40, 20, 16, 10, 40],
+    [percentOf(1000, 150), percentOf(90, 150), percentOf(-20, 100), percentOf(-20, 700), percentOf(-20, 80)],
+    [40, 30, 32, 20, 40],
   )
 })

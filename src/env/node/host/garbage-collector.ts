@@ -4,9 +4,9 @@
 import { realTime } from '../real-time.ts'
 import { nodeSupports } from './runtime.ts'
 
-const GROWTH_PERCENT = { min: 10, max: 40 }
-/** With less garbage between them, full GCs would dominate p99 latency, and save little. */
-const GARBAGE_BYTES_MIN = 16 * 1024 * 1024
+const GROWTH_PERCENT = { min: 20, max: 40 }
+/** With half as much garbage between them, full GCs take a quarter of the CPU time of an overloaded node with 5,000 replicas. */
+const GARBAGE_BYTES_MIN = 32 * 1024 * 1024
 const BUDGET_CHECK_MS = 1_000
 /** More than a node without data needs to start, and less than the heap at which V8 runs its second full GC. */
 const LARGE_HEAP_BYTES = 40 * 1024 * 1024
