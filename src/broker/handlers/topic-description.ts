@@ -1,5 +1,6 @@
 // Describes a topic's partitions for Metadata and DescribeTopicPartitions.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClusterView } from '../cluster-view.ts'
@@ -26,11 +27,12 @@ export function describePartition(
   { listener, unreachable = ErrorCode.LISTENER_NOT_FOUND }: DescribePartitionOptions,
   topic: TopicImage,
   index: number,
+  isReachable: (nodeId: number) => boolean = (nodeId) => cluster.node(nodeId, listener) !== undefined,
 ): PartitionDescription {
   const partition = topic.partitions[index]
   const replicas = partition?.replicas ?? []
   const leadership = cluster.leadership(topic, index)
-  const reachable = cluster.node(leadership.leaderId, listener) !== undefined
+  const reachable = isReachable(leadership.leaderId)
   let errorCode: number = ErrorCode.NONE
   if (leadership.leaderId < 0) errorCode = ErrorCode.LEADER_NOT_AVAILABLE
   else if (!reachable) errorCode = unreachable
@@ -41,7 +43,7 @@ export function describePartition(
     leaderEpoch: leadership.leaderEpoch,
     replicaNodes: replicas,
     isrNodes: partition === undefined ? [] : cluster.inSyncReplicas(topic, partition),
-    offlineReplicas: replicas.filter((nodeId) => cluster.node(nodeId, listener) === undefined),
+    offlineReplicas: replicas.filter((nodeId) => !isReachable(nodeId)),
   }
 }
 
@@ -50,5 +52,8 @@ export function describePartitions(
   on: DescribePartitionOptions,
   topic: TopicImage,
 ): PartitionDescription[] {
-  return topic.partitions.map((_, index) => describePartition(cluster, on, topic, index))
+  const known = new Map<number, boolean>()
+  const check = (nodeId: number): boolean => cluster.node(nodeId, on.listener) !== undefined
+  const isReachable = (nodeId: number): boolean => known.get(nodeId) ?? getOrInsert(known, nodeId, () => check(nodeId))
+  return topic.partitions.map((_, index) => describePartition(cluster, on, topic, index, isReachable))
 }
