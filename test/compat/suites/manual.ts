@@ -66,7 +66,7 @@ const ADAPTED: readonly [RegExp, string][] = [
     `--copy "$(chronik backup list --store backups | grep -oE '[0-9]{14}-[0-9a-f]{12}' | sort | sed -n 1p)"`,
   ],
   [/^chronik restore .* --dry-run$/, 'chronik topic delete orders --yes && $&'],
-  [/--at \S+/, '--at now'],
+  [/^(chronik restore .*--at) \S+/, '$1 now'],
   // Pass --yes, because the test has no terminal to answer the confirmation prompt.
   [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
   [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],

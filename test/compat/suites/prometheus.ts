@@ -246,7 +246,12 @@ function filledIn(expr: string): string {
 }
 
 /** Metrics that are absent, because the test cluster has no shards, TLS listener, backup or link. */
-const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds', 'chronik_shard_up']
+const NOT_THERE = [
+  'chronik_certificate_left_seconds',
+  'chronik_backup_behind_seconds',
+  'chronik_backup_cut_age_seconds',
+  'chronik_shard_up',
+]
 
 async function quietAlerts({ prometheus }: MonitoredCluster): Promise<void> {
   const rules = await prometheus.alertRules()
