@@ -17,7 +17,7 @@ import { auditRequestItems } from './log-change.ts'
 import { authorizedClusterOperations } from './cluster-operations.ts'
 import { watchPendingElections, waitForElections } from './wait-for-elections.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
-import { describePartitions } from './topic-description.ts'
+import { WideTopicDescriptions } from './wide-topic-descriptions.ts'
 
 type Request = RequestOf<typeof metadata>
 type Response = ResponseInputOf<typeof metadata>
@@ -29,6 +29,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
     'those that the client is not authorized to describe. The brokers do not include a sick node that leads nothing.'
+  readonly #descriptions = new WideTopicDescriptions()
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { topics } = request
@@ -186,7 +187,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       name: topic.name,
       topicId: topic.id,
       isInternal: topic.isInternal || isLinkStagingTopic(topic.name),
-      partitions: describePartitions(this.services.cluster, on, topic),
+      partitions: this.#descriptions.describe(this.services, on, topic),
       topicAuthorizedOperations: request.includeTopicAuthorizedOperations
         ? authorizedOperations(authorizer, context, resource, topic.name)
         : AUTHORIZED_OPERATIONS_OMITTED,
