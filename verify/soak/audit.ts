@@ -71,7 +71,8 @@ export class Audit {
   /** Call this once, after the last read. Records that were acknowledged after `upToMs` may be absent. */
   finish(upToMs = Infinity): string[] {
     const { name, fates, topics, partitions, offsets, firsts } = this.#ledger
-    const problems = this.#problems
+    // These come first, so that many duplicates do not hide a loss.
+    const problems = new Problems()
     if (this.#lanes.length > fates.length) problems.add(`${name}/${this.#lanes.length - 1} was read, but never sent`)
     for (const [n, fate] of fates.entries()) {
       const lane = this.#lanes[n]
@@ -86,7 +87,7 @@ export class Audit {
         problems.add(`${sent} was read at ${lane.topic}-${lane.partition}@${this.#offsets[n]}`)
     }
     if (this.count === 0) problems.add(`no record of ${name} was read`)
-    return problems.list()
+    return [...problems.list(), ...this.#problems.list()]
   }
 
   #isMissing(n: number, upToMs: number): boolean {
