@@ -147,15 +147,9 @@ export interface MetadataChange {
 export const activeFeatureLevelOf = ({ features }: Pick<MetadataImage, 'features'>): number =>
   features.get(CHRONIK_FEATURE_NAME) ?? FeatureLevel.FIRST
 
-/** A new string must be flattened and hashed before a map can look it up, which would dominate the description of a wide topic. */
-const logIds = new WeakMap<TopicImage, (LogId | undefined)[]>()
-
 /** Names the replicated log of a partition. */
 export function logIdOf(topic: TopicImage, partition: number): LogId {
-  if (topic.partitions[partition] === undefined) return asLogId(`${topic.id}-${partition}`)
-  let ids = logIds.get(topic)
-  if (ids === undefined) logIds.set(topic, (ids = new Array<LogId | undefined>(topic.partitions.length)))
-  return (ids[partition] ??= asLogId(`${topic.id}-${partition}`))
+  return asLogId(`${topic.id}-${partition}`)
 }
 
 /** The human-readable part of a partition's directory name, as in Kafka. */
