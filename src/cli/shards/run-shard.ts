@@ -18,7 +18,7 @@ export function runShard(signals: Signals): void {
     if (message.kind !== 'start') return shard?.receive(message)
     const env = nodeEnv({ log: message.spec.options.log })
     shard = new ShardNode(message.spec, env, link)
-    tuneWhenHeapIsLarge()
-    void shard.start().then((node) => node && scheduleV8Tuning(env, node.metrics))
+    const stopWatchingHeap = tuneWhenHeapIsLarge()
+    void shard.start().then((node) => node && scheduleV8Tuning(env, node.metrics, stopWatchingHeap))
   })
 }

@@ -24,13 +24,14 @@ const TUNING_DELAY_MS = 3_000
 /** A node that this many clients connect to is tuned at once, because V8 never revises what it has decided to pretenure by then. */
 const TUNING_CONNECTIONS = 50
 
-export function scheduleV8Tuning({ timers, log }: Env, metrics: Metrics): Timer {
+export function scheduleV8Tuning({ timers, log }: Env, metrics: Metrics, stopWatchingHeap: () => void): Timer {
   const warning = disabledOptimizationsWarning()
   if (warning !== undefined) log.warn(warning)
   let stopFitting: (() => void) | undefined
   const cancel = (): void => {
     timer.cancel()
     stopCounting()
+    stopWatchingHeap()
     stopFitting?.()
   }
   const tune = (): void => {
@@ -64,13 +65,13 @@ export function realStartCliContext(): StartCliContext {
         : async (env) => (await import('./supervisor-notifications.ts')).createSystemdNotifier(process.env, env),
     startNode: async (options, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('../../server/chronik.ts')
-      tuneWhenHeapIsLarge()
+      const stopWatchingHeap = tuneWhenHeapIsLarge()
       const node = await Chronik.start({
         ...toChronikOptions(options),
         ...(signs === undefined ? {} : { onReadiness: signs.follow }),
         env,
       })
-      const started = scheduleV8Tuning(env, node.metrics)
+      const started = scheduleV8Tuning(env, node.metrics, stopWatchingHeap)
       return {
         nodeId: node.nodeId,
         removed: node.removed,

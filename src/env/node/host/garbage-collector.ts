@@ -12,8 +12,6 @@ const BUDGET_CHECK_MS = 1_000
 const LARGE_HEAP_BYTES = 40 * 1024 * 1024
 const HEAP_CHECK_MS = 50
 
-let heapWatch: NodeJS.Timeout | undefined
-
 export const FLAGS = [
   // Without this flag, every dozen or so megabytes of buffers trigger a full GC, costing over half of a busy node's CPU time.
   '--external-memory-accounted-in-global-limit',
@@ -32,22 +30,24 @@ export const FLAGS = [
 
 /** Applies the flags to the whole process. It loads `node:v8`, which takes a few milliseconds. */
 export function tuneGarbageCollector(): void {
-  realTime.clearInterval(heapWatch)
   if (!nodeSupports('garbage collector tuning')) return
   const { setFlagsFromString } = process.getBuiltinModule('node:v8')
   for (const flag of FLAGS) setFlagsFromString(flag)
 }
 
 /**
- * Tunes as soon as the heap is large, unless that has happened by then. After a full GC during the recovery of many partitions, V8's
- * defaults would let the heap grow to over three times its live data.
+ * Tunes as soon as the heap is large. After a full GC during the recovery of many partitions, V8's defaults would let the heap grow to
+ * over three times its live data. Returns a function that stops watching.
  */
-export function tuneWhenHeapIsLarge(): void {
-  heapWatch ??= realTime
-    .setInterval(() => {
-      if (process.memoryUsage().heapUsed > LARGE_HEAP_BYTES) tuneGarbageCollector()
-    }, HEAP_CHECK_MS)
-    .unref()
+export function tuneWhenHeapIsLarge(): () => void {
+  const stop = (): void => realTime.clearInterval(timer)
+  const check = (): void => {
+    if (process.memoryUsage().heapUsed <= LARGE_HEAP_BYTES) return
+    stop()
+    tuneGarbageCollector()
+  }
+  const timer = realTime.setInterval(check, HEAP_CHECK_MS).unref()
+  return stop
 }
 
 /** Garbage may take half of what is left of the budget. V8 keeps the pages that it has used, so a peak stays resident. */
