@@ -2,6 +2,7 @@
 // few seconds at most.
 
 import { realTime } from '../real-time.ts'
+import { heapUsedBytes, residentBytes } from './memory-usage.ts'
 import { nodeSupports } from './runtime.ts'
 
 const GROWTH_PERCENT = { min: 20, max: 40 }
@@ -42,7 +43,7 @@ export function tuneGarbageCollector(): void {
 export function tuneWhenHeapIsLarge(): () => void {
   const stop = (): void => realTime.clearInterval(timer)
   const check = (): void => {
-    if (process.memoryUsage().heapUsed <= LARGE_HEAP_BYTES) return
+    if (heapUsedBytes() <= LARGE_HEAP_BYTES) return
     stop()
     tuneGarbageCollector()
   }
@@ -63,7 +64,7 @@ export function fitHeapToBudget(budgetBytes: number): () => void {
   let current = GROWTH_PERCENT.max
   const timer = realTime
     .setInterval(() => {
-      const percent = heapGrowthPercent(budgetBytes - process.memoryUsage.rss(), getHeapStatistics().used_heap_size)
+      const percent = heapGrowthPercent(budgetBytes - residentBytes(), getHeapStatistics().used_heap_size)
       if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
       current = percent
     }, BUDGET_CHECK_MS)

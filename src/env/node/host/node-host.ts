@@ -5,6 +5,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import type { ProcessActivity } from '../../activity.ts'
 import type { Host, LogFields } from '../../env.ts'
 import { formatLine } from '../../log-line.ts'
+import { residentBytes } from './memory-usage.ts'
 import { ActivityMeter } from './node-activity.ts'
 import { availableResources } from './resources.ts'
 import { realTime } from '../real-time.ts'
@@ -44,7 +45,7 @@ export class NodeHost implements Host {
   }
 
   memoryBytes(): number {
-    return process.memoryUsage.rss()
+    return residentBytes()
   }
 
   memoryLimits(): { readonly machineBytes: number; readonly heapBytes: number } {
