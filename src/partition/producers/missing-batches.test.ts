@@ -213,3 +213,30 @@ test('partitions share the slots for missing batches, and a batch without one is
   partition.producers.expire(86_400_000)
   assert.equal(memory.missingBatchSlots.free, 4)
 })
+
+for (const [what, written, rejected, waitMs, outcome] of [
+  ['its successor', [0], 2, 3_000, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER],
+  ['that batch', [0], 1, 30_000, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER],
+  ['the successor from a producer without state', [], 2, 30_000, undefined],
+] as const) {
+  test(`each new leader waits in full for a missing batch, although it rejected ${what} long ago`, () => {
+    const { log, clock, partition } = createPartitionFixture()
+    const send = (sequence: number): number | undefined => {
+      const result = partition.produce(acksAllProduceRequest(batchOf(['a'], idempotentProducerFields(sequence))))
+      return result.kind === 'refused' ? result.error : undefined
+    }
+    for (const sequence of written) assert.equal(send(sequence), undefined)
+    log.loseLeadership()
+    assert.equal(send(rejected), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    for (let epochs = 0; epochs < 2; epochs++) {
+      log.loseLeadership()
+      log.lead()
+      for (const ms of [60_000, waitMs]) {
+        clock.stall(ms)
+        assert.equal(send(2), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      }
+    }
+    clock.stall(1)
+    assert.equal(send(2), outcome)
+  })
+}

@@ -11,6 +11,7 @@
 // another node has been leader, any gap is first assumed to be such a batch. (Accepting the later batch would be worse than an epoch
 // bump, because librdkafka would then consider the earlier ones written.)
 
+import type { LeaderEpoch } from '../../base/brand.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import {
   baseSequenceAt,
@@ -42,6 +43,8 @@ interface Missing {
   /** When the `next` batch was last rejected. `firstMs` is when it was first rejected. */
   readonly sinceMs: number
   readonly firstMs: number
+  /** The epoch that this node led at `firstMs`, if any. */
+  readonly ledEpoch: LeaderEpoch | undefined
   /** The error that the batch was rejected with, if that error is retriable. */
   readonly error: ErrorCode | undefined
 }
@@ -68,7 +71,7 @@ export class MissingBatchTracker {
 
   add(
     producerId: number,
-    refused: Pick<Missing, 'producerEpoch' | 'error' | 'sinceMs'> & { readonly sequence: number },
+    refused: Pick<Missing, 'producerEpoch' | 'error' | 'sinceMs' | 'ledEpoch'> & { readonly sequence: number },
   ): void {
     const { sequence, ...missing } = refused
     const { sinceMs: firstMs } = missing
@@ -81,9 +84,16 @@ export class MissingBatchTracker {
     } else if (isAfter(sequence, known.next)) {
       if (isAfter(sequence, known.last)) this.#byProducer.set(producerId, { ...known, last: sequence })
     } else {
-      const first = sequence === known.next ? known.firstMs : firstMs
-      this.#put(producerId, { ...missing, next: sequence, last: known.last, firstMs: first })
+      const first = sequence === known.next ? { firstMs: known.firstMs, ledEpoch: known.ledEpoch } : { firstMs }
+      this.#put(producerId, { ...missing, next: sequence, last: known.last, ...first })
     }
+  }
+
+  /** Starts the producer's wait again, unless it began while this node led this epoch. Until then, its retries went elsewhere. */
+  restartWait(producerId: number, ledEpoch: LeaderEpoch, nowMs: number): void {
+    const missing = this.#byProducer.get(producerId)
+    if (missing === undefined || missing.ledEpoch === ledEpoch || nowMs - missing.sinceMs > KEPT_MS) return
+    this.#put(producerId, { ...missing, ledEpoch, sinceMs: nowMs, firstMs: nowMs })
   }
 
   #put(producerId: number, missing: Missing): void {

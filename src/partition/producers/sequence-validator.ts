@@ -57,6 +57,8 @@ export class SequenceValidator {
         ? verdict.expected
         : this.#options.state.expectedFirstSequence(producerId, producerEpochAt(batch, 0))
     if (isKnown) this.#missing.forgetBefore(producerId, expected)
+    const { epoch } = this.#options.log.role
+    this.#missing.restartWait(producerId, epoch, nowMs)
     const missing = this.#missing.missingBefore(batch, 0, nowMs)
     if (missing !== undefined) {
       const { sequence, error } = missing
@@ -64,7 +66,7 @@ export class SequenceValidator {
       return isKnown ? verdict : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
     }
     // This node does not know of a batch that another leader rejected, or that it had no slot for.
-    const mayBeUnknown = this.#options.log.role.epoch > FIRST_EPOCH || this.#missing.hasOverflowed(nowMs)
+    const mayBeUnknown = epoch > FIRST_EPOCH || this.#missing.hasOverflowed(nowMs)
     return mayBeUnknown && this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown }, nowMs)
       ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       : verdict
@@ -87,7 +89,9 @@ export class SequenceValidator {
     if (this.isWritten(batch)) return
     const producerEpoch = producerEpochAt(batch, 0)
     const sequence = baseSequenceAt(batch, 0)
-    this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs: this.#options.nowMs() })
+    const { role } = this.#options.log
+    const ledEpoch = role.kind === 'leader' ? role.epoch : undefined
+    this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs: this.#options.nowMs(), ledEpoch })
   }
 
   /** True if the batch is known to be the retry of one in the log, and so will not be appended. */
@@ -108,7 +112,7 @@ export class SequenceValidator {
     for (const { producerId, producerEpoch, batches } of this.#options.state.entries(from)) {
       for (const { baseOffset, firstSequence: sequence } of batches) {
         if (baseOffset >= from) {
-          this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs })
+          this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs, ledEpoch: undefined })
         }
       }
     }
