@@ -60,3 +60,22 @@ test('a displaced node names its symptom, and is demoted again after its wait, o
     assert.deepEqual(nodes.turns, [1, 2, 1])
   }
 })
+
+test('a node whose symptom outlasts its leaderships takes its place back as soon as the other has recovered', () => {
+  const nodes = new Nodes()
+  nodes.pass(60, { 2: SLOW })
+  for (let i = 0; i < 5; i++) {
+    nodes.pass(10, { 1: SLOW, 2: SLOW })
+    nodes.pass(3, { 2: SLOW })
+    assert.deepEqual(nodes.turns.splice(0).slice(-2), [1, 2])
+    nodes.pass(600, { 2: SLOW })
+  }
+})
+
+test('a node with a lasting symptom still waits after one with a severe symptom has displaced it', () => {
+  const nodes = new Nodes()
+  nodes.pass(60, { 2: SLOW })
+  nodes.pass(10, { 1: FAILED, 2: SLOW })
+  nodes.pass(15, { 2: SLOW })
+  assert.deepEqual(nodes.turns, [2, 1])
+})

@@ -11,6 +11,8 @@ import { type HealthCause, type HealthFinding, HEALTHY, type HealthVerdict } fro
  * onset, and they have its request.
  */
 const CONFIRMING_CHECKS = 3
+/** A symptom that persists for this long after the demotion is not caused by the node's leaderships. */
+const LASTING_MS = 30_000
 
 export interface DemotionInput {
   readonly symptoms: readonly Symptom[]
@@ -29,6 +31,7 @@ export class Demotion {
   /** The times that this node had to give its place among the demoted nodes to another one. */
   readonly #displacements = new Incidents(0)
   #isDisplaced = false
+  #sickSinceMs = 0
   #verdict = HEALTHY
   #urgency: number = Urgency.NONE
   #askedUrgency: number = Urgency.NONE
@@ -66,12 +69,18 @@ export class Demotion {
     if (isDemoted) this.#isDisplaced = false
     else if (wasDemoted && urgency !== Urgency.NONE && peers.length > 0) {
       this.#isDisplaced = true
-      this.#displacements.add(nowMs)
+      const isLasting =
+        wasSick && nowMs - this.#sickSinceMs >= LASTING_MS && acute.some(({ cause }) => isCurrent(cause))
+      // A peer with a severe symptom never waits, so this node must.
+      if (!isLasting || peers.some((peer) => peer.urgency === Urgency.FAILED)) this.#displacements.add(nowMs)
     }
     const isSick = isDemoted && isAcute(urgency) && (wasSick || isConfirmed)
     if (isSick) {
       if (wasSick) this.#demotions.prolong(nowMs)
-      else this.#demotions.add(nowMs)
+      else {
+        this.#demotions.add(nowMs)
+        this.#sickSinceMs = nowMs
+      }
       this.#lastCauses = acute.map(({ cause }) => cause)
     }
     // An outlier is named only once it is confirmed. Until then, the peers may turn out to have the same symptom.
@@ -87,7 +96,8 @@ export class Demotion {
 
   /**
    * Moving thousands of leaderships can make each node of a busy cluster stand out in turn. So that they do not move for ever, a
-   * displaced node waits longer each time before it asks again, unless its symptom is severe. A mere back-off is no reason to ask.
+   * displaced node waits longer each time before it asks again, unless its symptom is severe or lasting. A mere back-off is no reason
+   * to ask.
    */
   #abstains(nowMs: number): boolean {
     if (!this.#isDisplaced || this.#urgency === Urgency.FAILED) return false
