@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { placeReplicas, type PlacementNode } from './placement.ts'
+import type { MetadataImage } from './metadata/metadata-image.ts'
+import { nodesEligibleForReplicas, placeReplicas, type PlacementNode } from './placement.ts'
 
 const node = (nodeId: number, rack: string | null = null, up = true): PlacementNode => ({
   nodeId: asNodeId(nodeId),
@@ -107,4 +108,18 @@ test('a demoted node gets replicas, but is a preferred leader only if no other n
   )
   assert.ok(spread.every((replicas) => replicas.includes(1)))
   assert.deepEqual(assignmentsOf([demoted, node(2, null, false)], { count: 2, replicationFactor: 1 }), [[1], [1]])
+})
+
+test('a draining or demoted node does not get the only replica of a new partition', () => {
+  const brokers = new Map([1, 2, 3].map((id) => [id, node(id)]))
+  const image = { brokers, members: new Map(), draining: new Set([1]) } as unknown as MetadataImage
+  const nodes = nodesEligibleForReplicas(
+    image,
+    () => true,
+    (id) => id === 2,
+  )
+  assert.deepEqual(assignmentsOf(nodes, { count: 3, replicationFactor: 1 }), [[3], [3], [3]])
+  // A drain is short, so the node keeps its share of the preferred leaderships that can move.
+  const leaders = assignmentsOf(nodes, { count: 2, replicationFactor: 3 }).map(([leader]) => leader)
+  assert.deepEqual(leaders, [1, 3])
 })

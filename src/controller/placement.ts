@@ -19,6 +19,8 @@ export interface PlacementNode {
   readonly up: boolean
   /** A demoted node is a preferred leader only if every node that is up is demoted (law R8). */
   readonly isDemoted?: boolean
+  /** A draining node is about to stop, so it gets a partition's only replica only if no other healthy node is up. */
+  readonly isDraining?: boolean
 }
 
 /** Returns the name of the node's machine, which is the node id of the machine's first shard (decision 0051). */
@@ -27,14 +29,21 @@ export const machineNameOf = (image: Pick<MetadataImage, 'members'>, nodeId: Nod
 
 /** The nodes that may get new replicas, ascending: those that are registered and not leaving. */
 export function nodesEligibleForReplicas(
-  image: Pick<MetadataImage, 'brokers' | 'members'>,
+  image: Pick<MetadataImage, 'brokers' | 'members' | 'draining'>,
   isUp: (node: NodeId) => boolean,
   isDemoted: (node: NodeId) => boolean = () => false,
 ): PlacementNode[] {
   return [...image.brokers.values()]
     .filter(({ nodeId }) => !isLeaving(image, nodeId))
     .map(({ nodeId, rack }) => {
-      return { nodeId, rack, machine: machineNameOf(image, nodeId), up: isUp(nodeId), isDemoted: isDemoted(nodeId) }
+      return {
+        nodeId,
+        rack,
+        machine: machineNameOf(image, nodeId),
+        up: isUp(nodeId),
+        isDemoted: isDemoted(nodeId),
+        isDraining: image.draining.has(nodeId),
+      }
     })
     .toSorted((a, b) => a.nodeId - b.nodeId)
 }
@@ -70,7 +79,8 @@ export function placeReplicas(
   }
   const up = nodes.filter((node) => node.up)
   const healthy = up.filter(({ isDemoted }) => isDemoted !== true)
-  const leaders = interleaveRacks([healthy, up].find(({ length }) => length > 0) ?? nodes)
+  const best = healthy.filter(({ isDraining }) => replicationFactor > 1 || isDraining !== true)
+  const leaders = interleaveRacks([best, healthy, up].find(({ length }) => length > 0) ?? nodes)
   const pool = interleaveRacks(machineCount(up) >= replicationFactor ? up : nodes)
   // The replicas depend only on the leader and the shift. There are few such combinations, so cache them.
   const others = Math.max(1, pool.length - 1)
