@@ -1,8 +1,8 @@
 // Writes redriven records together with their progress, in transactions.
 
-import type { ErrorName } from '../../protocol/error-codes.ts'
+import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts'
 import { createTopic } from '../admin/topics.ts'
-import { KafkaError } from '../client-error.ts'
+import { KafkaError, RequestError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { ProduceError } from '../producer/produce-batch.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
@@ -78,7 +78,13 @@ export class RedriveWriter {
 
   /** A commit is answered before its markers are written. Until then, a preview would list its dead letters. Throws KafkaError. */
   async waitUntilVisible(): Promise<void> {
-    await waitForTransactionMarkers(this.#cluster, this.#transactionalId)
+    try {
+      await waitForTransactionMarkers(this.#cluster, this.#transactionalId)
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
+      const context = 'the redrive is committed, and repeating it sends nothing twice, but consumers may not see it yet'
+      throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, context, error.message)
+    }
   }
 
   close(): void {

@@ -6,6 +6,7 @@ import { SimulatedCliRunner } from '../../../src/cli/testing/sim-commands.ts'
 import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
+import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const OPTED_IN = { 'errors.deadletterqueue.group.enable': 'true' }
@@ -133,6 +134,29 @@ test('a preview right after a redrive shows nothing, although the commit marker 
   cluster.sicken(far, 'slow-links')
   assert.match((await cli.run('group redrive g --execute')).said, /^sent 2 records/m)
   assert.match((await cli.run('group redrive g')).said, /would send 0 records/)
+})
+
+test('a redrive whose target goes offline before the marker says that it is committed', async (t) => {
+  const { cluster, cli, fail, redriven } = await start(3)
+  await fail(2)
+  await cli.out('group redrive g --where n=0 --execute')
+  const far = cluster.ids.find((id) => id !== cluster.leaderOf('__transaction_state'))!
+  await cluster.create('retry', { assignments: [[far]] })
+  const { mock } = t.mock.method(
+    TransactionalProducer.prototype,
+    'commit',
+    async function (this: TransactionalProducer) {
+      mock.restore()
+      await this.flush()
+      cluster.kill(far)
+      await this.commit()
+    },
+  )
+  const redrive = async () => (await cli.run('group redrive g --to retry --execute')).said
+  assert.match(await redrive(), /the redrive is committed, and repeating it sends nothing twice/)
+  await cluster.boot(far)
+  assert.match(await redrive(), /^sent 0 records/m)
+  assert.equal((await redriven('retry')).length, 1)
 })
 
 test('each dead letter has its own outcome, and those that fail stay', async () => {
