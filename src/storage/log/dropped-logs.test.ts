@@ -9,6 +9,8 @@ import { SegmentIndex } from '../indexes/segment-index.ts'
 import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('the memory of a dropped log is freed', async () => {
+  // The mutation tests run all storage tests in one process, where earlier ones may still hold logs.
+  const before = [Log, SegmentIndex].map((kind) => ({ kind, count: Number(queryObjects(kind)) }))
   const world = new StoreTestMachine()
   const store = await world.open()
   for (let i = 0; i < 20; i++) {
@@ -20,8 +22,8 @@ test('the memory of a dropped log is freed', async () => {
     await world.pass(100)
   }
   await world.pass(10_000)
-  for (const kind of [Log, SegmentIndex]) {
-    const left = Number(queryObjects(kind))
+  for (const { kind, count } of before) {
+    const left = Number(queryObjects(kind)) - count
     assert.ok(left <= 2, `${left} of ${kind.name} are in memory`)
   }
 })
