@@ -36,6 +36,15 @@ def share(_, partitions):
     say("share", *(place.partition for place in partitions))
 
 
+def poll(count):
+    """Unlike this, `Consumer.consume` can drop records that it has collected when leaders change (docs/internals/failures.md)."""
+    for i in range(count):
+        message = consumer.poll(0.1 if i == 0 else 0)
+        if message is None:
+            return
+        yield message
+
+
 consumer = Consumer(
     {
         "bootstrap.servers": bootstrap,
@@ -53,7 +62,7 @@ threading.Thread(target=listen, daemon=True).start()
 committed, uncommitted = time.time(), False
 while not over.is_set():
     given = {}
-    for message in consumer.consume(1000, 0.1):
+    for message in poll(1000):
         if message.error() is not None:
             say("failed", "poll", message.error())
             continue
