@@ -24,7 +24,7 @@ import { forEachPipelined } from './pipelined.ts'
 import { findTopicsWithMissingObjects } from './preflight.ts'
 import { isPerItemRestoreError, type RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
-import { finishRestoredSchedules } from './restored-schedules.ts'
+import { finishRestoredSchedules, type SuggestCommand } from './restored-schedules.ts'
 import { findUnresumableTopics } from './resumed-records.ts'
 import { splitIntoRestoreRounds } from './topic-rounds.ts'
 
@@ -37,6 +37,7 @@ export interface RestoreOptions extends RestoreTopicSelection {
   readonly memoryBytes?: number
   /** The topics will be compared with the backup, so no schedule is appended again. */
   readonly isDrill?: boolean
+  readonly suggest?: SuggestCommand
 }
 
 const MEMORY_BYTES = 128 * 1024 * 1024
@@ -168,7 +169,7 @@ export class RestoreRun {
       schedules:
         this.#options.isDrill === true
           ? []
-          : await finishRestoredSchedules(cluster, backup, metadata, [...done, ...complete]),
+          : await finishRestoredSchedules(cluster, backup, metadata, [...done, ...complete], this.#options.suggest),
       skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
       leftOut: [
         ...plan.leftOut,

@@ -8,19 +8,23 @@ import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
 
+/** Formats a command for the restored cluster, in double quotes. */
+export type SuggestCommand = (words: string) => string
+
 /** Makes the schedules pending again whose copy the backup lacks, and returns notes for the operator. `metadata` is the backup's. */
 export async function finishRestoredSchedules(
   cluster: Cluster,
   backup: Pick<PointInTimeBackupView, 'pieces'>,
   metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
   restored: readonly TopicToRestore[],
+  suggest: SuggestCommand = (words) => `"chronik ${words}"`,
 ): Promise<string[]> {
   const notes: string[] = []
   for (const { name: topic, formerId, partitions, configs } of restored) {
     const target = configs[SCHEDULE_TARGET_CONFIG] ?? ''
     if (target === '') continue
-    const resume = `chronik topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`
-    notes.push(`${topic} is paused; to deliver its schedules to ${target}, run "${resume}"`)
+    const resume = suggest(`topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`)
+    notes.push(`${topic} is paused; to deliver its schedules to ${target}, run ${resume}`)
     notes.push(
       `${topic}: if the backup ever stopped for longer than the topic's delete.retention.ms, ` +
         'cancelled and delivered schedules may be pending again; check the overdue ones first',

@@ -161,3 +161,16 @@ test('a repeated restore brings back a removed user and quota only when asked to
   assert.match((await atNew(`restore ${backup} --restore-removed`)).out, /\nusers +1\nACLs +0\nquotas +1\n/)
   assert.equal((await atNew(`restore ${backup} --restore-removed --topic clicks`)).code, 2)
 })
+
+test('the command that resumes restored schedules names the new cluster', async () => {
+  for (const line of [
+    'topic create mails',
+    'topic create mails-later -c chronik.schedule.target.topic=mails -c cleanup.policy=compact',
+    'backup --store STORE --name mails --once',
+  ]) {
+    const { code, said } = await atOld(line)
+    assert.equal(code, 0, said)
+  }
+  const { said, out } = await atNew('restore --store STORE --name mails --topic mails --topic mails-later')
+  assert.ok(`${said}${out}`.includes(`chronik.schedule.paused --bootstrap ${nodes[1].bootstrap}"`), said)
+})

@@ -15,6 +15,7 @@ import { type RestorePlan, RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import {
   DamagedCopy,
   type BackupCopyOptions,
@@ -125,7 +126,7 @@ async function restoreWith(world: BackupCliContext, options: RestoreOptions, giv
   // Imported lazily because only this command needs it.
   const { RestoreRun, RestoreEnded, RestoreIncomplete } = await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
-  const restore = new RestoreRun(options)
+  const restore = new RestoreRun({ ...options, suggest: (words) => suggestedCommand(world, given, words) })
   const off = world.onStop(() => restore.end())
   let failures: readonly RestoreFailure[] = []
   let plan: RestorePlan | undefined
