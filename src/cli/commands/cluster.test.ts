@@ -300,6 +300,16 @@ describe('changes', () => {
     assert.deepEqual(JSON.parse(json.out), { node: 1, draining: true, leaderships: 1 })
   })
 
+  test('a drain that waits for drained nodes names them once', async (t) => {
+    one.addTopic('a', {})
+    for (const id of [2, 3]) await run(`drain ${id}`)
+    t.mock.method(one, 'drain', () => Promise.resolve({ ok: true, value: { leaderships: 1 } }))
+    const { said } = await run('drain 1 --wait-seconds 20')
+    assert.deepEqual(said.match(/waiting.*?drained, node 3 is drained/g), [
+      'waiting for a node that may take the leaderships: node 2 is drained, node 3 is drained',
+    ])
+  })
+
   test('draining ends when only single-replica partitions remain, and names them', async () => {
     one.addTopic('a', {}, ...Array.from({ length: 7 }, () => ({ replicas: [1], isr: [1] })))
     const { code, said } = await run('drain 1')

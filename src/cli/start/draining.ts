@@ -31,7 +31,7 @@ export function drainTargetOf({ nodes }: ClusterStatus, nodeId: number): DrainTa
  * cannot move because no other replica is in sync.
  */
 export async function waitUntilDrained(
-  { env }: Pick<AdminCliContext, 'env'>,
+  { env, say }: Pick<AdminCliContext, 'env' | 'say'>,
   client: AdminClient,
   {
     target,
@@ -42,6 +42,7 @@ export async function waitUntilDrained(
   const loop = new RetryLoop(env, { delay: POLL_MS, timeoutMs: waitMs })
   const progress = new Deadline(env.clock, STUCK_MS)
   let leaders = Infinity
+  let obstacles = ''
   do {
     const { nodes } = await client.status()
     const before = leaders
@@ -52,12 +53,24 @@ export async function waitUntilDrained(
       const isStuck = progress.isExpired
       const left = await ledBy(client, target)
       if (left.every(({ replicas }) => replicas.length === 1)) return left
-      if (isStuck) refuseStuck(target, left)
+      if (!isStuck) continue
+      refuseStuck(target, left)
+      const named = obstacles
+      obstacles = unavailableNodesText(target, nodes)
+      if (obstacles !== '' && obstacles !== named) say(`waiting for a node that may take the leaderships: ${obstacles}`)
     }
   } while (await loop.again())
   throw new Failure(
     `${target.name} still leads ${plural(leaders, 'partition')}; draining continues (${statusCommand} shows its progress)`,
   )
+}
+
+/** Names the other nodes that a drain gives no leadership to. */
+function unavailableNodesText({ nodeIds }: DrainTarget, nodes: ClusterStatus['nodes']): string {
+  return nodes
+    .filter(({ nodeId, draining, health }) => !nodeIds.includes(nodeId) && (draining || health?.isDemoted === true))
+    .map(({ nodeId, draining }) => `node ${nodeId} is ${draining ? 'drained' : 'demoted'}`)
+    .join(', ')
 }
 
 async function ledBy(client: AdminClient, { nodeIds }: DrainTarget): Promise<PartitionRow[]> {
