@@ -26,9 +26,12 @@ test('npm installs the latest commit from git', { timeout: 600_000 }, (context) 
     })
   writeFileSync(join(app, 'package.json'), '{ "private": true }')
   run('npm', 'install', '--no-audit', '--no-fund', `git+${pathToFileURL(ROOT).href}`)
-  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
+  const { version, types } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
+    version: string
+    types: string
+  }
   const main = join(app, 'node_modules', 'chronik', 'dist', 'cli', 'main.js')
   assert.equal(run(process.execPath, main, '--version'), `${version}\n`)
-  assert.ok(existsSync(join(app, 'node_modules', 'chronik', 'dist', 'server', 'chronik.d.ts')), 'it has its types')
+  assert.ok(existsSync(join(app, 'node_modules', 'chronik', types)), 'it has its types')
   assert.ok(existsSync(join(app, 'node_modules', '@duckdb', 'node-api')), 'the optional SQL engine is installed')
 })
