@@ -11,10 +11,13 @@ const RUNTIME = { bytes: 112 * MIB, fractionOfBudget: 0.25 }
 /** The shares on the JavaScript heap together take at most this part of V8's heap limit, because reaching that ends the process. */
 const HEAP_FRACTION_MAX = 0.5
 
-/** The resident memory of one idle replica. The limit on a node's replicas and the manual's sizing table derive from it. */
-export const REPLICA_BYTES = 20 * 1024
+/**
+ * The resident memory of one replica with a producer, a consumer and a few dozen leader epochs; an idle one takes 20 KiB. The limit on a
+ * node's replicas and the manual's sizing table derive from it.
+ */
+export const REPLICA_BYTES = 28 * 1024
 /** Replicas have no share, because existing ones must always open. New ones are refused beyond this part of the budget. */
-const REPLICAS_FRACTION_OF_BUDGET = 1 / 3
+export const REPLICAS_FRACTION_OF_BUDGET = 1 / 3
 
 /** The number of replicas that fit into a budget, and into the part of V8's heap that the shares leave. */
 export function replicasMaxOf(bytes: number, heapBytesMax = Infinity): number {

@@ -11,6 +11,7 @@ import path from 'node:path'
 import { loadBuiltLibrary } from '../../harness/built-library.ts'
 import { exitOnUsageError, parseProgramArguments, wholeNumberOf } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
+import { REPLICA_BYTES, REPLICAS_FRACTION_OF_BUDGET } from '../../src/base/memory-budget.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
 import { installClientPython } from './clients.ts'
 import { checkBackup, checkConsumers, checkIcebergTable, checkLog, type Soaked } from './data-checks.ts'
@@ -36,9 +37,10 @@ const { minutes, partitions, seed } = exitOnUsageError(() => ({
   seed: wholeNumberOf('seed', given.seed, 0),
 }))
 
-/** The sizing of docs/operations/memory.md: a replica takes 20 KiB of a third of the budget, and the table's smallest budget is 384 MiB. */
 const OTHER_PARTITIONS = 200
-const BUDGET_MIB = Math.max(384, Math.ceil(((partitions + OTHER_PARTITIONS) * 20 * 3) / 1024))
+const REPLICAS_MIB = ((partitions + OTHER_PARTITIONS) * REPLICA_BYTES) / 2 ** 20
+/** The smallest budget that admits the replicas, but no less than the smallest in the manual's sizing table. */
+const BUDGET_MIB = Math.max(384, Math.ceil(REPLICAS_MIB / REPLICAS_FRACTION_OF_BUDGET))
 const SAMPLE_EVERY_MS = 10_000
 /** In a shorter run, the caches are still filling during the middle third. */
 const LEVEL_MINUTES_MIN = 30
