@@ -8,6 +8,7 @@ export const MEMORY_BUDGET_BYTES_MIN = 256 * MIB
 
 /** The runtime's reserve covers code, threads, metadata and the young generation, plus garbage, which grows with the live data. */
 const RUNTIME = { bytes: 112 * MIB, fractionOfBudget: 0.25 }
+const runtimeBytesOf = (bytes: number): number => Math.floor(RUNTIME.bytes + bytes * RUNTIME.fractionOfBudget)
 /** The shares on the JavaScript heap together take at most this part of V8's heap limit, because reaching that ends the process. */
 const HEAP_FRACTION_MAX = 0.5
 
@@ -16,12 +17,15 @@ const HEAP_FRACTION_MAX = 0.5
  * node's replicas and the manual's sizing table derive from it.
  */
 export const REPLICA_BYTES = 28 * 1024
-/** Replicas have no share, because existing ones must always open. New ones are refused beyond this part of the budget. */
-export const REPLICAS_FRACTION_OF_BUDGET = 1 / 3
+/** Replicas have no share, because existing ones must always open. New ones are refused beyond this part of what the runtime leaves. */
+const REPLICAS_FRACTION = 2 / 3
 
 /** The number of replicas that fit into a budget, and into the part of V8's heap that the shares leave. */
 export function replicasMaxOf(bytes: number, heapBytesMax = Infinity): number {
-  const replicaBytesMax = Math.min(bytes * REPLICAS_FRACTION_OF_BUDGET, heapBytesMax * (1 - HEAP_FRACTION_MAX))
+  const replicaBytesMax = Math.min(
+    (bytes - runtimeBytesOf(bytes)) * REPLICAS_FRACTION,
+    heapBytesMax * (1 - HEAP_FRACTION_MAX),
+  )
   return Math.floor(replicaBytesMax / REPLICA_BYTES)
 }
 
@@ -84,7 +88,7 @@ export type MemoryShares = Readonly<Record<MemoryShare, number>>
 /** Returns each share in bytes. They add up to at most `bytes`. `heapBytesMax` is V8's heap limit. */
 export function divideMemory(bytes: number, heapBytesMax = Infinity): MemoryShares {
   const rules = Object.entries<ShareRule>(RULES)
-  const runtime = Math.floor(RUNTIME.bytes + bytes * RUNTIME.fractionOfBudget)
+  const runtime = runtimeBytesOf(bytes)
   const bytesPerPercent = (bytes - runtime) / 100
   const heapPercent = rules.reduce((sum, [, { percent, isOnHeap }]) => sum + (isOnHeap ? percent : 0), 0)
   const heapBytesPerPercent = Math.min(bytesPerPercent, (heapBytesMax * HEAP_FRACTION_MAX) / heapPercent)

@@ -63,3 +63,7 @@ test('a machine with 4 GiB allows the default number of partitions, and an expli
   assert.equal(plan(4096, { 'chronik.partitions.max': 0.5 }).replicasMax, undefined)
   assert.equal(plan(4096, { 'chronik.partitions.max': 1 / 1024 }).replicasMax, plan(4096).replicasMax)
 })
+
+test('a machine with 512 MiB does not admit the 5,000 replicas that would exceed its budget under faults', () => {
+  assert.ok(plan(512).replicasMax! < 5_000)
+})

@@ -11,7 +11,7 @@ import path from 'node:path'
 import { loadBuiltLibrary } from '../../harness/built-library.ts'
 import { exitOnUsageError, parseProgramArguments, wholeNumberOf } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
-import { REPLICA_BYTES, REPLICAS_FRACTION_OF_BUDGET } from '../../src/base/memory-budget.ts'
+import { replicasMaxOf } from '../../src/base/memory-budget.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
 import { installClientPython } from './clients.ts'
 import { checkBackup, checkConsumers, checkIcebergTable, checkLog, type Soaked } from './data-checks.ts'
@@ -38,9 +38,7 @@ const { minutes, partitions, seed } = exitOnUsageError(() => ({
 }))
 
 const OTHER_PARTITIONS = 200
-const REPLICAS_MIB = ((partitions + OTHER_PARTITIONS) * REPLICA_BYTES) / 2 ** 20
-/** The smallest budget that admits the replicas, but no less than the smallest in the manual's sizing table. */
-const BUDGET_MIB = Math.max(384, Math.ceil(REPLICAS_MIB / REPLICAS_FRACTION_OF_BUDGET))
+const BUDGET_MIB = smallestBudgetMiB(partitions + OTHER_PARTITIONS)
 const SAMPLE_EVERY_MS = 10_000
 /** In a shorter run, the caches are still filling during the middle third. */
 const LEVEL_MINUTES_MIN = 30
@@ -49,6 +47,13 @@ const directory = mkdtempSync(path.join(tmpdir(), 'chronik-soak-'))
 const report = new Report()
 const meter = new ResourceMeter(path.join(directory, 'samples.jsonl'))
 const failure = Promise.withResolvers<never>()
+
+/** The smallest budget that admits the replicas, but no less than the smallest in the manual's sizing table. */
+function smallestBudgetMiB(replicas: number): number {
+  let mib = 384
+  while (replicasMaxOf(mib * 2 ** 20) < replicas) mib++
+  return mib
+}
 
 async function start(): Promise<Soaked> {
   await install('java')
