@@ -1,8 +1,9 @@
 // Runs a real S3 server as a process. versitygw and rclone store each object as a file in the bucket's directory, which tests can inspect.
 
 import { connect } from 'node:net'
-import { mkdirSync, readdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import path from 'node:path'
+import { listLiveFiles } from '../live-files.ts'
 import { Program } from '../program.ts'
 import { isFree } from '../../src/env/node/network/free-port.ts'
 import { serverCommands, type ServerKind } from './server-commands.ts'
@@ -54,10 +55,7 @@ export class ObjectServer {
 
   /** Returns the sorted names of the objects in a bucket. */
   objectsIn(bucket: string): readonly string[] {
-    const root = path.join(this.#buckets, bucket)
-    return readdirSync(root, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map((entry) => path.relative(root, path.join(entry.parentPath, entry.name)))
+    return listLiveFiles(path.join(this.#buckets, bucket))
       .filter((name) => !name.startsWith('.')) // uploads in progress
       .toSorted()
   }

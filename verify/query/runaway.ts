@@ -2,10 +2,11 @@
 // process may outlive its caller or its node.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { getPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { listLiveFiles } from '../../harness/live-files.ts'
 import { reportNotRunnable } from '../../harness/not-runnable.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { ApiCaller } from '../../src/admin/testing/call-api.ts'
@@ -121,7 +122,7 @@ function enginesOf(id: number): number[] {
 }
 
 function dataBytesOf(id: number): number {
-  const names = readdirSync(nodes.dataOf(id), { recursive: true, encoding: 'utf8' })
+  const names = listLiveFiles(nodes.dataOf(id))
   return names.reduce(
     (sum, name) => sum + (statSync(join(nodes.dataOf(id), name), { throwIfNoEntry: false })?.size ?? 0),
     0,

@@ -7,12 +7,13 @@
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { Engine } from '../../../harness/iceberg/engine.ts'
 import { offsetOf, partitionOf } from '../../../harness/iceberg/rows.ts'
+import { listLiveFiles } from '../../../harness/live-files.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { killAll, type Program } from '../../../harness/program.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
@@ -143,7 +144,7 @@ async function servicesCatchUp(site: Site, program: string, store: string): Prom
 /** Waits until no node has the first segment of a partition of `events` on its disk, so that only the bucket has those records. */
 async function waitUntilTiered({ nodes }: Site): Promise<void> {
   const isTiered = (id: number): boolean => {
-    const files = readdirSync(nodes.dataOf(id), { recursive: true, encoding: 'utf8' })
+    const files = listLiveFiles(nodes.dataOf(id))
     const baseOffsets = files.flatMap((file) => /events-\d[^/]*\/(\d{20})\.log$/.exec(file)?.[1] ?? [])
     return baseOffsets.length > 0 && baseOffsets.every((offset) => Number(offset) > 0)
   }
