@@ -85,7 +85,9 @@ export class ScheduleDelivery {
   #isBusy = false
   #isSkewed = false
   /** As of the last round, to notice what may end a back-off. */
-  #seen: { readonly wallMs: number; readonly target: TargetTopic['config'] | undefined } | undefined
+  #targetConfig: TargetTopic['config'] | undefined
+  /** The latest wall-clock time at which a back-off began, since all were last ended. */
+  #backedOffAtMs = -Infinity
 
   constructor(options: DeliveryOptions) {
     this.epoch = options.epoch
@@ -215,11 +217,12 @@ export class ScheduleDelivery {
 
   /** A back-off ends early if the target's configs have changed, or if the wall clock that it refers to was set back. */
   #endBackoffsIfChanged(target: TargetTopic | undefined): void {
-    const seen = { wallMs: this.#services.env.clock.nowMs(), target: target?.config }
-    const before = this.#seen ?? seen
-    this.#seen = seen
-    if (this.#lastReason === null) return
-    if (seen.target !== before.target || seen.wallMs < before.wallMs - CHECK_MS) this.#options.index.retryAll()
+    const hasChanged = target?.config !== this.#targetConfig
+    this.#targetConfig = target?.config
+    if (this.#backedOffAtMs === -Infinity) return
+    if (!hasChanged && this.#services.env.clock.nowMs() >= this.#backedOffAtMs - CHECK_MS) return
+    this.#backedOffAtMs = -Infinity
+    this.#options.index.retryAll()
   }
 
   #reportTarget(): number {
@@ -346,7 +349,9 @@ export class ScheduleDelivery {
     const { index, counts } = this.#options
     const policy = isRetriable(errorCode) ? BACKOFF.transient : BACKOFF.refused
     const delayMs = backoffMs(policy, ref.failures + 1)
-    index.release(ref, { errorCode, retryAtMs: this.#services.env.clock.nowMs() + delayMs })
+    const nowMs = this.#services.env.clock.nowMs()
+    this.#backedOffAtMs = Math.max(this.#backedOffAtMs, nowMs)
+    index.release(ref, { errorCode, retryAtMs: nowMs + delayMs })
     counts.failed++
     this.#lastReason = reason
     this.#reasons.delete(ref.offset)

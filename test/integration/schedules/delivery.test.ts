@@ -155,6 +155,27 @@ test("a leader whose clock is far from the majority's delivers nothing and hands
   }
 })
 
+test('a back-off that began while the clock was ahead ends when the clock is corrected', async () => {
+  const cluster = await SimCluster.start({ nodes: 3 })
+  await cluster.create(JOBS, { assignments: [[2]] })
+  await cluster.create(SCHEDULED, { assignments: [[1]], configs: scheduleConfigs() })
+  const client = cluster.client()
+  const heal = cluster.sicken(2, 'hung-writes')
+  await cluster.settle(produceAll(client, scheduleOf('job', client.env.clock.nowMs())))
+  await cluster.pass(300)
+  // The copy fails between two rounds, so no round sees the wrong time.
+  cluster.host(1).skewMs = 3_600_000
+  cluster.kill(2)
+  await cluster.pass(20)
+  cluster.host(1).skewMs = 0
+  const listed = async () => (await cluster.settle(listSchedules(client, SCHEDULED, { limit: 1 }))).partitions[0]!
+  assert.equal((await listed()).retrying, 1)
+  heal()
+  await cluster.boot(2)
+  await cluster.pass(15_000)
+  assert.equal((await listed()).pending, 0)
+})
+
 test("a target's partition that commits nothing does not hold up the others", async () => {
   const cluster = await SimCluster.start({ nodes: 3 })
   await cluster.create(JOBS, { assignments: [[1], [2]] })
