@@ -9,9 +9,16 @@ import {
   type TopicLink,
   LOG_END_QUERY_SENTINEL,
 } from '../base/topic-link.ts'
-import type { Clock } from '../env/env.ts'
+import type { Clock, Logger } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
+import {
+  BATCH_HEADER_BYTES,
+  baseOffsetAt,
+  batchBytesAt,
+  batchPositionsIn,
+  nextOffsetAt,
+  producerIdAt,
+} from '../records/batch-header.ts'
 import { copiedBatchesProblem } from '../records/copied-batches.ts'
 import { fillerBatch, isFillerAt } from '../records/filler.ts'
 import { buildMarker } from '../records/markers.ts'
@@ -44,7 +51,10 @@ export interface LinkedWriteResult {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly logStart: number
-  /** The committed log end offset. A link process of an earlier generation can no longer append after it. */
+  /**
+   * The committed log end offset, from which the link continues even if it has sent more. A link process of an earlier generation can no
+   * longer append after it.
+   */
   readonly end: number
 }
 
@@ -52,6 +62,7 @@ interface LinkedLogOptions extends CopiedBatchTarget, Pick<ProduceTarget, 'produ
   readonly topic: string
   readonly index: number
   readonly clock: Clock
+  readonly logger: Pick<Logger, 'warn'>
   /** From this node's current metadata. */
   readonly link: () => TopicLink | undefined
   readonly advanceLogStart: (to: number) => Promise<ErrorCode>
@@ -160,7 +171,13 @@ export class LinkedLog {
     if (records === null || end > at) return undefined
     const problem = copiedBatchesProblem(records, at)
     if (problem !== undefined) return failedLinkedWrite(ErrorCode.INVALID_RECORD, problem)
-    return this.#appendBytes(this.#withMissedMarkers(records, logStart))
+    for (const run of splitBeforeDeletedGaps(records, logStart)) {
+      const failure = this.#appendBytes(this.#withMissedMarkers(run, logStart))
+      if (failure !== undefined) return failure
+      // The next gap aborts the open transactions. End the write here, so that their records are deleted before a consumer can skip them.
+      if (this.#options.producers.state.ledger.openCount > 0) break
+    }
+    return undefined
   }
 
   /**
@@ -171,11 +188,26 @@ export class LinkedLog {
     const { logEnd, role } = this.#options.log
     const gapEnd = nextOffsetAt(records, 0)
     if (!isFillerAt(records, 0) || logStart <= logEnd.offset) return records
-    const batches = this.#closingMarkers([]).slice(0, Math.min(gapEnd, logStart) - logEnd.offset)
+    const batches = this.#abortMarkers(Math.min(gapEnd, logStart) - logEnd.offset, records)
     if (batches.length === 0) return records
     const next = asOffset(logEnd.offset + batches.length)
     if (next < gapEnd) batches.push(fillerBatch(next, asOffset(gapEnd - 1), role.epoch))
     return Buffer.concat([...batches, records.subarray(batchBytesAt(records, 0))])
+  }
+
+  /** At most `count` markers. A producer with a batch in `following` comes last, because its next marker will be copied. */
+  #abortMarkers(count: number, following: Uint8Array): Uint8Array[] {
+    const all = this.#closingMarkers([])
+    if (all.length <= count) return all
+    const continuing = new Set(Array.from(batchPositionsIn(following), (at) => producerIdAt(following, at)))
+    const needed = all.filter((marker) => !continuing.has(producerIdAt(marker, 0)))
+    if (needed.length > count) {
+      this.#options.logger.warn(
+        "the source may have deleted a transaction's marker before it was copied; read_committed consumers wait for its producer's next marker or the promotion",
+        { transactions: needed.length - count, producerId: producerIdAt(needed[count]!, 0) },
+      )
+    }
+    return [...new Set([...needed, ...all])].slice(0, count)
   }
 
   #closingMarkers(commits: readonly SourceCommit[]): Uint8Array[] {
@@ -191,6 +223,16 @@ export class LinkedLog {
     const result = appendCopiedBatches(this.#options, batches)
     return result.kind === 'refused' ? failedLinkedWrite(result.error) : undefined
   }
+}
+
+/** Splits the batches before each filler that begins below the source's log start offset. */
+function splitBeforeDeletedGaps(batches: Uint8Array, logStart: number): Uint8Array[] {
+  const starts = [0]
+  for (const at of batchPositionsIn(batches)) {
+    if (baseOffsetAt(batches, at) >= logStart) break
+    if (at > 0 && isFillerAt(batches, at)) starts.push(at)
+  }
+  return starts.map((start, i) => batches.subarray(start, starts[i + 1]))
 }
 
 export function failedLinkedWrite(errorCode: ErrorCode, errorMessage: string | null = null): LinkedWriteResult {

@@ -147,6 +147,7 @@ export class Partition implements LogObserver {
       index: this.index,
       log: this.log,
       clock: this.#clock,
+      logger: this.#logger,
       producers: this.producers,
       traffic: this.traffic,
       formatLevel: this.formatLevel,
