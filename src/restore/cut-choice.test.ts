@@ -84,6 +84,18 @@ test('missing records after the cut need a choice, unless they were all in abort
   }
 })
 
+test('compaction after the cut is named, because it may have removed the only plain records', async () => {
+  const textAfter = async (range: ReturnType<typeof transaction>): Promise<string> => {
+    const backup = await withCut()
+    backup.take(range)
+    const { outcome, text } = await choose(await backup.write())
+    assert.equal(outcome, 1)
+    return text
+  }
+  assert.match(await textAfter({ ...transaction(3), from: 2 }), /^after the cut, records of orders-0 were compacted/)
+  assert.equal(await textAfter(transaction(3, { missed: 1, logStart: 3 })), '')
+})
+
 test('a resumed restore keeps the cut of its first run', async () => {
   const backup = await withCut()
   const { id } = await choose(await backup.write())

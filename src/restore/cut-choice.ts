@@ -93,9 +93,10 @@ export async function chooseCut(
   const refusals = mode === undefined && objections.length > 0 ? [...objections, CHOICE] : []
   const lastPieces = [...transactionalTopics].filter(([id]) => active.has(id) && topicIds.has(id))
   const copied = (await findCopiedTopics(backup, lastPieces)).map((id) => metadata.topicsById.get(id)!.name).sort()
-  // The cut does not cover these, but no other choice does better.
+  // The cut does not cover these, but no other choice is plainly better.
   const limits = [
     ...partial,
+    ...compactionWarnings(cut, metadata, topicIds),
     ...(copied.length === 0
       ? []
       : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
@@ -129,9 +130,8 @@ function objectionsTo(
       : ''
     objections.push(`the last consistent cut is ${Math.round(cut.ageMs / 1000)} s older than the last records${hint}`)
   }
-  const gaps = cut.hasLaterTransactions ? cut.gaps.filter(({ topicId }) => topicIds.has(topicId)) : []
-  if (gaps.length > 0) {
-    const names = gaps.map(({ topicId, partition }) => `${metadata.topicsById.get(topicId)?.name}-${partition}`)
+  const names = restoredPartitionNames(cut.gaps, metadata, topicIds)
+  if (cut.hasLaterTransactions && names.length > 0) {
     objections.push(
       `after the cut, records of ${namesOf(names)} were deleted, compacted or lost, and the backup lacks them: ` +
         'an application that resumes at the cut may miss them, which an earlier --at avoids',
@@ -139,6 +139,25 @@ function objectionsTo(
   }
   return objections
 }
+
+/** A partition's first plain records may be the ones that compaction removed, in favour of records that the cut aborts. */
+function compactionWarnings(cut: BackupCut, metadata: Metadata, topicIds: ReadonlySet<string>): string[] {
+  const names = restoredPartitionNames(cut.presumedWhole, metadata, topicIds)
+  if (!cut.hasLaterTransactions || names.length === 0) return []
+  return [
+    `after the cut, records of ${namesOf(names)} were compacted or deleted before the backup read them: ` +
+      'that is harmless if only transactions write there, but other records from after the cut may be missing',
+  ]
+}
+
+const restoredPartitionNames = (
+  partitions: BackupCut['gaps'],
+  metadata: Metadata,
+  topicIds: ReadonlySet<string>,
+): string[] =>
+  partitions
+    .filter(({ topicId }) => topicIds.has(topicId))
+    .map(({ topicId, partition }) => `${metadata.topicsById.get(topicId)?.name}-${partition}`)
 
 /** Returns the topics whose last commit markers the cluster's own coordinators did not write. */
 async function findCopiedTopics(

@@ -31,6 +31,8 @@ export interface BackupCut {
   readonly inputTopics: ReadonlySet<string>
   /** The partitions that may lack records which a restore at this cut needs. */
   readonly gaps: readonly PartitionSinceCut[]
+  /** The compacted partitions whose holes are presumed to have held only aborted records, because the backup has no plain one there. */
+  readonly presumedWhole: readonly PartitionSinceCut[]
 }
 
 export interface FoundCut {
@@ -60,7 +62,7 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
   const positions = new BackupPositions()
   const transactionalTopics = new Map<string, ChunkByteRange>()
   let expectsCuts = false
-  const kinds = { transactional: new Set<string>(), plain: new Set<string>() }
+  const kinds = { transactional: new Set<string>(), plain: new Set<string>(), compacted: new Set<string>() }
   let chosen: Candidate | undefined
   for await (const { word: id, index } of backup.chunks()) {
     for (const { topicId, pieces } of index.topics) {
@@ -70,6 +72,7 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
         positions.addPiece(topicId, piece)
         const key = fetchPositionKey({ topicId, partition: piece.partition })
         if (piece.bytes > 0 && !piece.hasOnlyTransactions) kinds.plain.add(key)
+        if (piece.isCompacted) kinds.compacted.add(key)
         if (!piece.isTransactional) continue
         kinds.transactional.add(key)
         transactionalTopics.set(topicId, { chunk: id, at: piece.at, bytes: piece.bytes, crc: piece.crc })
@@ -95,7 +98,7 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
 async function readCut(
   backup: View,
   { id, stored: { body, ...facts }, offsets, since: later }: Candidate,
-  { transactional, plain }: Record<'transactional' | 'plain', ReadonlySet<string>>,
+  { transactional, plain, compacted }: Record<'transactional' | 'plain' | 'compacted', ReadonlySet<string>>,
 ): Promise<BackupCut> {
   const stored = decodeBackupPart(storedCut, await backup.readPart(body), `the cut in chunk ${id}`)
   const since = new SinceCut()
@@ -111,6 +114,8 @@ async function readCut(
     if (!transactional.has(key) && !inputs.has(key)) return false
     return one.hasLoss || (one.hasHole && (plain.has(key) || !transactional.has(key)))
   }
+  const isPresumedWhole = (one: PartitionSinceCut): boolean =>
+    one.hasHole && !isGap(one) && [transactional, compacted].every((kind) => kind.has(fetchPositionKey(one)))
   const all = [...since.partitions.values()]
   return {
     id,
@@ -123,5 +128,6 @@ async function readCut(
     hasLaterTransactions: all.some(({ hasTransactions }) => hasTransactions),
     inputTopics: new Set(stored.inputs.map(({ topicId }) => topicId)),
     gaps: all.filter(isGap),
+    presumedWhole: all.filter(isPresumedWhole),
   }
 }
