@@ -203,7 +203,8 @@ export class LinkedLog {
     const needed = all.filter((marker) => !continuing.has(producerIdAt(marker, 0)))
     if (needed.length > count) {
       this.#options.logger.warn(
-        "the source may have deleted a transaction's marker before it was copied; read_committed consumers wait for its producer's next marker or the promotion",
+        "the source may have deleted a transaction's marker before it was copied; " +
+          "read_committed consumers wait for its producer's next marker or the promotion",
         { transactions: needed.length - count, producerId: producerIdAt(needed[count]!, 0) },
       )
     }
