@@ -37,7 +37,7 @@ def share(_, partitions):
 
 
 def poll(count):
-    """Unlike this, `Consumer.consume` can drop records that it has collected when leaders change (docs/internals/failures.md)."""
+    """Holds records for less time than `Consumer.consume`, so a leader change drops them more rarely (docs/internals/failures.md)."""
     for i in range(count):
         message = consumer.poll(0.1 if i == 0 else 0)
         if message is None:
