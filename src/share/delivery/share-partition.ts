@@ -76,6 +76,7 @@ export class SharePartition {
   #isLoading = false
   #loadProblem = SHARE_SUCCESS
   #loadFailures = 0
+  #hasAttachedSinceLoadBegan = false
   #startsAtEarliest = false
   #sessions = 0
   #verifiedMs = 0
@@ -135,6 +136,9 @@ export class SharePartition {
   attach(): void {
     assert(!this.#closed, 'a session attaches to a closed share partition')
     this.#sessions++
+    // The state may have been initialized since it was found missing: an HTTP receiver asks for a new partition before it is assigned.
+    this.#hasAttachedSinceLoadBegan = true
+    if (this.#loadProblem === MISSING_SHARE_STATE_ERROR) this.#loadProblem = SHARE_SUCCESS
   }
 
   /** Releases the member's records. Resolves when that is durable, or has failed. */
@@ -311,6 +315,7 @@ export class SharePartition {
   load(): void {
     if (this.#isLoading || this.#closed) return
     this.#isLoading = true
+    this.#hasAttachedSinceLoadBegan = false
     const { env, client } = this.#context
     const { id, leaderEpoch, source } = this
     const configs = { ...this.#configs, ...(this.#startsAtEarliest && { 'share.auto.offset.reset': 'earliest' }) }
@@ -320,7 +325,8 @@ export class SharePartition {
       if ('stateEpoch' in result) return this.#activate(result)
       const isStillMissing = result === MISSING_SHARE_STATE_ERROR && this.#loadProblem === MISSING_SHARE_STATE_ERROR
       this.#loadFailures = isStillMissing ? this.#loadFailures + 1 : 1
-      this.#loadProblem = result
+      const isStale = result === MISSING_SHARE_STATE_ERROR && this.#hasAttachedSinceLoadBegan
+      this.#loadProblem = isStale ? SHARE_SUCCESS : result
       this.#timer = env.timers.after(backoffMs(LOAD_BACKOFF, this.#loadFailures), () => {
         this.#isLoading = false
         if (this.#waiters.size > 0) this.load()

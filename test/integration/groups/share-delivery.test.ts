@@ -61,7 +61,8 @@ async function queue(
     await cluster.until('jobs is led', () => cluster.up.includes(cluster.leaderOf('jobs') ?? -1))
     return cluster.connect(cluster.leaderOf('jobs')!)
   }
-  const member = async (memberId: string) => new ShareMember(await connect(), metadata.topics[0]!.topicId, memberId)
+  const member = async (memberId: string, groupId = 'g') =>
+    new ShareMember(await connect(), metadata.topics[0]!.topicId, memberId, groupId)
   const total = (name: string): number =>
     cluster.up.reduce((sum, id) => sum + cluster.node(id).metrics.sum(`chronik_share_${name}`), 0)
   return { cluster, admin, coordinator, connect, member, total }
@@ -249,4 +250,15 @@ test('records in tiered storage are delivered, and copied into their dead letter
   await cluster.settle(one.acknowledge([[0, 2, REJECT, ACCEPT, ACCEPT]]))
   await cluster.until('it is written', () => total('dead_lettered_records_total') === 1)
   assert.deepEqual(await cluster.settle(fetchValues(client, 'dlq.jobs', 0)), [`0:${values[0]}`])
+})
+
+test('a member is not told that its state is missing because another asked before the state existed', async () => {
+  const { cluster, coordinator, member } = await queue({})
+  const early = await member('early', 'new')
+  assert.equal((await cluster.settle(early.fetch({ maxWaitMs: 100 }))).error, 'UNKNOWN_SERVER_ERROR')
+  const join = { groupId: 'new', memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: ['jobs'] }
+  await cluster.settle((await coordinator('new', 0)).send(APIS.ShareGroupHeartbeat, 1, join))
+  await cluster.pass(1000)
+  const assigned = await member('m', 'new')
+  assert.equal((await cluster.settle(assigned.fetch({ maxWaitMs: 0 }))).error, 'NONE')
 })
