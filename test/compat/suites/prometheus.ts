@@ -14,6 +14,7 @@ import { Cluster } from '../../../src/client/cluster.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { scheduleConfigs } from '../../../src/server/testing/schedules.ts'
 import { check, equal } from '../clients/host.ts'
 import { Prometheus } from '../prometheus.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
@@ -28,6 +29,8 @@ const PORTS = 30
 const SEND_EVERY_MS = 50
 /** The tests of the alert rules simulate many hours, which takes about 30 s of CPU time. */
 const RULE_TESTS_MS_MAX = 300_000
+/** A node exports the age of its last scrub only once its scrubber has started, after a minute. */
+const SCRUBBER_START_MS_MAX = 90_000
 
 export const prometheusSuite: Suite = {
   name: 'prometheus',
@@ -41,7 +44,11 @@ export const prometheusSuite: Suite = {
       { name: 'promtool accepts the alert rules, and their tests pass', timeoutMs: RULE_TESTS_MS_MAX, run: ruleTests },
       { name: 'every node is scraped', run: () => allScraped(watched) },
       { name: 'every query of the dashboard is answered', run: () => dashboard(watched) },
-      { name: 'every alert has data to judge, and none fires', run: () => quietAlerts(watched) },
+      {
+        name: 'every alert has data to judge, and none fires',
+        timeoutMs: 2 * SCRUBBER_START_MS_MAX,
+        run: () => quietAlerts(watched),
+      },
       { name: 'killed nodes raise the alerts that tell of it', run: () => killed(watched) },
     ]
   },
@@ -97,7 +104,7 @@ class MonitoredCluster {
     await this.#producer.connect()
     await this.#send() // creates the topic
     await this.#exceedQuota()
-    await this.#createIcebergTopic()
+    await this.#createFeatureTopics()
     this.#sending = this.#sendOn()
     const working = Promise.withResolvers<void>()
     this.#working = this.#workOn(working.resolve)
@@ -128,13 +135,20 @@ class MonitoredCluster {
     await producer.disconnect()
   }
 
-  /** The nodes export a table's metrics without a writer, and its alert stays pending for longer than this suite runs. */
-  async #createIcebergTopic(): Promise<void> {
+  /**
+   * Creates a schedule topic and an Iceberg topic. The nodes export a table's metrics without a writer, and its alert stays pending for
+   * longer than this suite runs.
+   */
+  async #createFeatureTopics(): Promise<void> {
     const { Kafka, logLevel } = kafkajs
     const admin = new Kafka({ brokers: this.cluster.bootstrap().split(','), logLevel: logLevel.NOTHING }).admin()
     await admin.connect()
-    const configEntries = [{ name: 'chronik.iceberg.mode', value: 'raw' }]
-    await admin.createTopics({ topics: [{ topic: 'lake', configEntries }], waitForLeaders: false })
+    const scheduling = Object.entries(scheduleConfigs(TOPIC)).map(([name, value]) => ({ name, value }))
+    const topics = [
+      { topic: 'lake', configEntries: [{ name: 'chronik.iceberg.mode', value: 'raw' }] },
+      { topic: 'later', configEntries: scheduling },
+    ]
+    await admin.createTopics({ topics, waitForLeaders: false })
     await admin.disconnect()
   }
 
@@ -227,7 +241,8 @@ async function dashboard({ prometheus }: MonitoredCluster): Promise<void> {
   check(queries.length > 30, `only ${queries.length} queries`)
   const empty: string[] = []
   for (const { title, expr } of queries) {
-    const samples = await prometheus.query(expr)
+    // A panel that lists only problems is empty on a healthy cluster, so check the series that it filters.
+    const samples = await prometheus.query(expr.replace(/ > 0$/, ''))
     if (!samples.some(({ value }) => Number.isFinite(Number(value[1])))) {
       empty.push(`${title}: ${expr}`)
     }
@@ -254,6 +269,9 @@ const NOT_THERE = [
 ]
 
 async function quietAlerts({ prometheus }: MonitoredCluster): Promise<void> {
+  await waitFor('a scrubber', SCRUBBER_START_MS_MAX, async () => {
+    return (await prometheus.query('chronik_scrub_last_pass_age_seconds')).length > 0
+  })
   const rules = await prometheus.alertRules()
   check(rules.length > 20, `only ${rules.length} rules`)
   for (const { name, query, health, lastError } of rules) {
