@@ -64,6 +64,14 @@ for (const [name, target] of Object.entries(TARGETS)) {
     const killers = parseKillers(read(`verify/mutants/killers-${name}.txt`))
     const remedy = `npm run mutants -- --target ${name} --prune, then --new --write`
     assertAll(killers.keys(), (key) => keys.has(key), `these mutants no longer exist (${remedy})`)
+    // Duplicates are numbered by position, so a new one that comes first takes over the recorded result of the old one.
+    const hasOwnResult = (key: string): boolean =>
+      killers.has(key) || key in equivalent || !killers.has(key.replace(/ #\d+$/, ''))
+    assertAll(
+      keys,
+      hasOwnResult,
+      `these have a new duplicate (npm run mutants -- --target ${name} --write --only KEY, without its number)`,
+    )
     const files = selectFiles(ROOT, tests).map((path) => basename(path))
     const named = [...killers.values()].flatMap((one) => (one.kind === 'unit' ? one.file : []))
     assertAll(named, (file) => files.includes(file), 'killers that no stage runs')

@@ -290,6 +290,7 @@ test('a snapshot with transactions is withheld from an earlier build until that 
   group.log.saved.push(withTransactions)
   group.knows.set(3, FeatureLevel.TRANSACTIONS - 1)
   assert.deepEqual(await pumped(group), [])
+  assert.ok(group.installs.hasFreeSlot, 'other installs may run meanwhile')
   group.knows.clear()
   group.tick()
   assert.deepEqual(await pumped(group), ['append'])

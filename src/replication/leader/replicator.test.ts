@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { StoreError } from '../../storage/store.ts'
+import { GroupCatchUp } from '../group/group-catch-up.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
@@ -228,6 +229,24 @@ test('a read for a connection that ended meanwhile is not sent', async () => {
   await turn()
   assert.deepEqual(takeSentTo(group, 2), ['6 + 3'])
 })
+
+for (const [what, happens, releases] of [
+  ['keeps its permit while its append is in flight', () => {}, 0],
+  ['returns its permit if the follower has caught up meanwhile', (group) => group.ack(2), 1],
+  ['returns its permit if the connection has ended meanwhile', (group) => group.goesDown(2), 1],
+] satisfies [string, (group: RaftGroupHarness) => void, number][]) {
+  test(`a throttled read ${what}`, async ({ mock }) => {
+    const group = onDisk(3)
+    const release = mock.fn()
+    mock.method(GroupCatchUp.prototype, 'throttleOf', () => ({ leader: true, follower: false }))
+    mock.method(group.throttle, 'acquire', () => ({ maxBytes: MIB, sent: () => {}, release }))
+    group.group.pump()
+    happens(group)
+    group.log.answerRead()
+    await turn()
+    assert.equal(release.mock.callCount(), releases)
+  })
+}
 
 test('a read that completes after the group has closed is not sent', async () => {
   const group = onDisk(3)

@@ -130,6 +130,20 @@ test('a replica that does not respond is not asked for the other ranges', async 
   assert.deepEqual(ward.asked.slice(-4), ['1 to 2 of 2', '1 to 2 of 3', '3 to 4 of 3', '5 to 6 of 3'])
 })
 
+test('the other voters are asked with a back-off, which progress resets', async () => {
+  const { ward } = thriceSick()
+  ward.answer = () => records()
+  await ward.heal()
+  const searchedAtMs: number[] = []
+  for (let nowMs = 500; nowMs <= 10_000; nowMs += 500) {
+    const answers = nowMs === 6_500 ? [records(1)] : []
+    ward.answer = () => answers.shift() ?? records()
+    await ward.retry()
+    if (ward.asked.at(-1)!.endsWith('of 3')) searchedAtMs.push(nowMs)
+  }
+  assert.deepEqual(searchedAtMs, [2_000, 6_000, 8_000])
+})
+
 const FRUITLESS: Readonly<Record<string, (ward: Ward) => void>> = {
   'the leader is not sure of it': (ward) => (ward.answer = () => Promise.resolve(new Uint8Array())),
   'the call fails': (ward) => (ward.answer = () => Promise.reject(new Error('gone'))),
