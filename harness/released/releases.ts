@@ -46,8 +46,14 @@ export const RELEASE_0_3_PUBLISHED = {
   commit: '9ee6c53bf6264d9e720f77da38cca41c18fad10c',
 } as const satisfies Release
 
+export const RELEASE_0_4 = {
+  version: '0.4.0',
+  commit: 'b2e79446b6f3ca0c8e6578634c95f1fea023ca79',
+  level: FeatureLevel.SCHEDULES,
+} as const satisfies Release
+
 /** Oldest first. */
-export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3] as const
+export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4] as const
 
 export type ReleasedVersion = (typeof RELEASES)[number]['version']
 

@@ -34,6 +34,7 @@ import { ProduceRecorder, sendRawBatch } from './notes.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 import { type FixtureLocation, FixtureCluster } from './reopened.ts'
+import { checkSchedules } from './schedules.ts'
 import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 
 const ANSWER_MS_MAX = 20_000
@@ -95,6 +96,7 @@ async function started<T>(
   try {
     await check(nodes, fixture)
     done = await then(nodes)
+    await checkSchedules(nodes.cluster, fixture.state, 'disk')
   } finally {
     await nodes.stop()
   }
@@ -148,6 +150,7 @@ async function checkBackup(
     const read = await readAll(node.cluster, partitionsOf(state))
     assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
     if (state.features !== undefined) await checkRestoredFeatureState(node)
+    await checkSchedules(node.cluster, state, 'backup')
   } finally {
     await node.stop()
   }

@@ -20,6 +20,7 @@ import { fixturesDirectory, HTTP_TOKEN, type FixtureObjectStoreState, partitions
 import { copyTopicWithReleasedLink } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
 import { findRelease, type Release } from '../../harness/released/releases.ts'
+import { leaveSchedulePending, writeDeliveredSchedule } from './schedules.ts'
 import {
   backupArguments,
   backupPath,
@@ -214,6 +215,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
   const hasStores = release.level >= FeatureLevel.TIERS && ids.length > 1
   if (hasStores) mkdirSync(bucketPath(root))
   const hasFeatures = release.level >= FeatureLevel.LINK
+  const hasSchedules = release.level >= FeatureLevel.SCHEDULES
   const joined = hasFeatures && ids.length > 1 ? [JOINED] : []
   const nodes = await Nodes.start(program, root, ids, {
     ...(hasStores ? storeConfigs(root) : {}),
@@ -228,6 +230,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
       await writeFeatureFixtureData(nodes, ids.length)
       await copyTopicWithReleasedLink(program, root, nodes)
     }
+    if (hasSchedules) await writeDeliveredSchedule(cluster, ids.length)
     if (joined.length > 0) {
       await nodes.join()
       await nodes.move(MULTI_PARTITION_TOPIC)
@@ -247,6 +250,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     const { groups, member } = await createFixtureGroups(cluster)
     const features = hasFeatures ? await leaveTxnAndGroupOpen(cluster) : undefined
     const state = await describeCluster(cluster)
+    const dueMs = hasSchedules ? await leaveSchedulePending(cluster) : Infinity
     await sleep(LOAD_MS)
     if (end === 'stopped') {
       done.abort()
@@ -261,6 +265,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     await sleep(200)
     notes.abort()
     await loading
+    if (endedMs >= dueMs) throw new Error('the nodes stopped after the pending schedule was due; use an idle machine')
     const { records, batches } = notes
     const all = [...ids, ...joined]
     const later = features === undefined ? {} : { joined, features: features.noted }
