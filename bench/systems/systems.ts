@@ -4,7 +4,7 @@ import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { KAFKA_JVM_FLAGS } from '../../harness/kafka/kafka-server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
 import { RELEASE_0_3_RC } from '../../harness/released/releases.ts'
-import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
+import { clusterSettings, KafkaProcesses } from '../../harness/kafka/kafka-processes.ts'
 import { nodeCertificatePath, securedPort, securedListenerConfigs } from './secured.ts'
 
 /** The processes of one freshly created system, addressed by node id. */

@@ -3,7 +3,7 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { KafkaServer } from '../../harness/kafka/kafka-server.ts'
+import { KafkaServer } from './kafka-server.ts'
 
 export interface KafkaOptions {
   readonly directory: string
@@ -12,6 +12,8 @@ export interface KafkaOptions {
   readonly portBase: number
   /** Additional lines for server.properties. */
   readonly settings: readonly string[]
+  /** Additional lines for one node, which override all others. */
+  readonly settingsOf?: (id: number) => readonly string[]
   /** Listeners in addition to the plaintext one, as NAME://host:port. */
   readonly moreListeners?: readonly string[]
 }
@@ -32,7 +34,7 @@ export class KafkaProcesses {
   readonly #portBase: number
   readonly #servers: ReadonlyMap<number, KafkaServer>
 
-  constructor({ directory, nodes, portBase, settings, moreListeners = [] }: KafkaOptions) {
+  constructor({ directory, nodes, portBase, settings, settingsOf = () => [], moreListeners = [] }: KafkaOptions) {
     this.#portBase = portBase
     this.ids = Array.from({ length: nodes }, (_, i) => i + 1)
     const voters = this.ids.map((id) => `${id}@127.0.0.1:${this.kafkaPort(id) + 1}`).join(',')
@@ -41,7 +43,7 @@ export class KafkaProcesses {
       this.ids.map((id) => {
         const home = path.join(directory, `node-${id}`)
         mkdirSync(home, { recursive: true })
-        const all = [...(nodes > 1 ? together : []), ...settings]
+        const all = [...(nodes > 1 ? together : []), ...settings, ...settingsOf(id)]
         const port = this.kafkaPort(id)
         const options = { directory: home, port, nodeId: id, settings: all, moreListeners }
         return [id, new KafkaServer(options)]
