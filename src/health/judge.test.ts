@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { Prng } from '../env/sim/prng.ts'
-import { type HealthSignals, mayBeDemoted, minorityOf, signalLimits, symptomsOf, Urgency } from './judge.ts'
+import { type HealthSignals, mayBeDemoted, signalLimits, symptomsOf, Urgency } from './judge.ts'
 
 const LIMITS = signalLimits(100)
 const found = (own: HealthSignals, ...peers: HealthSignals[]) =>
@@ -34,13 +34,15 @@ test('a lack of CPU hides the slowness that follows from it', () => {
 
 test('whatever the nodes ask for, at most a minority is demoted, and the most urgent in the end', () => {
   const random = new Prng('demotion')
+  const placesByNodeCount = [0, 0, 0, 1, 1, 2, 2, 3, 3]
   for (let run = 0; run < 200; run++) {
     const count = 1 + (run % 8)
+    const places = placesByNodeCount[count]!
     const nodes = Array.from({ length: count }, (_, i) => ({ nodeId: asNodeId(i + 1), urgency: 0, isDemoted: false }))
     const check = (node: (typeof nodes)[number]): void => {
       const peers = nodes.filter((other) => other !== node)
       node.isDemoted = mayBeDemoted(node, peers, count)
-      assert.ok(nodes.filter(({ isDemoted }) => isDemoted).length <= minorityOf(count))
+      assert.ok(nodes.filter(({ isDemoted }) => isDemoted).length <= places)
     }
     for (let step = 0; step < 30; step++) {
       const node = nodes[Math.floor(random.float() * count)]!
@@ -49,6 +51,6 @@ test('whatever the nodes ask for, at most a minority is demoted, and the most ur
     }
     for (const node of [...nodes, ...nodes]) check(node)
     const asking = nodes.filter(({ urgency }) => urgency > 0).toSorted((a, b) => b.urgency - a.urgency)
-    assert.deepEqual(new Set(nodes.filter(({ isDemoted }) => isDemoted)), new Set(asking.slice(0, minorityOf(count))))
+    assert.deepEqual(new Set(nodes.filter(({ isDemoted }) => isDemoted)), new Set(asking.slice(0, places)))
   }
 })
