@@ -45,6 +45,8 @@ export interface HealthMonitorOptions {
   readonly linkLatencyMs: number
   /** Starts transferring this node's leaderships to healthy nodes. See `LeaderTransfers.evacuate`. */
   readonly evacuate: (options: { readonly isForced: boolean }) => void
+  /** See `FollowerGains.take`. */
+  readonly takeGains: () => ReadonlyMap<NodeId, number>
   readonly damage: () => NodeDamage | undefined
 }
 
@@ -171,6 +173,7 @@ export class HealthMonitor implements NodeHealthView {
   #reportFor(caller: NodeId): HealthReport {
     const { applied, committed, isController } = this.#options.metadata.progress()
     const { count: outages, backOffMs } = this.#outages.of(caller, this.#nowMs)
+    const isCatchingUp = this.#links.get(caller)?.isCatchingUp === true || undefined
     return {
       signals: this.#meter.signals,
       // A request that is never acted on would keep the place from a peer.
@@ -183,7 +186,7 @@ export class HealthMonitor implements NodeHealthView {
       peakBytesPerSecond: this.#meter.peakBytesPerSecond,
       ...this.#capacity.report,
       damage: this.#damage,
-      caller: { backlogMs: this.#meter.backlogBlamedOn(caller, this.#links), outages, backOffMs },
+      caller: { backlogMs: this.#meter.backlogBlamedOn(caller, this.#links), outages, backOffMs, isCatchingUp },
     }
   }
 
@@ -202,7 +205,8 @@ export class HealthMonitor implements NodeHealthView {
     const meter = this.#meter
     const { stalls } = cluster
     const metadataLagMs = this.#freshness.lagMs
-    meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, reports: peers, nowMs })
+    const gains = this.#options.takeGains()
+    meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, gains, reports: peers, nowMs })
     const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)
     this.#damage = this.#options.damage()

@@ -34,6 +34,8 @@ export interface HealthReport {
     readonly backlogMs: number
     readonly outages: number
     readonly backOffMs: number
+    /** Set while the caller's catching up fills the link to it. */
+    readonly isCatchingUp?: boolean | undefined
   }
 }
 
@@ -73,7 +75,12 @@ export const HEALTH_REPORT_RPC = defineRpc({
           hasMore: json.boolean,
         }),
       ),
-      caller: json.object({ backlogMs: json.number, outages: json.integer, backOffMs: json.number }),
+      caller: json.object({
+        backlogMs: json.number,
+        outages: json.integer,
+        backOffMs: json.number,
+        isCatchingUp: json.optional(json.boolean),
+      }),
     }),
   ),
 })

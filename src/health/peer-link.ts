@@ -4,6 +4,7 @@ import type { NodeId } from '../base/brand.ts'
 import type { Clock } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC } from './health-rpc.ts'
+import { BACKLOG_FLOOR_MS } from './judge.ts'
 import { RecentSamples } from './recent-samples.ts'
 
 const PROBE_MS_MAX = 60_000
@@ -11,6 +12,8 @@ const PROBE_MS_MAX = 60_000
 const IDLE_BYTES_MAX = 1 << 10
 /** A round trip takes up to two event loop turns on each node. */
 const TURNS_PER_ROUND_TRIP = 2
+/** Per sample. A gain fades, so that a long catch-up does not hide a link that has since become too slow. */
+const GAIN_DECAY = 0.8
 
 /** One probe at a time. A probe that is still pending shows that the round trip takes at least its age. */
 class RoundTrips {
@@ -54,6 +57,16 @@ export interface PeerLinkOptions {
   readonly onReport: (report: HealthReport, askedMs: number) => void
 }
 
+export interface LinkObservation {
+  readonly loopLagMs: number
+  /** A queue in front of a link that carries this much is no fault: the link is saturated, and any other node's would be too. */
+  readonly narrowBytesPerSecond: number
+  /** By how much the peer has reduced its lag since the last sample. */
+  readonly gainedBytes: number
+  /** True while this node's own catching up fills a link. Its round trips may then wait behind that data in the network. */
+  readonly isSelfCatchingUp: boolean
+}
+
 export class PeerLink {
   /** The round-trip time of the control lane. */
   readonly latency = new RecentSamples()
@@ -63,12 +76,16 @@ export class PeerLink {
   report: HealthReport | undefined
   reportedMs = -Infinity
   bytesPerSecond = 0
+  /** True while the data lane has a queue, and the peer lags less than when the queue began. */
+  isCatchingUp = false
   readonly #options: PeerLinkOptions
   readonly #control: RoundTrips
   readonly #data: RoundTrips
   #sent = { bytes: 0, atMs: -Infinity }
   /** The latest round-trip time of the control lane, or that of the event loops' turns if it is longer. */
   #roundTripMs = 0
+  /** The peer's gain since the last probe that met no queue was sent. */
+  #gainedBytes = 0
 
   constructor(options: PeerLinkOptions) {
     this.#options = options
@@ -76,11 +93,8 @@ export class PeerLink {
     this.#data = new RoundTrips(options.clock)
   }
 
-  /**
-   * Records the last second, and sends the next probes. A queue in front of a link that carries `narrowBytesPerSecond` or more is
-   * no fault: the link is saturated, and any other node's would be too.
-   */
-  sample({ loopLagMs, narrowBytesPerSecond }: { loopLagMs: number; narrowBytesPerSecond: number }): void {
+  /** Records the last second, and sends the next probes. */
+  sample({ loopLagMs, narrowBytesPerSecond, gainedBytes, isSelfCatchingUp }: LinkObservation): void {
     const { peer, clock, cluster } = this.#options
     const nowMs = clock.monotonicMs()
     const { sentBytes, pendingBytes } = cluster.dataLaneOf(peer)
@@ -93,9 +107,13 @@ export class PeerLink {
     const dataMs = this.#data.take()
     this.#roundTripMs = Math.max(controlMs ?? 0, turnsMs)
     const queuedMs = Math.max(0, (dataMs ?? 0) - (controlMs ?? 0) - turnsMs)
-    this.latency.add(controlMs === undefined ? undefined : Math.max(0, controlMs - turnsMs))
+    this.latency.add(controlMs === undefined || isSelfCatchingUp ? undefined : Math.max(0, controlMs - turnsMs))
+    // Catching up fills a link of any width, so a queue says something about the link only if the peer falls behind.
+    const hasQueue = queuedMs >= BACKLOG_FLOOR_MS
+    this.#gainedBytes = gainedBytes + (hasQueue ? Math.min(this.#gainedBytes, this.#gainedBytes * GAIN_DECAY) : 0)
+    this.isCatchingUp = hasQueue && this.#gainedBytes > 0
     const backlogMs = this.bytesPerSecond < narrowBytesPerSecond ? queuedMs : 0
-    this.backlog.add(dataMs === undefined ? undefined : backlogMs)
+    this.backlog.add(dataMs === undefined || this.isCatchingUp ? undefined : backlogMs)
 
     void this.#control.measure(() => this.#fetchReport())
     // The OS may hold seconds of data, so a lane that was slow is probed again even if it has taken no bytes since.
@@ -122,6 +140,8 @@ export class PeerLink {
     this.latency.add(undefined)
     this.backlog.add(undefined)
     this.bytesPerSecond = 0
+    this.isCatchingUp = false
+    this.#gainedBytes = 0
   }
 
   async #fetchReport(): Promise<'answered' | 'failed'> {

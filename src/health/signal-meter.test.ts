@@ -15,6 +15,7 @@ function afterStalls(writesMs: readonly [number, number]) {
       stalls: { count, currentMs },
       metadataLagMs: 0,
       links: new Map(),
+      gains: new Map(),
       reports: [],
       nowMs: (nowMs += 1_000),
     })

@@ -30,6 +30,8 @@ export interface SignalSources {
   readonly metadataLagMs: number
   /** The links to the peers that are up and support health reports. */
   readonly links: ReadonlyMap<NodeId, PeerLink>
+  /** By how many bytes each peer has reduced its lag since the last sample. */
+  readonly gains: ReadonlyMap<NodeId, number>
   readonly reports: readonly HealthReport[]
   readonly nowMs: number
 }
@@ -70,7 +72,7 @@ export class SignalMeter {
     return this.#flapping.backOffMs
   }
 
-  sample({ loop, disk, stalls, metadataLagMs, links, reports, nowMs }: SignalSources): void {
+  sample({ loop, disk, stalls, metadataLagMs, links, gains, reports, nowMs }: SignalSources): void {
     // The result of a disk operation waits for the event loop too.
     const ofDisk = (ms: number | undefined) => (ms === undefined ? undefined : Math.max(0, ms - loop.lagMs))
     this.#writes.add(stalls.currentMs > 0 ? stalls.currentMs : ofDisk(disk.writesMs))
@@ -85,7 +87,10 @@ export class SignalMeter {
     const peersPeak = Math.max(0, ...reports.map((report) => report.peakBytesPerSecond))
     const narrowBytesPerSecond = Math.max(WIDE_BYTES_PER_SECOND, peersPeak / NARROW_FACTOR)
     const all = [...links.values()]
-    for (const link of all) link.sample({ loopLagMs: loop.lagMs, narrowBytesPerSecond })
+    const isSelfCatchingUp = reports.some(({ caller }) => caller.isCatchingUp === true)
+    for (const [peer, link] of links) {
+      link.sample({ loopLagMs: loop.lagMs, narrowBytesPerSecond, gainedBytes: gains.get(peer) ?? 0, isSelfCatchingUp })
+    }
     this.#peakBytesPerSecond = Math.max(this.#peakBytesPerSecond * PEAK_DECAY, ...all.map((one) => one.bytesPerSecond))
 
     const inboundMs = Math.max(0, ...reports.map(({ caller }) => caller.backlogMs))

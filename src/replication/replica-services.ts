@@ -19,6 +19,7 @@ import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
 import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
 import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
+import { FollowerGains } from './catch-up/follower-gains.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { RaftGroupServices } from './group/group-services.ts'
 import { type DamagedReplica, ReplicaRepairer, type ReplicaRepairerOptions } from './loss/healing.ts'
@@ -53,6 +54,7 @@ export class ReplicaServices implements RaftGroupServices {
   readonly jitter: () => number
   readonly timing: RaftTiming
   readonly diskReads = new CatchUpReadScheduler()
+  readonly gains = new FollowerGains()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
   readonly remoteStarts: TieredRangeVerifier

@@ -44,6 +44,7 @@ export function openHealth(parts: {
     linkLatencyMs: config['chronik.health.link.latency.ms'],
     evacuate: ({ isForced }) =>
       node.transfers.evacuate({ isForced, isDraining: (peer) => controller.image.draining.has(peer) }),
+    takeGains: () => node.services.gains.take(),
     damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })
   declareHealthMetrics(parts.metrics, health, node.nodeId)

@@ -11,6 +11,7 @@ import type { RaftTiming } from '../../raft/raft.ts'
 import type { Store, StoredLog } from '../../storage/store.ts'
 import type { CatchUpThrottle } from '../catch-up/catch-up-throttle.ts'
 import type { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
+import type { FollowerGains } from '../catch-up/follower-gains.ts'
 import type { DamagedActivity } from '../loss/replica-repair.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
@@ -27,6 +28,7 @@ export interface RaftGroupServices {
   readonly timing: RaftTiming
   /** Schedules the catch-up reads that cannot be served from memory. */
   readonly diskReads: CatchUpReadScheduler
+  readonly gains: FollowerGains
   /** Limits concurrent snapshot transfers, because each is held in memory. */
   readonly installs: Limiter
   readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>

@@ -120,13 +120,20 @@ export class Replicator {
   }
 
   #pumpAll(commitWaits: (() => void) | undefined): void {
-    for (const node of this.#raft.followers.keys()) this.#pumpTo(node, commitWaits)
+    for (const node of this.#raft.followers.keys()) {
+      this.#node.gains.appended(node, this.#fresh?.bytes ?? 0)
+      this.#pumpTo(node, commitWaits)
+    }
     this.#fresh = undefined
     this.#closeFrames()
   }
 
   acknowledged(node: NodeId, durable: Position): void {
-    const throttledBytes = this.#peers.get(node)?.window.acknowledge(durable) ?? 0
+    const window = this.#peers.get(node)?.window
+    if (window === undefined) return
+    const inFlightBytes = window.bytes
+    const throttledBytes = window.acknowledge(durable)
+    this.#node.gains.acknowledged(node, inFlightBytes - window.bytes)
     if (throttledBytes > 0) this.catchUp.acknowledged(node, throttledBytes)
   }
 

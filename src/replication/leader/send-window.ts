@@ -17,6 +17,10 @@ export class SendWindow {
   #newest: InFlight | undefined
   #bytes = 0
 
+  get bytes(): number {
+    return this.#bytes
+  }
+
   get isFull(): boolean {
     return this.#bytes >= WINDOW_BYTES_MAX
   }

@@ -13,6 +13,7 @@ import type { SegmentRange } from '../../storage/store.ts'
 import { readEntry } from '../batched/entry-codec.ts'
 import { UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
 import { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
+import { FollowerGains } from '../catch-up/follower-gains.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import { RaftGroup } from '../group/group.ts'
 import { decodeGroupMessage, encodeGroupMessage, type WireBatch } from '../group/group-codec.ts'
@@ -234,6 +235,7 @@ export class RaftGroupHarness {
       jitter: () => 0.5,
       timing: DEFAULT_TIMING,
       diskReads: new CatchUpReadScheduler(),
+      gains: new FollowerGains(),
       installs: this.installs,
       observer: { stepped: () => {}, closed: () => tell('closed') },
       isUp: (node) => node === 1 || this.up.has(node),

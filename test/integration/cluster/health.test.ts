@@ -144,6 +144,46 @@ test('if all links are too narrow for the load, no leader is demoted', async () 
   }
 })
 
+/** Gives every link the same width, and those of node 3 a delay. */
+function shapeAllLinks({ simulation: { network } }: SimCluster, delayMs = 0): void {
+  network.shapeLinks('node-1', ['node-2'], { delayMs: 0, bytesPerMs: 700 })
+  network.shapeLinks('node-3', ['node-1', 'node-2'], { delayMs, bytesPerMs: 700 })
+}
+
+async function restartBehind(cluster: SimCluster): Promise<void> {
+  await cluster.stop(3)
+  await load(cluster, { ms: 3_000, bytes: 400_000 })
+  shapeAllLinks(cluster)
+  await cluster.boot(3)
+}
+
+for (const delayMs of [0, 100]) {
+  test(`a node that catches up is not demoted, although that fills its links and delays them by ${delayMs} ms`, async () => {
+    const cluster = await start()
+    await restartBehind(cluster)
+    let seconds = 0
+    for (; seconds < 40 && !cluster.node(3).readiness({ inSync: true }).ready; seconds++) {
+      // The transfer takes 18 s. A delay that outlasted it would be a real symptom.
+      shapeAllLinks(cluster, seconds < 18 ? delayMs : 0)
+      await load(cluster, { ms: 1_000, bytes: 2_000 })
+      assert.deepEqual(
+        cluster.ids.flatMap((id) => causesOf(cluster, id)),
+        [],
+      )
+    }
+    assert.ok(seconds > 12 && seconds < 40, `it caught up in ${seconds} s`)
+  })
+}
+
+test('a node whose links become too narrow for the load is demoted, although it was catching up', async () => {
+  const cluster = await start()
+  await restartBehind(cluster)
+  await load(cluster, { ms: 6_000, bytes: 2_000 })
+  cluster.sicken(3, 'narrow-links')
+  await load(cluster, { ms: 20_000, bytes: 30_000 })
+  assert.deepEqual([demoted(cluster), causesOf(cluster, 3)], [[3], ['link-backlog']])
+})
+
 test('a new topic has no preferred leader on a demoted node', async () => {
   const cluster = await start()
   cluster.sicken(3, 'slow-links')

@@ -6,6 +6,7 @@ import { Incidents } from '../../../../src/health/incidents.ts'
 import { MetadataFreshness } from '../../../../src/health/metadata-freshness.ts'
 import { SignalMeter } from '../../../../src/health/signal-meter.ts'
 import { DiskWatch } from '../../../../src/health/watched-disk.ts'
+import { FollowerGains } from '../../../../src/replication/catch-up/follower-gains.ts'
 import { RepairPacing } from '../../../../src/replication/loss/repair-pacing.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
@@ -32,6 +33,12 @@ export const SICK_BUGS: readonly Bug[] = [
         'link-latency': 0,
         'link-backlog': 0,
       })),
+  },
+  {
+    name: 'catch-up-is-backlog',
+    what: 'the queue on the link to a node that is catching up counts as a symptom',
+    needs: { sickScenario: 'catching-up' },
+    plant: () => replaceMethod(FollowerGains.prototype, 'take', () => new Map()),
   },
   {
     name: 'no-back-off',

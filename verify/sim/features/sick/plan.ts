@@ -17,6 +17,8 @@ export const SICK_SCENARIOS = [
   'shared-read-errors',
   /** No node is sick, but the coordinators move more often than sessions and transactions time out. */
   'moving-coordinators',
+  /** No node is sick, but one has been down, and fills its links while it catches up. */
+  'catching-up',
 ] as const
 
 export type SickScenario = (typeof SICK_SCENARIOS)[number]

@@ -29,6 +29,8 @@ const SLOW_SERVICE_MS = 20_000
 const P99_LIMIT_MS_MIN = 25
 const READ_ERRORS_MS = 10_000
 const MOVE_EVERY_MS = 4_000
+/** The links carry many times the steady load, and need about 15 s for what the node has missed. */
+const CATCH_UP = { downMs: 20_000, records: 80, recordBytes: 100_000, link: { delayMs: 0, bytesPerMs: 500 } }
 
 export class SickScenarios {
   /** The clients that finish after the faults. */
@@ -64,6 +66,9 @@ export class SickScenarios {
         break
       case 'moving-coordinators':
         await this.#movingCoordinators()
+        break
+      case 'catching-up':
+        await this.#catchingUp()
         break
       default:
         await this.#oneSick(scenario)
@@ -148,6 +153,26 @@ export class SickScenarios {
     this.#startBacklogReader()
     await this.#world.sleep(REACTION_MS)
     await requireService(this.#world, this.#load, SERVICE_MS)
+  }
+
+  async #catchingUp(): Promise<void> {
+    const [world, load] = [this.#world, this.#load]
+    const { cluster, simulation } = world
+    const place = this.#chance.pick(load.places)
+    const behind = this.#chance.pick(cluster.nodes[0]!.admin!.partitionsOf(TOPIC)[place.partition]!.replicas)
+    world.featureFaults += 1
+    cluster.nodes.find(({ id }) => id === behind)!.kill(CATCH_UP.downMs)
+    await world.spawn('bulk-writer', async (client) => {
+      for (let i = 0; i < CATCH_UP.records; i++) {
+        while (!(await load.produce(client, place, CATCH_UP.recordBytes))) await client.backOff()
+      }
+    })
+    const hosts = cluster.ids.map(nodeHost)
+    for (const [i, host] of hosts.entries()) {
+      this.#cures.push(simulation.network.shapeLinks(host, hosts.slice(i + 1), CATCH_UP.link))
+    }
+    await world.sleep(CATCH_UP.downMs + REACTION_MS)
+    await requireService(world, load, SERVICE_MS)
   }
 
   async #allSlow(): Promise<void> {
