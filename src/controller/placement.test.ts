@@ -123,3 +123,13 @@ test('a draining or demoted node does not get the only replica of a new partitio
   const leaders = assignmentsOf(nodes, { count: 2, replicationFactor: 3 }).map(([leader]) => leader)
   assert.deepEqual(leaders, [1, 3])
 })
+
+test('a drained node gets a replica only for lack of other machines, live nodes or racks', () => {
+  const drained = (id: number, rack: string | null = null): PlacementNode => ({ ...node(id, rack), isDraining: true })
+  const used = (...nodes: PlacementNode[]): string =>
+    [...new Set(assignmentsOf(nodes, { count: 20, replicationFactor: 3 }).flat())].toSorted((a, b) => a - b).join()
+  assert.equal(used(drained(1), node(2), node(3), node(4)), '2,3,4')
+  assert.equal(used(drained(1), drained(2), node(3), node(4)), '2,3,4')
+  assert.equal(used(drained(1), node(2, null, false), node(3), node(4)), '1,3,4')
+  assert.equal(used(drained(1, 'a'), drained(2, 'b'), node(3, 'b'), node(4, 'c'), node(5, 'c')), '1,3,4,5')
+})

@@ -19,7 +19,7 @@ export interface PlacementNode {
   readonly up: boolean
   /** A demoted node is a preferred leader only if every node that is up is demoted (law R8). */
   readonly isDemoted?: boolean
-  /** A draining node is about to stop, so it gets a partition's only replica only if no other healthy node is up. */
+  /** A draining node is about to stop, so it gets a replica only if the partition would be worse off without it. */
   readonly isDraining?: boolean
 }
 
@@ -58,15 +58,42 @@ export const machineCount = (nodes: readonly PlacementNode[]): number => new Set
 /** Returns 1, 3 or 5 voters. An even number of voters would tolerate no more failures than the next lower odd number. */
 export const oddQuorumSize = (machines: number): number => (machines >= 5 ? 5 : machines >= 3 ? 3 : 1)
 
+/** Whether `some` nodes can give a partition as many racks and machines, and as many live ones, as `all` can. */
+export function spreadsAsWell(
+  some: readonly PlacementNode[],
+  all: readonly PlacementNode[],
+  replicas: number,
+): boolean {
+  const racks = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(rackOf)).size
+  const live = (nodes: readonly PlacementNode[]): PlacementNode[] => nodes.filter(({ up }) => up)
+  return [racks, machineCount].every(
+    (count) =>
+      count(some) >= Math.min(replicas, count(all)) && count(live(some)) >= Math.min(replicas, count(live(all))),
+  )
+}
+
+/** Leaves out each drained machine that a new partition needs neither for its spread nor for a healthy leader. */
+function withoutSpareDrainedNodes(all: readonly PlacementNode[], replicas: number): readonly PlacementNode[] {
+  const canLead = (nodes: readonly PlacementNode[]): boolean =>
+    nodes.some(({ up, isDemoted }) => up && isDemoted !== true)
+  let kept = all
+  for (const machine of new Set(all.filter(({ isDraining }) => isDraining).map(machineOf))) {
+    const rest = kept.filter((node) => node.isDraining !== true || machineOf(node) !== machine)
+    if (spreadsAsWell(rest, all, replicas) && canLead(rest) === canLead(all)) kept = rest
+  }
+  return kept
+}
+
 /**
  * Spreads partitions over the nodes, like Kafka's StripedReplicaPlacer. Leaders rotate and followers are shifted, so that all other
  * nodes share the load of a failed node. Two replicas of a partition never share a machine, and share a rack only if there are too
  * few racks. `from` is the number of partitions placed before.
  */
 export function placeReplicas(
-  nodes: readonly PlacementNode[],
+  eligible: readonly PlacementNode[],
   { from, count, replicationFactor }: { from: number; count: number; replicationFactor: number },
 ): Placement {
+  const nodes = withoutSpareDrainedNodes(eligible, replicationFactor)
   const machines = machineCount(nodes)
   if (replicationFactor > machines) {
     const where = machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
@@ -79,8 +106,7 @@ export function placeReplicas(
   }
   const up = nodes.filter((node) => node.up)
   const healthy = up.filter(({ isDemoted }) => isDemoted !== true)
-  const best = healthy.filter(({ isDraining }) => replicationFactor > 1 || isDraining !== true)
-  const leaders = interleaveRacks([best, healthy, up].find(({ length }) => length > 0) ?? nodes)
+  const leaders = interleaveRacks([healthy, up].find(({ length }) => length > 0) ?? nodes)
   const pool = interleaveRacks(machineCount(up) >= replicationFactor ? up : nodes)
   // The replicas depend only on the leader and the shift. There are few such combinations, so cache them.
   const others = Math.max(1, pool.length - 1)

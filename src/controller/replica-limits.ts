@@ -5,7 +5,7 @@ import type { BatchCommandContext } from './batch-command.ts'
 import { type CommandResult, commandError } from './commands.ts'
 import type { ReplicaAssignments } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { machineCount, type Placement, type PlacementNode, placeReplicas, rackOf } from './placement.ts'
+import { type Placement, placeReplicas, spreadsAsWell } from './placement.ts'
 
 type ReplicaCounts = Pick<MetadataState, 'replicaCounts'>
 
@@ -40,15 +40,6 @@ export function placeAroundFullNodes(
     }
   }
   return { ok: true, assignments }
-}
-
-function spreadsAsWell(some: readonly PlacementNode[], all: readonly PlacementNode[], replicas: number): boolean {
-  const racks = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(rackOf)).size
-  const live = (nodes: readonly PlacementNode[]): PlacementNode[] => nodes.filter(({ up }) => up)
-  return [racks, machineCount].every(
-    (count) =>
-      count(some) >= Math.min(replicas, count(all)) && count(live(some)) >= Math.min(replicas, count(live(all))),
-  )
 }
 
 /** Refuses new partitions that would give a node more replicas than its limit. */

@@ -19,7 +19,7 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Nodes that are down are listed as fenced (version 2). The controller endpoint type ' +
     '(2, KIP-919) is not supported, because every node is both broker and controller. Chronik-specific tagged fields ' +
-    "name the machine of a shard (10000) and, on request, the nodes' HTTP addresses (10001)."
+    "name the machine of a shard (10000) and, on request, the nodes' HTTP addresses (10001) and the drained nodes (10002)."
 
   handle(context: RequestContext, request: Request): HandlerOutcome<Response> {
     const { cluster, controller } = this.services
@@ -57,6 +57,7 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
         request.includeClusterAuthorizedOperations,
       ),
       httpEndpoints: includeHttpEndpoints ? this.#httpEndpoints() : null,
+      drainedBrokers: request.includeDrainedBrokers ? [...controller.image.draining] : null,
     }
   }
 

@@ -67,7 +67,8 @@ async function plan(cluster: Cluster, { topic, factor }: ReplicationFactorChange
   const able = nodes.map(({ id, rack }) => ({
     nodeId: asNodeId(id),
     rack,
-    machine: machines.get(id) ?? String(id),
+    machine: machines.get(id)?.name ?? String(id),
+    isDraining: machines.get(id)?.isDraining === true,
     spareBytes: Infinity,
   }))
   const isInSync = (partition: number, nodeId: number): boolean =>

@@ -93,7 +93,8 @@ export async function fetchClusterLoad(
     // Divide the free space among the nodes of one machine, because they may share a disk.
     const sharers = machines.filter((other) => other === machine).length
     const usableBytes = (disk.freeBytes - DISK_HEADROOM * disk.totalBytes) / sharers
-    return { nodeId, rack, machine, spareBytes: usableBytes - (incomingBytes.get(nodeId) ?? 0) }
+    const spareBytes = usableBytes - (incomingBytes.get(nodeId) ?? 0)
+    return { nodeId, rack, machine, spareBytes, isDraining: image.draining.has(nodeId) }
   })
   const silent = brokers.filter((_, i) => disks[i] === undefined).map(({ nodeId }) => nodeId)
   return { nodes, partitions, silent }

@@ -47,9 +47,10 @@ export async function proposeBalance(
   const present = nodes.filter(({ nodeId }) => !silent.includes(nodeId))
   const pinned = partitions.map((one) => (one.isMoving ? { ...one, isPinned: true } : one))
   const plan = await runPausableWork(planBalance({ nodes: present, partitions: pinned }), timers)
-  const notes = nodes.flatMap(({ nodeId, spareBytes }) =>
-    spareBytes >= 0 ? [] : [`Node ${nodeId} gets no replicas: ${whyNot(nodeId, probe)}.`],
-  )
+  const notes = nodes.flatMap(({ nodeId, spareBytes, isDraining }) => {
+    if (isDraining === true) return [`Node ${nodeId} gets no replicas: it is drained.`]
+    return spareBytes >= 0 ? [] : [`Node ${nodeId} gets no replicas: ${whyNot(nodeId, probe)}.`]
+  })
   return { plan, notes }
 }
 

@@ -107,14 +107,15 @@ class ReplicaChooser {
     for (const nodeId of replicas) this.#change(nodeId, topic, 1)
   }
 
-  /** Picks the node in the least used rack. Ties go to the node with the fewest replicas of the topic, and then of all topics. */
+  /** Picks the node in the least used rack. Ties go to an undrained node, with the fewest replicas of the topic, then of all topics. */
   add({ topic, bytes }: BalancePartition, replicas: readonly NodeId[]): NodeId | undefined {
     const able = [...this.#loads.values()].filter(
       ({ node, spareBytes }) =>
         bytes <= spareBytes && !replicas.includes(node.nodeId) && this.#sharing('machine', node.nodeId, replicas) === 0,
     )
-    const best = lowest(able, ({ node: { nodeId } }) => [
+    const best = lowest(able, ({ node: { nodeId, isDraining } }) => [
       this.#sharing('rack', nodeId, replicas),
+      Number(isDraining === true),
       ...this.#counts(nodeId, topic),
     ])
     if (best === undefined) return undefined

@@ -11,6 +11,8 @@ export interface BalanceNode {
   readonly machine: string | null
   /** How many more bytes of replicas the node can take. If negative, it cannot take even an empty replica. */
   readonly spareBytes: number
+  /** A balance gives a drained node no replica. A missing replica goes there only for lack of another node or rack. */
+  readonly isDraining?: boolean
 }
 
 export interface BalancePartition {
@@ -68,7 +70,7 @@ export class ReplicaLayout {
     this.replicas = this.nodes.map(() => 0)
     this.bytes = this.nodes.map(() => 0)
     this.leaders = this.nodes.map(() => 0)
-    this.spareBytes = this.nodes.map(({ spareBytes }) => spareBytes)
+    this.spareBytes = this.nodes.map(({ spareBytes, isDraining }) => (isDraining === true ? -1 : spareBytes))
   }
 
   *load(partitions: readonly BalancePartition[]): PausableWork<void> {

@@ -190,7 +190,8 @@ class TargetPlanner {
       Number(!node.up),
       Number(!target.includes(node.nodeId)),
       others.filter((other) => rackOf(other) === rackOf(node)).length,
-      Number(node.isDemoted === true || this.#image.draining.has(node.nodeId)),
+      Number(this.#image.draining.has(node.nodeId)),
+      Number(node.isDemoted === true),
       Number(!holders.includes(node.nodeId)),
       this.#loadOf(node.nodeId),
     ]

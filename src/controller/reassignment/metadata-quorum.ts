@@ -45,7 +45,9 @@ export function chooseMetadataVoters(group: RaftGroupMembership, context: Metada
   const present = nodes
     .filter(({ nodeId }) => voters.includes(nodeId) || (target.includes(nodeId) && !isGone(nodeId)))
     .toSorted((a, b) => rank(a) - rank(b))
-  const spare = nodes.filter(({ up }) => up)
+  const spare = nodes
+    .filter(({ up }) => up)
+    .toSorted((a, b) => Number(a.isDraining === true) - Number(b.isDraining === true))
   const chosen: PlacementNode[] = []
   const take = (from: readonly PlacementNode[], size: number, racks: 'new' | 'any'): void => {
     for (const node of from) {

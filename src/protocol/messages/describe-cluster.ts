@@ -13,6 +13,9 @@ const MACHINE_TAG = 10_000
 /** The tag of another Chronik extension, in the request and the response: the nodes' HTTP addresses (decision 0101). */
 const HTTP_TAG = 10_001
 
+/** The tag of the extension that lists the drained nodes, in the request and the response. */
+const DRAINED_TAG = 10_002
+
 const httpEndpoint = struct([field('brokerId', int32), field('address', string), field('fingerprint', string)])
 
 const describeClusterBroker = struct([
@@ -32,6 +35,7 @@ export const describeCluster = defineApi({
     field('endpointType', int8, { since: 1, default: 1 }),
     field('includeFencedBrokers', bool, { since: 2 }),
     field('includeHttpEndpoints', bool, { tag: HTTP_TAG, default: false, ignorable: true }),
+    field('includeDrainedBrokers', bool, { tag: DRAINED_TAG, default: false, ignorable: true }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
@@ -43,5 +47,6 @@ export const describeCluster = defineApi({
     field('brokers', array(describeClusterBroker)),
     field('clusterAuthorizedOperations', int32, { default: -2147483648 }),
     field('httpEndpoints', nullable(array(httpEndpoint)), { tag: HTTP_TAG, default: null, ignorable: true }),
+    field('drainedBrokers', nullable(array(int32)), { tag: DRAINED_TAG, default: null, ignorable: true }),
   ]),
 })
