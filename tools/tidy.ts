@@ -123,6 +123,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/base/json-field-path.ts',
   'src/base/point-in-time.ts',
   'src/base/primitive-formats.ts',
+  'src/base/two-replicas.ts',
   'src/admin/api-path.ts',
   'src/query/search.ts',
   'src/query/sql-text.ts',

@@ -1,11 +1,13 @@
 // Creates a topic. Fields that are left empty take the cluster's defaults.
 
 import { useState } from 'preact/hooks'
+import { TWO_REPLICAS_RISK } from '../../src/base/two-replicas.ts'
 import { invalidInputError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { Field, FormDialog } from './dialog.tsx'
 import { type KeyValueEditorRow, KeyValueEditor } from './pairs.tsx'
+import { WarningBanner } from './state.tsx'
 
 /** Config names suggested while the user types. Other topic configs are accepted too. */
 const COMMON_CONFIGS = [
@@ -81,6 +83,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
           onInput={(event) => setReplicas(event.currentTarget.value)}
         />
       </Field>
+      {Number(replicas) === 2 && <WarningBanner>Prefer 3, because {TWO_REPLICAS_RISK}.</WarningBanner>}
       <KeyValueEditor
         noun="config"
         title="Configs"

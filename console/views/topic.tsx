@@ -11,7 +11,7 @@ import { BlockedPartitionsPanel } from '../parts/held-back.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Replicas } from '../parts/replicas.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView, WarningBanner } from '../parts/state.tsx'
 import { TieredStoragePanel } from '../parts/tier.tsx'
 import { AddPartitions, DeleteTopic, PurgeTopicDialog } from '../parts/topic-dialogs.tsx'
 import { bytes, count } from '../words/format.ts'
@@ -52,6 +52,9 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
         )
       }
     >
+      {topic.data?.warnings?.map((warning) => (
+        <WarningBanner key={warning}>{warning}.</WarningBanner>
+      ))}
       {topic.data && <BlockedPartitionsPanel topic={name} />}
       <QueryResultView answer={topic}>
         {(detail) => (

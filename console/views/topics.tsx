@@ -100,13 +100,19 @@ function Found({ rows, search }: { readonly rows: readonly TopicRow[]; readonly 
 }
 
 /** A sort key for topic health. Larger is worse. */
-function troubleOf({ offline, underReplicated }: TopicRow): number {
-  return offline * 1e6 + underReplicated
+function troubleOf({ offline, underReplicated, warnings }: TopicRow): number {
+  return offline * 1e6 + underReplicated + (warnings === undefined ? 0 : 0.5)
 }
 
 function State({ topic }: { readonly topic: TopicRow }) {
-  const { offline, underReplicated } = topic
+  const { offline, underReplicated, warnings } = topic
   if (offline > 0) return <span class="mark bad">{count(offline)} offline</span>
   if (underReplicated > 0) return <span class="mark warn">{count(underReplicated)} under-replicated</span>
+  if (warnings !== undefined)
+    return (
+      <span class="mark warn" title={warnings.join('\n')}>
+        needs both replicas
+      </span>
+    )
   return <span class="mark good">in sync</span>
 }

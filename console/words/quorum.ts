@@ -1,5 +1,6 @@
 // Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
+import { TWO_REPLICAS_RISK } from '../../src/base/two-replicas.ts'
 import type { ClusterStatus, NodeStatus } from '../api/types.ts'
 import { count, pluralize } from './format.ts'
 
@@ -111,7 +112,7 @@ function damageProblems({ nodeId, damage }: NodeStatus): string[] {
 
 /** The cluster's current problems, most urgent first. Each states its cause or consequence. */
 export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): string[] {
-  const { underMinInSync, underReplicated } = partitions
+  const { underMinInSync, underReplicated, twoReplicas } = partitions
   const down = nodes.filter((node) => !node.up)
   const draining = nodes.filter((node) => node.draining)
   const troubles = nodes.flatMap(({ nodeId, health }) =>
@@ -130,6 +131,10 @@ export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): 
     const are = underReplicated === 1 ? 'is' : 'are'
     const why = down.length === 0 ? 'replicas are catching up' : `node ${listed(down)} down`
     troubles.push(`${pluralize(underReplicated, 'partition')} ${are} under-replicated: ${why}.`)
+  }
+  if (twoReplicas !== undefined) {
+    const have = twoReplicas === 1 ? 'has' : 'have'
+    troubles.push(`${pluralize(twoReplicas, 'partition')} ${have} two replicas, and ${TWO_REPLICAS_RISK}.`)
   }
   if (draining.length > 0) {
     const lead = draining.length === 1 ? 'it leads' : 'they lead'

@@ -37,6 +37,7 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     KAFKA_HOME=/opt/kafka \
     CHRONIK_KAFKA_ENV=true \
     CHRONIK_HTTP=0.0.0.0:6092 \
+    CHRONIK_REPLICATION_FACTOR_RAISE_TWO=true \
     CHRONIK_SQL_ENABLE=true
 # It runs as root, because the volumes and secrets of compose files belong to the different users of Kafka's images.
 # Its working directory is the root, because health checks call ./opt/kafka/bin/….

@@ -40,6 +40,19 @@ tests:
               description: Only 1 of the nodes respond, which is not a majority. Partitions without a majority of their replicas accept no records.
               runbook: docs/operations/alerts.md#chronikquorumlost
 
+  - name: two replicas
+    interval: 1m
+    input_series:
+      - { series: 'chronik_partitions_two_replicas{job="chronik", instance="a"}', values: 0x3 12x6 }
+      # The controller moves from a to b.
+      - { series: 'chronik_partitions_two_replicas{job="chronik-ill", instance="a"}', values: 12x3 0x6 }
+      - { series: 'chronik_partitions_two_replicas{job="chronik-ill", instance="b"}', values: 0x3 12x6 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="ChronikTwoReplicas", job="chronik-ill"}', value: 1 }
+
   - name: stuck reassignment, stuck removal
     interval: 1m
     input_series:

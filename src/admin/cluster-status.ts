@@ -40,6 +40,8 @@ export interface PartitionTotals {
   readonly offline: number
   /** Absent if no partition is being reassigned. */
   readonly reassigning?: number
+  /** Partitions with two voters, which tolerate no failure. Absent if there are none. */
+  readonly twoReplicas?: number
 }
 
 export interface PartitionRow extends PartitionView {
@@ -72,6 +74,7 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
   const voters = view.nodes.filter(({ role }) => role !== 'learner').map(({ nodeId }) => nodeId)
   let spareNodes = spareVoters(voters, up)
   let reassigning = 0
+  let twoReplicas = 0
   const add = (to: Map<number, number>, nodeId: number): void => {
     to.set(nodeId, (to.get(nodeId) ?? 0) + 1)
   }
@@ -81,6 +84,7 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
       counts.total++
       if (isUnderReplicated(partition)) counts.underReplicated++
       if (partition.reassignment !== undefined) reassigning++
+      if (votingReplicas(partition).length === 2) twoReplicas++
       if (partition.isr.length < partition.minInSync) counts.underMinInSync++
       if (isOffline(partition)) counts.offline++
       if (partition.leader !== null) add(leaders, partition.leader)
@@ -99,7 +103,7 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
       replicas: replicas.get(node.nodeId) ?? 0,
       behind: behind.get(node.nodeId) ?? 0,
     }))
-  const partitions = reassigning === 0 ? counts : { ...counts, reassigning }
+  const partitions = { ...counts, ...(reassigning > 0 && { reassigning }), ...(twoReplicas > 0 && { twoReplicas }) }
   return { ...view, nodes, partitions, spareNodes: Math.max(0, spareNodes) }
 }
 

@@ -145,8 +145,10 @@ function internalReplicas(configured: number, machines: number): number {
   return configured === -1 ? oddQuorumSize(machines) : configured
 }
 
-function defaultReplicas(configured: number, nodes: number): number {
-  return configured === -1 ? Math.min(nodes, 3) : configured
+function effectiveReplicationFactor(requested: number, broker: BrokerConfigs, machines: number): number {
+  const factor = requested === -1 ? broker['default.replication.factor'] : requested
+  if (factor === -1) return Math.min(machines, 3)
+  return factor === 2 && machines >= 3 && broker['chronik.replication.factor.raise.two'] ? 3 : factor
 }
 
 type TopicDecision = CommandDecision<MetadataRecord, CreateTopicResult>
@@ -277,10 +279,7 @@ function placeNew(state: MetadataState, topic: CreateTopicSpec, context: BatchCo
   const wanted = {
     from: state.partitionCount,
     count,
-    replicationFactor:
-      replicationFactor === -1
-        ? defaultReplicas(broker['default.replication.factor'], machineCount(nodes))
-        : replicationFactor,
+    replicationFactor: effectiveReplicationFactor(replicationFactor, broker, machineCount(nodes)),
   }
   return placeAroundFullNodes(state, wanted, context)
 }

@@ -193,7 +193,7 @@ export class RunningClusterLink {
     } finally {
       this.#isStarting = false
     }
-    this.problems.copied('topic', [], startMs)
+    this.problems.copied('topic', this.#discovery.replicationWarnings, startMs)
     this.problems.copied('config', this.#discovery.droppedConfigs, this.#discovery.plannedMs)
     await this.#pause(isDraining ? RETRY_MS : Math.min(this.writer.intervalMs, DISCOVERY_MS_MAX))
   }

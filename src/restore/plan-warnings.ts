@@ -13,6 +13,7 @@ export type RestorePlanWarning = { readonly topic: string } & (
   /** At least `bytes` of the topic are already older than `retention.ms`. */
   | { readonly kind: 'expired'; readonly bytes: number }
   | { readonly kind: 'one-replica' }
+  | { readonly kind: 'two-replicas' }
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */
   | { readonly kind: 'renamed-table'; readonly formerName: string }
   /** Other ACLs match the new name than the old one. */
@@ -43,6 +44,7 @@ export async function restorePlanWarnings(facts: {
     const bytes = deletes && retentionMs >= 0 ? bytesBefore(partitions, nowMs - retentionMs) : 0
     if (bytes > 0) warnings.push({ topic, kind: 'expired', bytes })
     if (chosen.replicationFactor === 1 && nodes > 1) warnings.push({ topic, kind: 'one-replica' })
+    if (chosen.replicationFactor === 2) warnings.push({ topic, kind: 'two-replicas' })
     if (topic !== chosen.formerName && chosen.configs[ICEBERG_MODE_CONFIG]?.trim() === 'schema') {
       warnings.push({ topic, kind: 'renamed-table', formerName: chosen.formerName })
     }

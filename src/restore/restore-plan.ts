@@ -6,6 +6,8 @@ import { listStaleItems, type StaleItem } from '../backup/stale-items.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
+import { createTopic } from '../client/admin/topics.ts'
+import { KafkaError } from '../client/client-error.ts'
 import type { Cluster, ClusterInfo } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
@@ -185,7 +187,10 @@ async function planTopics(options: RestorePlanOptions, metadata: MetadataState, 
     cluster,
     chosen.filter(({ name }) => existing.has(name)),
   )
-  const absent = chosen.filter(({ name }) => !existing.has(name))
+  const absent = await withRaisedFactors(
+    cluster,
+    chosen.filter(({ name }) => !existing.has(name)),
+  )
   // A run that restores no records needs no decision.
   const concerned = absent.length + found.begun.length === 0 ? [] : [...absent, ...found.begun, ...found.complete]
   const topicIds = new Set(concerned.map(({ formerId }) => formerId))
@@ -269,4 +274,18 @@ async function replicationFactorMax(cluster: Cluster, sample: TopicToRestore, br
     if (refusal?.error.code !== ErrorCode.INVALID_REPLICATION_FACTOR) return replicationFactor
   }
   return 1
+}
+
+/** Gives the topics with two replicas the factor that the cluster would give them (`chronik.replication.factor.raise.two`). */
+async function withRaisedFactors(cluster: Cluster, topics: TopicToRestore[]): Promise<TopicToRestore[]> {
+  const sample = topics.find(({ replicationFactor }) => replicationFactor === 2)
+  if (sample === undefined) return topics
+  const probe = { name: sample.name, partitions: 1, replicationFactor: 2 }
+  const created = await createTopic(cluster, probe, { validateOnly: true, repeat: true }).catch((error: unknown) => {
+    // The validation of all topics reports a refusal.
+    if (error instanceof KafkaError && !error.retriable) return probe
+    throw error
+  })
+  if (created.replicationFactor !== 3) return topics
+  return topics.map((topic) => (topic.replicationFactor === 2 ? { ...topic, replicationFactor: 3 } : topic))
 }

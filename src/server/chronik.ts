@@ -64,6 +64,7 @@ import { withDnsWaitOnListen } from './host-name-wait.ts'
 import { planNodeMemory } from './node-memory.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
+import { logTwoReplicaWarnings } from './two-replica-warnings.ts'
 import { openWarehouseCopyMark } from './warehouse-copy-mark.ts'
 
 /** Re-exported for programs that embed a node. */
@@ -87,6 +88,7 @@ interface Parts {
   readonly tiers: TierAdmin | undefined
   readonly readiness: (when?: ReadinessCriteria) => Readiness
   readonly leaving: ControlledShutdown | undefined
+  readonly warnOfStop: () => void
   readonly closing: CleanupStack
 }
 
@@ -132,6 +134,7 @@ export class Chronik {
   readonly tiers: TierAdmin | undefined
   readonly #controller: MetadataView
   readonly #leaving: ControlledShutdown | undefined
+  readonly #warnOfStop: () => void
   readonly #closing: CleanupStack
   readonly #embedded: EmbeddedNodeHost | undefined
   #stopping: Promise<void> | undefined
@@ -156,6 +159,7 @@ export class Chronik {
     this.readiness = (when) => embedded?.whyNotReady() ?? parts.readiness(when)
     this.#controller = parts.controller
     this.#leaving = parts.leaving
+    this.#warnOfStop = parts.warnOfStop
     this.#closing = parts.closing
   }
 
@@ -206,6 +210,7 @@ export class Chronik {
    * `chronik.stop.wait.ms`. The node keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
    */
   async leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
+    this.#warnOfStop()
     await Promise.race([this.#leaving?.run(onWaiting), this.failed])
   }
 
@@ -216,6 +221,7 @@ export class Chronik {
   }
 
   async #stop(): Promise<void> {
+    this.#warnOfStop()
     const failure = await this.#closing.run()
     if (failure !== undefined) throw failure
   }
@@ -410,8 +416,9 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logClusterEvents(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })
+  const warnOfStop = logTwoReplicaWarnings(held)
   const removed = replication.removed.then(() => stopServingAsRemoved(member, closing))
-  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, scrub, leaving, closing, removed }
+  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, scrub, leaving, warnOfStop, closing, removed }
 }
 
 /** Closes everything except the HTTP port, on which `/readyz` reports the removal. */

@@ -3,6 +3,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics, ScrapeYieldPoint } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
+import { findTwoVoterPartitions } from '../../controller/metadata/two-voters.ts'
 import type { Clock, Timers } from '../../env/env.ts'
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import { declareGroupLimitMetrics, declareGroupMetrics } from '../../groups/group-metrics.ts'
@@ -34,6 +35,14 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     'gauge',
     { name: 'chronik_controller_id', help: 'Node id of the controller; -1 if none is known' },
     () => controller.controllerId ?? -1,
+  )
+  metrics.read(
+    'gauge',
+    {
+      name: 'chronik_partitions_two_replicas',
+      help: 'Partitions of the cluster with replication factor 2, which tolerate no failure; 0 on all nodes but the controller',
+    },
+    () => (controller.controllerId === nodeId ? findTwoVoterPartitions(controller.image).count : 0),
   )
   metrics.readEach(
     'gauge',

@@ -1,8 +1,10 @@
 // Logs cluster metadata changes. Every node applies them, but only the controller logs them.
 
 import type { NodeId } from '../../base/brand.ts'
+import { threeReplicasAdvice, TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { MetadataChange, TopicImage } from '../../controller/metadata/metadata-image.ts'
+import { replicationFactorOf } from '../../controller/reassignment/membership.ts'
 import type { Logger } from '../../env/env.ts'
 
 export interface MetadataChangeLogOptions {
@@ -31,6 +33,7 @@ function logMetadataChange(log: Logger, change: MetadataChange): void {
     const old = before.topicsById.get(topic.id)
     if (old !== undefined) logTopicChange(log, old, topic)
   }
+  logTwoReplicas(log, change)
   if (change.brokerConfigsChanged) {
     for (const id of new Set([...before.brokerConfigs.keys(), ...image.brokerConfigs.keys()])) {
       const configs = differences(before.brokerConfigs.get(id), image.brokerConfigs.get(id))
@@ -47,6 +50,17 @@ function logMetadataChange(log: Logger, change: MetadataChange): void {
     for (const node of before.draining) {
       if (!image.draining.has(node)) log.info('the drain of a node was undone', { event: 'node', node })
     }
+  }
+}
+
+/** Covers every way to create or reassign a topic. The Kafka protocol has no field in which to warn the client. */
+function logTwoReplicas(log: Logger, { before, topicsCreated, topicsChanged }: MetadataChange): void {
+  const hasTwo = ({ partitions }: TopicImage): boolean => partitions.some((one) => replicationFactorOf(one) === 2)
+  for (const topic of [...topicsCreated, ...topicsChanged]) {
+    const old = before.topicsById.get(topic.id)
+    if (old?.partitions === topic.partitions || !hasTwo(topic)) continue
+    if (old?.partitions.length === topic.partitions.length && hasTwo(old)) continue
+    log.warn(`${TWO_REPLICAS_RISK}; ${threeReplicasAdvice()}`, { event: 'topic', topic: topic.name })
   }
 }
 

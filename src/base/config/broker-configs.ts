@@ -108,6 +108,12 @@ export const brokerConfigs = {
       'a smaller cluster.',
     refuse: AUTO_OR_POSITIVE,
   }),
+  'chronik.replication.factor.raise.two': booleanConfig({
+    default: false,
+    documentation:
+      'Whether a new topic with replication factor 2 gets three replicas instead, if the cluster has at least three machines. Unlike in ' +
+      'Kafka, two replicas tolerate no failure. Manual assignments and existing topics are not changed. Set it on every node.',
+  }),
   'replica.lag.time.max.ms': longConfig({
     default: 30_000,
     min: 1,

@@ -31,7 +31,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Partition counts, replication factors, manual assignments, configs and `validateOnly` are supported. The ' +
     'CreateTopics response is sent once the topics are usable. CreateTopics returns a timeout only if it is unknown ' +
-    'whether the topics were created.'
+    'whether the topics were created. [Replication factor 2](../operations/production.md#replication-factor-2) tolerates no failure.'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { authorizer, controller } = this.services

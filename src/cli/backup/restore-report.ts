@@ -1,6 +1,7 @@
 // What `chronik restore` prints: its plan, its warnings and its summary.
 
 import { ICEBERG_MODE_CONFIG } from '../../base/config/iceberg-configs.ts'
+import { twoReplicasWarnings } from '../../base/two-replicas.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { TopicToRestore } from '../../restore/chosen-topics.ts'
 import { cutWarningsOf } from '../../restore/cut-choice.ts'
@@ -206,6 +207,7 @@ function warningLines({
     ...(single.length === 0
       ? []
       : [`${namesOf(single)}: the replication factor is 1; raise it with "chronik topic alter --replication-factor"`]),
+    ...twoReplicasWarnings(named('two-replicas')),
   ]
   return lines.map((line) => `warning: ${line}`)
 }

@@ -32,7 +32,8 @@ export function clusterReassignCommand(world: () => AdminCliContext): Command {
       const moving = new ReassignmentWatcher(here, client, given)
       await moving.applyThrottle()
       const request = { topic, partition, replicas: target }
-      const { replicas } = await client.change('reassign', request)
+      const { replicas, warnings = [] } = await client.change('reassign', request)
+      for (const warning of warnings) here.say(`warning: ${warning}`)
       if (given.wait === true) {
         await moving.waitForMoves({ topic, partition })
         await expectReplicas(client, request)

@@ -20,12 +20,19 @@ test('the exit code tells repaired damage from damage that remains, and from a n
   const repaired = await runClusterCommand(operator, 'scrub --wait')
   assert.equal(repaired.code, 0, repaired.said)
   assert.match(repaired.out, /node 2: found damage in logs\/all-0\.\d+\/0{20}\.log\nnode 3: direct I\/O is unavailable/)
+  assert.equal((await runClusterCommand(operator, 'status --fail-on-unrepairable')).code, 0)
 
   corruptBatch(cluster.host(2), 'one', 1)
   await cluster.stop(3)
   const remains = await runClusterCommand(operator, 'scrub --wait')
   assert.deepEqual([remains.code, remains.said], [1, 'node 2 has 1 damaged file; node 3 is down'])
   assert.match(remains.out, /not repaired: logs\/one-0.*offsets 1 to 1: no other replica can supply/)
+  await cluster.pass(3_000)
+  assert.equal((await runClusterCommand(operator, 'status')).code, 0)
+  const status = await runClusterCommand(operator, 'status --json --fail-on-unrepairable')
+  assert.equal(status.code, 1)
+  assert.match(status.out, /"state":"unrepairable"/)
+  assert.match(status.said, /warning: node 3 does not respond[^]*node 2 has unrepairable damage/)
 
   const may = (operation: AclOperation, ...asked: unknown[]) =>
     operation !== AclOperation.alter && !asked.includes('one')

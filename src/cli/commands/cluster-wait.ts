@@ -15,6 +15,7 @@ import { partitionNamesText } from '../start/draining.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
 import { poll } from '../../env/retry.ts'
+import { clusterReplicationWarnings } from '../notes/replication-warnings.ts'
 
 interface WaitGiven extends AdminConnectionOptions {
   readonly waitSeconds?: string
@@ -44,6 +45,7 @@ export function clusterWaitCommand(world: () => AdminCliContext): Command {
       )
       const all = `${plural(nodes.length, 'node')} up`
       here.say(`${all}, ${plural(partitions.total, 'partition')} in sync`)
+      for (const warning of clusterReplicationWarnings(partitions)) here.say(`warning: ${warning}`)
     })
 }
 

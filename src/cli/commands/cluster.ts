@@ -1,7 +1,7 @@
 // `chronik cluster`: inspects a cluster, moves partitions and their leadership, and removes nodes, over the HTTP API.
 
 import { Command } from 'commander'
-import type { PartitionRow } from '../../admin/cluster-status.ts'
+import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import {
   type AdminConnectionOptions,
   AdminClient,
@@ -47,6 +47,7 @@ interface StatusGiven extends AdminConnectionOptions {
   readonly json?: boolean
   readonly partitions?: boolean
   readonly topic?: string
+  readonly failOnUnrepairable?: boolean
 }
 
 function status(world: World): Command {
@@ -55,6 +56,7 @@ function status(world: World): Command {
     .option('--json', 'print one JSON object')
     .option('--partitions', 'also list every partition')
     .option('--topic <name>', 'list the partitions of this topic')
+    .option('--fail-on-unrepairable', 'exit with 1 if a node has damage that no replica can repair')
     .action(async (given: StatusGiven) => {
       const { output, ...rest } = world()
       const client = await AdminClient.open({ output, ...rest }, given)
@@ -70,7 +72,27 @@ function status(world: World): Command {
           ? `${JSON.stringify(listed ? { ...whole, page: { partitions: rows, next: null } } : whole)}\n`
           : `${clusterText(whole)}${listed ? `\n${partitionsText(rows)}` : ''}`
       await output.write(text)
+      if (given.failOnUnrepairable === true) failOnUnrepairable(rest, whole, await client.everyStatus())
     })
+}
+
+/** Every node reports its damaged ranges to its peers, but its suspect replicas only in its own status. */
+function failOnUnrepairable(
+  { say }: Pick<AdminCliContext, 'say'>,
+  { nodes }: ClusterStatus,
+  statuses: readonly ClusterStatus[],
+): void {
+  const problems: string[] = []
+  for (const { nodeId, damage } of nodes) {
+    const own = statuses.find((one) => one.nodeId === nodeId)
+    if (own === undefined) say(`warning: node ${nodeId} does not respond over HTTP, so it may have unreported damage`)
+    const ranges = (own?.nodes.find((node) => node.nodeId === nodeId)?.damage ?? damage)?.ranges ?? []
+    if (ranges.some(({ state }) => state === 'unrepairable')) problems.push(`node ${nodeId} has unrepairable damage`)
+    const stuck = own?.suspects?.stuck ?? 0
+    if (stuck > 0) problems.push(`node ${nodeId} has ${plural(stuck, 'replica')} that cannot recover`)
+  }
+  if (problems.length === 0) return
+  throw new Failure(`${problems.join('; ')}; see docs/operations/alerts.md#chronikscrubfounddamage`)
 }
 
 interface TransferGiven extends AdminConnectionOptions {
@@ -111,7 +133,8 @@ const WAIT_DEFAULT_S = 120
 
 const drainHelpEnd = `
 A drained node keeps its replicas but leads no partitions until you run --undo, so you can stop it without making clients wait for
-an election. The node stays drained across restarts. With shards, all nodes of its machine are drained.`
+an election. It gets a new replica only if a partition would otherwise have fewer replicas, live replicas or racks.
+The node stays drained across restarts. With shards, all nodes of its machine are drained.`
 
 function drain(world: World): Command {
   return addAdminConnectionOptions(new Command('drain'))
@@ -128,7 +151,8 @@ function drain(world: World): Command {
       const undo = given.undo === true
       const waitMs = parsePositiveNumber(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
       const client = await AdminClient.open(here, given)
-      const { leaderships } = await client.change('drain', { node, undo })
+      const { leaderships, warnings = [] } = await client.change('drain', { node, undo })
+      for (const warning of warnings) here.say(`warning: ${warning}`)
       const whole = await client.status()
       client.addFallbacks(whole)
       const target = drainTargetOf(whole, node)

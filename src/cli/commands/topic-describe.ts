@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { type PartitionSizes, describePartitionSizes } from '../../client/admin/log-dirs.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findLsoBlockedPartitions, type LsoBlockedPartition } from '../../client/transactions/held-partitions.ts'
@@ -13,6 +13,7 @@ import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } f
 import type { CliContext } from '../cli-context.ts'
 import { openTransactionNote } from '../notes/open-transaction-note.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
+import { warnOfTwoReplicas } from '../notes/replication-warnings.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
@@ -29,7 +30,10 @@ export function describeTopicCommand(world: () => CliContext): Command {
     .action(async (name: string, given: DescribeOptions) => {
       const here = world()
       await withCluster(here, given, async (cluster) => {
-        const description = await describeTopic(cluster, name)
+        const topics = await describeTopics(cluster, [name])
+        // Warn first, because the offsets of an offline partition cannot be listed.
+        await warnOfTwoReplicas(here, cluster, topics)
+        const description = await describeTopic(cluster, name, topics[0])
         const note = openTransactionNote(
           description.heldBack,
           suggestedCommand(here, given, `transaction list --topic ${name}`),
@@ -68,8 +72,7 @@ interface TieredPlacement {
   readonly sizes?: PartitionSizes
 }
 
-async function describeTopic(cluster: Cluster, name: string): Promise<TopicDescription> {
-  const [topic] = await describeTopics(cluster, [name])
+async function describeTopic(cluster: Cluster, name: string, topic: TopicInfo | undefined): Promise<TopicDescription> {
   const partitions = topic?.partitions ?? []
   const all = partitions.map(({ partition }) => ({ topic: name, partition }))
   const [starts, ends] = [await offsetsAt(cluster, all, 'beginning'), await offsetsAt(cluster, all, 'end')]

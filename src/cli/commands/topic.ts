@@ -2,7 +2,13 @@
 
 import { Command } from 'commander'
 import { alterConfig } from '../../client/admin/configs.ts'
-import { createTopic, deleteTopic, increasePartitionCount, listTopics } from '../../client/admin/topics.ts'
+import {
+  createTopic,
+  deleteTopic,
+  describeTopics,
+  increasePartitionCount,
+  listTopics,
+} from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
@@ -22,6 +28,7 @@ import { plural } from '../terminal/amounts.ts'
 import { textTable } from '../terminal/text-table.ts'
 import { describeTopicCommand } from './topic-describe.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
+import { noteReplicationFactor, warnOfTwoReplicas } from '../notes/replication-warnings.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { changeReplicationFactor } from './topic-replication.ts'
 import { topicTrimCommand } from './topic-trim.ts'
@@ -82,6 +89,7 @@ function create(world: () => CliContext): Command {
           const created = await createTopic(cluster, topic, { repeat: true })
           const count = created.partitions < 0 ? '' : ` with ${plural(created.partitions, 'partition')}`
           here.say(`created ${name}${count}`)
+          await noteReplicationFactor(here, cluster, created, topic.replicationFactor)
           await warnOfMissingSubject(here, cluster, given, topic)
         } catch (error) {
           const exists = error instanceof KafkaError && error.error === 'TOPIC_ALREADY_EXISTS'
@@ -103,14 +111,13 @@ function list(world: () => CliContext): Command {
         const topics = (await listTopics(cluster)).filter((topic) => given.all === true || !topic.internal)
         if (given.json === true) {
           for (const topic of topics) await here.output.write(`${JSON.stringify(summary(topic))}\n`)
-          return
-        }
-        if (topics.length === 0) {
+        } else if (topics.length === 0) {
           here.say(`there are no topics; create one with ${suggestedCommand(here, given, 'topic create', 'NAME')}`)
-          return
+        } else {
+          const rows = topics.map((topic) => [topic.name, topic.partitions.length, replicasOf(topic)])
+          await here.output.write(textTable(['topic', 'partitions', 'replicas'], rows))
         }
-        const rows = topics.map((topic) => [topic.name, topic.partitions.length, replicasOf(topic)])
-        await here.output.write(textTable(['topic', 'partitions', 'replicas'], rows))
+        await warnOfTwoReplicas(here, cluster, topics)
       })
     })
 }
@@ -172,9 +179,12 @@ function alter(world: () => CliContext): Command {
         if (Object.keys(changes).length > 0) await alterConfig(cluster, { type: 'topic', name }, changes)
         await warnOfMissingSubject(here, cluster, given, { name, configs: changes })
         if (factor !== undefined) {
+          await noteReplicationFactor(here, cluster, { name, replicationFactor: factor })
           await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
         }
-        if (count !== undefined) await increasePartitionCount(cluster, name, count, { repeat: true })
+        if (count === undefined) return
+        await increasePartitionCount(cluster, name, count, { repeat: true })
+        if (factor === undefined) await warnOfTwoReplicas(here, cluster, await describeTopics(cluster, [name]))
       })
       here.say(`altered ${name}`)
     })

@@ -9,6 +9,7 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster, PartitionInfo, TopicInfo } from '../../client/cluster.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption, parseNameValueOption } from '../connect/cluster-access.ts'
+import { noteReplicationFactor, warnOfTwoReplicas } from '../notes/replication-warnings.ts'
 import {
   addToolConnectionOptions,
   chosenAction,
@@ -55,7 +56,7 @@ export function topicsTool(world: CliContext): Command {
         try {
           await printLines(
             world,
-            await (action === 'create' ? create(cluster, given) : onMatching(cluster, action, given)),
+            await (action === 'create' ? create(world, cluster, given) : onMatching(world, cluster, action, given)),
           )
         } catch (error) {
           if (!(error instanceof KafkaError || error instanceof Failure)) throw error
@@ -70,7 +71,7 @@ export function topicsTool(world: CliContext): Command {
     })
 }
 
-async function create(cluster: Cluster, given: Given): Promise<string[]> {
+async function create(world: CliContext, cluster: Cluster, given: Given): Promise<string[]> {
   const { topic: name = '', partitions, replicationFactor, config = [] } = given
   const count = (text: string | undefined, option: string): number =>
     text === undefined || text === '-1' ? -1 : parseWholeNumber(text, option, 1)
@@ -80,15 +81,22 @@ async function create(cluster: Cluster, given: Given): Promise<string[]> {
     replicationFactor: count(replicationFactor, '--replication-factor'),
     configs: Object.fromEntries(config.map((text) => parseNameValueOption(text, '--config'))),
   }
-  await createTopic(cluster, topic, { repeat: true })
+  const created = await createTopic(cluster, topic, { repeat: true })
+  await noteReplicationFactor(world, cluster, created, topic.replicationFactor)
   return [`Created topic ${name}.`]
 }
 
-async function onMatching(cluster: Cluster, action: (typeof ACTIONS)[number], given: Given): Promise<string[]> {
+async function onMatching(
+  world: CliContext,
+  cluster: Cluster,
+  action: (typeof ACTIONS)[number],
+  given: Given,
+): Promise<string[]> {
   const pattern = wholeNamePattern(given.topic?.replaceAll(' ', '').replaceAll(',', '|') ?? '.*', '--topic')
   const topics = (await listTopics(cluster)).filter(
     ({ name, internal }) => pattern.test(name) && !(internal && given.excludeInternal === true),
   )
+  if (action !== 'delete') await warnOfTwoReplicas(world, cluster, topics)
   if (action === 'list') return topics.length === 0 ? [''] : topics.map(({ name }) => name)
   if (topics.length === 0 && given.topic !== undefined && given.ifExists !== true) {
     throw new Failure(`Topic '${given.topic}' does not exist as expected`)

@@ -3,6 +3,7 @@
 import type { ClusterStatus, NodeStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import { plural } from '../terminal/amounts.ts'
 import { type TextTableCell, textTable } from '../terminal/text-table.ts'
+import { clusterReplicationWarnings } from './replication-warnings.ts'
 
 export function clusterText(status: ClusterStatus): string {
   const { leader, epoch } = status.controller
@@ -18,6 +19,7 @@ export function clusterText(status: ClusterStatus): string {
     ...healthRows(status.nodes),
     ...damageRows(status.nodes),
     ...foundingRow(status.nodes),
+    ...clusterReplicationWarnings(status.partitions).map((warning) => ['warning', warning]),
     ['seen by', `node ${status.nodeId}`],
     ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
   ]

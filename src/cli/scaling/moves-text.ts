@@ -6,6 +6,7 @@ import type {
   ReassignmentProgress,
   RemovalReport,
 } from '../../admin/scaling/scaling-admin.ts'
+import { TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
 import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 
@@ -88,6 +89,7 @@ export function formatNodeRemovalReport(report: RemovalReport, isMachine: boolea
           `The replication factor of ${moves.length < replicas ? 'topics such as ' : ''}${topics} is lowered to fit the smaller cluster.`,
         ]
       : []),
+    ...(fewer.some(({ target }) => target.length === 2) ? [`Warning: ${TWO_REPLICAS_RISK}.`] : []),
     ...(metadataVoter ? ['It votes on the metadata; the controller chooses the new voters.'] : []),
     '',
   ].join('\n')

@@ -109,7 +109,9 @@ async function foundAsCreated(
   )
   const { topicId, partitions: all } = found!
   const replicas = all[0]?.replicas.length ?? 0
-  const hasLayout = [-1, all.length].includes(partitions) && [-1, replicas].includes(replicationFactor)
+  // See `chronik.replication.factor.raise.two`.
+  const isRaised = replicationFactor === 2 && replicas === 3
+  const hasLayout = [-1, all.length].includes(partitions) && (isRaised || [-1, replicas].includes(replicationFactor))
   if (!hasLayout || !(await hasConfigs(cluster, name, configs))) {
     throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `create topic ${name}`)
   }

@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { LinkProblem } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
+import { hasTwoReplicas, threeReplicasAdvice, TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
@@ -106,6 +107,16 @@ export class TopicDiscovery {
     )
   }
 
+  get replicationWarnings(): LinkProblem[] {
+    const message = `${TWO_REPLICAS_RISK}; ${threeReplicasAdvice()}`
+    return this.#withTwoReplicas().map((name) => ({ kind: 'topic', severity: 'warning', name, message }))
+  }
+
+  #withTwoReplicas(): string[] {
+    const { destination } = this.#options
+    return [...this.#copier.topics.keys()].filter((name) => destination.topic(name)?.partitions.some(hasTwoReplicas))
+  }
+
   /** Runs one round of discovery. Throws LinkError, KafkaError, RequestError. */
   async reconcile(): Promise<void> {
     let links = await this.#readLinks()
@@ -135,6 +146,9 @@ export class TopicDiscovery {
     await this.#claim(source, links)
     for (const [{ name }, plan] of planned) this.#copier.topics.get(name)?.learn(plan)
     await this.#update(planned)
+    // The copier refreshes its metadata only after an error, so it may not see that a replication factor was raised.
+    const warned = this.#withTwoReplicas()
+    if (warned.length > 0) await this.#options.destination.refresh(warned)
   }
 
   #checkIdentity(topic: TopicCopyState, info: TopicInfo | undefined): void {

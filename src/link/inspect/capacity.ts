@@ -1,5 +1,6 @@
 // Whether the destination can hold the topics that a link would create.
 
+import { TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { isTransient, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -14,18 +15,33 @@ interface Wanted {
 const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`
 
 /**
- * Returns a warning if the disks are certainly too small or a node is unavailable. A disk shared by nodes is counted twice. Throws
+ * Returns warnings if the copies would get two replicas, the disks are certainly too small, or a node is unavailable. Throws
  * KafkaError if the partitions together exceed a limit, and RequestError.
  */
-export async function checkCapacity(destination: Cluster, topics: readonly Wanted[]): Promise<string | undefined> {
+export async function checkCapacity(destination: Cluster, topics: readonly Wanted[]): Promise<string[]> {
   const [first] = topics
-  if (first === undefined) return undefined
+  if (first === undefined) return []
   const partitions = topics.reduce((sum, topic) => sum + topic.partitions, 0)
   const { replicationFactor } = await createTopic(
     destination,
     { name: first.topic, partitions },
     { validateOnly: true },
   )
+  const shortage = await diskShortage(destination, topics, replicationFactor)
+  return [
+    ...(replicationFactor === 2
+      ? [`the copies get this cluster's default.replication.factor, and ${TWO_REPLICAS_RISK}`]
+      : []),
+    ...(shortage === undefined ? [] : [shortage]),
+  ]
+}
+
+/** A disk shared by nodes is counted twice. */
+async function diskShortage(
+  destination: Cluster,
+  topics: readonly Wanted[],
+  replicationFactor: number,
+): Promise<string | undefined> {
   const needed = replicationFactor * topics.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0)
   let free = 0
   for (const node of (await destination.refresh([])).nodes) {

@@ -176,10 +176,10 @@ export class LinkCheck {
   }
 
   async #capacity(topics: readonly LinkCheckTopicResult[]): Promise<void> {
-    const warning = await refusalOr(checkCapacity(this.#scope.destination, topics), (why) =>
+    const warnings = await refusalOr(checkCapacity(this.#scope.destination, topics), (why) =>
       this.problem(`this cluster can't take all topics together: ${why}`),
     )
-    if (warning !== undefined) this.warn(warning)
+    for (const warning of warnings ?? []) this.warn(warning)
   }
 
   /** Returns the destination's topic names, and reports those that conflict with the link. */

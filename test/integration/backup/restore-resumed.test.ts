@@ -96,3 +96,20 @@ test('a backup that finds another last batch in the same leader epoch copies the
   })
   assert.deepEqual(await lossesAfterRun(rolledBack), [4, [3]])
 })
+
+test('a plan warns of two replicas, unless the cluster will raise them to three', async () => {
+  const { store } = await backedUp('x')
+  for (const raises of [false, true]) {
+    const cluster = await SimCluster.start({
+      seed: 2,
+      config: { 'chronik.replication.factor.raise.two': String(raises) },
+    })
+    const run = await newRestoreRun(cluster, store, { replicationFactor: 2 })
+    const { missing, warnings } = await cluster.settle(run.plan(), 60_000)
+    assert.equal(missing[0]?.replicationFactor, raises ? 3 : 2)
+    assert.equal(
+      warnings.some(({ kind }) => kind === 'two-replicas'),
+      !raises,
+    )
+  }
+})

@@ -58,6 +58,17 @@ groups:
             but tolerate fewer failures.
           runbook: docs/operations/alerts.md#chronikunderreplicated
 
+      - alert: ChronikTwoReplicas
+        expr: max by (job) (chronik_partitions_two_replicas) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} partitions have replication factor 2"
+          description: >-
+            Unlike in Kafka, two replicas tolerate no failure. Each of these partitions is offline while either of its
+            nodes is down, also in a rolling restart.
+          runbook: docs/operations/alerts.md#chroniktworeplicas
+
       - alert: ChronikNodeDown
         expr: up{job=~"chronik.*"} == 0
         for: 1m

@@ -1,5 +1,6 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
+import { hasTwoReplicas, twoReplicasWarnings } from '../../../base/two-replicas.ts'
 import { votingNodes } from '../../../controller/reassignment/membership.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
@@ -22,7 +23,12 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
     const replicas = votingNodes(controller.image, body)
     const [result] = await controller.alterReassignments([body])
     throwIfCommandFailed(result!)
-    return { replicas }
+    const drained = [...controller.image.draining].filter((id) => body.replicas.includes(id) && !replicas.includes(id))
+    const warnings = [
+      ...twoReplicasWarnings(hasTwoReplicas(body) ? [body.topic] : []),
+      ...drained.map((id) => `node ${id} gets a replica although it is drained`),
+    ]
+    return { replicas, ...(warnings.length > 0 && { warnings }) }
   },
 
   cancelReassignments: async ({ body: { topic, partition } }, { admin: { scaling } }, may) => {

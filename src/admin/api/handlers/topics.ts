@@ -1,10 +1,17 @@
 // Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
+import { twoReplicasWarnings } from '../../../base/two-replicas.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount } from '../../../client/admin/topics.ts'
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
-import { isOffline, isUnderReplicated, type PartitionView, type TieredPartitionView } from '../../cluster-admin.ts'
+import {
+  isOffline,
+  isUnderReplicated,
+  type PartitionView,
+  type TieredPartitionView,
+  votingReplicas,
+} from '../../cluster-admin.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { requireAclsForConfigs, requireCreateOnTopic } from '../access.ts'
@@ -194,12 +201,14 @@ async function describe(
   const counts = { underReplicated: 0, offline: 0 }
   let bytes: number | null = 0
   let records: number | null = 0
+  let hasTwoVoters = false
   let tieredBytes = 0
   for await (const view of turns.each(admin.eachPartition(name))) {
     const partition = detailed(name, view, { told, tier: admin.tierOf(name, view.partition) })
     tieredBytes += partition.tier?.bytes ?? 0
     partitions.push(partition)
     if (isUnderReplicated(view)) counts.underReplicated++
+    hasTwoVoters ||= votingReplicas(view).length === 2
     if (isOffline(view)) counts.offline++
     // The total is null if any partition's value is unknown, because a partial sum would look like data loss.
     bytes = bytes === null || partition.bytes === null ? null : bytes + partition.bytes
@@ -218,6 +227,7 @@ async function describe(
     tieredBytes,
     ...counts,
     cleanupPolicy: topic.cleanupPolicy.join(','),
+    ...(hasTwoVoters && { warnings: twoReplicasWarnings([name]) }),
   }
   return { row, partitions }
 }

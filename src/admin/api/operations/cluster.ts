@@ -202,6 +202,10 @@ const clusterStatus = {
       'Partitions that are being reassigned; absent if there are none.',
       z.optional(integerField()),
     ),
+    twoReplicas: withDescription(
+      'Partitions with replication factor 2, which tolerate no failure; absent if there are none.',
+      z.optional(integerField()),
+    ),
   }),
   spareNodes: withDescription(
     'How many more nodes, whichever they are, can fail while every partition stays writable.',
@@ -289,6 +293,10 @@ export const clusterOperations = {
     }),
     answer: z.strictObject({
       leaderships: withDescription('How many partitions the node leads at the moment.', integerField()),
+      warnings: withDescription(
+        'Warnings of partitions with two replicas, which stopping the node takes offline; absent if there are none.',
+        z.optional(z.array(z.string())),
+      ),
     }),
     errors: ['UNKNOWN_NODE', 'TARGET_UNFIT', 'NOT_LEADER', 'NO_LEADER', 'TIMED_OUT'],
   },

@@ -157,7 +157,13 @@ export const scalingOperations = {
         z.array(nodeIdOrPartitionField()).check(z.minLength(1), z.maxLength(NODES_MAX)),
       ),
     }),
-    answer: z.strictObject({ replicas: nodeIds('The replicas before the move.') }),
+    answer: z.strictObject({
+      replicas: nodeIds('The replicas before the move.'),
+      warnings: withDescription(
+        'Warnings of a target with two replicas or with a drained node; absent if there are none.',
+        z.optional(z.array(z.string())),
+      ),
+    }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],
   },
   cancelReassignments: {

@@ -35,6 +35,10 @@ const topicRow = {
   underReplicated: withDescription('Partitions with a replica outside the ISR.', integerField()),
   offline: withDescription('Partitions without a leader.', integerField()),
   cleanupPolicy: z.string(),
+  warnings: withDescription(
+    'Warnings of partitions with two replicas, which tolerate no failure; absent if there are none.',
+    z.optional(z.array(z.string())),
+  ),
 }
 
 const tier = z.strictObject({
