@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { recordJson } from '../../src/admin/api/record-json.ts'
 import { asOffset } from '../../src/base/brand.ts'
-import { recordFromJson } from '../../src/cli/record-text.ts'
+import { recordFromJson, jsonFromRecord } from '../../src/cli/record-text.ts'
 import { csvLines, jsonLines, withoutDecodedFields } from './export.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
@@ -82,4 +82,17 @@ test('decoded keys and values are exported as they are shown, unless the raw byt
   assert.ok(jsonLines('t', [record])[0]!.endsWith(decoded))
   assert.ok(csvLines('t', [record])[1]!.endsWith(',"7","{""id"":9007199254740993}","",int32,json\r\n'))
   assert.match(jsonLines('t', [withoutDecodedFields(record)])[0]!, /"keyBase64":"AAAABw==","valueBase64":"AAAAAAEC"/)
+})
+
+test('a header name that is not UTF-8 survives an export, and `chronik consume --json`', () => {
+  const names = ['a\xff', 'b', 'a\xfe'].map(bytes)
+  const record = { ...blank, topic: 't', headers: names.map((key) => ({ key, value: null })) }
+  const defaults = { topic: 't', headers: [], partition: undefined, keySeparator: undefined }
+  for (const line of [jsonLines('t', [recordJson(record)])[0]!, jsonFromRecord(record)]) {
+    assert.deepEqual(
+      recordFromJson(line, 1, defaults).headers?.map(({ key }) => Buffer.from(key)),
+      names,
+    )
+  }
+  assert.throws(() => recordFromJson('{"headerNamesBase64": ["YQ=="]}', 1, defaults), /one string for each header/)
 })

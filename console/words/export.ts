@@ -51,7 +51,13 @@ function headersField(headers: RecordRow['headers']): object {
     key,
     value === null ? null : isText && 'text' in value ? value.text : base64Of(value),
   ])
-  return { [isText ? 'headers' : 'headersBase64']: pairs }
+  const hasBinaryName = headers.some(({ keyBase64 }) => keyBase64 !== undefined)
+  return {
+    [isText ? 'headers' : 'headersBase64']: pairs,
+    ...(hasBinaryName && {
+      headerNamesBase64: headers.map(({ key, keyBase64 }) => keyBase64 ?? base64Of({ text: key })),
+    }),
+  }
 }
 
 function base64Of(data: NonNullable<KeyOrValueData>): string {

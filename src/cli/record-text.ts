@@ -87,6 +87,7 @@ const FIELDS: ReadonlySet<string> = new Set([
   'valueError',
   'headers',
   'headersBase64',
+  'headerNamesBase64',
 ])
 
 /** A record from a line of JSON; `line` counts from 1, for messages. Throws Failure. */
@@ -123,14 +124,7 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
     topic: defaults.topic,
     key: partFrom('key'),
     value: partFrom('value'),
-    headers: [
-      ...defaults.headers,
-      ...headersFrom(contents.get('headers'), wrong),
-      ...headersFrom(contents.get('headersBase64'), wrong).map(({ key, value }) => ({
-        key,
-        value: value === null ? null : fromBase64(Buffer.from(value).toString(), 'a value in headersBase64', wrong),
-      })),
-    ],
+    headers: [...defaults.headers, ...allHeadersFrom(contents, wrong)],
     ...(partition === undefined ? {} : { partition }),
     ...(timestampMs === undefined ? {} : { timestampMs }),
   }
@@ -234,6 +228,22 @@ function bytesFrom(value: unknown, wrong: (what: string) => Failure): Uint8Array
   )
 }
 
+function allHeadersFrom(fields: ReadonlyMap<string, unknown>, wrong: (what: string) => Failure): RecordHeader[] {
+  const headers = [
+    ...headersFrom(fields.get('headers'), wrong),
+    ...headersFrom(fields.get('headersBase64'), wrong).map(({ key, value }) => ({
+      key,
+      value: value === null ? null : fromBase64(Buffer.from(value).toString(), 'a value in headersBase64', wrong),
+    })),
+  ]
+  const names = fields.get('headerNamesBase64')
+  if (names === undefined || names === null) return headers
+  if (!Array.isArray(names) || names.length !== headers.length || !names.every((name) => typeof name === 'string')) {
+    throw wrong('headerNamesBase64 must be an array with one string for each header')
+  }
+  return headers.map(({ value }, i) => ({ key: fromBase64(names[i]!, 'a name in headerNamesBase64', wrong), value }))
+}
+
 /** Parses headers given as an object or as an array of [name, value] pairs. */
 function headersFrom(value: unknown, wrong: (what: string) => Failure): RecordHeader[] {
   if (value === undefined || value === null) return []
@@ -332,5 +342,9 @@ function headersTo(headers: readonly RecordHeader[]): Record<string, unknown> {
   const object = Object.fromEntries(pairs)
   const names = Object.keys(object)
   const kept = names.length === pairs.length && pairs.every(([name], i) => name === names[i])
-  return { [isText ? 'headers' : 'headersBase64']: kept ? object : pairs }
+  const hasBinaryName = headers.some(({ key }) => decodeValidUtf8(key) === undefined)
+  return {
+    [isText ? 'headers' : 'headersBase64']: kept ? object : pairs,
+    ...(hasBinaryName && { headerNamesBase64: headers.map(({ key }) => encode(key)) }),
+  }
 }

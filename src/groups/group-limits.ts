@@ -2,6 +2,7 @@
 // last part of each limit is kept for what exists already, so that a flood does not stop the groups that were working.
 
 import { BoundLog } from '../env/bound-log.ts'
+import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { bytesOfOffset } from './committed-offsets.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
@@ -20,7 +21,7 @@ const SHORT_METADATA_LENGTH = 128
 const TRANSACTIONS_PER_OFFSET = 4
 
 /** Returns NONE if there is memory for the offset. */
-export type OffsetAdmission = (topic: string, partition: number, metadata: string) => ErrorCode
+export type OffsetAdmission = (topic: string, partition: number, metadata: string, offset: number) => ErrorCode
 
 /** The totals of the node's coordinator partitions. */
 interface GroupUsage {
@@ -34,12 +35,14 @@ export class GroupLimits {
   readonly #options: GroupCoordinatorOptions
   readonly #usage: GroupUsage
   readonly #log: BoundLog
+  readonly #warnings: QuietLog
   #refusedCount = 0
 
   constructor(options: GroupCoordinatorOptions, usage: GroupUsage) {
     this.#options = options
     this.#usage = usage
     this.#log = new BoundLog(options.env)
+    this.#warnings = new QuietLog({ ...options.env, intervalMs: 60_000 })
   }
 
   /** How many groups, members and offsets were refused. */
@@ -80,7 +83,11 @@ export class GroupLimits {
   offsetAdmission(offsets: GroupOffsetStore, group: string, isTransactional: boolean): OffsetAdmission {
     const { offsetsBytesMax = Infinity } = this.#options
     let usedBytes: number | undefined
-    return (topic, partition, metadata) => {
+    return (topic, partition, metadata, offset) => {
+      // The codec has clamped it. Kafka accepts any offset, so a refusal could stop an application that works there.
+      if (Math.abs(offset) === Number.MAX_SAFE_INTEGER) {
+        this.#warnings.warn('a committed offset is limited to ±(2^53 - 1)', { group, topic, partition })
+      }
       const known = offsets.committed.get(group, topic, partition)
       const isLonger = metadata.length > Math.max(SHORT_METADATA_LENGTH, known?.metadata.length ?? 0)
       const isContended =

@@ -106,7 +106,8 @@ export async function appendOffsets(
         if (isAhead?.(name, partitionIndex, committedOffset) === true) {
           return { partitionIndex, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
         }
-        const errorCode = admit?.(name, partitionIndex, partition.committedMetadata ?? '') ?? ErrorCode.NONE
+        const errorCode =
+          admit?.(name, partitionIndex, partition.committedMetadata ?? '', committedOffset) ?? ErrorCode.NONE
         if (errorCode !== ErrorCode.NONE) return { partitionIndex, errorCode }
         const entry = {
           offset: committedOffset,

@@ -466,6 +466,12 @@ export class Partition implements LogObserver {
   }
 
   onLogStartChanged(): void {
+    const { log, producers } = this
+    const open = this.isLeader && producers.isLoaded ? producers.state.ledger.oldestOpen : undefined
+    if (open !== undefined && open.firstOffset < log.logStart) {
+      const message = 'records of an open transaction were deleted; if it commits, consumers get only the rest of it'
+      this.#logger.warn(message, { firstOffset: open.firstOffset, logStartOffset: log.logStart })
+    }
     this.#wake()
   }
 

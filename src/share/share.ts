@@ -4,6 +4,7 @@
 import type { Metrics } from '../base/metrics/registry.ts'
 import { BoundLog } from '../env/bound-log.ts'
 import type { Env } from '../env/env.ts'
+import { QuietLog } from '../env/quiet-log.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import { DeadLetterTopics } from './dead-letters/dead-letter-topics.ts'
 import { ShareReadCache } from './delivery/read-cache.ts'
@@ -55,7 +56,15 @@ export class ShareManager {
     this.#leaders = new ShareLeaderRpc(cluster, () => this.#partitions)
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
     const deadLetters = new DeadLetterTopics(env, cluster, this.#leaders)
-    this.#partitions = new SharePartitions({ env, cluster, client: this.#client, cache: this.#cache, deadLetters })
+    const warnings = new QuietLog({ ...env, intervalMs: 10_000 })
+    this.#partitions = new SharePartitions({
+      env,
+      cluster,
+      client: this.#client,
+      cache: this.#cache,
+      deadLetters,
+      warnings,
+    })
     const onAcknowledged = metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics)
     this.requests = new ShareRequestHandler({
       env,

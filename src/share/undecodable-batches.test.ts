@@ -42,6 +42,7 @@ test('a record that cannot be decoded gets a dead letter without its key and val
   } as unknown as DeadLetterRequest)
   if (typeof letters === 'string') assert.fail(letters)
   assert.equal(letters.lastOffset, 4)
+  assert.deepEqual(letters.uncopied, [2, 3])
   assert.deepEqual(
     Array.from(recordsOf(letters.batch, 0), ({ key }) => key?.[0]),
     [7, 7, undefined, undefined, 7],

@@ -9,6 +9,7 @@ import type { createAcls } from '../../protocol/messages/create-acls.ts'
 import { type AclBinding, formatAclBinding } from '../../security/acl-binding.ts'
 import { storedAclHost } from '../../security/acl-host.ts'
 import { inactiveAclOf, isCopiedAsInactive, isSubnetAcl, SUBNET_LEVEL_NEEDED } from '../../security/subnet-acls.ts'
+import { unmatchableAclProblem } from '../../security/unmatchable-acl.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -35,7 +36,19 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
     const results = refusals.map((refusal) => refusal ?? created.next().value!)
     const asked = rules.map((rule, i) => [formatAclBinding(rule), results[i]?.errorCode] as const)
     auditRequestItems(this.services, context, 'aclsCreated', asked)
+    this.#warnOfUnmatchable(rules.filter((_, i) => results[i]?.errorCode === ErrorCode.NONE))
     return { throttleTimeMs: 0, results }
+  }
+
+  /** Kafka stores such ACLs too, so tools that copy or reconcile ACLs must not get an error. */
+  #warnOfUnmatchable(stored: readonly AclBinding[]): void {
+    for (const rule of stored) {
+      const reason = unmatchableAclProblem(rule)
+      if (reason === undefined) continue
+      // With `principals`, the console shows the event only to those who may alter ACLs.
+      const fields = { principals: rule.principal, acl: formatAclBinding(rule), reason }
+      this.services.env.log.warn('an ACL was stored that neither allows nor denies anything', fields)
+    }
   }
 
   failed(request: Request, errorCode: ErrorCode): Response {

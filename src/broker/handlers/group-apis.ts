@@ -64,7 +64,7 @@ function handler<Request, Response>(
 }
 
 const COMMIT_NOTES =
-  'An offset or a retention time beyond ±2^53 is accepted, and stored as the nearest value within that range.'
+  'Offsets and retention times are limited to ±(2^53 - 1). The coordinator logs a warning when it limits an offset.'
 
 async function listGroups(
   { authorizer, groups }: GroupServices,

@@ -31,6 +31,7 @@ import {
 } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
+import { warnOfExpiredRecords } from '../produce/expired-records.ts'
 import { checkInputFile, destinationText, InputSender } from '../produce/input-sender.ts'
 import { type InputFormat, formatNeedsNoValidation } from '../produce/record-input.ts'
 import { InputScheduler, type SchedulingOptions } from '../produce/scheduling.ts'
@@ -158,11 +159,19 @@ export function command(world: () => CliContext = realCliContext): Command {
         }
         await withCluster(here, given, async (cluster) => {
           await scheduler?.open(cluster)
-          const checked = { ...format, inspect: await createEncodingMismatchWarner(here, cluster, given, topic) }
+          const checkEncoding = await createEncodingMismatchWarner(here, cluster, given, topic)
+          let oldestMs = Infinity
+          const inspect: InputFormat['inspect'] = (record) => {
+            checkEncoding(record)
+            const { timestampMs = -1 } = record
+            if (timestampMs >= 0) oldestMs = Math.min(oldestMs, timestampMs)
+          }
+          const checked = { ...format, inspect }
           await (transaction === undefined
             ? produceLines(here, cluster, given, checked)
             : produceInTransaction(here, cluster, checked, transaction))
           await scheduler?.confirm(cluster)
+          await warnOfExpiredRecords(here, cluster, given, { topic, oldestMs })
         })
       } finally {
         await encoder?.close()

@@ -100,7 +100,8 @@ function claim(world: () => AdminCliContext): Command {
     .action(async (given: AdminConnectionOptions & { readonly yes?: boolean }) => {
       if (given.yes !== true) {
         throw new Failure(
-          'claiming the bucket lets this cluster delete objects that a clone of the cluster may need: read --help, then confirm with --yes',
+          'claiming the bucket lets this cluster delete objects that a clone of the cluster may need, ' +
+            'and after a rollback those written since: read --help, then confirm with --yes',
         )
       }
       const admin = world()

@@ -107,3 +107,18 @@ test('a user is added with ACLs and with client config files', async (t) => {
     /carol was saved.*run the command again/,
   )
 })
+
+test('deleting a user warns of the ACLs that remain', async (t) => {
+  const node = await Chronik.start({
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+    },
+  })
+  t.after(() => node.stop())
+  const run = createCommandRunner(node.bootstrap)
+  for (const user of ['alice --allow read --topic orders', 'bob'])
+    await run(`user add ${user}`, { secrets: ['a', 'a'] })
+  assert.equal((await run('user delete bob --yes')).said, 'deleted bob')
+  assert.match((await run('user delete alice --yes')).said, /warning: .* 1 ACL;.*acl remove --user alice/)
+})

@@ -1,7 +1,7 @@
 // `chronik user`: adds, lists and deletes SASL users.
 
 import { Command } from 'commander'
-import { addAcls } from '../../client/admin/acls.ts'
+import { addAcls, readAcls } from '../../client/admin/acls.ts'
 import { listUsers, removeUser, setPassword } from '../../client/admin/users.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { type AclBinding, ACL_WILDCARD } from '../../security/acl-binding.ts'
@@ -20,6 +20,8 @@ import {
 import { confirm } from '../terminal/confirm.ts'
 import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import {
   checkNewAcls,
@@ -30,6 +32,7 @@ import {
 } from '../acl-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
 import { readSecret, USER_PASSWORD_SECRET_KIND } from '../options/secret.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
 const helpEnd = `
@@ -201,7 +204,26 @@ function remove(world: () => CliContext): Command {
         const question = `Delete user ${name}?`
         await confirm(here, { question, command: self })
       }
-      await withCluster(here, given, (cluster) => removeUser(cluster, name))
+      const kept = await withCluster(here, given, async (cluster) => {
+        // Look first, because a user who deletes itself loses its connections.
+        const acls = await countAclsOf(cluster, name)
+        await removeUser(cluster, name)
+        return acls
+      })
       here.say(`deleted ${name}`)
+      if (kept === 0) return
+      const removal = suggestedCommand(here, given, 'acl remove --user', name)
+      here.say(
+        `warning: anybody who later authenticates as ${name} gets its ${plural(kept, 'ACL')}; to prevent that, run ${removal}`,
+      )
     })
+}
+
+/** Returns 0 if the caller may not list ACLs, which must not prevent a deletion. */
+async function countAclsOf(cluster: Cluster, name: string): Promise<number> {
+  const acls = await readAcls(cluster).catch((error: unknown) => {
+    if (error instanceof KafkaError && error.error === 'CLUSTER_AUTHORIZATION_FAILED') return undefined
+    throw error
+  })
+  return acls?.filter(({ principal }) => principal === `User:${name}`).length ?? 0
 }

@@ -360,3 +360,21 @@ test('a member that keeps changing its regex does not queue up unbounded regex r
   await rig.converge(a)
   assert.equal(a.partitions, ALL)
 })
+
+test("a topic that a member misses because of another member's ACLs gets one warning", async () => {
+  const rig = await ConsumerRig.open({
+    topics: new Map([
+      ['ta', 1],
+      ['tb', 1],
+    ]),
+  })
+  const warningsAfter = async (memberId: string): Promise<number> => {
+    await rig.member(memberId, { subscribedTopicNames: [], subscribedTopicRegex: 't.' }).beat()
+    await rig.time.advance(100)
+    return rig.logger.lines.filter((line) => JSON.stringify(line).includes('same ACLs')).length
+  }
+  rig.mayDescribe = (topic) => topic !== 'tb'
+  assert.deepEqual([await warningsAfter('a'), await warningsAfter('b')], [0, 0])
+  rig.mayDescribe = () => true
+  assert.deepEqual([await warningsAfter('c'), await warningsAfter('d')], [1, 1])
+})

@@ -213,7 +213,7 @@ function updateAndReconcileMember(
     else if (isChanged || before.state !== state || !group.rebalanceTimers.has(memberId)) {
       group.rebalanceTimers.set(memberId, member.rebalanceTimeoutMs)
     }
-    group.patterns.refresh(member.subscribedTopicRegex, context)
+    group.patterns.refresh(member, context)
   })
   // A client sends a full request after an error or a timeout. It may have missed its assignment, so the response repeats the assignment.
   const isFull = request.rebalanceTimeoutMs !== -1 && owned !== null

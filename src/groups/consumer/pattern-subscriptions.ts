@@ -16,12 +16,18 @@ export interface PatternResolutionContext {
 
 /** The minimum time between two resolutions of a pattern, however often topics and ACLs change. */
 const REFRESH_INTERVAL_MS = 1_000
+/** Bounds the memory and the ACL checks for finding members with different ACLs. */
+const HIDDEN_TOPICS_MAX = 1_000
 
 interface Resolution {
   /** The `topicsVersion` at which the pattern was resolved; undefined if the resolution failed or is running. */
   version: number | undefined
   /** The earliest time for the next resolution, on the monotonic clock. */
   notBeforeMs: number
+  /** Matching topics that the resolving member may not describe. */
+  hidden: string[]
+  /** The member records whose ACLs were compared with `hidden`. */
+  readonly compared: WeakSet<object>
 }
 
 export class PatternSubscriptions {
@@ -65,11 +71,12 @@ export class PatternSubscriptions {
   }
 
   /** Starts a resolution unless the last one is up to date. */
-  refresh(pattern: string | null, access: PatternResolutionContext): void {
+  refresh(member: { readonly subscribedTopicRegex: string | null }, access: PatternResolutionContext): void {
+    const pattern = member.subscribedTopicRegex
     if (pattern === null || !this.has(pattern)) return
     const { env, metadata, isMetadataCurrent } = this.#group.host
     const last = this.#resolutions.get(pattern)
-    if (last?.version === metadata.topicsVersion()) return
+    if (last?.version === metadata.topicsVersion()) return this.#compareAcls(last, member, access)
     if (env.clock.monotonicMs() < (last?.notBeforeMs ?? -Infinity)) return
     // Don't resolve again while this node's metadata may be stale, because the stored result may be based on newer metadata.
     if (!isMetadataCurrent && !this.isUnresolved(pattern)) return
@@ -77,7 +84,12 @@ export class PatternSubscriptions {
     // share.
     if (this.#running > this.#subscribers.size) return
     this.#running++
-    const resolution: Resolution = { version: undefined, notBeforeMs: Infinity }
+    const resolution: Resolution = {
+      version: undefined,
+      notBeforeMs: Infinity,
+      hidden: [],
+      compared: new WeakSet([member]),
+    }
     this.#resolutions.set(pattern, resolution)
     void this.#resolve(pattern, resolution, access)
       .catch((error: unknown) => {
@@ -90,12 +102,30 @@ export class PatternSubscriptions {
       })
   }
 
+  /** Warns, once for each resolution, if a member misses a topic because the pattern was resolved with another member's ACLs. */
+  #compareAcls(resolution: Resolution, member: object, { mayDescribe }: PatternResolutionContext): void {
+    if (resolution.hidden.length === 0 || resolution.compared.has(member)) return
+    resolution.compared.add(member)
+    const topic = resolution.hidden.find((name) => mayDescribe(name))
+    if (topic === undefined) return
+    resolution.hidden = []
+    this.#group.host.env.log.warn(
+      'a pattern subscription leaves out a topic that only some of its members may describe; give them the same ACLs',
+      { group: this.#group.groupId, topic },
+    )
+  }
+
   async #resolve(pattern: string, resolution: Resolution, access: PatternResolutionContext): Promise<void> {
     const group = this.#group
     const { host } = group
     const version = host.metadata.topicsVersion()
     const names = (): Iterable<string> => host.metadata.topicNames()
-    const topics = sortedTopicNames(await access.matcher.matching(pattern, names, access.mayDescribe))
+    const accept = (name: string): boolean => {
+      const isVisible = access.mayDescribe(name)
+      if (!isVisible && resolution.hidden.length < HIDDEN_TOPICS_MAX) resolution.hidden.push(name)
+      return isVisible
+    }
+    const topics = sortedTopicNames(await access.matcher.matching(pattern, names, accept))
     await host.write(group.groupId, (batch) => {
       if (batch.group !== group || this.#resolutions.get(pattern) !== resolution) return
       batch.onAppended(() => (resolution.version = version))

@@ -51,6 +51,7 @@ export class GroupRig {
   readonly groupConfigs = new Map<string, string>()
   readonly time: FakeClock
   readonly logs: readonly ReplicatedLogDouble[]
+  readonly logger = new FakeLogger()
   readonly coordinator: GroupCoordinator
   /** Partition counts by topic. */
   readonly topics: Map<string, number>
@@ -75,7 +76,7 @@ export class GroupRig {
         clock: this.time.clock,
         timers: this.time.timers,
         host: this.time.host,
-        log: new FakeLogger(),
+        log: this.logger,
         random: {
           float: () => 0,
           below: () => 0,

@@ -24,6 +24,8 @@ export interface DeadLetterBatch {
   readonly batch: Uint8Array
   /** The batch has a dead letter for every requested offset up to and including this one. */
   readonly lastOffset: number
+  /** The offsets whose key and value the group asked for, but which are deleted, undecodable or too large. */
+  readonly uncopied: readonly number[]
 }
 
 type Content = Pick<RecordToAppend, 'key' | 'value'>
@@ -80,6 +82,7 @@ function contentsOf({ chunks }: LogReadResult, ranges: readonly DeliveryRange[])
 function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content>, below: number): DeadLetterBatch {
   const builder = new BatchBuilder()
   const fits = (letter: RecordToAppend): boolean => builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
+  const uncopied: number[] = []
   let lastOffset = -1
   ranges: for (const range of request.ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
@@ -87,11 +90,12 @@ function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content
       const letter = { key, value, timestampMs: request.nowMs, headers: headersOf(request, range, offset) }
       const isFull = offset >= below || builder.bytes >= BATCH_BYTES_TARGET || !fits(letter)
       if (isFull && builder.count > 0) break ranges
+      if (request.copiesRecords && !(contents.has(offset) && fits(letter))) uncopied.push(offset)
       builder.append(fits(letter) ? letter : { ...letter, ...NO_CONTENT })
       lastOffset = offset
     }
   }
-  return { batch: builder.build(), lastOffset }
+  return { batch: builder.build(), lastOffset, uncopied }
 }
 
 /** Header names and messages match Kafka's, because consumers of dead letters match on them. */

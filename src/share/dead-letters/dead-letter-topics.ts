@@ -63,6 +63,12 @@ export class DeadLetterTopics {
     const message = 'dead letters could not be written; their records are kept, and the write is retried'
     this.#log.warn(message, { group: groupId, topic, partition, reason })
   }
+
+  warnOfUncopied({ groupId, partition }: SharePartitionId, topic: string, offsets: readonly number[]): void {
+    const message =
+      "dead letters lack their records' keys and values, which were deleted, can't be decoded, or are too large for the dead-letter topic"
+    this.#log.warn(message, { group: groupId, topic, partition, firstOffset: offsets[0]!, count: offsets.length })
+  }
 }
 
 export function formatShareOutcome(outcome: ShareErrorStatus): string {

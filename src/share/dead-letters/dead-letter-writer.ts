@@ -108,6 +108,7 @@ export class DeadLetterWriter {
       this.#wasTooLarge = outcome.errorCode === ErrorCode.MESSAGE_TOO_LARGE
       if (outcome.errorCode !== ErrorCode.NONE)
         return `Topic ${name} did not take the dead letters: ${formatShareOutcome(outcome)}`
+      if (letters.uncopied.length > 0) topics.warnOfUncopied(id, source.topic, letters.uncopied)
       return this.#archive(ranges, letters.lastOffset, true)
     })
   }

@@ -122,10 +122,16 @@ export class DeliveryWindow {
     return this.#ranges.find(offset, offset, isLast) !== undefined
   }
 
-  /** Skips offsets with nothing to deliver: markers, aborted or compacted records, and offsets below the log start offset. */
-  skip(span: OffsetSpan): void {
-    if (span.lastOffset < this.startOffset) return
-    this.#ranges.update(span, (part) => (part.delivery.state === AVAILABLE ? this.#record(part, SKIPPED) : undefined))
+  /** Skips offsets with nothing to deliver: markers, aborted or compacted records, and those below the log start. Returns how many. */
+  skip(span: OffsetSpan): number {
+    if (span.lastOffset < this.startOffset) return 0
+    let count = 0
+    this.#ranges.update(span, (part) => {
+      if (part.delivery.state !== AVAILABLE) return undefined
+      count += part.lastOffset - part.firstOffset + 1
+      return this.#record(part, SKIPPED)
+    })
+    return count
   }
 
   /**

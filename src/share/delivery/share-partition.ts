@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { Env, Timer } from '../../env/env.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DeadLetterTopics } from '../dead-letters/dead-letter-topics.ts'
@@ -34,6 +35,7 @@ export interface SharePartitionContext {
   readonly client: Pick<ShareStateClient, 'send'>
   readonly cache: ShareReadCache
   readonly deadLetters: DeadLetterTopics
+  readonly warnings: Pick<QuietLog, 'warn'>
   readonly onClosed: (partition: SharePartition) => void
 }
 
@@ -58,6 +60,8 @@ const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
 const VERIFY_INTERVAL_MS = 10_000
 /** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
+const DELETED_WARNING =
+  'a share group skips offsets that were deleted before it finished them; check the retention of the topic'
 
 export const NO_LOCKS_HELD: ShareErrorStatus = {
   errorCode: ErrorCode.INVALID_RECORD_STATE,
@@ -304,7 +308,12 @@ export class SharePartition {
     if (this.#loaded === undefined || !this.isOpen) return undefined
     const { window, reader } = this.#loaded
     if (this.source.logStartOffset > window.startOffset) {
-      window.skip({ firstOffset: 0, lastOffset: this.source.logStartOffset - 1 })
+      const offsets = window.skip({ firstOffset: 0, lastOffset: this.source.logStartOffset - 1 })
+      if (offsets > 0) {
+        const { topic, logStartOffset } = this.source
+        const fields = { group: this.id.groupId, topic, partition: this.id.partition, offsets, logStartOffset }
+        this.#context.warnings.warn(DELETED_WARNING, fields)
+      }
       if (window.isChanged) this.#loaded.writer.flushLater()
     }
     const offset = window.nextAvailable()

@@ -70,6 +70,9 @@ const LOG_INTERVAL_MS = 3_600_000
 const OPEN: FenceStatus = { state: 'open', reason: null }
 const WAITING: FenceStatus = { state: 'waiting', reason: null }
 const TOO_EARLY = 'the bucket lease needs feature level 7: run "chronik cluster upgrade"'
+const NOT_RENEWED =
+  'the bucket lease is not renewed, because its old markers cannot be deleted; ' +
+  'a copy of this cluster from a disk snapshot is not detected until the credentials may delete objects'
 const REMEDY =
   'If this cluster is a copy, give it a bucket or prefix of its own. ' +
   'If it was moved or rolled back and no other copy runs, run "chronik tier claim".'
@@ -275,6 +278,7 @@ export class BucketFence {
         if (isHeld && (hasWriteFailed || !renews)) return conclude(OPEN)
         try {
           const isDue = renews && markers.length < MARKERS_MAX
+          if (renews && !isDue) this.#quietLog.warn(NOT_RENEWED, { markers: markers.length })
           await (isDue ? this.#renew(lease, markers) : this.#publish(lease, markers))
           return this.#conclude(OPEN, { atMs, generation: this.#generation })
         } catch (error) {

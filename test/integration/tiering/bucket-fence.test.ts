@@ -174,6 +174,7 @@ test('credentials that may not delete still upload, and the markers stay few', a
   await real.boot()
   await assertTiers(world, real)
   assert.ok([...server.objects.keys()].filter((key) => key.includes('/lease/')).length < 12)
+  assert.ok(world.lines.some((line) => line.includes('the bucket lease is not renewed')))
 })
 
 test("a backup's copy of the metadata does not change with the lease, and version 0.2.0 reads it", async () => {

@@ -56,7 +56,7 @@ export const QUEUE_BUGS: readonly Bug[] = [
   {
     name: 'markers-never-finish',
     what: 'the start offset of a share partition does not pass offsets without records',
-    plant: () => replaceMethod(DeliveryWindow.prototype, 'skip', () => undefined),
+    plant: () => replaceMethod(DeliveryWindow.prototype, 'skip', () => 0),
   },
   {
     name: 'aborted-jobs-delivered',
