@@ -1,9 +1,11 @@
 // The drain action: moves leadership off a node before it is stopped, so that clients are not interrupted.
 
 import { useState } from 'preact/hooks'
-import type { NodeStatus } from '../api/types.ts'
+import { TWO_REPLICAS_RISK } from '../../src/base/two-replicas.ts'
+import type { ClusterStatus, NodeStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { FormDialog } from './dialog.tsx'
+import { WarningBanner } from './state.tsx'
 
 const WHAT = [
   'Its partition leaderships move to other nodes without interrupting clients.',
@@ -11,7 +13,7 @@ const WHAT = [
   'Its replicas stay in sync, but it leads no partitions until you undo the drain.',
 ].join(' ')
 
-export function DrainNodeButton({ node }: { readonly node: NodeStatus }) {
+export function DrainNodeButton({ node, cluster }: { readonly node: NodeStatus; readonly cluster: ClusterStatus }) {
   const { api, done } = useApp()
   const [asking, setAsking] = useState(false)
   const { nodeId, draining, machine } = node
@@ -35,6 +37,11 @@ export function DrainNodeButton({ node }: { readonly node: NodeStatus }) {
           onClose={() => setAsking(false)}
         >
           <p>{draining ? 'It gradually regains the leadership of its preferred partitions.' : WHAT}</p>
+          {!draining && cluster.partitions.twoReplicas !== undefined && (
+            <WarningBanner>
+              A drain does not protect the topics that have two replicas, because {TWO_REPLICAS_RISK}.
+            </WarningBanner>
+          )}
         </FormDialog>
       )}
     </>

@@ -30,7 +30,7 @@ export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatu
           <span class="quiet">
             {up} of {pluralize(shards.length, 'shard')} up
           </span>
-          {machines.length > 1 && (up > 0 || node.draining) && <DrainNodeButton node={node} />}
+          {machines.length > 1 && (up > 0 || node.draining) && <DrainNodeButton node={node} cluster={cluster} />}
         </header>
         {cards(shards)}
       </section>
@@ -74,7 +74,7 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
         {node.behind > 0 && <span class="badge behind">{pluralize(node.behind, 'replica')} out of sync</span>}
         {cluster.nodeId === node.nodeId && <span class="badge">serves this page</span>}
         {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && (
-          <DrainNodeButton node={node} />
+          <DrainNodeButton node={node} cluster={cluster} />
         )}
       </div>
       <Share part={node.leaders} of={cluster.partitions.total} />

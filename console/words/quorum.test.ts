@@ -111,3 +111,10 @@ test('damage is named with its node, partition and offsets', () => {
     'Offsets 5 to 7 of t-2 are damaged on node 1: no replica can supply them.',
   ])
 })
+
+test('partitions with two replicas are a problem although all nodes are up', () => {
+  assert.match(
+    clusterProblems(cluster([true, true, true], { twoReplicas: 12 })).join(),
+    /^12 partitions have two replicas/,
+  )
+})

@@ -108,6 +108,8 @@ describe('the development image', () => {
       brokers.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b),
       [1, 2, 3],
     )
+    const topics = 'kafka-topics --bootstrap-server kafka-3:9092 --topic raised'
+    assert.match(await outputOf(late, `${topics} --create && ${topics} --describe`), /ReplicationFactor: 3/)
     assert.equal(await ofOtherCluster.signal('SIGTERM'), 143, ofOtherCluster.program.output)
     const find = ['node', '/opt/chronik/dist/cli/kafka-tools.js', 'find-brokers', '--wait', '1']
     assert.match((await late.execute(...find, 'zookeeper/third', '1@a:1', '2')).stderr, /fewer than 2 brokers/)
@@ -132,7 +134,8 @@ describe('the development image', () => {
           name: `kafka-${id}`,
           environment: variables(`CFG_NODE_ID=${id} CFG_PROCESS_ROLES=${id < 2 ? 'broker,controller' : 'broker'}
             CFG_CONTROLLER_QUORUM_VOTERS=0@kafka-0:9093,1@kafka-1:9093 CFG_ADVERTISED_LISTENERS=SASL_PLAINTEXT://kafka-${id}:9092
-            CLIENT_USERS=ann,bob CLIENT_PASSWORDS=a,b INTER_BROKER_PASSWORD=between CREATE_TOPICS=first:2:2`),
+            CLIENT_USERS=ann,bob CLIENT_PASSWORDS=a,b INTER_BROKER_PASSWORD=between CREATE_TOPICS=first:2:2
+            !CHRONIK_REPLICATION_FACTOR_RAISE_TWO=false`),
         }),
       ),
     )
