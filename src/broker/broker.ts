@@ -47,6 +47,7 @@ import { PasswordVerifier } from './login/password-verifier.ts'
 import { RevokedSessionCloser } from './login/revocations.ts'
 import { completesTopicRestore, openTransactionCoordinator } from './open-transactions.ts'
 import { type RemoteLogFactory, Partitions } from './partitions.ts'
+import { UnconfirmedWrites } from './produce/unconfirmed-writes.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
@@ -308,6 +309,7 @@ export class Broker {
     this.#services.deadlines.close()
     this.#services.longPolls.close()
     this.#services.fetchSessions.close()
+    this.#services.unconfirmedWrites.close()
     this.transactions.close()
     this.partitions.close()
     await this.registry.close()
@@ -348,6 +350,7 @@ function openServices(
     }),
     producerIds,
     producerIdThrottle,
+    unconfirmedWrites: new UnconfirmedWrites(env, controller),
     tokenSecrets: new TokenSecrets(controller),
   }
 }

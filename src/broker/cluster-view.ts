@@ -1,19 +1,22 @@
-// The cluster as advertised to clients: each node's address for the client's listener, and each partition's leader.
+// The cluster as advertised to clients: each node's address for the client's listener, and each partition's leader. What is
+// *presumed* includes the nodes that only this node may have lost (law R15). It is for clients, and never for a decision.
 
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
   type BrokerImage,
   logIdOf,
+  METADATA_LOG_ID,
   type PartitionImage,
   type TopicImage,
 } from '../controller/metadata/metadata-image.ts'
-import { nodeIdsOf } from '../controller/reassignment/membership.ts'
+import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock } from '../env/env.ts'
 import type { NodeHealthView } from '../health/verdict.ts'
 import type { Partition } from '../partition/partition.ts'
 import { inSyncCountOf } from '../replication/leader/in-sync.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
+import { ReportedEpochs } from './reported-epochs.ts'
 import { VoterChangeElectionTracker } from './switching-partitions.ts'
 
 export interface NodeAddress {
@@ -29,12 +32,11 @@ export interface KnownLeader {
   readonly leaderEpoch: number
 }
 
-const NO_LEADER: KnownLeader = { leaderId: -1, leaderEpoch: -1 }
-
 export class ClusterView {
   readonly nodeId: NodeId
   readonly metadata: MetadataView
   readonly switching: VoterChangeElectionTracker
+  readonly epochs: ReportedEpochs
   readonly #host: ReplicatedLogHost
   readonly #health: NodeHealthView | undefined
 
@@ -49,14 +51,19 @@ export class ClusterView {
     this.nodeId = options.nodeId
     this.metadata = options.metadata
     this.#host = options.host
+    this.epochs = new ReportedEpochs(options.clock, () => this.metadata.image.topicsById)
     this.switching = new VoterChangeElectionTracker(options.clock, (node) => this.isUp(node))
   }
 
-  /** The nodes to advertise to clients of this listener, sorted by id: the live ones, except sick nodes that lead nothing. */
-  advertised(listener: string): NodeAddress[] {
+  /**
+   * The nodes to advertise to clients of this listener, sorted by id: the live ones, except sick nodes that lead nothing, and always
+   * those that the same response names as `leaders`.
+   */
+  advertised(listener: string, leaders?: ReadonlySet<number>): NodeAddress[] {
     const nodes = this.nodes(listener)
     const healthy = nodes.filter(({ nodeId }) => this.#health?.isHidden(nodeId as NodeId) !== true)
-    return healthy.length > 0 ? healthy : nodes
+    const shown = new Set((healthy.length > 0 ? healthy : nodes).map(({ nodeId }) => nodeId))
+    return this.registered(listener).filter(({ nodeId }) => shown.has(nodeId) || leaders?.has(nodeId) === true)
   }
 
   /** True while this node must not authorize requests, or answer them from its metadata (law R8). */
@@ -64,11 +71,11 @@ export class ClusterView {
     return this.#health?.staleness() !== undefined
   }
 
-  /** The live nodes that have this listener, sorted by id. See `brokersToAdvertise`. */
+  /** The nodes that are presumed up and have this listener, sorted by id. See `brokersToAdvertise`. */
   nodes(listener: string): NodeAddress[] {
     const brokers = [...this.metadata.image.brokers.values()]
     return this.#addresses(
-      brokersToAdvertise(brokers, (nodeId) => this.#host.isUp(nodeId)),
+      brokersToAdvertise(brokers, (nodeId) => this.isPresumedUp(nodeId)),
       listener,
     )
   }
@@ -93,19 +100,33 @@ export class ClusterView {
     const broker = this.metadata.image.brokers.get(String(nodeId))
     const endpoint = broker?.listeners.find(({ name }) => name === listener)
     if (broker === undefined || endpoint === undefined) return undefined
-    if (!this.#host.isUp(broker.nodeId)) return undefined
+    if (!this.isPresumedUp(broker.nodeId)) return undefined
     return { nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack }
   }
 
   get controllerId(): number {
-    return this.metadata.controllerId ?? -1
+    return this.metadata.controllerId ?? this.#host.lastLeaderOf(METADATA_LOG_ID).nodeId ?? -1
   }
 
-  /** The partition's leader and epoch, as far as this node knows. */
+  /** The partition's leader, if this node reaches it, and its last leader epoch. */
   leadership(topic: TopicImage, index: number): KnownLeader {
-    const leader = this.#host.leaderOf(logIdOf(topic, index))
-    if (leader === undefined || !this.#host.isUp(leader.nodeId)) return NO_LEADER
-    return { leaderId: leader.nodeId, leaderEpoch: leader.epoch }
+    const id = logIdOf(topic, index)
+    const leader = this.#host.leaderOf(id)
+    if (leader !== undefined && this.#host.isUp(leader.nodeId) && this.epochs.admits(topic, index, leader.epoch)) {
+      return { leaderId: leader.nodeId, leaderEpoch: leader.epoch }
+    }
+    return { leaderId: -1, leaderEpoch: this.epochs.raise(topic, index, this.#host.lastLeaderOf(id).epoch) }
+  }
+
+  presumedLeadership(topic: TopicImage, index: number): KnownLeader {
+    const known = this.leadership(topic, index)
+    if (known.leaderId >= 0) return known
+    const { nodeId, epoch } = this.#host.lastLeaderOf(logIdOf(topic, index))
+    return nodeId !== undefined && epoch === known.leaderEpoch ? { leaderId: nodeId, leaderEpoch: epoch } : known
+  }
+
+  isPresumedUp(nodeId: NodeId): boolean {
+    return this.#host.isUp(nodeId) || this.#host.isDoubted(nodeId)
   }
 
   isUp(nodeId: NodeId): boolean {
@@ -140,6 +161,21 @@ export class ClusterView {
       id,
       replicas.filter((node) => voters.includes(node)),
     )
+  }
+
+  /** The ISR of a partition whose presumed leader is `leaderId`. Only that leader decides on replicas that this node does not reach. */
+  presumedInSyncReplicas(topic: TopicImage, partition: PartitionImage, leaderId: number): readonly NodeId[] {
+    const known = this.inSyncReplicas(topic, partition)
+    const { replicas, index } = partition
+    const isDoubted = (node: NodeId): boolean => this.#host.isDoubted(node)
+    if (leaderId < 0 || leaderId === this.nodeId || !replicas.some(isDoubted)) return known
+    const leader = leaderId as NodeId
+    const lagging = this.#host.lastLagging(logIdOf(topic, index), leader)
+    const voters = nodeIdsOf(membershipOf(partition).voters)
+    return replicas.filter((node) => {
+      if (lagging.includes(node) || (node === this.nodeId && isDoubted(leader))) return false
+      return node === leader || known.includes(node) || (isDoubted(node) && voters.includes(node))
+    })
   }
 
   /** How many voters of a partition that this node leads are in sync, for min.insync.replicas. */

@@ -47,7 +47,7 @@ export interface ConnectionReply {
 export interface HandlerResult {
   /** Undefined if the response is delivered later, through `respond`. */
   readonly answer: ConnectionReply | undefined
-  /** True if the connection's next request may start before this one completes. */
+  /** True if the connection's next Produce request may start before this one completes. */
   readonly accepted: boolean
 }
 
@@ -121,13 +121,12 @@ export interface RequestOrigin extends Pick<
   | 'isMisrouted'
   | 'onKeyedProduce'
   | 'responses'
-  | 'pendingFetches'
+  | 'longPoll'
+  | 'arrivedMs'
   | 'onConnectionClosed'
 > {
   /** Called when a request that was not accepted immediately becomes accepted, before it completes. */
   readonly onAccepted?: (() => void) | undefined
-  /** Monotonic time at which the request arrived. */
-  readonly arrivedMs: number
   /** Undefined if no quotas apply. */
   readonly limits: ConnectionQuotas | undefined
 }
@@ -364,7 +363,8 @@ export class Dispatcher {
       onKeyedProduce: from.onKeyedProduce,
       isMisrouted: from.isMisrouted,
       responses: from.responses,
-      pendingFetches: from.pendingFetches,
+      longPoll: from.longPoll,
+      arrivedMs: from.arrivedMs,
       onConnectionClosed: from.onConnectionClosed,
     }
     const served = api ?? this.#apiVersions

@@ -1,9 +1,9 @@
-// The contract of request handlers. A request has two stages: it is *accepted* once its order relative to later requests is fixed, so
-// that the connection may start the next one, and *completed* once its response can be written. Responses are always sent in request
-// order.
+// The contract of request handlers. A request is *completed* once its response can be written, and the connection then starts the next
+// one (law R15). A Produce request has an earlier stage: it is *accepted* once its batches have their place in the log, so that the
+// next Produce request may start. Responses are always sent in request order.
 
-import type { Bag } from '../base/bag.ts'
 import type { Requester } from '../security/authorizer.ts'
+import type { LongPollSlot } from './connection/long-poll.ts'
 import type { ResponseAccount } from './connection/response-memory.ts'
 import type { SaslLogin } from './login/login.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
@@ -21,7 +21,7 @@ type Completion<Response> = (
   fail: (error: unknown) => void,
 ) => void
 
-/** A request that is accepted and will complete later. The connection's next request may start. */
+/** A Produce request that is accepted and will complete later. */
 export class AcceptedRequest<Response> {
   readonly onceCompleted: Completion<Response>
   constructor(onceCompleted: Completion<Response>) {
@@ -57,8 +57,10 @@ export interface RequestContext extends Requester {
   readonly onKeyedProduce?: (() => void) | undefined
   /** A handler reserves memory here before it reads records. */
   readonly responses: ResponseAccount
-  /** The connection's Fetch requests that have not completed. Each delays the responses to all later requests. */
-  readonly pendingFetches: Bag<{ expedite(): void }>
+  /** A handler that waits for records or an election registers here. */
+  readonly longPoll: Pick<LongPollSlot, 'current'>
+  /** Monotonic time at which the request arrived, or the earliest of those that it was queued behind. */
+  readonly arrivedMs: number
   /** Calls `callback` once if the connection closes. Returns a function that unregisters it. */
   onConnectionClosed(callback: () => void): () => void
 }

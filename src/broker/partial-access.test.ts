@@ -126,11 +126,11 @@ test("the reported authorized operations match the requester's ACLs", async (t) 
 })
 
 test('a waiting fetch returns no more data once its Read ACL is revoked', async (t) => {
-  const { authorizer, client } = await accessRig(t)
+  const { rig, authorizer, client } = await accessRig(t)
   const waiting = client.send(APIS.Fetch, 11, fetchRequest('there', 0, { maxWaitMs: 60_000 }))
   while (authorizer.requesters.length === 0) await new Promise((resolve) => setImmediate(resolve))
   authorizer.may = (operation) => operation === AclOperation.write
-  const produced = produce(client, 'there', batchOf(['secret']))
+  const produced = produce(await rig.connect(), 'there', batchOf(['secret']))
   const [answer] = (await waiting).responses[0]?.partitions ?? []
   assert.deepEqual([answer?.errorCode, answer?.records?.length ?? 0], [REFUSED, 0])
   assert.equal((await produced).errorCode, 0)

@@ -14,6 +14,7 @@ import type { ShareManager } from '../share/share.ts'
 import type { RequestDeadlineTimer } from './deadlines.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
+import type { UnconfirmedWrites } from './produce/unconfirmed-writes.ts'
 import type { ProducerIdThrottle } from './producer-id-throttle.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import type { TokenSecrets } from './token-secrets.ts'
@@ -40,5 +41,6 @@ export interface Services {
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly producerIdThrottle: ProducerIdThrottle
+  readonly unconfirmedWrites: UnconfirmedWrites
   readonly tokenSecrets: TokenSecrets
 }

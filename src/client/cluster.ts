@@ -119,14 +119,15 @@ export class Cluster {
     }
   }
 
-  /** Records a leader from a Produce or Fetch response (KIP-951), if its epoch is newer than the known one. */
+  /** Records a leader from a Produce or Fetch response (KIP-951), unless that epoch's leader or a later one is known. */
   learnLeader(topic: string, partition: number, leader: { node: NodeInfo; epoch: number }): void {
     const info = this.#topics.get(topic)
     const known = info?.partitions[partition]
-    if (info === undefined || known === undefined || known.leaderEpoch >= leader.epoch) return
+    if (info === undefined || known === undefined || known.leaderEpoch > leader.epoch) return
+    if (known.leaderEpoch === leader.epoch && known.errorCode !== ErrorCode.LEADER_NOT_AVAILABLE) return
     this.#nodes.set(leader.node.id, leader.node)
     const partitions = [...info.partitions]
-    partitions[partition] = { ...known, leader: leader.node.id, leaderEpoch: leader.epoch }
+    partitions[partition] = { ...known, errorCode: ErrorCode.NONE, leader: leader.node.id, leaderEpoch: leader.epoch }
     this.#topics.set(topic, { ...info, partitions })
   }
 
@@ -353,7 +354,10 @@ export class Cluster {
     if (known === undefined || known.topicId !== topic.topicId) return topic
     const partitions = topic.partitions.map((partition, i) => {
       const before = known.partitions[i]
-      return before !== undefined && before.leaderEpoch > partition.leaderEpoch && this.#nodes.has(before.leader)
+      if (before === undefined || !this.#nodes.has(before.leader)) return partition
+      // During an election, the last leader is still the best node to ask.
+      return before.leaderEpoch > partition.leaderEpoch ||
+        (before.leaderEpoch === partition.leaderEpoch && partition.leader < 0)
         ? before
         : partition
     })

@@ -23,7 +23,7 @@ import { recompressBatch, setTimestamps } from '../records/rewrite.ts'
 import { validateOrRepairBatch } from '../records/repair.ts'
 import type { RecordError, ValidationRules, ValidBatch } from '../records/validate.ts'
 import { assert, unreachable } from '../base/assert.ts'
-import type { CommitOutcome, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { CommitOutcome, ReplicatedLog, ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { TopicTraffic } from './partition.ts'
@@ -53,6 +53,8 @@ export interface ProduceRequest {
   readonly hasEpochPerTransaction?: boolean
   /** Asked about a producer that is new to the partition, while the memory for producer state is nearly full. Default: yes. */
   readonly throttle?: { admitsProducer(producerId: number): boolean }
+  /** Asked about a gap in a producer's sequence. Default: a peer may be silent. */
+  readonly host?: Pick<ReplicatedLogHost, 'peerCondition'>
 }
 
 /** What a partition of a schedule topic has in addition. */
@@ -241,7 +243,7 @@ function votersBeyondMajority({ log, config }: ProduceTarget): number | undefine
 function checkProducer(
   target: ProduceTarget,
   { records, voters }: NewBatch,
-  { join, hasEpochPerTransaction = false, throttle }: ProduceRequest,
+  { join, hasEpochPerTransaction = false, throttle, host }: ProduceRequest,
 ): ProduceResult | undefined {
   const { producers } = target
   const producerId = producerIdAt(records, 0)
@@ -254,7 +256,7 @@ function checkProducer(
   if (outside !== undefined) return outside
   const startsAtZero = hasEpochPerTransaction && isTransactionalAt(records, 0)
   const admission = producers.admission(producerId)
-  const check = producers.judge.check(records, startsAtZero)
+  const check = producers.judge.check(records, startsAtZero, host)
   switch (check.kind) {
     case 'next':
       if (admission === 'admitted') return undefined

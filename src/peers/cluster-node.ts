@@ -19,6 +19,7 @@ import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
 import type { LivenessHandlers } from './liveness/liveness-options.ts'
 import { type NodeBuildInfo, PeerBuildTracker } from './peer-build-tracker.ts'
+import { PeerDoubts } from './peer-doubts.ts'
 import type { PeerEncryptionMode } from './transport/encryption.ts'
 import { ShutdownSequencer } from './stop-order.ts'
 import type { FrameSendOptions } from './transport/frames.ts'
@@ -110,6 +111,7 @@ export class ClusterNode {
   readonly store: ClusterNodeOptions['store']
   readonly calls: Rpc
   readonly stopOrder: ShutdownSequencer
+  readonly doubts: PeerDoubts
   readonly #levels: PeerBuildTracker
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
@@ -135,6 +137,7 @@ export class ClusterNode {
     })
     const own = { levels, version: VERSION, replicasMax, founders, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
+    this.doubts = new PeerDoubts(env, this)
     this.stopOrder = new ShutdownSequencer({
       nodeId,
       peers: () => this.#peers,
@@ -191,6 +194,7 @@ export class ClusterNode {
     })
     this.#diskHealth = this.#watchDisk(env, handlers)
     liveness.start()
+    this.doubts.peersChanged()
   }
 
   #watchPeers(env: Env, timing: ClusterTiming, handlers: ClusterHandlers): Liveness {
@@ -206,9 +210,11 @@ export class ClusterNode {
       handlers: {
         onPeerUp: (peer) => {
           this.#upSinceMs.set(peer, env.clock.monotonicMs())
+          this.doubts.peerUp(peer)
           handlers.onPeerUp(peer)
         },
-        onPeerDown: (peer) => {
+        onPeerDown: (peer, _reason, claims) => {
+          this.doubts.peerDown(peer, claims)
           this.calls.peerDown(peer)
           this.#diskHealth?.peerDown(peer)
           this.#health?.onPeerDown(peer)
@@ -253,6 +259,7 @@ export class ClusterNode {
     this.#peers = peers.map(({ nodeId }) => nodeId)
     this.#liveness?.setPeers(this.#peers)
     this.#transport?.setPeers(peers)
+    this.doubts.peersChanged()
   }
 
   peerStates(): readonly PeerState[] {
@@ -287,6 +294,11 @@ export class ClusterNode {
   /** A human-readable reason why the peer is unreachable. Undefined if it is reachable or the reason is not known yet. */
   connectionProblemOf(peer: NodeId): string | undefined {
     return this.#transport?.peerState(peer)?.trouble
+  }
+
+  /** True if nothing listens on the peer's port, which shows that its process has ended. */
+  refusesConnections(peer: NodeId): boolean {
+    return this.#transport?.peerState(peer)?.isRefusing === true
   }
 
   /** Formats nodes with their connection problems, for example `node 2 (the name n2 is not known), node 3`. */
@@ -464,6 +476,7 @@ export class ClusterNode {
 
   async close(): Promise<void> {
     this.#diskHealth?.close()
+    this.doubts.close()
     this.#levels.close()
     this.calls.close()
     this.#liveness?.close()

@@ -32,6 +32,7 @@ export const RpcMethodId = {
   SHARE_RECEIPTS: 28,
   SCHEDULE_STATUS: 29,
   SCHEDULE_COPY: 30,
+  LIVE_PEERS: 31,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

@@ -12,7 +12,9 @@ import { LogMetrics } from './log-metrics.ts'
 import { RaftLog } from './raft-log.ts'
 import type {
   CatchUp,
+  LastLeader,
   Leader,
+  PeerCondition,
   ReplicatedLogHost,
   LogSpec,
   QuorumDescription,
@@ -59,6 +61,26 @@ export class RaftLogHost implements ReplicatedLogHost {
 
   leaderOf(id: LogId): Leader | undefined {
     return this.#node.leaderOf(id)
+  }
+
+  isDoubted(node: NodeId): boolean {
+    return this.#node.cluster.doubts.isDoubted(node)
+  }
+
+  peerCondition(): PeerCondition {
+    const { cluster } = this.#node
+    if (cluster.peers.length === 0) return 'none'
+    return cluster.peers.every((peer) => cluster.isUp(peer) || cluster.refusesConnections(peer))
+      ? 'responsive'
+      : 'silent'
+  }
+
+  lastLeaderOf(id: LogId): LastLeader {
+    return this.#node.lastLeaderOf(id)
+  }
+
+  lastLagging(id: LogId, leader: NodeId): readonly NodeId[] {
+    return this.#node.isr.lastLagging(id, leader)
   }
 
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] {

@@ -193,6 +193,16 @@ export interface ReplicatedLog {
   observe(observer: LogObserver): () => void
 }
 
+export interface LastLeader {
+  /** Set if this node has lost the leader, but has no proof that the cluster has (law R15). */
+  readonly nodeId: NodeId | undefined
+  /** The last epoch that is known to have had a leader, or -1. */
+  readonly epoch: number
+}
+
+/** The state of a node's peers. `silent`: one is unreachable and does not refuse connections, so requests to it may hang. */
+export type PeerCondition = 'none' | 'responsive' | 'silent'
+
 /** This node's replicated logs, and its view of the logs on other nodes. */
 export interface ReplicatedLogHost {
   readonly nodeId: NodeId
@@ -204,6 +214,13 @@ export interface ReplicatedLogHost {
   isUp(node: NodeId): boolean
   /** The log's leader, whether or not this node has a replica. Undefined if no leader is known. */
   leaderOf(id: LogId): Leader | undefined
+  /** True if this node does not reach the given one, but others may (law R15). */
+  isDoubted(node: NodeId): boolean
+  peerCondition(): PeerCondition
+  /** What is known of a log for which `leaderOf` has no live leader. */
+  lastLeaderOf(id: LogId): LastLeader
+  /** The followers that lagged in another leader's last report, however old that is. */
+  lastLagging(id: LogId, leader: NodeId): readonly NodeId[]
   /** Filters `replicas` to those in sync with the leader (replica.lag.time.max.ms), as far as this node knows. */
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[]
   /**

@@ -266,6 +266,15 @@ export class MultiRaft {
     return best !== undefined && raft !== undefined && best.epoch < raft.term ? undefined : best
   }
 
+  /** See `ReplicatedLogHost.lastLeaderOf`. */
+  lastLeaderOf(id: LogId): { readonly nodeId: NodeId | undefined; readonly epoch: number } {
+    const group = this.#groups.get(id)
+    const claim = this.cluster.doubts.lastClaim(id)
+    if (claim?.mayHold === true && claim.epoch >= (group?.raft.term ?? 0)) return claim
+    // The replica's term won't do: it may never have had a leader, and clients would ignore the leader of a lower one.
+    return { nodeId: undefined, epoch: Math.max(claim?.epoch ?? -1, group?.stored.end.epoch ?? -1) }
+  }
+
   /** Controlled shutdown: transfers this node's leaderships to other nodes, as far as possible within the time limit. */
   async leave(withinMs: number): Promise<void> {
     this.cluster.leave()

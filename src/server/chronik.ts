@@ -345,17 +345,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state
   const groups = openGroups(env, { controller, host, shareState, memory: member.memory, health }, closing)
-  const objects = await openObjectStorage({
-    env,
-    nodeId,
-    config,
-    dataDir,
-    controller,
-    metrics,
-    closing,
-    memory: member.memory,
-    bounds: options.tiering,
-  })
+  const objects = await openObjectStorage({ ...member, dataDir, controller, closing, bounds: options.tiering })
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
   const { calls } = node.cluster
@@ -399,6 +389,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   dropOrphanedReplicas({ env, store, host, controller })
   const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
   closing.add('suspects', () => suspects.close())
+  await node.cluster.doubts.settled()
   broker.serve()
   health.start()
   const moves = isCluster ? new ClusterLeaderMover({ env, host, controller }) : SINGLE_NODE_LEADER_MOVER

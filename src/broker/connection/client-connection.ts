@@ -2,8 +2,9 @@
 //
 //   socket → RequestQueue (memory budgets) → ClientSession (SASL) → dispatcher → ResponseQueue (order, in-flight limits) → socket
 //
-// A request starts when the previous one is accepted (handler.ts). While none can start, the socket is not read, so TCP applies
-// backpressure. When the client closes, its queued acks=0 requests still start (closed-connection-backlog.ts).
+// A request starts when all earlier ones have been answered. Only a Produce request may start earlier, behind other Produce requests
+// that are accepted (handler.ts, law R15). While none can start, the socket is not read, so TCP applies backpressure. When the client
+// closes, its queued acks=0 requests still start (closed-connection-backlog.ts).
 
 import { ProtocolError } from '../../protocol/errors.ts'
 import { type ConnectionReply, EMPTY_CONNECTION_REPLY, type DispatchResult } from '../dispatcher.ts'
@@ -14,10 +15,11 @@ import { ClientSession } from './client-session.ts'
 import { isUnacknowledgedProduce } from './closed-connection-backlog.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 import type { InputHolder } from './input-memory.ts'
+import { LongPollSlot } from './long-poll.ts'
 import { MisroutedClientDetector } from './misrouted-client.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 import type { RequestBudget } from './request-budget.ts'
-import { RequestQueue } from './request-queue.ts'
+import { isProduce, RequestQueue } from './request-queue.ts'
 import { type QueuedResponse, ResponseQueue } from './response-queue.ts'
 
 /** The delay before closing the connection. A client that gets the error and the disconnect together misses the error, and retries. */
@@ -38,6 +40,7 @@ export class ClientConnection implements InputHolder {
   readonly #backpressure: Backpressure
   readonly #coalescer: ProduceCoalescer
   readonly #misrouted = new MisroutedClientDetector()
+  readonly #longPoll = new LongPollSlot()
   /** Throttles a client that has exceeded its quota. */
   readonly #mute: ConnectionMute | undefined
   /** `closing`: buffered responses are being flushed, and nothing else happens. */
@@ -66,6 +69,7 @@ export class ClientConnection implements InputHolder {
     })
     this.session = new ClientSession(options, {
       responses: this.#responses.account,
+      longPoll: this.#longPoll,
       onKeyedProduce: this.#coalescer.onKeyedProduce,
       onAccepted: () => {
         this.#unaccepted = undefined
@@ -181,7 +185,7 @@ export class ClientConnection implements InputHolder {
     this.#isPumping = true
     const requests = this.#requests
     for (let frame = requests.next; frame !== undefined; frame = requests.next) {
-      if (this.#unaccepted !== undefined || !this.#hasCapacity) break
+      if (this.#awaitsEarlier(frame) || !this.#hasCapacity) break
       if (!this.#responses.admits(frame, requests.arrivedMs)) break
       const budget = requests.dequeue(frame)
       if (budget === undefined) break
@@ -190,11 +194,20 @@ export class ClientConnection implements InputHolder {
     }
     this.#isPumping = false
     if (!this.#isOpen) return
-    if (requests.next !== undefined) this.#pause()
-    else if (this.#releaseBacklog !== undefined) this.#end()
+    if (requests.next !== undefined) {
+      if (this.#longPoll.onBlocked(requests)) this.#backpressure.resume()
+      else this.#pause()
+    } else if (this.#releaseBacklog !== undefined) this.#end()
     else if (this.#hasCapacity && requests.reserveArriving()) this.#backpressure.resume()
     else this.#pause()
     this.#chargeInput()
+  }
+
+  /** Whether the next request, if there is one, must wait for those in flight. */
+  #awaitsEarlier(frame: Uint8Array | undefined): boolean {
+    if (this.#unaccepted !== undefined) return true
+    const first = this.#responses.requests[0]
+    return frame !== undefined && first !== undefined && !(first.isProduce && isProduce(frame))
   }
 
   #chargeInput(): void {
@@ -218,7 +231,10 @@ export class ClientConnection implements InputHolder {
   #pause(): void {
     this.#requests.awaitBudget(this.#pump)
     const isQueueing =
-      this.#intake !== 'serving' || this.#isMuted || this.#unaccepted !== undefined || this.#responses.isAtRequestLimit
+      this.#intake !== 'serving' ||
+      this.#isMuted ||
+      this.#awaitsEarlier(this.#requests.next) ||
+      this.#responses.isAtRequestLimit
     this.#backpressure.pause(isQueueing ? 'queueing' : 'memory')
   }
 
@@ -242,6 +258,7 @@ export class ClientConnection implements InputHolder {
   #complete(request: QueuedResponse, answer: ConnectionReply): void {
     if (this.#state === 'closed' || request.answer !== undefined) return
     if (request === this.#unaccepted) this.#unaccepted = undefined
+    this.#longPoll.current = undefined
     // The connection will close after the earlier responses are written, so start no later requests.
     if (answer.kind === 'close') this.#stopServing()
     if (answer.throttleMs > 0) this.#mute?.extend(answer.throttleMs)
@@ -284,7 +301,7 @@ export class ClientConnection implements InputHolder {
     this.#responses.onSocketClosed()
     this.#requests.retain(backlog)
     // Abandon in-flight requests, so that a long poll cannot delay the queued acks=0 requests. Produce requests stay, to keep record order.
-    const abandoned = this.#responses.requests.filter(({ isProduce }) => !isProduce)
+    const abandoned = this.#responses.requests.filter((request) => !request.isProduce)
     for (const request of abandoned) this.#complete(request, EMPTY_CONNECTION_REPLY)
     this.#pump()
   }

@@ -8,7 +8,7 @@ import type { ClientConnectionOptions } from './connection-options.ts'
 
 export interface ClientSessionCallbacks extends Pick<
   RequestOrigin,
-  'onAccepted' | 'responses' | 'isMisrouted' | 'onKeyedProduce'
+  'onAccepted' | 'responses' | 'longPoll' | 'isMisrouted' | 'onKeyedProduce'
 > {
   readonly onAuthenticationFailed: () => void
 }
@@ -45,7 +45,7 @@ export class ClientSession {
       onKeyedProduce: hooks.onKeyedProduce,
       isMisrouted: hooks.isMisrouted,
       responses: hooks.responses,
-      pendingFetches: new Bag(),
+      longPoll: hooks.longPoll,
       onConnectionClosed: (callback) => {
         const placed = this.#closeListeners.add(callback)
         return () => this.#closeListeners.remove(placed)

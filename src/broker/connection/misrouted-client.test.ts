@@ -74,6 +74,7 @@ test('a consumer that keeps fetching from a follower gets the leader as its pref
   const client = await rig.connect()
   await rig.createTopic('moved')
   const log = rig.host.get(rig.broker.partitions.get('moved', 0)!.log.id)!
+  await rig.controller.registerBroker({ ...rig.controller.image.brokers.get('1')!, nodeId: asNodeId(2) })
   log.loseLeadership({ leader: asNodeId(2) })
   const now = t.mock.method(rig.env.clock, 'monotonicMs')
   const atMs = Math.ceil(rig.env.clock.monotonicMs())

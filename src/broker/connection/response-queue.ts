@@ -1,5 +1,5 @@
-// A connection's in-flight requests. They complete in any order, and their responses are written in the order of the requests.
-// The queue charges their memory to the node's shares, and holds back requests for which there is none.
+// A connection's in-flight requests. Produce requests complete in any order, and their responses are written in the order of the
+// requests. The queue charges their memory to the node's shares, and holds back requests for which there is none.
 
 import { ALL_API_KEYS } from '../../protocol/api-keys.ts'
 import type { Connection } from '../../env/network.ts'
@@ -25,8 +25,6 @@ const DESCRIBING_API_KEYS: ReadonlySet<number> = new Set(
   ),
 )
 
-const isFetch = (frame: Uint8Array): boolean => apiKeyOf(frame) === ALL_API_KEYS.Fetch.key
-
 export interface ResponseQueueCallbacks {
   /** Called when a request that `admits` has held back may be able to start. */
   readonly resume: () => void
@@ -36,7 +34,6 @@ export interface ResponseQueueCallbacks {
 export interface QueuedResponse {
   readonly requestBytes: number
   readonly isProduce: boolean
-  readonly isFetch: boolean
   /** Holds `requestBytes` until the request completes. */
   readonly budget: RequestBudget
   /** Charged to the node's decoded requests until the request completes. */
@@ -108,8 +105,6 @@ export class ResponseQueue {
     account.onRequest(arrivedMs)
     if (account.memory.isUnderPressure) {
       if (this.hasBacklog) return false
-      // A second fetch could get no records before the first has responded, and trying would take CPU time from other clients.
-      if (isFetch(frame) && this.#requests.some((request) => request.isFetch)) return false
       const mayGrow = !isProduce(frame) && (DESCRIBING_API_KEYS.has(apiKeyOf(frame)) || !isSmall(frame))
       if (mayGrow && account.memory.allowance(account, 'description') === 0) {
         account.memory.whenAvailable(account, 'description', this.#resume)
@@ -117,7 +112,7 @@ export class ResponseQueue {
       }
     }
     if (!this.#decoded.exhausted || isProduce(frame)) return true
-    if (this.isEmpty && frame.length < TINY_FRAME_BYTES_MAX) return true
+    if (frame.length < TINY_FRAME_BYTES_MAX) return true
     this.#decoded.whenAvailable(this.#resume)
     return false
   }
@@ -134,7 +129,6 @@ export class ResponseQueue {
     const request: QueuedResponse = {
       requestBytes: frame.length,
       isProduce: isProduce(frame),
-      isFetch: isFetch(frame),
       budget,
       decodedBytes: 0,
       answer: undefined,

@@ -133,8 +133,8 @@ async function idleSession(t: TestContext, count: number) {
   const partitions = Array.from({ length: count }, (_, i) => i)
   const full = fetchRequest('a', 0, { partitions, sessionEpoch: 0 })
   const { sessionId } = await cluster.client.send(APIS.Fetch, 12, full)
-  const poll = (sessionEpoch: number, maxWaitMs = 60_000) =>
-    cluster.client.send(APIS.Fetch, 12, { ...full, topics: [], sessionId, sessionEpoch, maxWaitMs })
+  const poll = (sessionEpoch: number, maxWaitMs = 60_000, client = cluster.client) =>
+    client.send(APIS.Fetch, 12, { ...full, topics: [], sessionId, sessionEpoch, maxWaitMs })
   const untilWaiting = async (): Promise<void> => {
     while (cluster.rig.broker.stats().waiting === 0) await new Promise(setImmediate)
   }
@@ -162,9 +162,11 @@ test('the deletion of its topic ends a long poll', async (t) => {
   assert.equal(rowsOf(await polling)[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 })
 
-test("a session's next request supersedes the one that is waiting", async (t) => {
-  const { poll, logOf } = await idleSession(t, 1)
-  const [first, second] = [poll(1), poll(2)]
+test("a session's next request supersedes the one that is waiting on another connection", async (t) => {
+  const { rig, poll, untilWaiting, logOf } = await idleSession(t, 1)
+  const first = poll(1)
+  await untilWaiting()
+  const second = poll(2, 60_000, await rig.connect())
   assert.equal((await first).errorCode, ErrorCode.INVALID_FETCH_SESSION_EPOCH)
   logOf('a', 0)!.append(batchOf(['x']))
   assert.deepEqual(decodeRecordValues(rowsOf(await second)[0]!.records), ['0:x'])

@@ -1,7 +1,9 @@
 // DeleteTopics: by name, or by id (v6).
 
+import { majorityOf } from '../../base/voter-set.ts'
 import type { DeleteTopicResult, TopicKey } from '../../controller/delete-topics.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
+import { membershipOf, nodeIdsOf } from '../../controller/reassignment/membership.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteTopics } from '../../protocol/messages/delete-topics.ts'
@@ -20,13 +22,14 @@ type Response = ResponseInputOf<typeof deleteTopics>
 const DISABLED_SINCE = 3
 /** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
 const QUOTA_ERROR_SINCE = 5
+const MAY_STILL_ACCEPT =
+  'unreachable nodes may still accept records for a deleted topic: stop or reconnect them before you reuse its name'
 
 export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The response is sent when the deletion is committed; the files are removed afterwards. Deleting a topic does not ' +
-    'wait for unreachable replicas. If a majority of the replicas of a deleted partition can reach each other but not ' +
-    'the controller, their leader keeps acknowledging records that are produced by topic name (Produce versions 3–12), ' +
-    'even if a new topic has taken that name.'
+    'wait for unreachable replicas. The node logs a warning if they are a majority of a partition, because they may ' +
+    'still accept records. If they did, their leader logs that too when it returns.'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const ambiguous = request.topics.some(({ name, topicId }) => (name === null) === (topicId === ZERO_UUID))
@@ -43,10 +46,15 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
       const { errorCode } = await controller.catchUp()
       if (errorCode !== ErrorCode.NONE) return this.failed(request, errorCode)
     }
+    const topics = keys.map((key) => this.#topicOf(key))
     const results = await handleAuthorizedItems(keys, {
       refusalOf: (key) => (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
       act: (allowed) => controller.deleteTopics(allowed),
     })
+    const deleted = new Set(
+      results.flatMap(({ topicId, errorCode }) => (errorCode === ErrorCode.NONE ? [topicId] : [])),
+    )
+    for (const topic of topics) if (topic !== undefined && deleted.has(topic.id)) this.#warnOfUnreachable(topic)
     const asked = results.map(({ name, topicId, errorCode }) => [name ?? topicId, errorCode] as const)
     auditRequestItems(this.services, context, 'topicsDeleted', asked)
     return {
@@ -58,6 +66,17 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
         errorMessage,
       })),
     }
+  }
+
+  #warnOfUnreachable({ name, partitions }: TopicImage): void {
+    const { cluster, env } = this.services
+    const nodes = partitions.flatMap((partition) => {
+      const voters = nodeIdsOf(membershipOf(partition).voters)
+      const unreachable = voters.filter((node) => !cluster.isUp(node))
+      return unreachable.length >= majorityOf(voters.length) ? unreachable : []
+    })
+    if (nodes.length > 0)
+      env.log.warn(MAY_STILL_ACCEPT, { event: 'topic', topic: name, nodes: [...new Set(nodes)].join() })
   }
 
   #overQuota({ charge, version }: RequestContext, key: TopicKey): DeleteTopicResult | undefined {

@@ -12,13 +12,7 @@ import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-respons
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
 import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
-import {
-  AcceptedRequest,
-  type SyncOrAsyncHandlerOutcome,
-  NO_REPLY,
-  type HandlerOutcome,
-  type RequestContext,
-} from '../handler.ts'
+import { type SyncOrAsyncHandlerOutcome, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { PartitionFinder } from './find-partition.ts'
@@ -47,7 +41,7 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
     'A response is smaller than requested, or empty, while the node is short of [memory](../operations/memory.md).',
     'A response in a session takes records from no further partition once it has both 8 MiB and ' +
       '`fetch.min.bytes`.',
-    'A fetch stops waiting when a FindCoordinator request arrives on its connection.',
+    'A fetch stops waiting when a FindCoordinator request, or 16 KiB of requests, are queued behind it.',
   ]
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<FetchResponse> {
@@ -119,8 +113,7 @@ class FetchCall implements FetchSource {
   start(): SyncOrAsyncHandlerOutcome<FetchResponse> {
     try {
       const running = this.#operation.run()
-      if (running === undefined) return this.#respond()
-      return new AcceptedRequest((complete, fail) => void this.#respondAfter(running).then(complete, fail))
+      return running === undefined ? this.#respond() : this.#respondAfter(running)
     } catch (error) {
       this.#operation.abort()
       throw error
@@ -130,7 +123,7 @@ class FetchCall implements FetchSource {
   async #respondAfter(running: Promise<void>): Promise<HandlerOutcome<FetchResponse>> {
     const operation = this.#operation
     const unsubscribe = this.#context.onConnectionClosed(() => operation.abort())
-    const pending = this.#context.pendingFetches.add(operation)
+    this.#context.longPoll.current = operation
     try {
       await running
       if (operation.state === 'running') return this.#respond()
@@ -138,7 +131,6 @@ class FetchCall implements FetchSource {
       return emptyResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, this.#session.id)
     } finally {
       unsubscribe()
-      this.#context.pendingFetches.remove(pending)
       operation.abort()
     }
   }

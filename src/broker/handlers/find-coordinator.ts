@@ -39,9 +39,6 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    // If this response waits behind a long poll, librdkafka's retried OffsetCommit makes it discard the new coordinator and ask again.
-    // That can repeat until the member's session expires (decision 0081).
-    context.pendingFetches.forEach((fetch) => fetch.expedite())
     const keys = keysOf(context, request)
     const found = keys.map((key) => this.#find(context, request.keyType, key))
     return answer(context, await Promise.all(found))
@@ -82,7 +79,7 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     if (errorCode !== ErrorCode.NONE) return refused(key, errorCode, errorMessage)
     await waitForPartitionsOpen(this.services, [topicName])
     const topic = controller.image.topics.get(topicName)
-    const leader = topic === undefined ? -1 : cluster.leadership(topic, partition).leaderId
+    const leader = topic === undefined ? -1 : cluster.presumedLeadership(topic, partition).leaderId
     const node = cluster.node(leader, context.listener)
     if (node === undefined) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
     const { nodeId, host, port } = node

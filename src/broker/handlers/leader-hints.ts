@@ -17,7 +17,7 @@ export class LeaderHints {
     this.#listener = context.listener
   }
 
-  /** The leader id and epoch are -1 if no leader is known. */
+  /** The leader id and epoch are -1 if no leader is known, or it lacks the client's listener. */
   find(of: RequestedPartition): KnownLeader {
     return this.#addEndpoint(this.#leadership(of))
   }
@@ -40,7 +40,8 @@ export class LeaderHints {
 
   #addEndpoint(leadership: KnownLeader): KnownLeader {
     const node = this.#cluster.node(leadership.leaderId, this.#listener)
-    if (node !== undefined) this.#endpoints.set(node.nodeId, node)
+    if (node === undefined) return NO_LEADER
+    this.#endpoints.set(node.nodeId, node)
     return leadership
   }
 

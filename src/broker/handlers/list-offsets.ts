@@ -8,7 +8,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { AcceptedRequest, type RequestContext } from '../handler.ts'
+import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { findPartition } from './find-partition.ts'
 import { withTimeout } from './with-timeout.ts'
@@ -43,13 +43,7 @@ export class ListOffsetsHandler extends BrokerHandler<Request, Response> {
     'Chronik serves this API only to clients, not to Kafka brokers.',
   ]
 
-  /** Accepts at once, so that a slow timestamp lookup in tiered storage does not block the connection's next requests. */
-  handle(context: RequestContext, request: Request): AcceptedRequest<Response> {
-    const answered = this.#answerAll(context, request)
-    return new AcceptedRequest((complete, fail) => void answered.then(complete, fail))
-  }
-
-  async #answerAll(context: RequestContext, request: Request): Promise<Response> {
+  async handle(context: RequestContext, request: Request): Promise<Response> {
     const counts = countPartitions(request)
     const { config } = this.services
     const timeoutMs = request.timeoutMs || config['remote.list.offsets.request.timeout.ms']

@@ -10,7 +10,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
-import { AcceptedRequest, CLOSE_CONNECTION, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
+import { CLOSE_CONNECTION, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './log-change.ts'
@@ -28,7 +28,9 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
-    'those that the client is not authorized to describe. The brokers do not include a sick node that leads nothing.'
+    'those that the client is not authorized to describe. The brokers do not include a sick node that leads nothing. ' +
+    'A node that does not reach a leader still names it, until it has proof that the leader is down. A partition without a ' +
+    'leader keeps its last leader epoch; a node that has restarted since then and holds no replica of it reports epoch 1.'
   readonly #descriptions = new WideTopicDescriptions()
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
@@ -38,7 +40,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       return all || topics.some(({ name }) => !name) ? CLOSE_CONNECTION : this.#redirect(context, topics)
     }
     if (all) {
-      return this.#respondAfterElections(() => this.#respond(context, request, this.#allTopics(context, request)))
+      return this.#awaitElections(context, () => this.#respond(context, request, this.#allTopics(context, request)))
     }
     if (context.version < 12 && topics.some(({ topicId, name }) => topicId !== ZERO_UUID || name === null)) {
       return this.failed(request, ErrorCode.INVALID_REQUEST, context)
@@ -47,12 +49,12 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     const creatable = this.#creatable(context, missing)
     if (creatable.length === 0) {
       const errors = refusalsOf(missing, creatable)
-      return this.#respondAfterElections(() => this.#named(context, request, topics, errors))
+      return this.#awaitElections(context, () => this.#named(context, request, topics, errors))
     }
     const partitions = creatable.length * this.services.config['num.partitions']
     context.charge?.mayMutatePartitions(partitions, { refusable: false })
     return this.#create(context, creatable, refusalsOf(missing, creatable)).then((errors) =>
-      this.#awaitElections(() => this.#named(context, request, topics, errors)),
+      this.#awaitElections(context, () => this.#named(context, request, topics, errors)),
     )
   }
 
@@ -74,17 +76,10 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     }
   }
 
-  /** Waits briefly for leader elections before responding, without blocking the connection's next requests. */
-  #respondAfterElections(answer: () => Response): SyncOrAsyncHandlerOutcome<Response> {
-    const led = this.#awaitElections(answer)
-    if (!(led instanceof Promise)) return led
-    return new AcceptedRequest((complete, fail) => void led.then(complete, fail))
-  }
-
-  #awaitElections(answer: () => Response): Response | Promise<Response> {
+  #awaitElections(context: RequestContext, answer: () => Response): Response | Promise<Response> {
     const now = answer()
     const elected = watchPendingElections(this.services, now.topics)
-    return elected === undefined ? now : waitForElections(this.services, elected).then(answer)
+    return elected === undefined ? now : waitForElections(this.services, context, elected).then(answer)
   }
 
   failed(request: Request, error: ErrorCode, context: RequestContext): Response {
@@ -197,9 +192,11 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   #respond(context: RequestContext, request: Request, topics: readonly TopicAnswer[]): Response {
     const { authorizer, cluster, controller } = this.services
     const { includeClusterAuthorizedOperations: operations } = request
+    const leaders = new Set([cluster.controllerId])
+    for (const { partitions } of topics) for (const { leaderId } of partitions) leaders.add(leaderId)
     return {
       throttleTimeMs: 0,
-      brokers: cluster.advertised(context.listener),
+      brokers: cluster.advertised(context.listener, leaders),
       clusterId: controller.image.clusterId,
       controllerId: cluster.controllerId,
       topics,

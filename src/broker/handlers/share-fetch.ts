@@ -2,6 +2,7 @@
 
 import { FeatureLevel } from '../../base/format-level.ts'
 import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
+import { ALL_API_KEYS } from '../../protocol/api-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
@@ -19,7 +20,7 @@ import {
 import { SHARE_SUCCESS, type ShareErrorStatus } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
 import { ResponseReservation } from '../connection/response-memory.ts'
-import { AcceptedRequest, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
+import type { SyncOrAsyncHandlerOutcome, RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -49,6 +50,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     'Both acquire modes (KIP-1206) and renewals (KIP-1222) are supported.',
     '`share.partition.max.record.locks` counts only unfinished records, so one slow record does not stall its ' +
       'partition.',
+    'A fetch stops waiting when another share request is queued behind it, and in the same cases as Fetch.',
     'Offsets without records are never acquired.',
     'If the acquired records are at most half of an uncompressed batch, the others are left out, as after compaction.',
     'With a tagged field, a fetch does not wait for its acknowledgements, and a later request asks for their outcome ' +
@@ -64,7 +66,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     const memory = new ResponseReservation(context.responses)
     const caller = callerOf(this.services, context, member, memory)
     const result = this.services.share.requests.fetch({ ...request, ...member }, caller)
-    return accepted(result.then((settled) => this.#respond(context, member, settled)).finally(() => memory.set(0)))
+    return result.then((settled) => this.#respond(context, member, settled)).finally(() => memory.set(0))
   }
 
   onceSent({ release }: FetchResponse): (() => void) | undefined {
@@ -112,7 +114,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
     if ('errorCode' in member) return refusedResponse(member)
     const caller = callerOf(this.services, context, member)
     const result = this.services.share.requests.acknowledge({ ...request, ...member }, caller)
-    return accepted(result.then((settled) => this.#respond(context, member, settled)))
+    return result.then((settled) => this.#respond(context, member, settled))
   }
 
   failed(_request: AcknowledgeRequest, errorCode: ErrorCode): AcknowledgeResponse {
@@ -187,12 +189,17 @@ function callerOf(
     mayFetch: (bytes) => context.charge?.mayFetch(bytes) !== false,
     refundFetch: (bytes) => context.charge?.refundFetch(bytes),
     onConnectionClosed: context.onConnectionClosed,
+    onFetching(fetch) {
+      context.longPoll.current = {
+        expedite: () => fetch.expedite(),
+        onBlocking(apiKey) {
+          // That request may close the session, and records that are acquired now would then lose a delivery attempt.
+          if (apiKey === ALL_API_KEYS.ShareAcknowledge.key) fetch.interrupt()
+          else if (apiKey === ALL_API_KEYS.ShareFetch.key) fetch.expedite()
+        },
+      }
+    },
   }
-}
-
-/** Keeps the connection reading while the request waits, so that a disconnect releases the member's records at once. */
-function accepted<Response>(response: Promise<Response>): AcceptedRequest<Response> {
-  return new AcceptedRequest((complete, fail) => void response.then(complete, fail))
 }
 
 function refusedResponse({ errorCode, errorMessage }: ShareErrorStatus) {

@@ -31,7 +31,7 @@ export function describePartition(
 ): PartitionDescription {
   const partition = topic.partitions[index]
   const replicas = partition?.replicas ?? []
-  const leadership = cluster.leadership(topic, index)
+  const leadership = cluster.presumedLeadership(topic, index)
   const reachable = isReachable(leadership.leaderId)
   let errorCode: number = ErrorCode.NONE
   if (leadership.leaderId < 0) errorCode = ErrorCode.LEADER_NOT_AVAILABLE
@@ -42,7 +42,7 @@ export function describePartition(
     leaderId: reachable ? leadership.leaderId : -1,
     leaderEpoch: leadership.leaderEpoch,
     replicaNodes: replicas,
-    isrNodes: partition === undefined ? [] : cluster.inSyncReplicas(topic, partition),
+    isrNodes: partition === undefined ? [] : cluster.presumedInSyncReplicas(topic, partition, leadership.leaderId),
     offlineReplicas: replicas.filter((nodeId) => !isReachable(nodeId)),
   }
 }

@@ -1,10 +1,12 @@
 // Delays a Metadata response while a leader is being elected, provided that the election can succeed. Clients request metadata as
 // soon as a leader dies, and if told that there is none they back off for 100 ms or more, far longer than an election takes.
 
+import type { NodeId } from '../../base/brand.ts'
 import { majorityOf } from '../../base/voter-set.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import { membershipOf } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { poll } from '../../env/retry.ts'
 import type { PartitionDescription } from './topic-description.ts'
@@ -15,7 +17,7 @@ const POLL_INTERVAL_MS = 5
 /** A client that waits for more elections than this gains little from their order. */
 const EXPEDITED_MAX = 200
 
-type Described = Pick<PartitionDescription, 'errorCode' | 'partitionIndex'>
+type Described = Pick<PartitionDescription, 'errorCode' | 'partitionIndex' | 'leaderId'>
 
 interface TopicDescription {
   readonly topicId?: string | undefined
@@ -23,15 +25,15 @@ interface TopicDescription {
 }
 
 /**
- * Finds the leaderless partitions that have a quorum of live voters, and moves their elections to the front of this node's queue.
- * Returns a predicate that is true once they all have a leader, or undefined if there are none.
+ * Finds the partitions that have a quorum of live voters but no leader that this node reaches, and moves their elections to the front
+ * of this node's queue. Returns a predicate that is true once they all have a leader, or undefined if there are none.
  */
 export function watchPendingElections(
   { cluster, controller, host }: Pick<Services, 'cluster' | 'controller' | 'host'>,
   topics: readonly TopicDescription[],
 ): (() => boolean) | undefined {
-  const isElecting = (topicId: string, { errorCode, partitionIndex }: Described): boolean => {
-    if (errorCode !== ErrorCode.LEADER_NOT_AVAILABLE) return false
+  const isElecting = (topicId: string, { errorCode, partitionIndex, leaderId }: Described): boolean => {
+    if (errorCode !== ErrorCode.LEADER_NOT_AVAILABLE && !host.isDoubted(leaderId as NodeId)) return false
     const partition = controller.image.topicsById.get(topicId)?.partitions[partitionIndex]
     if (partition === undefined) return false
     const { voters } = membershipOf(partition)
@@ -56,7 +58,17 @@ export function watchPendingElections(
   }
 }
 
-/** Polls until `over` returns true, for at most `ELECTION_MS_MAX`. */
-export async function waitForElections({ env }: Pick<Services, 'env'>, over: () => boolean) {
-  await poll(env, { delay: POLL_INTERVAL_MS, timeoutMs: ELECTION_MS_MAX }, over)
+/**
+ * Polls until `over` returns true, for at most `ELECTION_MS_MAX` from the request's arrival. librdkafka pipelines a request for each
+ * partition that has lost its leader, and their waits must not add up.
+ */
+export async function waitForElections(
+  { env }: Pick<Services, 'env'>,
+  { arrivedMs, longPoll }: RequestContext,
+  over: () => boolean,
+): Promise<void> {
+  const timeoutMs = arrivedMs + ELECTION_MS_MAX - env.clock.monotonicMs()
+  let isDue = timeoutMs <= 0
+  longPoll.current = { expedite: () => void (isDue = true) }
+  await poll(env, { delay: POLL_INTERVAL_MS, timeoutMs }, () => isDue || over())
 }

@@ -12,9 +12,10 @@ test('a wide topic is described once in a turn for each listener, and a narrow o
   const time = new FakeClock()
   let leaderId = 1
   const cluster = {
-    leadership: () => ({ leaderId, leaderEpoch: 0 }),
+    epochs: { version: 0 },
+    presumedLeadership: () => ({ leaderId, leaderEpoch: 0 }),
     node: (_: number, listener: string) => (listener === 'A' ? {} : undefined),
-    inSyncReplicas: () => [1, 2],
+    presumedInSyncReplicas: () => [1, 2],
   }
   const services = { cluster, env: { timers: time } } as unknown as Services
   const descriptions = new WideTopicDescriptions()
@@ -31,4 +32,8 @@ test('a wide topic is described once in a turn for each listener, and a narrow o
     assert.deepEqual(leaders('B'), [-1, -1])
     await time.advance(0)
   }
+  assert.deepEqual(leaders(), [1, 1])
+  leaderId = 2
+  cluster.epochs.version++
+  assert.deepEqual(leaders(), [2, 2], 'another response has reported a later epoch')
 })

@@ -12,8 +12,9 @@ export const WIDE_TOPIC_PARTITIONS = 256
 export class WideTopicDescriptions {
   /** By topic, and then by the options. */
   readonly #described = new Map<TopicImage, Map<string, readonly PartitionDescription[]>>()
+  #epochsVersion = 0
 
-  /** The result may lack the leader changes of the current turn. */
+  /** The result may lack the leader changes of the current turn, unless this node has reported one. */
   describe(
     { cluster, env }: Pick<Services, 'cluster' | 'env'>,
     on: DescribePartitionOptions,
@@ -21,7 +22,12 @@ export class WideTopicDescriptions {
   ): readonly PartitionDescription[] {
     if (topic.partitions.length < WIDE_TOPIC_PARTITIONS) return describePartitions(cluster, on, topic)
     if (this.#described.size === 0) env.timers.soon(() => this.#described.clear())
+    if (this.#epochsVersion !== cluster.epochs.version) this.#described.clear()
     const byOptions = getOrInsert(this.#described, topic, () => new Map())
-    return getOrInsert(byOptions, `${on.unreachable} ${on.listener}`, () => describePartitions(cluster, on, topic))
+    const described = getOrInsert(byOptions, `${on.unreachable} ${on.listener}`, () =>
+      describePartitions(cluster, on, topic),
+    )
+    this.#epochsVersion = cluster.epochs.version
+    return described
   }
 }

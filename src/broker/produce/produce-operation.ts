@@ -152,7 +152,9 @@ export class ProduceOperation {
         zstdAllowed: version >= ZSTD_SINCE,
         wideTimestampsAllowed: this.#wideTimestampsAllowed,
         throttle: this,
+        host: this.#shared.services.host,
       })
+    if (result.kind === 'accepted') this.#shared.services.unconfirmedWrites.onAppended(partition)
     this.#track(i, partition, result)
   }
 

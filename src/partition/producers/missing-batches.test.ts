@@ -107,7 +107,7 @@ test('a batch that a former leader rejected is awaited even if its successors ar
   assert.equal(send(7), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
 })
 
-test('an expired producer continues at once; another producer without state only after 30 s', () => {
+test('an expired producer continues at once; another producer without state only after a wait', () => {
   const { log, clock, partition } = createPartitionFixture()
   expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   log.loseLeadership()
@@ -126,6 +126,33 @@ test('an expired producer continues at once; another producer without state only
   clock.stall(30_001)
   assert.equal(expectAccepted(partition, other()).baseOffset, 2)
 })
+
+for (const [peers, ledForSeconds, waitSeconds] of [
+  ['none', 0, 30],
+  ['none', 31, 0],
+  ['responsive', 10, 20],
+  ['responsive', 29, 3],
+  ['responsive', 800, 3],
+  ['responsive', 901, 0],
+  ['silent', 800, 30],
+  ['silent', 901, 3],
+] as const) {
+  test(`a producer without state waits ${waitSeconds} s for a leader of ${ledForSeconds} s whose peers are: ${peers}`, () => {
+    const { log, clock, partition } = createPartitionFixture()
+    clock.stall(3_600_000)
+    log.loseLeadership()
+    log.lead()
+    clock.stall(ledForSeconds * 1_000)
+    const host = { peerCondition: () => peers }
+    const send = (sequence: number) =>
+      partition.produce({ ...acksAllProduceRequest(batchOf(['a'], idempotentProducerFields(sequence))), host })
+    let seconds = 0
+    for (; seconds < 60 && send(3).kind === 'refused'; seconds++) clock.stall(1_001)
+    assert.equal(seconds, waitSeconds)
+    assert.deepEqual([send(3).kind, log.logEnd.offset], ['accepted', 1], 'a retry is deduplicated')
+    assert.equal(send(2).kind, 'refused', 'a skipped batch is not taken for a duplicate')
+  })
+}
 
 test('an expired producer also continues at once after a restart', async () => {
   const { log, clock, partition } = createPartitionFixture()

@@ -9,7 +9,7 @@
 // This node knows the batches that it rejected, but not those sent to a former or presumed leader. Clients do not always resend those
 // first: librdkafka and the Java producer back off for about 100 ms, and send later batches to the new leader meanwhile. So if
 // another node has been leader, any gap is first assumed to be such a batch. (Accepting the later batch would be worse than an epoch
-// bump, because librdkafka would then consider the earlier ones written.)
+// bump, because librdkafka would then consider the earlier ones written.) That wait shrinks as the leadership ages (`gapWaitMs`).
 
 import type { LeaderEpoch } from '../../base/brand.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
@@ -20,6 +20,7 @@ import {
   producerIdAt,
   incrementSequence,
 } from '../../records/batch-header.ts'
+import type { PeerCondition } from '../../replicated-log/replicated-log.ts'
 
 /** A partition may always track this many producers. Each further one takes one of the node's slots. */
 const OWN_SLOTS = 16
@@ -33,6 +34,25 @@ const AWAITED_MS = 30_000
 const REJECTED_ELSEWHERE_WAIT_MS = 3_000
 /** After this long, the producer has given up (`delivery.timeout.ms`) and started a new epoch. */
 const KEPT_MS = 10 * 60_000
+/** After this long, no client still takes a former leader for the current one. It is librdkafka's `metadata.max.age.ms`. */
+const CLIENT_METADATA_AGE_MS_MAX = 15 * 60_000
+
+/**
+ * How long a batch waits for earlier ones that may have gone to a former leader (law R12.8). A producer without state waits longer,
+ * because it would be allowed to skip the gap. A node that responds rejects a batch at once, but a silent one holds it until the
+ * producer's request timeout.
+ */
+export function gapWaitMs(of: {
+  readonly hasState: boolean
+  readonly ledForMs: number
+  readonly peers: PeerCondition
+}): number {
+  const fullMs = of.hasState ? REJECTED_ELSEWHERE_WAIT_MS : AWAITED_MS
+  if (of.ledForMs <= AWAITED_MS) return fullMs
+  const mayBeMisrouted = of.ledForMs <= CLIENT_METADATA_AGE_MS_MAX
+  if (of.peers === 'silent') return mayBeMisrouted ? fullMs : REJECTED_ELSEWHERE_WAIT_MS
+  return of.peers === 'responsive' && mayBeMisrouted ? REJECTED_ELSEWHERE_WAIT_MS : 0
+}
 
 interface Missing {
   readonly producerEpoch: number
@@ -175,25 +195,24 @@ export class MissingBatchTracker {
 
   /**
    * Whether to keep waiting for the sequences from `expected` up to the batch at `at`, which another node may have rejected. The wait
-   * starts when this batch is first rejected. It is longer for a producer without state, which would otherwise be allowed to skip the
-   * gap.
+   * starts when this batch is first rejected.
    */
   mayGapStillFill(
     bytes: Uint8Array,
     at: number,
-    { expected, hasState }: { readonly expected: number; readonly hasState: boolean },
+    { expected, hasState, waitMs }: { readonly expected: number; readonly hasState: boolean; readonly waitMs: number },
     nowMs: number,
   ): boolean {
     const sequence = baseSequenceAt(bytes, at)
     // Without state, an expected 0 is only a guess, so a sequence in the upper half may follow a gap too.
     const isGap = !hasState && expected === 0 ? sequence !== 0 : isAfter(sequence, expected)
-    if (!isGap) return false
+    if (!isGap || waitMs === 0) return false
     const missing = this.#byProducer.get(producerIdAt(bytes, at))
     const isKnown =
       missing?.next === sequence &&
       missing.producerEpoch === producerEpochAt(bytes, at) &&
       nowMs - missing.sinceMs <= KEPT_MS
-    return !isKnown || nowMs - missing.firstMs <= (hasState ? REJECTED_ELSEWHERE_WAIT_MS : AWAITED_MS)
+    return !isKnown || nowMs - missing.firstMs <= waitMs
   }
 }
 

@@ -54,6 +54,8 @@ export class ProducerTracker {
   #isLoaded = false
   /** Monotonic time at which the state finished loading. */
   #loadedSinceMs = 0
+  /** Monotonic time at which the replica's role or epoch last changed. */
+  #roleSinceMs: number
   #closed = false
   /** The offset of the newest snapshot that is known to be durable and committed. */
   #snapshotCoversTo: Offset = asOffset(0)
@@ -93,6 +95,7 @@ export class ProducerTracker {
   }) {
     this.#log = options.log
     this.#clock = options.clock
+    this.#roleSinceMs = options.clock.monotonicMs()
     this.#logger = options.logger
     this.#rebuilds = options.rebuilds
     this.#thresholdFactor = options.thresholdFactor ?? 1
@@ -117,6 +120,7 @@ export class ProducerTracker {
       state: this.state,
       slots: this.#memory.missingBatchSlots,
       isLoaded: () => this.#isLoaded,
+      ledForMs: () => this.#clock.monotonicMs() - this.#roleSinceMs,
       nowMs: () => this.#nowMs(),
     }))
   }
@@ -240,6 +244,7 @@ export class ProducerTracker {
   }
 
   onRoleChanged(): void {
+    this.#roleSinceMs = this.#clock.monotonicMs()
     this.#checkAwaitedSnapshot()
   }
 

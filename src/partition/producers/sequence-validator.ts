@@ -10,8 +10,8 @@ import {
   producerEpochAt,
   producerIdAt,
 } from '../../records/batch-header.ts'
-import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { type MissingBatchSlots, MissingBatchTracker } from './missing-batches.ts'
+import type { PeerCondition, ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { gapWaitMs, type MissingBatchSlots, MissingBatchTracker } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
 
 /** A partition's first leader epoch. In later epochs, a producer may have sent batches to another node before. */
@@ -31,6 +31,8 @@ export interface SequenceValidatorOptions {
   /** Whether the state covers the whole log. */
   readonly isLoaded: () => boolean
   readonly nowMs: () => number
+  /** For how long this replica has been the leader. */
+  readonly ledForMs: () => number
 }
 
 export class SequenceValidator {
@@ -43,7 +45,7 @@ export class SequenceValidator {
   }
 
   /** Validates a batch with a producer id before its append. Requires `isLoaded`. For `startsAtZero`, see `ProducerState.check`. */
-  check(batch: Uint8Array, startsAtZero = false): SequenceValidationResult {
+  check(batch: Uint8Array, startsAtZero = false, host?: { peerCondition(): PeerCondition }): SequenceValidationResult {
     const producerId = producerIdAt(batch, 0)
     const verdict = this.#options.state.check(batch, 0, startsAtZero)
     const isKnown = this.#options.state.knowsSequence(producerId, producerEpochAt(batch, 0))
@@ -66,8 +68,11 @@ export class SequenceValidator {
       return isKnown ? verdict : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
     }
     // This node does not know of a batch that another leader rejected, or that it had no slot for.
-    const mayBeUnknown = epoch > FIRST_EPOCH || this.#missing.hasOverflowed(nowMs)
-    return mayBeUnknown && this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown }, nowMs)
+    const hasOverflowed = this.#missing.hasOverflowed(nowMs)
+    if (epoch <= FIRST_EPOCH && !hasOverflowed) return verdict
+    const ledForMs = hasOverflowed ? 0 : this.#options.ledForMs()
+    const waitMs = gapWaitMs({ hasState: isKnown, ledForMs, peers: host?.peerCondition() ?? 'silent' })
+    return this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown, waitMs }, nowMs)
       ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       : verdict
   }

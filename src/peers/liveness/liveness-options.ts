@@ -2,6 +2,7 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { Clock, Logger, Random, Timers } from '../../env/env.ts'
+import type { PeerLeaderClaim } from './peer.ts'
 
 /** One process of a node. */
 export interface NodeIncarnation {
@@ -18,7 +19,8 @@ export type DownReason = 'lost' | 'silent'
  */
 export interface LivenessHandlers {
   onPeerUp(node: NodeId): void
-  onPeerDown(node: NodeId, reason: DownReason): void
+  /** `claims` are those that the peer had until now. */
+  onPeerDown(node: NodeId, reason: DownReason, claims: ReadonlyMap<LogId, PeerLeaderClaim>): void
   /** A peer claims to lead the group in this epoch. Called for a new claim, and for each existing one after a reconnect. */
   onClaim(group: LogId, leader: NodeId, epoch: LeaderEpoch): void
   /** A peer no longer claims to lead the group. Also called for a claim that was withdrawn before this node received it. */

@@ -192,9 +192,9 @@ export class Liveness {
   transportDown(nodeId: NodeId): void {
     const peer = this.#peers.get(nodeId)
     if (peer?.boot === undefined) return
-    const wasUp = peer.up
+    const { up: wasUp, pairing } = peer
     peer.disconnect()
-    if (wasUp) this.#wentDown(peer, 'lost')
+    if (wasUp) this.#wentDown(peer, 'lost', pairing.claims)
   }
 
   receive(from: NodeIncarnation, bytes: Uint8Array): void {
@@ -309,17 +309,17 @@ export class Liveness {
     this.#options.handlers.onPeerUp(peer.nodeId)
   }
 
-  #wentDown(peer: PeerHeartbeatState, reason: DownReason): void {
+  #wentDown(peer: PeerHeartbeatState, reason: DownReason, claims: ReadonlyMap<LogId, PeerLeaderClaim>): void {
     this.#pruneClaims()
     this.#options.env.log.warn('node is down', { event: 'node', node: peer.nodeId, reason })
-    this.#options.handlers.onPeerDown(peer.nodeId, reason)
+    this.#options.handlers.onPeerDown(peer.nodeId, reason, claims)
   }
 
   /** Marks a peer as down after a heartbeat timeout, although its connection is still open. */
   #fellSilent(peer: PeerHeartbeatState): void {
-    const wasUp = peer.up
+    const { up: wasUp, pairing } = peer
     peer.fellSilent()
-    if (wasUp) this.#wentDown(peer, 'silent')
+    if (wasUp) this.#wentDown(peer, 'silent', pairing.claims)
   }
 
   #newSession(): number {

@@ -55,8 +55,8 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
   readonly #diallers: { readonly [K in Lane]: Dialler }
   #session: Session | undefined
   #lastError: string | undefined
-  /** A human-readable reason why the last dial failed. */
-  #trouble: string | undefined
+  /** Why the last dial failed. */
+  #trouble: { readonly fault: DialFault; readonly text: string } | undefined
   #mismatch: PeerState['mismatch']
   /** Whether the unresolved host name has been logged. Reset when the peer comes up. */
   #loggedUnknownHost = false
@@ -85,7 +85,8 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
       identity: this.identity,
       pendingBytes: this.pendingBytes('control') + this.pendingBytes('data'),
       lastError: this.#lastError,
-      trouble: this.identity === undefined ? this.#trouble : undefined,
+      trouble: this.identity === undefined ? this.#trouble?.text : undefined,
+      isRefusing: this.identity === undefined && this.#trouble?.fault === 'refused',
       mismatch: this.identity === undefined ? this.#mismatch : undefined,
     }
   }
@@ -316,7 +317,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
 
   #dialFailed(lane: Lane, fault: DialFault, reason: string): void {
     this.#lastError = reason
-    this.#trouble = describeConnectFault(fault, this.#address, reason)
+    this.#trouble = { fault, text: describeConnectFault(fault, this.#address, reason) }
     this.#mismatch = OTHER_IDENTITY.has(fault) ? 'identity' : undefined
     const address = hostPort(this.#address)
     const fields = { event: 'node', node: this.#address.nodeId, address, lane, reason }

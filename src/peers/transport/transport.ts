@@ -101,6 +101,8 @@ export interface PeerState {
   readonly lastError: string | undefined
   /** A human-readable reason why the last dial failed. Undefined while connected, and before the first failure. */
   readonly trouble: string | undefined
+  /** True if the last dial found nothing listening. */
+  readonly isRefusing: boolean
   /**
    * Set if a node responds at the address but no session starts. `identity`: it is a different node, or does not know this one.
    * `one-way`: it does not dial back.

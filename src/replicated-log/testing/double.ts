@@ -27,7 +27,9 @@ import type {
   AppendResult,
   CatchUp,
   CommitOutcome,
+  LastLeader,
   Leader,
+  PeerCondition,
   ReplicatedLogHost,
   LogObserver,
   LogSpec,
@@ -83,8 +85,8 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   // Test controls.
 
   /** Wins an election: a new epoch begins. `established: false` leaves its epoch start uncommitted until `commit`. */
-  lead(options: { readonly established?: boolean } = {}): void {
-    const epoch = asLeaderEpoch(Math.max(this.#log.end.epoch, this.#role.epoch, 0) + 1)
+  lead(options: { readonly established?: boolean; readonly epoch?: LeaderEpoch } = {}): void {
+    const epoch = options.epoch ?? asLeaderEpoch(Math.max(this.#log.end.epoch, this.#role.epoch, 0) + 1)
     this.#log.startEpoch(epoch)
     this.#setRole({ kind: 'leader', epoch, established: false })
     if (options.established !== false) this.commit()
@@ -336,6 +338,22 @@ export class LogHostDouble implements ReplicatedLogHost {
     if (role === undefined) return undefined
     const nodeId = role.kind === 'leader' ? this.nodeId : role.leader
     return nodeId === undefined ? undefined : { nodeId, epoch: role.epoch }
+  }
+
+  isDoubted(): boolean {
+    return false
+  }
+
+  peerCondition(): PeerCondition {
+    return 'none'
+  }
+
+  lastLeaderOf(id: LogId): LastLeader {
+    return { nodeId: undefined, epoch: this.doubles.get(id)?.logEnd.epoch ?? -1 }
+  }
+
+  lastLagging(): readonly NodeId[] {
+    return []
   }
 
   /** Never calls the listener, because a double has no other replica to share its leadership with. */

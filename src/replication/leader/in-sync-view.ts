@@ -30,6 +30,8 @@ export class InSyncView {
   readonly #options: InSyncOptions
   /** The lagging followers, keyed by the leader that reported them. */
   readonly #laggingAt = new Map<NodeId, LaggingReplicasByGroup>()
+  /** The last report of each leader that is down, or has not reported since its return. */
+  readonly #formerLaggingAt = new Map<NodeId, LaggingReplicasByGroup>()
   readonly #lagging = new Map<LogId, readonly NodeId[]>()
   /** The groups in which a follower lags or may begin to. It includes all those of `#lagging`. */
   readonly #tracked = new Set<RaftGroup>()
@@ -76,6 +78,11 @@ export class InSyncView {
     const leader = leaderOf(id)
     if (leader === undefined || !this.#laggingAt.has(leader)) return undefined
     return this.inSync(id, replicas)
+  }
+
+  /** The followers that lagged in another leader's last report, however old that is. */
+  lastLagging(id: LogId, leader: NodeId): readonly NodeId[] {
+    return (this.#laggingAt.get(leader) ?? this.#formerLaggingAt.get(leader))?.get(id) ?? []
   }
 
   /** Must be called whenever a leader's log or the progress of its followers changes. */
@@ -139,12 +146,17 @@ export class InSyncView {
   }
 
   peerDown(peer: NodeId): void {
+    const report = this.#laggingAt.get(peer)
+    if (report !== undefined) this.#formerLaggingAt.set(peer, report)
     this.#laggingAt.delete(peer)
+    const peers = this.#options.peers()
+    for (const node of this.#formerLaggingAt.keys()) if (!peers.includes(node)) this.#formerLaggingAt.delete(node)
   }
 
   /** Throws ProtocolError. */
   receive(from: NodeId, reader: Reader): void {
     this.#laggingAt.set(from, decodeLaggingReplicas(reader))
+    this.#formerLaggingAt.delete(from)
   }
 
   close(): void {

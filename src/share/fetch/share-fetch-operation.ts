@@ -38,6 +38,8 @@ export interface ShareClientConnection {
   mayFetch(bytes: number): boolean
   refundFetch(bytes: number): void
   onConnectionClosed(callback: () => void): () => void
+  /** Called when a fetch starts, so that the connection can end it for the requests behind it. */
+  onFetching?(fetch: Pick<ShareFetchOperation, 'expedite' | 'interrupt'>): void
 }
 
 /** Calls back after the delay, or earlier if ACLs change or the node stops. Returns a function that cancels it. */
@@ -103,12 +105,8 @@ export class ShareFetchOperation implements WaitingShareFetch {
     const { session, limits, longPoll, acknowledged } = this.#options
     assert(session.fetch === undefined, 'a share session has two fetches in progress')
     session.fetch = this
-    if (!this.#isDue) {
-      this.#cancelDeadline = longPoll(limits.maxWaitMs, () => {
-        this.#isDue = true
-        this.wake()
-      })
-    }
+    this.#options.caller.onFetching?.(this)
+    if (!this.#isDue) this.#cancelDeadline = longPoll(limits.maxWaitMs, () => this.expedite())
     for (const target of this.#targets) {
       this.#attach(target)
       const outcome = acknowledged.get(target.key)
@@ -143,9 +141,15 @@ export class ShareFetchOperation implements WaitingShareFetch {
     if (this.#fetched.length > 0 || isDue()) this.#finish()
   }
 
+  /** Responds with the records that are available now. */
+  expedite(): void {
+    this.#isDue = true
+    this.wake()
+  }
+
   /** Responds without records. */
   interrupt(): void {
-    this.#finish()
+    if (!this.#isFinished) this.#finish()
   }
 
   #attach(target: Target): void {

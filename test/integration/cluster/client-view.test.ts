@@ -1,0 +1,145 @@
+// Law R15: what a node tells clients about leaders, epochs and brokers while its own view is disturbed.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
+import { APIS } from '../../../src/protocol/apis.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+/** Node 3 leads nothing, and has no replica of the last two partitions. */
+async function start(seed = 1) {
+  const cluster = await SimCluster.start({ seed, config: { 'auto.leader.rebalance.enable': 'false' } })
+  await cluster.create('three', { assignments: [[1, 2, 3]] })
+  await cluster.create('one', { assignments: [[1], [2]] })
+  await cluster.pass(3_000)
+  return { cluster, view: await viewOf(cluster, 3) }
+}
+
+async function viewOf(cluster: SimCluster, node: number) {
+  const client = await cluster.connect(node)
+  return async () => {
+    const topics = [{ name: 'three' }, { name: 'one' }]
+    const response = await cluster.settle(client.send(APIS.Metadata, 12, { topics }))
+    const partitions = response.topics.flatMap((topic) => topic.partitions)
+    return {
+      brokers: response.brokers.map(({ nodeId }) => nodeId),
+      leaders: partitions.map(({ leaderId }) => leaderId),
+      epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),
+      othersInSync: partitions.map(({ isrNodes }) => isrNodes.filter((id) => id !== 3)),
+      offline: partitions.flatMap(({ offlineReplicas }) => offlineReplicas),
+    }
+  }
+}
+
+for (const pausedMs of [2_000, 30_000]) {
+  test(`a follower that wakes after ${pausedMs} ms reports the healthy partitions unchanged`, async () => {
+    const { cluster, view } = await start(pausedMs)
+    const before = await view()
+    assert.deepEqual(before.leaders, [1, 1, 2])
+    for (const peer of ['node-1', 'node-2']) cluster.simulation.network.block('node-3', peer)
+    cluster.host(3).pause()
+    await cluster.pass(pausedMs)
+    cluster.host(3).resume()
+    for (let i = 0; i < 100; i++) {
+      if (i === 10) cluster.simulation.network.heal()
+      assert.deepEqual(await view(), before)
+      await cluster.pass(i / 2)
+    }
+  })
+}
+
+for (const lost of [[1], [1, 2]]) {
+  test(`a node that alone has lost node ${lost.join(' and ')} still names the leaders`, async () => {
+    const { cluster, view } = await start()
+    const before = await view()
+    for (const id of lost) cluster.simulation.network.block(`node-${id}`, 'node-3')
+    for (let i = 0; i < 20; i++) {
+      await cluster.pass(200)
+      assert.deepEqual(await view(), before)
+    }
+    assert.equal(cluster.partition(3, 'one').leader, null, 'the status shows what the node reaches')
+  })
+}
+
+for (const fault of ['killed', 'paused', 'killed with the majority']) {
+  test(`a partition whose leader is ${fault} has no leader, and keeps its epoch`, async () => {
+    const { cluster, view } = await start()
+    await cluster.stop(2)
+    await cluster.boot(2)
+    await cluster.pass(1_000)
+    const epoch = cluster.partition(2, 'one', 1).leaderEpoch
+    assert.ok(epoch > 1)
+    if (fault === 'paused') cluster.host(2).pause()
+    else cluster.kill(2)
+    if (fault === 'killed with the majority') cluster.kill(1)
+    await cluster.pass(2_000)
+    const { leaders, epochs, offline } = await view()
+    assert.deepEqual([leaders[2], epochs[2], offline.at(-1)], [-1, epoch, 2])
+  })
+}
+
+test('a node that has just started names the leaders of a peer that it reaches late', async () => {
+  const { cluster, view } = await start()
+  const before = await view()
+  await cluster.stop(3)
+  const { controllerId } = await cluster.settle((await cluster.connect(1)).send(APIS.Metadata, 12, { topics: [] }))
+  cluster.simulation.network.block(`node-${3 - controllerId}`, 'node-3')
+  void cluster.begin(3)
+  await cluster.simulation.run({ untilMs: cluster.simulation.nowMs + 600, until: () => cluster.up.includes(3) })
+  cluster.simulation.network.heal()
+  await cluster.until('it serves', () => cluster.up.includes(3))
+  assert.deepEqual(await (await viewOf(cluster, 3))(), before)
+})
+
+test('the waits of pipelined Metadata requests for an election do not add up', async () => {
+  const { cluster } = await start()
+  cluster.simulation.network.block('node-1', 'node-3')
+  await cluster.pass(2_000)
+  const client = await cluster.connect(3)
+  const requests = Array.from({ length: 20 }, () => client.send(APIS.Metadata, 12, { topics: [{ name: 'three' }] }))
+  const sinceMs = cluster.simulation.nowMs
+  await cluster.settle(Promise.all(requests))
+  assert.equal(Math.round((cluster.simulation.nowMs - sinceMs) / 200), 1)
+})
+
+for (const [fault, expectedSeconds] of [
+  ['killed', 3],
+  ['paused', 30],
+] as const) {
+  test(`40 s after the former leader was ${fault}, a producer without state waits ${expectedSeconds} s`, async () => {
+    const { cluster } = await start()
+    if (fault === 'killed') cluster.kill(1)
+    else cluster.host(1).pause()
+    await cluster.pass(40_000)
+    const client = await cluster.connect(cluster.partition(2, 'three').leader!)
+    const producer = { producerId: 7, producerEpoch: 0, baseSequence: 5 }
+    const send = async () => (await cluster.settle(produce(client, 'three', batchOf(['a'], { producer })))).errorCode
+    assert.equal(await send(), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    await cluster.pass(expectedSeconds * 1_000 - 200)
+    assert.equal(await send(), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    await cluster.pass(400)
+    assert.equal(await send(), ErrorCode.NONE)
+  })
+}
+
+test('records that a cut-off leader accepts for a deleted topic are reported on both sides', async () => {
+  const lines: string[] = []
+  const cluster = await SimCluster.start({ log: (line) => lines.push(line) })
+  const logged = (text: string) => lines.filter((line) => line.includes(text))
+  for (const topic of ['reused', 'kept']) await cluster.create(topic, { assignments: [[3]] })
+  const [admin, writer] = [await cluster.connect(1), await cluster.connect(3)]
+  const remove = (name: string) =>
+    cluster.settle(admin.send(APIS.DeleteTopics, 5, { topicNames: [name], timeoutMs: 5_000 }))
+  cluster.simulation.network.partition([['node-1', 'node-2'], ['node-3']])
+  await cluster.pass(3_000)
+  await remove('reused')
+  await cluster.create('reused', { assignments: [[1]] })
+  for (const topic of ['reused', 'reused', 'kept']) await cluster.write(writer, topic, ['a'])
+  cluster.simulation.network.heal()
+  await cluster.pass(5_000)
+  await remove('kept')
+  await cluster.pass(3_000)
+  assert.deepEqual([logged('may still accept records').length, logged('deleted with their topic').length], [1, 1])
+  assert.match(logged('deleted with their topic')[0]!, /reused.*batches\W+2.*isRecreated\W+true/)
+})
