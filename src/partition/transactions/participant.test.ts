@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
+import { firstEpochOfNextEra } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, configWith, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
 import {
@@ -45,6 +46,37 @@ test("a join is invalidated by its own marker or a leader change, but not by the
   const next = addToTransactionAt(partition, 30, 1)
   await writeCommitMarkerAt(partition, 21, { producerEpoch: 1, transactionVersion: 2 })
   assert.equal(sendBatch(partition, dataBatch(1, 'a', 0, 1), next), NONE)
+})
+
+for (const [what, marker, expected] of [
+  ['of transaction version 1', {}, []],
+  ['of a later epoch', { transactionVersion: 2, producerEpoch: 2 }, []],
+  ['of its own epoch', { transactionVersion: 2, producerEpoch: 1 }, ['before']],
+] as const) {
+  test(`after an accepted loss, a commit ${what} ${expected.length > 0 ? 'ends' : 'does not adopt'} an open transaction`, async () => {
+    const { log, logger, partition } = createPartitionFixture()
+    sendBatch(partition, dataBatch(1, 'before'), addToTransactionAt(partition, 10))
+    log.lead({ epoch: firstEpochOfNextEra(log.role.epoch) })
+    assert.equal(sendBatch(partition, dataBatch(1, 'after', 1)), ErrorCode.INVALID_TXN_STATE)
+    assert.equal(await writeCommitMarkerAt(partition, 21, marker), NONE)
+    assert.deepEqual(await readCommitted(partition), expected)
+    assert.equal(logger.lines.length, 1 - expected.length)
+
+    assert.equal(sendBatch(partition, dataBatch(1, 'a', 0, 3), addToTransactionAt(partition, 30, 3)), NONE)
+    log.lead()
+    assert.equal(sendBatch(partition, dataBatch(1, 'b', 1, 3)), NONE)
+    await writeCommitMarkerAt(partition, 31, { producerEpoch: 3 })
+    assert.deepEqual(await readCommitted(partition), [...expected, 'a', 'b'])
+  })
+}
+
+test("a commit of records from before a loss in the coordinator's log is logged", async () => {
+  const { log, logger, partition } = createPartitionFixture()
+  sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10))
+  await writeCommitMarkerAt(partition, 5, {
+    position: { coordinatorEpoch: firstEpochOfNextEra(log.role.epoch), offset: 5 },
+  })
+  assert.match(JSON.stringify(logger.lines), /may include aborted records/)
 })
 
 test('a late marker does not end the next transaction', async () => {

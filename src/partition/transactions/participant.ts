@@ -4,7 +4,8 @@
 // coordinator's log. Those positions are known only for the current leader epoch.
 
 import { assert } from '../../base/assert.ts'
-import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
+import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
+import { epochEraOf } from '../../base/era.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '../../base/producer-id-leap.ts'
 import type { Clock, Logger } from '../../env/env.ts'
@@ -41,6 +42,8 @@ const AFTER_ALL_JOINS: TxnCoordinatorLogPosition = { coordinatorEpoch: Infinity,
 const SWEEP_SLACK = 64
 
 export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${FeatureLevel.TRANSACTIONS}; run "chronik cluster upgrade"`
+const PREDATES_LOSS_MESSAGE =
+  'this partition lost data while a transaction of the producer was open; abort the transaction'
 
 /** For one producer, the coordinator log position at which this partition was last added to a transaction, and the markers since then. */
 interface ProducerOrder {
@@ -104,7 +107,9 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
       return refusal(ErrorCode.INVALID_PRODUCER_EPOCH, message)
     }
     const open = state.ledger.openOf(producerId)
-    if (open?.producerEpoch === producerEpoch) return undefined
+    if (open?.producerEpoch === producerEpoch) {
+      return this.#predatesLoss(open) ? refusal(ErrorCode.INVALID_TXN_STATE, PREDATES_LOSS_MESSAGE) : undefined
+    }
     if (join === undefined || !this.#isValid(join, { producerId, producerEpoch })) {
       const message = 'the transaction ended or the leader changed before the batch was appended'
       return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, message)
@@ -207,12 +212,45 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const { coordinatorEpoch, offset } = position
     const last = this.#orderOf(producerId)?.marker
     if (last?.position.coordinatorEpoch !== coordinatorEpoch || last.position.offset !== offset) {
-      const failed = this.#abortRestored(producerId)
+      const failed = this.#abortRestored(producerId) ?? this.#abortUnproven(marker)
       if (failed !== undefined) return failed.error
       return this.#outcomeOf(this.#append({ ...marker, coordinatorEpoch }, position))
     }
     const end = { epoch: this.#log.role.epoch, offset: asOffset(last.offset + 1) }
     return commitErrorCode(await this.#log.whenCommitted(end))
+  }
+
+  /** Whether a loss was accepted in this partition since the transaction's last batch, so that its marker may be among the lost. */
+  #predatesLoss({ lastOffset }: Readonly<OpenTransaction>): boolean {
+    const era = epochEraOf(this.#log.role.epoch)
+    return era > 0 && lastOffset >= this.#log.logStart && epochEraOf(this.#log.epochs.epochAt(lastOffset)) < era
+  }
+
+  /** Keeps a commit from adopting the records of an earlier transaction, whose abort was among an accepted loss (law R9.19). */
+  #abortUnproven(marker: TransactionMarker): TxnAppendRejection | undefined {
+    const { producerId, producerEpoch, position } = marker
+    const { state } = this.#producers
+    const open = state.ledger.openOf(producerId)
+    if (open === undefined || !marker.committed) return undefined
+    // Only transaction version 2 gives each transaction an epoch of its own.
+    if (marker.transactionVersion === 2 && open.producerEpoch === producerEpoch - 1) return undefined
+    if (this.#predatesLoss(open)) {
+      return this.#abortSuperseded(
+        open,
+        'a transaction from before an accepted loss was aborted in this partition: its producer has committed, but perhaps a later one',
+      )
+    }
+    // After a loss in the coordinator's log, the open records may include the committed ones, so an abort would be wrong too.
+    const joinedIn = (this.#orderOf(producerId)?.join ?? state.get(producerId)?.marker)?.coordinatorEpoch ?? 0
+    if (epochEraOf(asLeaderEpoch(joinedIn)) < epochEraOf(asLeaderEpoch(position.coordinatorEpoch))) {
+      const { firstOffset, lastOffset } = open
+      this.#options.logger.warn('a commit may include aborted records, because its coordinator has lost data', {
+        producerId,
+        firstOffset,
+        lastOffset,
+      })
+    }
+    return undefined
   }
 
   /**
@@ -225,7 +263,10 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /** Aborts a transaction that its producer has abandoned, so that its records do not become part of the producer's next transaction. */
-  #abortSuperseded(open: Readonly<OpenTransaction> | undefined): TxnAppendRejection | undefined {
+  #abortSuperseded(
+    open: Readonly<OpenTransaction> | undefined,
+    warning = 'an orphaned transaction was aborted: its producer began another',
+  ): TxnAppendRejection | undefined {
     if (open === undefined) return undefined
     const { producerId, producerEpoch, firstOffset } = open
     const result = this.#abort(open)
@@ -233,11 +274,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
       const message = 'an orphaned transaction of this producer could not be aborted yet'
       return refusal(rejectionErrorCode(result.reason), message)
     }
-    this.#options.logger.warn('an orphaned transaction was aborted: its producer began another', {
-      producerId,
-      producerEpoch,
-      firstOffset,
-    })
+    this.#options.logger.warn(warning, { producerId, producerEpoch, firstOffset })
     return undefined
   }
 
