@@ -74,6 +74,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(20, sim('--mode schedules --bugs --recorded'))],
   },
   {
+    name: 'response-order',
+    what: 'the order of responses, and the leaders and epochs that each node reports, under faults in the simulation',
+    mode: 'responses',
+    seeds: { gate: 30, soak: 1000 },
+    budgetSeconds: 10,
+    fixed: [slot(5, sim('--mode responses --bugs'))],
+  },
+  {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
     seeds: { gate: 70, soak: 1000 },

@@ -11,6 +11,7 @@ import { operators } from './features/operators/feature.ts'
 import { queues } from './features/queues/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
+import { responses } from './features/responses/feature.ts'
 import { scale } from './features/scale/feature.ts'
 import { schedules } from './features/schedules/feature.ts'
 import { scrub } from './features/scrub/feature.ts'
@@ -34,6 +35,7 @@ export const FEATURES: readonly Feature[] = [
   queues,
   schedules,
   registry,
+  responses,
   operators,
   backup,
   iceberg,
@@ -106,6 +108,11 @@ export const PROFILES = {
   },
   membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
   registry: { faults: 'aimed', features: [registry] },
+  responses: {
+    faults: 'aimed',
+    features: [responses],
+    unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
+  },
   schedules: {
     faults: 'aimed',
     features: [schedules],

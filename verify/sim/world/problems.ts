@@ -31,6 +31,8 @@ export const problemMeanings = {
   'node-failed': 'A node exited or failed to start without cause.',
   'client-failed': 'A client or command got a response that makes no sense, or crashed.',
   'wire-order': 'Responses on a connection did not arrive in the order of the requests.',
+  'response-back': 'A response had a lower log end offset or leader epoch than an earlier one on its connection.',
+  'leader-hidden': 'A node reported a healthy partition without a leader, or a leader that is not among its brokers.',
   'stale-session': 'A fetch session did not report an offset that a sessionless fetch had seen.',
   'retry-written': 'A retried batch was written twice.',
   'sequence-forgotten': 'A broker lost the state of an idempotent producer.',

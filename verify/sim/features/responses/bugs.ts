@@ -1,0 +1,31 @@
+// Planted bugs that break law R15.
+
+import { ClusterView } from '../../../../src/broker/cluster-view.ts'
+import { ResponseQueue } from '../../../../src/broker/connection/response-queue.ts'
+import { PeerDoubts } from '../../../../src/peers/peer-doubts.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replaceGetter, replaceMethod } from '../../world/replace.ts'
+
+export const RESPONSE_BUGS: readonly Bug[] = [
+  {
+    name: 'read-overtakes-produce',
+    what: 'R15.1: a read starts before the Produce requests in front of it are answered',
+    plant: () => replaceGetter(ResponseQueue.prototype, 'requests', () => []),
+  },
+  {
+    name: 'leaderless-without-epoch',
+    what: 'R15.3: a partition without a leader is reported with epoch -1',
+    nodes: 3,
+    plant: () =>
+      replaceMethod(ClusterView.prototype, 'presumedLeadership', (_self, leadership, args) => {
+        const known = leadership(...args)
+        return known.leaderId < 0 ? { ...known, leaderEpoch: -1 } : known
+      }),
+  },
+  {
+    name: 'doubt-reported-as-down',
+    what: 'R15.5: a node reports every peer that it does not reach as down',
+    nodes: 3,
+    plant: () => replaceMethod(PeerDoubts.prototype, 'isDoubted', () => false),
+  },
+]
