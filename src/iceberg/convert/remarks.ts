@@ -7,8 +7,21 @@ export const REMARK_KINDS = [
   'missing-defaults',
   /** The ids of schemas with which values were decoded, although nothing shows that they were written with them. */
   'unproven-schemas',
+  /** The paths of columns that hold Debezium's placeholder instead of a value. */
+  'unavailable-values',
+  /** The partitions with keys whose schemas were not looked up. */
+  'undecoded-keys',
+  /** The days, counted from 1970, that were beyond the table's retention when they got rows. */
+  'expired-rows',
 ] as const
 export type RemarkKind = (typeof REMARK_KINDS)[number]
+
+/** Their rows lack the records' bytes, or are gone, so decoding a table again can't tell whether they still apply. */
+export const LASTING_REMARK_KINDS: ReadonlySet<RemarkKind> = new Set([
+  'missing-defaults',
+  'unavailable-values',
+  'expired-rows',
+])
 
 const TEXTS_MAX = 10
 const TEXT_CHARACTERS_MAX = 80

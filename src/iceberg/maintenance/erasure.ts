@@ -8,13 +8,8 @@ import type { IcebergTable } from '../table/table.ts'
 export const ERASED_COMMIT_PROPERTY = 'chronik.erased-commit'
 /** The rows that were erased up to this commit are in no snapshot and no file. */
 export const PURGED_COMMIT_PROPERTY = 'chronik.purged-commit'
-/** `true` from a commit that has erased only some rows of its keys, until an erasure has seen every file. */
-export const UNFINISHED_ERASURE_PROPERTY = 'chronik.unfinished-erasure'
 /** Identifies the latest commit of a rewrite. */
 export const REWRITE_ID_PROPERTY = 'chronik.rewrite-id'
-
-export const isErasureUnfinished = ({ properties }: IcebergTable): boolean =>
-  properties[UNFINISHED_ERASURE_PROPERTY] === 'true'
 
 export interface Erasure {
   readonly commit: number

@@ -8,16 +8,24 @@ import { messageOfError } from '../../base/error-text.ts'
 import { Failure } from '../../base/failure.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { Converter, ErasedRow, RowChange } from '../convert/converter.ts'
-import { REMARK_KINDS, Remarks } from '../convert/remarks.ts'
+import { LASTING_REMARK_KINDS, REMARK_KINDS, Remarks } from '../convert/remarks.ts'
 import { storedBody } from '../convert/stored-body.ts'
-import { ERASED_COMMIT_PROPERTY, isErasureUnfinished, UNFINISHED_ERASURE_PROPERTY } from '../maintenance/erasure.ts'
+import { ERASED_COMMIT_PROPERTY } from '../maintenance/erasure.ts'
 import { DataFileIndex, type IndexedFile } from '../maintenance/file-index.ts'
+import { erasureProgressProperties } from '../maintenance/unfinished-erasures.ts'
 import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { type IcebergSchema, isSameIcebergSchema } from '../table/schema.ts'
 import type { IcebergTable } from '../table/table.ts'
 import { isMissingObject } from '../table/warehouse.ts'
 import { uploadDataFiles } from '../writer/table/commit-draft.ts'
-import { ledgerOf, ledgerProperties, remarkProperties, remarksOf } from '../writer/table-ledger.ts'
+import {
+  ledgerOf,
+  ledgerProperties,
+  RAW_COMMIT_PROPERTY,
+  rawCommitOf,
+  remarkProperties,
+  remarksOf,
+} from '../writer/table-ledger.ts'
 import { storeErasedOffsets } from './erased-offsets.ts'
 import type { PartialChange, SharedTable } from './shared-table.ts'
 
@@ -59,6 +67,7 @@ interface AppliedBatch {
   readonly live: ReadonlyMap<string, IndexedFile>
   /** Whether the commit completes the rewrite. */
   readonly isLast: boolean
+  readonly change: RowChange
   readonly remarks: Remarks
 }
 
@@ -90,7 +99,8 @@ export class TableRewrite {
       const pending = [...files.keys()].filter((name) => !this.#done.has(name))
       for (const left = [...pending]; left.length > 0;) await this.#commit(await this.#rewriteSome(left), pending)
       if (!this.isComplete(pending)) continue
-      await (this.#options.change.kind === 'erase' ? this.#finishErasure() : this.#renewRemarks(first))
+      const { change } = this.#options
+      await (change.kind === 'erase' ? this.#finishErasure(change.keys) : this.#renewRemarks(first))
       return table
     }
     throw new Failure(
@@ -165,7 +175,7 @@ export class TableRewrite {
       if (applied.length === 0) return undefined
       const replaced = new Set(applied.map(({ input }) => input.name))
       const isLast = pending.every((name) => this.#done.has(name) || replaced.has(name))
-      return changeOf(table, batch, { applied, live, isLast, remarks: this.#remarks })
+      return changeOf(table, batch, { applied, live, isLast, change: this.#options.change, remarks: this.#remarks })
     })
     if (committed === undefined) return
     const { counts } = this
@@ -184,9 +194,11 @@ export class TableRewrite {
     return batch.replacements.filter(({ input }) => live.has(input.name))
   }
 
-  async #finishErasure(): Promise<void> {
-    const properties = { [UNFINISHED_ERASURE_PROPERTY]: 'false' }
-    await this.#shared.commit((table) => Promise.resolve(isErasureUnfinished(table) ? { properties } : undefined))
+  async #finishErasure(keys: ReadonlySet<string>): Promise<void> {
+    await this.#shared.commit((table) => {
+      const properties = erasureProgressProperties(table, { keys, isFinished: true })
+      return Promise.resolve(Object.keys(properties).length === 0 ? undefined : { properties })
+    })
   }
 
   /** Rows with an omitted field or an unproven schema have their bytes, so a rewrite that decodes has seen which remarks remain. */
@@ -197,10 +209,15 @@ export class TableRewrite {
     await this.#shared.commit((table) => {
       const [known, next] = [remarksOf(table.properties), new Remarks()]
       for (const kind of REMARK_KINDS) {
-        const seen = kind === 'missing-defaults' ? [] : before.of(kind)
+        const seen = LASTING_REMARK_KINDS.has(kind) ? [] : before.of(kind)
         for (const text of known.of(kind)) if (!seen.includes(text)) next.add(kind, text)
       }
-      const properties = remarkProperties(table.properties, next.addAll(this.#remarks))
+      // A writer that had not seen the new mode yet may have added further raw rows meanwhile.
+      const rawCommit = rawCommitOf(table.properties)
+      const properties = {
+        ...remarkProperties(table.properties, next.addAll(this.#remarks)),
+        ...(rawCommit > 0 && rawCommit <= first.commitCount && { [RAW_COMMIT_PROPERTY]: '0' }),
+      }
       return Promise.resolve(Object.keys(properties).length === 0 ? undefined : { properties })
     })
   }
@@ -209,7 +226,7 @@ export class TableRewrite {
 function changeOf(
   table: IcebergTable,
   { schema, baseSchema }: RewriteBatch,
-  { applied, live, isLast, remarks }: AppliedBatch,
+  { applied, live, isLast, change, remarks }: AppliedBatch,
 ): PartialChange {
   const ledger = ledgerOf(table.properties)
   const undecodableRecords = applied.reduce((sum, { addedErrors }) => sum + addedErrors, ledger.undecodableRecords)
@@ -223,9 +240,9 @@ function changeOf(
     properties: {
       ...ledgerProperties({ ...ledger, undecodableRecords: Math.max(0, undecodableRecords) }),
       ...remarkProperties(table.properties, remarksOf(table.properties).addAll(remarks)),
-      ...(applied.some(({ erased }) => erased.length > 0) && {
+      ...(change.kind === 'erase' && {
         [ERASED_COMMIT_PROPERTY]: String(table.commitCount + 1),
-        [UNFINISHED_ERASURE_PROPERTY]: String(!isLast),
+        ...erasureProgressProperties(table, { keys: change.keys, isFinished: isLast }),
       }),
     },
   }

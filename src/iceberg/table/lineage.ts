@@ -17,6 +17,8 @@ export const isLostPartition = (partition: number): boolean => partition <= -LOS
 export const LOST_ROWS_PROPERTY = 'chronik.lost-rows'
 /** The partitions in which a takeover could not tell where the table's records end and the topic's own begin. */
 export const UNPROVEN_PARTITIONS_PROPERTY = 'chronik.unproven-partitions'
+/** Whether the table has had rows of transactions, which a restore may abort. Absent if unknown, as in a table of version 0.4. */
+export const TRANSACTIONAL_PROPERTY = 'chronik.transactional'
 
 /** The ids of all topics that the table has been written from, as far as it remembers. The last is the current one. */
 export function topicIdsOf(properties: Properties): string[] {

@@ -77,9 +77,11 @@ export function unsupportedSettingsOf(metadata: IcebergMetadata, written: Iceber
   if ((metadata['default-sort-order-id'] ?? 0) !== 0) {
     found.push({ name: 'sort-order', instead: 'does not sort rows', isTuning: true })
   }
-  const ignored = (properties[IGNORED_SETTINGS_PROPERTY] ?? '').split(',').map((name) => name.trim())
-  return found.filter(({ name }) => !ignored.includes(name))
+  return found.filter(({ name }) => !ignoredSettingsOf(properties).includes(name))
 }
+
+export const ignoredSettingsOf = (properties: Readonly<Record<string, string>>): string[] =>
+  (properties[IGNORED_SETTINGS_PROPERTY] ?? '').split(',').map((name) => name.trim())
 
 export const unsupportedSettingsText = (settings: readonly UnsupportedSetting[]): string =>
   settings.map(({ name, instead }) => `the table's ${name} was changed, but Chronik ${instead}`).join('; ')

@@ -80,6 +80,27 @@ export function icebergFieldsById(fields: readonly IcebergField[]): Map<number, 
   return found
 }
 
+/** The fields of a struct, also inside lists and maps. */
+export function innerFieldsOf(type: IcebergType): readonly IcebergField[] {
+  if (typeof type === 'string') return []
+  return type.type === 'struct' ? type.fields : innerFieldsOf(type.type === 'list' ? type.element : type.value)
+}
+
+export interface NestedColumn {
+  readonly column: IcebergField
+  /** The id of the column that contains it, or 0. */
+  readonly parentId: number
+  readonly path: string
+}
+
+/** Lists the columns and the fields of their structs, at any depth. */
+export function nestedColumnsOf(fields: readonly IcebergField[], parentId = 0, prefix = ''): NestedColumn[] {
+  return fields.flatMap((column) => {
+    const path = prefix + column.name
+    return [{ column, parentId, path }, ...nestedColumnsOf(innerFieldsOf(column.type), column.id, `${path}.`)]
+  })
+}
+
 /** Ignores the order of JSON keys, which a catalog may change. */
 export function isSameIcebergSchema(a: IcebergSchema, b: IcebergSchema): boolean {
   if (a.lastColumnId !== b.lastColumnId) return false

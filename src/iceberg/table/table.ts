@@ -12,6 +12,7 @@ import {
   type TableCheckpoint,
   type TableCommitState,
 } from './checkpoint.ts'
+import { ColumnMapping } from './column-mapping.ts'
 import type { DataFile, DataFileRef } from './data-file.ts'
 import { isLiveEntry, liveFileCountOf, MANIFEST_DATA_CONTENT, type ManifestFile } from './manifests/manifest-schemas.ts'
 import { ManifestStore } from './manifests/manifest-store.ts'
@@ -76,6 +77,8 @@ export class IcebergTable {
   readonly version: TableVersion
   readonly state: TableCommitState
   readonly schema: IcebergSchema
+  /** Undefined in the built-in catalog, where nobody else changes a column. */
+  readonly columnMapping: ColumnMapping | undefined
   /** The current snapshot and its retained ancestors, oldest first. */
   readonly ancestry: readonly IcebergSnapshot[]
   readonly manifestStore: ManifestStore
@@ -117,7 +120,9 @@ export class IcebergTable {
     this.ancestry = snapshotAncestryOf(metadata, currentSnapshotIdOf(metadata))
     checkNotRolledBack(metadata, this.ancestry, this.state)
     this.#storedSchema = currentSchemaOf(metadata)
-    this.schema = { fields: this.#storedSchema.fields, lastColumnId: metadata['last-column-id'] }
+    const stored = { fields: this.#storedSchema.fields, lastColumnId: metadata['last-column-id'] }
+    this.columnMapping = context.catalog.isExclusive ? undefined : new ColumnMapping(metadata, stored)
+    this.schema = { ...stored, fields: this.columnMapping?.fields ?? stored.fields }
     const spec = findDaySpec(metadata, this.#storedSchema)
     const folder = warehouse.nameOf(metadata.location.replace(/\/+$/, ''))
     this.manifestStore =
@@ -275,7 +280,11 @@ export class IcebergTable {
       snapshot,
       schema,
       lastColumnId: change.schema.lastColumnId,
-      properties: { ...change.properties, ...commitStateProperties(state) },
+      properties: {
+        ...change.properties,
+        ...this.columnMapping?.propertiesFor(change.schema),
+        ...commitStateProperties(state),
+      },
       checkpoint,
       expiredSnapshotIds,
     })
@@ -298,7 +307,9 @@ export class IcebergTable {
 
   /** Returns undefined if the schema is unchanged. */
   #schemaUpdateOf(next: IcebergSchema): StoredIcebergSchema | undefined {
-    if (isSameIcebergSchema(this.schema, next)) return undefined
+    const fields = this.columnMapping?.withOwnersComments(next.fields) ?? next.fields
+    if (isSameIcebergSchema({ ...this.schema, fields: this.#storedSchema.fields }, { ...next, fields }))
+      return undefined
     const before = icebergFieldsById(this.schema.fields)
     const after = icebergFieldsById(next.fields)
     assert(next.lastColumnId >= this.schema.lastColumnId, 'the last column id decreases')
@@ -308,6 +319,6 @@ export class IcebergTable {
       assert(before.has(id) || isFresh, () => `the field id ${id} is reused or not reserved`)
     }
     const highestId = this.version.metadata.schemas.reduce((max, one) => Math.max(max, one['schema-id']), 0)
-    return { type: 'struct', 'schema-id': highestId + 1, fields: next.fields }
+    return { type: 'struct', 'schema-id': highestId + 1, fields }
   }
 }

@@ -27,7 +27,8 @@ async function* once<T>(...items: T[]): AsyncGenerator<T> {
 /**
  * Each character is an offset. In the log, a capital is aborted, `|` a marker, `#` one that aborts everything since the
  * previous marker, `^` an emptied aborted batch, `.` compacted and `~` expired. In the table, `.` has no row, `?` is a gap, `!` is
- * erased and `-` deleted by another engine. Returns where the writer continues, the rows' fates, and the flags.
+ * erased and `-` deleted by another engine. A digit is a record of a committed transaction.
+ * Returns where the writer continues, the rows' fates, and the flags.
  */
 async function reconcile(table: string, log: string): Promise<string> {
   const excluded = log
@@ -48,6 +49,7 @@ async function reconcile(table: string, log: string): Promise<string> {
   const done = await new PartitionReconciliation({
     partition: 0,
     tableEnd: table.length,
+    isTransactional: /\d/.test(table),
     isChangedByOthers: table.includes('-'),
     log: once<ComparedChunk>(expired, {
       to: Math.min(log.length, table.length),
@@ -55,6 +57,8 @@ async function reconcile(table: string, log: string): Promise<string> {
       expected: [digestsOf(log)],
       excluded,
       abortedSpans,
+      transactional: Array.from(log.matchAll(/\d/g), ({ index }) => ({ from: index, to: index + 1 })),
+      lastCompacted: log.lastIndexOf('.'),
       logEnd,
     }),
     rows: new RowCursor(once(digestsOf(table)), new Findings()),
@@ -95,7 +99,15 @@ for (const [what, table, log, expected] of [
   ['whose end is compacted in a longer log', 'abc', 'a..x', '3, isUnproven'],
   ['of an idle topic that has expired', 'abc', '~~~', '3'],
   ['with a compacted row in an aborted transaction', 'abc.', 'a.c#', '4, isUnproven'],
-  ['with compacted rows before and after an aborted transaction', 'a...ef', '.|.#.f', '6'],
+  ['with compacted rows before and after an aborted transaction', 'a...e1', '.|.#.1', '6'],
+  ['with a transaction that is compacted with its marker', 'a1.d', 'a..d', '4, isUnproven'],
+  ['with a transaction that has expired with its marker', '1.c', '~~c', '3, isUnproven'],
+  ['that ends with such a transaction', '1.', '~~', '2, isUnproven'],
+  ['that ends before the compacted marker of a transaction', '1b', '.b.x', '2, isUnproven'],
+  ['with a committed transaction after such a one', '1.2.', '~~2|', '4'],
+  ['with a compacted transaction whose commit marker is left', '1.c', '.|c', '3'],
+  ['without transactions that began on a compacted log', 'a.c', '..c', '3'],
+  ['that lacks the only record after expired offsets', 'ab.', '~~x', '2, isUnproven'],
   ['with a row in an emptied aborted batch, and a compacted one after it', 'ab.de', 'a^#.e', '5, lost 1-2'],
   ['with a row that another engine has deleted', 'a-c', 'abc', '3'],
   ['whose last rows another engine has deleted', 'a--', 'abc', '1, mayReviveDeletedRows'],

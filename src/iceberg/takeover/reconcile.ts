@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { isSameRecord } from '../convert/compare-rows.ts'
 import type { RowRange, RowDigest } from '../convert/converter.ts'
-import type { LogChunk } from '../verify/compare-partition.ts'
+import type { ExcludedOffsets, LogChunk } from '../verify/compare-partition.ts'
 import type { RowCursor } from '../verify/row-cursor.ts'
 
 /**
@@ -29,9 +29,14 @@ export interface ReconcileOptions {
   readonly partition: number
   /** The table's next offset. */
   readonly tableEnd: number
-  /** Up to the table's offset or the end of the log, whichever is lower. `expected` includes the aborted records. */
+  /**
+   * Up to the table's offset or the end of the log, whichever is lower. `expected` includes the aborted records. `abortedSpans` and
+   * `lastCompacted` go on to the last stable offset, because the table may end before the marker of a transaction that it has rows of.
+   */
   readonly log: AsyncIterable<ComparedChunk>
   readonly rows: RowCursor
+  /** Whether any row may come from a transaction. */
+  readonly isTransactional: boolean
   /** Whether another engine may have deleted any row. */
   readonly isChangedByOthers: boolean
   /** Whether the record may lack a row for a reason that does not apply to a new record at its offset, such as a gap. */
@@ -56,9 +61,14 @@ export class RowFates {
   }
 }
 
+function spanAt<Span extends ExcludedOffsets>(spans: readonly Span[], offset: number): Span | undefined {
+  const found = spans[binarySearchBoundary(spans.length, (i) => spans[i]!.to <= offset)]
+  return found === undefined || offset < found.from ? undefined : found
+}
+
 function exclusionAt({ excluded }: LogChunk, offset: number): 'marker' | 'aborted' | undefined {
-  const found = excluded[binarySearchBoundary(excluded.length, (i) => excluded[i]!.to <= offset)]
-  if (found === undefined || offset < found.from) return undefined
+  const found = spanAt(excluded, offset)
+  if (found === undefined) return undefined
   return found.isMarker === true ? 'marker' : 'aborted'
 }
 
@@ -119,6 +129,11 @@ export class PartitionReconciliation {
   #lastSkipped = -1
   #lastErased = -1
   #lastMatched = -1
+  /**
+   * Whether an offset that has left the log may have held the abort marker of an earlier row. A later row of a committed transaction
+   * rules that out: it was written after the marker, so a cut that excludes the marker's transaction excludes its own too (law R13).
+   */
+  #mayLackAbortMarker = false
 
   constructor(options: ReconcileOptions) {
     this.partition = options.partition
@@ -147,14 +162,17 @@ export class PartitionReconciliation {
 
   /** Consumes all rows of the partition. */
   async run(): Promise<this> {
-    const { partition, log, rows, tableEnd } = this.#options
+    const { partition, log, rows, tableEnd, isTransactional } = this.#options
     let logEnd = 0
     for await (const chunk of log) {
       await this.#compareChunk(chunk)
       logEnd = chunk.logEnd
+      this.#mayLackAbortMarker ||= this.#lastRemoved >= 0 && (chunk.lastCompacted ?? -1) >= tableEnd
     }
+    this.isUnproven ||= this.#mayLackAbortMarker && (isTransactional || this.mayHaveTransactions)
     // No later row shows that the removed records were the old ones. Equal ends do, as for an idle topic whose records have expired.
-    if (!this.#hasDiverged && this.#isBlind && this.#lastRemoved > this.#lastMatched && logEnd !== tableEnd)
+    const hasSameEnd = logEnd === tableEnd && this.#missing === undefined
+    if (!this.#hasDiverged && this.#isBlind && this.#lastRemoved > this.#lastMatched && !hasSameEnd)
       this.isUnproven = true
     let beyond = 0
     for (let row; (row = await rows.takeBefore(partition, Infinity)) !== undefined; beyond++)
@@ -164,7 +182,7 @@ export class PartitionReconciliation {
   }
 
   async #compareChunk(chunk: LogChunk): Promise<void> {
-    const { to, isExpired, expected, excluded, abortedSpans = [] } = chunk
+    const { to, isExpired, expected, excluded, abortedSpans = [], transactional = [] } = chunk
     const { partition, rows } = this.#options
     if (isExpired && to > this.#end) this.#passRemoved(to - 1)
     this.mayHaveTransactions ||= excluded.length > 0
@@ -174,21 +192,32 @@ export class PartitionReconciliation {
       for (let span; (span = abortedSpans[passedSpans]) !== undefined && span.to < before; passedSpans++)
         this.isUnproven ||= span.from <= this.#lastRemoved
     }
+    // A marker may have been at any offset that has neither a row nor a batch.
+    let unseen = this.#end
+    const passEmptyOffsets = (before: number): void => {
+      for (let span; unseen < before && (span = spanAt(excluded, unseen)) !== undefined;) unseen = span.to
+      this.#mayLackAbortMarker ||= unseen < before && this.#lastRemoved >= 0
+      unseen = before + 1
+    }
     const passRowsWithoutRecord = async (before: number): Promise<void> => {
       for (let row; (row = await rows.takeBefore(partition, before)) !== undefined;) {
         const exclusion = exclusionAt(chunk, row.offset)
         if (exclusion === 'marker') this.#diverge()
         passAbortMarkers(row.offset)
+        passEmptyOffsets(row.offset)
         // Compaction may keep an aborted batch without its records. They may have been the rows', so the logs need not differ.
         const isLost = this.#hasDiverged || exclusion === 'aborted'
         if (!isLost) this.#passRemoved(row.offset)
         this.fates.add(row, isLost ? 'lost' : undefined)
       }
+      passEmptyOffsets(before)
     }
     for await (const some of expected) {
       for (const record of some.filter(({ offset }) => offset < to)) {
         await passRowsWithoutRecord(record.offset)
         this.#compare(record, await rows.takeBefore(partition, record.offset + 1), isExcluded(chunk, record.offset))
+        const isOldRecord = this.#lastMatched === record.offset && !this.#hasDiverged
+        if (isOldRecord && spanAt(transactional, record.offset) !== undefined) this.#mayLackAbortMarker = false
       }
     }
     await passRowsWithoutRecord(to)

@@ -8,7 +8,7 @@ import { hasValueColumns } from '../convert/base-schema.ts'
 import { expectedRows } from '../convert/compare-rows.ts'
 import type { RowDigest } from '../convert/converter.ts'
 import { loadErasedOffsets } from '../rewrite/erased-offsets.ts'
-import { isLostPartition, LOST_PARTITION_STEP } from '../table/lineage.ts'
+import { isLostPartition, LOST_PARTITION_STEP, LOST_ROWS_PROPERTY, TRANSACTIONAL_PROPERTY } from '../table/lineage.ts'
 import type { IcebergSchema } from '../table/schema.ts'
 import type { IcebergTable } from '../table/table.ts'
 import { Findings } from '../verify/findings.ts'
@@ -163,6 +163,7 @@ async function excusesOf(table: IcebergTable) {
   const mayLackAnyRow = isChangedByOthers || gapCount > gaps.filter((gap) => !isLateStart(gap)).length
   return {
     isChangedByOthers,
+    isTransactional: isTransactional(table),
     mayBeSkipped: ({ partition, offset }: RowDigest) =>
       mayLackAnyRow || gaps.some((gap) => gap.partition === partition && gap.from <= offset && offset < gap.to),
     isDropped: ({ day }: RowDigest) => day !== null && day < (table.droppedBeforeDay ?? -Infinity),
@@ -170,7 +171,16 @@ async function excusesOf(table: IcebergTable) {
   }
 }
 
-/** Reads up to `end` or the end of the log, whichever is lower, once every transaction below that is decided. */
+/** If the table does not say, only a row for every offset that it has read proves that none was a marker. */
+function isTransactional({ properties, checkpoint, recordCount = 0 }: IcebergTable): boolean {
+  if (TRANSACTIONAL_PROPERTY in properties) return properties[TRANSACTIONAL_PROPERTY] !== 'false'
+  const { gaps, missedOffsets } = reportedLedgerOf(properties)
+  const covered = [...checkpoint.partitions.values()].reduce((sum, { nextOffset }) => sum + nextOffset, 0)
+  const unread = gaps.filter(isLateStart).reduce((sum, { to }) => sum + to, missedOffsets)
+  return recordCount - Number(properties[LOST_ROWS_PROPERTY] ?? 0) !== covered - unread
+}
+
+/** Yields `ReconcileOptions.log` for a table that ends at `end`, once every transaction below that is decided. */
 async function* readLog(
   wanted: TakeoverTopic & { readonly partition: number; readonly start: number; readonly end: number },
   schema: IcebergSchema,
@@ -192,8 +202,13 @@ async function* readLog(
     )
   }
   const request = { topic, schema, registry, mode: hasValueColumns(schema) ? 'schema' : 'raw' } as const
-  const chunks = readLogChunks(cluster, { ...wanted, topic, end, withAborted: true }, (run) =>
+  const chunks = readLogChunks(cluster, { ...wanted, topic, end: stable, withAborted: true }, (run) =>
     expectedRows(converter, { ...request, runs: [run] }, signal),
   )
-  for await (const chunk of chunks) yield { ...chunk, logEnd }
+  let from = wanted.start
+  for await (const chunk of chunks) {
+    const [expected, excluded] = [from < end ? chunk.expected : [], chunk.excluded.filter((span) => span.from < end)]
+    yield { ...chunk, to: Math.min(chunk.to, end), expected, excluded, logEnd }
+    from = chunk.to
+  }
 }

@@ -23,6 +23,10 @@ export interface LogChunk {
   readonly excluded: readonly (ExcludedOffsets & { readonly isMarker?: boolean })[]
   /** For each abort marker in order, the offsets of its transaction (`AbortedSpans`), which may begin in an earlier chunk. */
   readonly abortedSpans?: readonly ExcludedOffsets[]
+  /** The batches of committed transactions, in offset order. */
+  readonly transactional?: readonly ExcludedOffsets[]
+  /** The highest offset whose whole batch compaction has removed, or -1. */
+  readonly lastCompacted?: number
 }
 
 export interface PartitionComparison {

@@ -10,7 +10,14 @@ import { retryKafkaRequest } from '../../client/retrying.ts'
 import { Failure } from '../../base/failure.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { findWrongCrc } from '../../records/batch-crcs.ts'
-import { baseOffsetAt, completeBatchSizeAt, isControlAt, nextOffsetAt } from '../../records/batch-header.ts'
+import {
+  baseOffsetAt,
+  completeBatchSizeAt,
+  isControlAt,
+  isTransactionalAt,
+  nextOffsetAt,
+} from '../../records/batch-header.ts'
+import { isFillerAt } from '../../records/filler.ts'
 import type { CommittedRun, RowDigest } from '../convert/converter.ts'
 import { AbortedSpans } from './aborted-spans.ts'
 import type { LogChunk, ExcludedOffsets } from './compare-partition.ts'
@@ -40,9 +47,9 @@ export async function* readLogChunks(
   for (let next = wanted.start ?? 0; next < end;) {
     const fetched = await fetchAt(cluster, wanted, next)
     if (fetched !== undefined) {
-      const { to, batches, excluded, abortedSpans } = splitBatches(fetched, wanted, next, spans)
+      const { to, batches, ...offsets } = splitBatches(fetched, wanted, next, spans)
       const expected = batches.length === 0 ? [] : rowsOf({ partition, from: next, batches })
-      yield { to, isExpired: false, expected, excluded, abortedSpans }
+      yield { to, isExpired: false, expected, ...offsets }
       next = to
       continue
     }
@@ -65,7 +72,8 @@ function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRea
   const committed: Uint8Array[] = []
   const excluded: LogChunk['excluded'][number][] = []
   const abortedSpans: ExcludedOffsets[] = []
-  let to = from
+  const transactional: ExcludedOffsets[] = []
+  let [to, lastCompacted] = [from, -1]
   for (let at = 0, length; to < end && (length = completeBatchSizeAt(bytes, at)) !== undefined; at += length) {
     const batch = bytes.subarray(at, at + length)
     if (findWrongCrc(batch) !== undefined) {
@@ -74,6 +82,9 @@ function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRea
     const span = { from: baseOffsetAt(batch, 0), to: nextOffsetAt(batch, 0) }
     const isAborted = filter.isAborted(batch, 0)
     if (isAborted || isControlAt(batch, 0)) excluded.push({ ...span, isMarker: !isAborted })
+    else if (isTransactionalAt(batch, 0)) transactional.push(span)
+    if (isFillerAt(batch, 0)) lastCompacted = span.to - 1
+    else if (span.from > to) lastCompacted = span.from - 1
     const abortedSpan = spans?.add(batch)
     if (abortedSpan !== undefined) abortedSpans.push(abortedSpan)
     if (!isControlAt(batch, 0) && (withAborted || !isAborted)) committed.push(batch)
@@ -81,7 +92,7 @@ function splitBatches({ bytes, aborted }: FetchedBatches, wanted: PartitionToRea
   }
   if (to === from)
     throw new Failure(`no records came for offset ${from} of partition ${partition} of ${topic}; try again`)
-  return { to, excluded, abortedSpans, batches: Buffer.concat(committed) }
+  return { to, excluded, abortedSpans, transactional, lastCompacted, batches: Buffer.concat(committed) }
 }
 
 /** Returns undefined if the offset is below the log's start, or not below its end. */

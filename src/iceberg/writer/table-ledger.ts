@@ -21,6 +21,8 @@ const LATE_STARTS = 'chronik.late-starts'
 const MISSED_TOMBSTONES = 'chronik.missed-tombstones'
 /** Since when the table has been reading towards the end of the log, in milliseconds since 1970. */
 export const CAUGHT_UP_PROPERTY = 'chronik.caught-up-ms'
+/** The latest commit that added rows in mode `raw`, or 0 if a rewrite has decoded them. */
+export const RAW_COMMIT_PROPERTY = 'chronik.raw-commit'
 
 function numbersOf(name: string, text: string, pattern: RegExp): number[] {
   const numbers = pattern.exec(text)?.slice(1).map(Number)
@@ -83,6 +85,8 @@ export function withGap(ledger: TableLedger, gap: IcebergGap): TableLedger {
 }
 
 type Properties = Readonly<Record<string, string>>
+
+export const rawCommitOf = (properties: Properties): number => Number(properties[RAW_COMMIT_PROPERTY] ?? 0)
 
 export function missedTombstonesOf(properties: Properties): number[] {
   const listed = properties[MISSED_TOMBSTONES]?.split(',') ?? []

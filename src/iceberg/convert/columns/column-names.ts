@@ -1,7 +1,9 @@
 // Chooses a new column's name, which every engine must be able to tell from its siblings and from its own columns.
 
 import type { Column } from '../../../query/columns/types.ts'
-import { isRecordSource } from './column-origin.ts'
+import type { IcebergField } from '../../table/schema.ts'
+import { isKafkaColumn } from '../base-schema.ts'
+import { isRecordSource, parseOrigin } from './column-origin.ts'
 
 /** Iceberg's and Spark's metadata columns. Spark refuses every query on a table that has one of these names. */
 const RESERVED_AT_TOP_LEVEL: ReadonlySet<string> = new Set([
@@ -23,6 +25,8 @@ const FIELD_ID_KEY = '__duckdb_field_id'
 /** Some letters, such as ß and ς, equal others only in upper case. */
 const foldCase = (name: string): string => name.toUpperCase().toLowerCase()
 
+const withoutPunctuation = (source: string): string => source.replace(/[^\p{L}\p{M}\p{N}_]/gu, '_')
+
 export interface NameContext {
   /** The names of the struct's columns. */
   readonly taken: readonly string[]
@@ -36,7 +40,7 @@ export interface NameContext {
 /** Dots are replaced like all punctuation, because Iceberg cannot tell a column `a.b` from the field `b` of a struct `a`. */
 export function newColumnName(field: Column, { taken, siblings, predecessors, isTopLevel }: NameContext): string {
   if (isRecordSource(field.source) && !taken.some((name) => foldCase(name) === field.name)) return field.name
-  const plain = field.source.replace(/[^\p{L}\p{M}\p{N}_]/gu, '_')
+  const plain = withoutPunctuation(field.source)
   const base = predecessors > 0 ? `${plain}_v${predecessors + 1}` : plain
   // Of names that differ only in case, SQL has left one unchanged. That one wins here too.
   const rivals = siblings.filter((other) => other !== field && other.name === other.source).map(({ name }) => name)
@@ -45,4 +49,21 @@ export function newColumnName(field: Column, { taken, siblings, predecessors, is
   let name = isReserved ? `${base}_1` : base
   for (let suffix = 1; used.has(foldCase(name)); suffix++) name = `${base}_${suffix}`
   return name
+}
+
+/** Whether the column still has a name that Chronik may have given it. */
+function hasChosenName(column: IcebergField): boolean {
+  const source = parseOrigin(column.doc)?.source
+  if (source === undefined) return isKafkaColumn(column)
+  if (isRecordSource(source)) return column.name.startsWith('_kafka_')
+  const plain = withoutPunctuation(source)
+  return column.name.startsWith(plain) && /^(_v\d+)?(_\d+)?$/.test(column.name.slice(plain.length))
+}
+
+/** If the column has a suffix because the table's owner has given its name to one of its `siblings`, returns that one. */
+export function shadowingColumnOf(column: IcebergField, siblings: readonly IcebergField[]): IcebergField | undefined {
+  const wanted = /^(.*)_\d+$/.exec(column.name)?.[1]
+  const source = parseOrigin(column.doc)?.source
+  if (source === undefined || wanted !== withoutPunctuation(source)) return undefined
+  return siblings.find((other) => foldCase(other.name) === foldCase(wanted) && !hasChosenName(other))
 }

@@ -1,4 +1,4 @@
-// Finds the column of each field of a source schema. A field takes the first column that suits it, and columns are only appended and
+// Finds the column of each field of a source schema. A field takes the oldest column that suits it, and columns are only added and
 // widened, so a schema's fields keep their columns for ever.
 
 import { widthOf } from '../../../query/columns/buffer.ts'
@@ -26,6 +26,8 @@ const namesOfField = ({ source, traits }: Column): string[] => [
 export class ColumnClaims {
   readonly #columns: readonly IcebergField[]
   readonly #origins: readonly (ColumnOrigin | undefined)[]
+  /** The columns' indexes, oldest first, because a table's owner may have reordered them. */
+  readonly #byAge: readonly number[]
   readonly #siblings: ReadonlySet<string>
   readonly #claimed = new Set<number>()
 
@@ -33,6 +35,7 @@ export class ColumnClaims {
   constructor(columns: readonly IcebergField[], siblings: readonly Column[]) {
     this.#columns = columns
     this.#origins = columns.map(({ doc }) => parseOrigin(doc))
+    this.#byAge = [...columns.keys()].sort((a, b) => columns[a]!.id - columns[b]!.id)
     this.#siblings = new Set(siblings.map(({ source }) => source))
   }
 
@@ -52,7 +55,8 @@ export class ColumnClaims {
     const { formerTableType, unit } = field.traits ?? {}
     const former = formerTableType && withInnermostType(field.type, () => formerTableType)
     let unlabelled: Claim | undefined
-    for (const [index, origin] of this.#origins.entries()) {
+    for (const index of this.#byAge) {
+      const origin = this.#origins[index]
       if (origin === undefined || !isOfField(origin) || this.#claimed.has(index)) continue
       const takes = (type: ColumnType): boolean =>
         origin.encoding === encodingOf(type) && canBecome(this.#columns[index]!.type, type)
@@ -83,12 +87,6 @@ function canBecome(column: IcebergType, source: ColumnType): boolean {
   if (typeof column === 'string' || column.type === 'struct') return false
   if (column.type === 'list') return source.kind === 'LIST' && canBecome(column.element, source.element)
   return source.kind === 'MAP' && canBecome(column.value, source.element)
-}
-
-/** The fields of a struct, also inside lists and maps. */
-export function innerFieldsOf(type: IcebergType): readonly IcebergField[] {
-  if (typeof type === 'string') return []
-  return type.type === 'struct' ? type.fields : innerFieldsOf(type.type === 'list' ? type.element : type.value)
 }
 
 /** The type of a list or map that has a column. */

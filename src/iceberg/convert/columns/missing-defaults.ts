@@ -2,8 +2,8 @@
 // defaults, so engines read null there.
 
 import type { Column } from '../../../query/columns/types.ts'
-import type { IcebergField } from '../../table/schema.ts'
-import { bindFields, ColumnClaims, innerFieldsOf } from './match-fields.ts'
+import { type IcebergField, innerFieldsOf } from '../../table/schema.ts'
+import { bindFields, ColumnClaims } from './match-fields.ts'
 import { fieldsOf, withoutDefaulted } from './table-fields.ts'
 
 /**

@@ -6,11 +6,14 @@ import { type BufferPlace, ColumnBuffer, type FieldBuffers, type ScanState } fro
 import type { ColumnType } from '../../../query/columns/types.ts'
 import type { BoundListType } from '../columns/match-fields.ts'
 import { DAY_RANGE, MICROSECOND_RANGE } from './days.ts'
+import { isUnavailableArray, isUnavailableText } from './unavailable-value.ts'
 
 const REPLACEMENT_CHARACTER = Buffer.from('\uFFFD')
 
 export interface CheckedState extends ScanState {
   onMisfit(buffer: ColumnBuffer, value: string): void
+  /** Called for a value that is Debezium's placeholder. */
+  readonly onUnavailable?: (buffer: ColumnBuffer) => void
   /** The paths of the fields that the current row's reader skips. */
   readonly skipped: Set<string>
 }
@@ -50,7 +53,9 @@ export class CheckedBuffer extends ColumnBuffer {
 
   override addElement(row: number): number {
     this.#state.bytes += this.#paddingBytes
-    return super.addElement(row)
+    const index = super.addElement(row)
+    if (isUnavailableArray(this, row)) this.#state.onUnavailable?.(this)
+    return index
   }
 
   protected override rangeOf(type: ColumnType): readonly [bigint, bigint] {
@@ -62,6 +67,7 @@ export class CheckedBuffer extends ColumnBuffer {
 
   override setBytes(row: number, bytes: Uint8Array, start: number, end: number): void {
     if (this.#checksText && mayBeRepairedText(bytes, start, end)) this.reportLoss()
+    if (isUnavailableText(bytes, start, end)) this.#state.onUnavailable?.(this)
     super.setBytes(row, bytes, start, end)
   }
 }

@@ -66,7 +66,7 @@ export async function planConversion(request: ConvertRequest, bytesMax = PLAN_BY
     day,
     sets: [...bySources].map(([sources, rows]): RowSet => ({ ...bound.get(sources)!, rows })),
   }))
-  return { schema, rest, fields, days, remarks: remarksOn([...all], request.schema, schema) }
+  return { schema, rest, fields, days, remarks: remarksOn([...all], request.schema, schema).addAll(prefix.remarks) }
 }
 
 function remarksOn(all: readonly Sources[], before: IcebergSchema, after: IcebergSchema): Remarks {
@@ -109,6 +109,7 @@ function evolved(schema: IcebergSchema, all: readonly Sources[]): IcebergSchema 
 
 class Prefix {
   readonly days = new Map<number | null, Map<Sources, PlannedRow[]>>()
+  readonly remarks = new Remarks()
   /** One object for each pair, by the value's schema and then the key's. */
   readonly #pairs = new Map<SourceSchema | undefined, Map<SourceSchema | undefined, Sources>>()
   readonly #keySchemas: SourceSchemas
@@ -160,8 +161,9 @@ class Prefix {
       const keyFrame = frameOf(record, 'key')
       if (schemas.isFull || keySchemas.isFull) return record.offset
       if (record.value !== null && !schemas.has(frame?.schemaId)) await schemas.lookUp(frame?.schemaId)
-      if (record.key !== null && !keySchemas.has(keyFrame?.schemaId) && keySchemas.unknownIds < UNKNOWN_KEY_IDS_MAX) {
-        await keySchemas.lookUp(keyFrame?.schemaId)
+      if (record.key !== null && !keySchemas.has(keyFrame?.schemaId)) {
+        if (keySchemas.unknownIds < UNKNOWN_KEY_IDS_MAX) await keySchemas.lookUp(keyFrame?.schemaId)
+        else this.remarks.add('undecoded-keys', String(partition))
       }
       const keyPayload = keyFrame?.payload ?? record.key ?? undefined
       const keySource = keyPayload && this.#keySourceOf(keyFrame?.schemaId, keyPayload)

@@ -40,7 +40,7 @@ export class RowChunk {
   readonly #recordColumns: RecordColumns
   #keepsValue = false
 
-  /** The paths of fields that have no column are added to `remarks`. */
+  /** What the rows' readers should know is added to `remarks`. */
   constructor(set: RowSet, remarks: Remarks) {
     const omit = (path: string): void => remarks.add('omitted-fields', path)
     const keepValue = (): void => void (this.#keepsValue = true)
@@ -54,6 +54,9 @@ export class RowChunk {
       onScalarAsJson: ignore,
       onLoss,
       onMisfit: (buffer, value) => this.#noteMisfit(buffer, value),
+      onUnavailable: ({ place: { path } }) => {
+        if (!path.startsWith('_kafka_')) remarks.add('unavailable-values', path)
+      },
       skipped: new Set(),
     }
     const create = ({ name, type }: Pick<Column, 'name' | 'type'>): [string, ColumnBuffer] => {
@@ -71,7 +74,14 @@ export class RowChunk {
     this.#fields = fields.map(([, buffer]) => buffer)
     const byName = new Map(set.binding.fields.map(({ source }, i) => [source, this.#fields[i]!]))
     const root = { byName, onUnknown: omit, onUndeclaredData: keepValue }
-    this.#newReader = () => set.source?.format.reader(withoutSkipped(root, this.#state), keepValue)
+    const onDoubt = (): void => {
+      keepValue()
+      remarks.add(
+        'unproven-schemas',
+        `the Protobuf message of ${set.source?.id === undefined ? 'values without an id' : `id ${set.source.id}`}`,
+      )
+    }
+    this.#newReader = () => set.source?.format.reader(withoutSkipped(root, this.#state), onDoubt)
     this.#read = this.#newReader()
   }
 

@@ -5,10 +5,13 @@
 import { assert } from '../../../base/assert.ts'
 import type { ObjectStore } from '../../../objects/object-store.ts'
 import { baseOffsetAt, leaderEpochAt } from '../../../records/batch-header.ts'
+import { hasTransactionalBatch } from '../../../records/markers.ts'
 import type { CommittedRun, Converter, ConvertRequest, ScatteredFile, ScratchFile } from '../../convert/converter.ts'
 import { Remarks } from '../../convert/remarks.ts'
 import type { TablePosition } from '../../table/checkpoint.ts'
 import type { DataFile } from '../../table/data-file.ts'
+import { TABLE_DAY_MS } from '../../table/layout.ts'
+import { TRANSACTIONAL_PROPERTY } from '../../table/lineage.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import { type FetchedRange, PARTITION_BEGINNING } from '../reading/partition-cursor.ts'
@@ -18,6 +21,7 @@ import {
   ledgerProperties,
   missedTombstoneProperties,
   missedTombstonesOf,
+  RAW_COMMIT_PROPERTY,
   remarkProperties,
   remarksOf,
   type TableLedger,
@@ -34,6 +38,8 @@ export interface DraftOptions extends Pick<
   /** The table has lagged since this time, on the wall clock. */
   readonly caughtUpMs: number
   readonly deleteRetentionMs: number
+  /** The table's retention, or -1. */
+  readonly retentionMs: number
 }
 
 /** A run that is not converted yet, with the index of its range. */
@@ -59,6 +65,7 @@ export class CommitDraft {
   readonly #scatteredDays = new Set<number | null>()
   readonly #remarks = new Remarks()
   readonly #missedTombstones = new Set<number>()
+  #hasTransactions = false
 
   constructor(base: IcebergTable, options: DraftOptions) {
     this.base = base
@@ -90,6 +97,7 @@ export class CommitDraft {
     let pending = ranges.flatMap(({ partition, from, batches }, range) =>
       batches.map((bytes): PendingRun => ({ run: { partition, from, batches: bytes }, range })),
     )
+    this.#hasTransactions ||= pending.some(({ run }) => hasTransactionalBatch(run.batches))
     let covered = 0
     while (pending.length > 0 && !this.isFull) {
       const { schema, files, scattered, undecodableRows, remarks, rest } = await converter.convert({
@@ -103,7 +111,7 @@ export class CommitDraft {
       })
       if (scattered !== undefined) this.#scattered.push(scattered)
       for (const day of scattered?.recordCounts.keys() ?? []) this.#scatteredDays.add(day)
-      this.files.push(...(await uploadDataFiles(this.base, this.#options.store, files)))
+      await this.#upload(files)
       this.schema = schema
       this.#remarks.addAll(remarks)
       this.ledger = { ...this.ledger, undecodableRecords: this.ledger.undecodableRecords + undecodableRows }
@@ -121,8 +129,17 @@ export class CommitDraft {
   async finish(): Promise<void> {
     if (!this.isScattered) return
     const files = await this.#options.converter.split({ schema: this.schema, files: this.#scattered })
-    this.files.push(...(await uploadDataFiles(this.base, this.#options.store, files)))
+    await this.#upload(files)
     await this.removeScattered()
+  }
+
+  async #upload(files: readonly ScratchFile[]): Promise<void> {
+    const { store, retentionMs } = this.#options
+    const { catalog, env } = this.base.context
+    this.files.push(...(await uploadDataFiles(this.base, store, files)))
+    if (retentionMs < 0 || !catalog.isExclusive) return
+    const firstKeptDay = Math.floor((env.clock.nowMs() - retentionMs) / TABLE_DAY_MS)
+    for (const { day } of files) if (day !== null && day < firstKeptDay) this.#remarks.add('expired-rows', String(day))
   }
 
   async removeScattered(): Promise<void> {
@@ -133,13 +150,15 @@ export class CommitDraft {
   }
 
   /** `table` has the base's offsets. A rewrite may have changed its count of undecodable rows. */
-  propertiesOn({ properties }: IcebergTable): Record<string, string> {
+  propertiesOn({ properties, commitCount }: IcebergTable): Record<string, string> {
     assert(!this.isScattered, 'a draft is committed with all its rows')
     const added = this.ledger.undecodableRecords - ledgerOf(this.base.properties).undecodableRecords
     return {
       ...ledgerProperties({ ...this.ledger, undecodableRecords: ledgerOf(properties).undecodableRecords + added }),
       ...missedTombstoneProperties([...missedTombstonesOf(properties), ...this.#missedTombstones]),
       ...remarkProperties(properties, remarksOf(properties).addAll(this.#remarks)),
+      ...(this.#hasTransactions && { [TRANSACTIONAL_PROPERTY]: 'true' }),
+      ...(this.#options.mode === 'raw' && this.files.length > 0 && { [RAW_COMMIT_PROPERTY]: String(commitCount + 1) }),
       [CAUGHT_UP_PROPERTY]: String(Math.floor(this.caughtUpMs)),
     }
   }

@@ -7,7 +7,7 @@ import { isMissingObject } from '../../table/warehouse.ts'
 import { takenOverText } from '../../catalog/table-owner.ts'
 import { BASE_SCHEMA } from '../../convert/base-schema.ts'
 import { isSameCheckpoint, type TableCheckpoint, type TablePosition } from '../../table/checkpoint.ts'
-import { topicIdsOf } from '../../table/lineage.ts'
+import { topicIdsOf, TRANSACTIONAL_PROPERTY } from '../../table/lineage.ts'
 import { unsupportedSettingsText } from '../../table/owner-settings.ts'
 import { isSameIcebergSchema } from '../../table/schema.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
@@ -133,7 +133,7 @@ export class TableCommitter {
   /** Creates the table, empty, at the given log start offsets. If another attempt was first, its table is taken. */
   async create(partitions: ReadonlyMap<number, TablePosition>): Promise<void> {
     const checkpoint = this.#checkpointAt(partitions)
-    const properties = lateStartProperties(partitions)
+    const properties = { ...lateStartProperties(partitions), [TRANSACTIONAL_PROPERTY]: 'false' }
     const outcome = await IcebergTable.create(this.context, { schema: BASE_SCHEMA, checkpoint, properties })
     if (outcome.kind === 'committed') this.table = outcome.table
     if ((await this.load()) === undefined) throw new IcebergTableError('unavailable', 'the table could not be created')

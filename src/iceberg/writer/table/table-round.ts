@@ -83,6 +83,7 @@ async function appendToTable(read: TopicRead, table: IcebergTable, options: Roun
     // An empty table has no value that a missed tombstone would leave behind.
     caughtUpMs: table.recordCount === 0 ? startedMs : Math.max(storedMs, committer.caughtUpMs),
     deleteRetentionMs: topic.deleteRetentionMs,
+    retentionMs: topic.retentionMs,
   })
   try {
     const result = await fillAndCommit(read, draft, { ...options, startedMs })

@@ -3,86 +3,35 @@
 
 import type { IcebergWarning } from '../../../base/iceberg-table.ts'
 import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
-import { parseOrigin } from '../../convert/columns/column-origin.ts'
-import { innerFieldsOf } from '../../convert/columns/match-fields.ts'
-import { erasureOf, isErasureUnfinished } from '../../maintenance/erasure.ts'
+import { isoTimeOf } from '../../../objects/iso-time.ts'
+import { erasureOf } from '../../maintenance/erasure.ts'
 import { snapshotCapOf } from '../../maintenance/expiry.ts'
 import type { MaintenanceLimits } from '../../maintenance/limits.ts'
+import { isErasureUnfinished, unfinishedKeyCountsOf } from '../../maintenance/unfinished-erasures.ts'
+import { TABLE_DAY_MS } from '../../table/layout.ts'
 import { LOST_ROWS_PROPERTY, UNPROVEN_PARTITIONS_PROPERTY } from '../../table/lineage.ts'
 import { ownerRetentionOf, UNSUPPORTED_SETTINGS_REMEDY, unsupportedSettingsText } from '../../table/owner-settings.ts'
-import type { IcebergField } from '../../table/schema.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import { missedTombstonesOf, remarksOf } from '../table-ledger.ts'
-
-const NAMED_MAX = 10
+import { columnWarningsOf } from './column-warnings.ts'
+import { listed } from './listed.ts'
 
 export function warningsOf(table: IcebergTable, topic: IcebergTopic, limits: MaintenanceLimits): IcebergWarning[] {
-  const fields = storedFieldsOf(table.schema.fields, '')
   return [
-    divertedColumns(fields),
+    ...columnWarningsOf(table, topic),
     unprovenSchemas(table, topic),
     missedTombstones(table),
     unprovenTakeover(table),
     ignoredSettings(table),
     snapshotCap(table, topic, limits),
     missingDefaults(table),
-    renamedColumns(fields),
     omittedFields(table, topic),
     erasure(table),
     lostRows(table),
-  ].filter((warning) => warning !== undefined)
-}
-
-function listed(items: readonly string[], separator = ', '): string {
-  const more = items.length > NAMED_MAX ? [`and ${items.length - NAMED_MAX} more`] : []
-  return [...items.slice(0, NAMED_MAX), ...more].join(separator)
-}
-
-/** A field of the records, with the columns that have held it, oldest first. */
-interface StoredField {
-  /** The path of the struct that has the columns, with a trailing dot. */
-  readonly parent: string
-  readonly source: string
-  readonly columns: readonly IcebergField[]
-}
-
-function storedFieldsOf(columns: readonly IcebergField[], parent: string): StoredField[] {
-  const own = [...Map.groupBy(columns, ({ doc }) => parseOrigin(doc)?.source)].flatMap(([source, held]) =>
-    source === undefined ? [] : [{ parent, source, columns: held }],
-  )
-  return [...own, ...columns.flatMap(({ name, type }) => storedFieldsOf(innerFieldsOf(type), `${parent}${name}.`))]
-}
-
-function divertedColumns(fields: readonly StoredField[]): IcebergWarning | undefined {
-  const texts = fields
-    .filter(({ columns }) => columns.length > 1)
-    .map(({ parent, columns }) =>
-      columns
-        .map(({ name, type }) => `${parent}${name} (${typeof type === 'string' ? type : type.type})`)
-        .join(' and '),
-    )
-  if (texts.length === 0) return undefined
-  return {
-    isNote: false,
-    kind: 'diverted-columns',
-    message: `a field has changed its type or Protobuf number, so its values are in several columns: ${listed(texts.toReversed(), '; ')}`,
-    remedy: 'A query of only one of them misses rows. Combine them with coalesce, with a cast if their types differ.',
-  }
-}
-
-/** A name that has only lost its punctuation needs no note: a query with the field's own name fails. */
-function renamedColumns(fields: readonly StoredField[]): IcebergWarning | undefined {
-  const texts = fields
-    .map(({ parent, source, columns }) => ({ parent, source, name: columns[0]!.name }))
-    .filter(({ source, name }) => name.length > source.length && /_\d+$/.test(name))
-    .map(({ parent, source, name }) => `${JSON.stringify(source)} is in ${parent}${name}`)
-  if (texts.length === 0) return undefined
-  return {
-    isNote: true,
-    kind: 'renamed-columns',
-    message: `a field's name is reserved or taken, so its column has a suffix: ${listed(texts)}`,
-    remedy: "Query the column with the suffix: the field's own name may select another one.",
-  }
+    expiredRows(table),
+  ]
+    .filter((warning) => warning !== undefined)
+    .sort((a, b) => Number(a.isNote) - Number(b.isNote))
 }
 
 function omittedFields(table: IcebergTable, { name }: IcebergTopic): IcebergWarning | undefined {
@@ -110,6 +59,7 @@ function unprovenSchemas(table: IcebergTable, { name }: IcebergTopic): IcebergWa
     remedy:
       `If the schema is right, register it under ${name}-value, and if several contexts have its id, set the topic config ` +
       `confluent.schema.validation.context.name. Otherwise give the writer the producers' registry with --registry. ` +
+      'For a Protobuf message, check --schema and --message, or "Message indexes" in docs/reference/schema-compatibility.md. ' +
       `Then run "chronik iceberg rewrite ${name}" with the writer's options: those rows have their bytes.`,
   }
 }
@@ -167,6 +117,22 @@ function lostRows({ properties }: IcebergTable): IcebergWarning | undefined {
   }
 }
 
+/** A note, because the first copy of an old topic has such rows too. */
+function expiredRows(table: IcebergTable): IcebergWarning | undefined {
+  const days = remarksOf(table.properties).of('expired-rows').map(Number).filter(Number.isInteger)
+  if (days.length === 0) return undefined
+  const dates = new Set(days.map((day) => (day < 0 ? 'before 1970' : isoTimeOf(day * TABLE_DAY_MS).slice(0, 10))))
+  return {
+    isNote: true,
+    kind: 'expired-rows',
+    message:
+      `records arrived with timestamps older than chronik.iceberg.retention.ms, ` +
+      `so their rows are dropped at once: ${listed([...dates])}`,
+    remedy:
+      'If they are not that old, make their producer send milliseconds, or set message.timestamp.type=LogAppendTime.',
+  }
+}
+
 function ignoredSettings(table: IcebergTable): IcebergWarning | undefined {
   const settings = table.unsupportedSettings.filter(({ isTuning }) => isTuning)
   if (settings.length === 0) return undefined
@@ -201,11 +167,14 @@ function snapshotCap(table: IcebergTable, topic: IcebergTopic, limits: Maintenan
 
 function erasure(table: IcebergTable): IcebergWarning | undefined {
   if (isErasureUnfinished(table)) {
+    const sizes = unfinishedKeyCountsOf(table).map((count) => `one of ${count} ${count === 1 ? 'key' : 'keys'}`)
     return {
       isNote: false,
       kind: 'erasure-unfinished',
-      message: 'an erasure is running or was interrupted, so the current snapshot may still have rows of its keys',
-      remedy: 'Unless "chronik iceberg rewrite" is still running, repeat it with the same keys.',
+      message:
+        'an erasure is running or was interrupted, so the current snapshot may still have rows of its keys' +
+        (sizes.length === 0 ? '' : `: ${listed(sizes)}`),
+      remedy: 'Unless "chronik iceberg rewrite" is still running, repeat it with exactly the same keys.',
     }
   }
   const { stage } = erasureOf(table)

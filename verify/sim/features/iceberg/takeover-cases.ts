@@ -8,6 +8,7 @@ import { deleteRecordsBefore, deleteTopic } from '../../../../src/client/admin/t
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import type { Env } from '../../../../src/env/env.ts'
 import { OWNER_CHECK_PROPERTY } from '../../../../src/iceberg/catalog/table-owner.ts'
+import { TRANSACTIONAL_PROPERTY } from '../../../../src/iceberg/table/lineage.ts'
 import { TableTakeover, type TakeoverOptions } from '../../../../src/iceberg/takeover/table-takeover.ts'
 import { MemoryConverter } from '../../../../src/iceberg/testing/memory-converter.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../../src/objects/testing/sim-s3.ts'
@@ -73,6 +74,14 @@ const rowsOf = async (lake: IcebergCluster): Promise<string[]> =>
   )
 const problemOf = async (lake: IcebergCluster) => (await lake.stateOf('a')).report.problem
 const trim = (lake: IcebergCluster, offset: number) => lake.settle(deleteRecordsBefore(lake.client, [{ ...A, offset }]))
+
+/** Makes the table look like one of an earlier version. */
+async function removeProperty(lake: IcebergCluster, name: string): Promise<void> {
+  const { folder, metadata } = await lake.stateOf('a')
+  const { bytes, modifiedMs } = lake.store.objects.get(`${folder}/${metadata}`)!
+  const released = Buffer.from(Buffer.from(bytes).toString().replace(name, 'other'))
+  lake.store.objects.set(`${folder}/${metadata}`, { bytes: released, modifiedMs })
+}
 
 test('a test restore waits, starts a table of its own after a drop, and never touches the original', async () => {
   const { lake } = await production('x')
@@ -200,6 +209,27 @@ test('a row whose aborted record was compacted gets a warning, and an abort in b
   assert.deepEqual(await takeOverFrom(torn), { matched: 2, lost: 5, unproven: [0] })
 })
 
+for (const isReleased of [false, true]) {
+  test(`a row whose abort marker is gone too gets a warning${isReleased ? ', in a table of version 0.4' : ''}`, async () => {
+    const unprovenAfter = async (hasTransaction: boolean): Promise<number[]> => {
+      const { lake, writer } = await production('plain')
+      const producer = await lake.settle(initTransactionalProducer(lake.client, 'p'))
+      if (hasTransaction)
+        await lake.settle(runScriptedTransaction(producer, { topic: 'a', values: ['torn'], end: 'open' }))
+      else await write(lake, 'second', 'third')
+      const backup = await backUp(lake)
+      if (hasTransaction) await lake.settle(producer.commit())
+      await write(lake)
+      await writer.stop()
+      if (isReleased) await removeProperty(lake, TRANSACTIONAL_PROPERTY)
+      const next = await restore(backup, await beside(lake))
+      await trim(next, 3)
+      return (await takeOver(next))!.partitionsWith('isUnproven')
+    }
+    assert.deepEqual([await unprovenAfter(true), await unprovenAfter(false)], [[0], []])
+  })
+}
+
 test('a table behind the restored log has a gap, and one whose reused offsets are deleted has a warning', async () => {
   const { lake, writer } = await production('0')
   await writer.stop()
@@ -281,10 +311,7 @@ test('a writer that does not look for owners is fenced by the lease of its clust
   await writer.stop()
   await lake.create('b')
   const next = await restore(await backUp(lake), await beside(lake))
-  const { folder, metadata } = await lake.stateOf('a')
-  const { bytes, modifiedMs } = lake.store.objects.get(`${folder}/${metadata}`)!
-  const released = Buffer.from(Buffer.from(bytes).toString().replace(OWNER_CHECK_PROPERTY, 'other'))
-  lake.store.objects.set(`${folder}/${metadata}`, { bytes: released, modifiedMs })
+  await removeProperty(lake, OWNER_CHECK_PROPERTY)
   await takeOver(next)
   lake.startWriter()
   await lake.nodes.pass(4_000)

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import type { IcebergTableState } from '../../../../src/base/iceberg-table.ts'
+import { alterConfig } from '../../../../src/client/admin/configs.ts'
 import { describeIceberg } from '../../../../src/client/admin/iceberg.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import { RestCatalogClient } from '../../../../src/iceberg/catalog/rest/rest-client.ts'
@@ -91,7 +92,7 @@ test('the status names missing defaults, and an unproven schema until it is regi
   assert.match((await warningsOf(lake)).join('\n'), /^note missing-defaults: .*: tier$/)
 })
 
-test('the status does not call an interrupted erasure pending or complete', async () => {
+test('the status does not call an interrupted erasure pending or complete, also after other erasures', async () => {
   const lake = await IcebergCluster.start()
   await lake.create('a', { configs: SHORT_HISTORY })
   lake.startWriter()
@@ -105,8 +106,42 @@ test('the status does not call an interrupted erasure pending or complete', asyn
   await assert.rejects(rewrite(lake, { change, onProgress, filesPerCommitMax: 1 }), /interrupted/)
   await lake.nodes.pass(5_000)
   assert.match((await warningsOf(lake)).join(), /^warning erasure-unfinished/)
+  for (const key of ['other', 'absent']) {
+    await rewrite(lake, { change: { kind: 'erase', keys: new Set([Buffer.from(key).toString('hex')]) } })
+    assert.match((await warningsOf(lake)).join(), /^warning erasure-unfinished: .*: one of 1 key$/)
+  }
   await rewrite(lake, { change, filesPerCommitMax: 1 })
   assert.match((await warningsOf(lake)).join(), /^note erasure-pending/)
+})
+
+test("the status warns of rows of mode raw until a rewrite, and of Debezium's placeholder for good", async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: SHORT_HISTORY })
+  const registry = new TestRegistry()
+  const id = registry.add('AVRO', { type: 'record', name: 'Row', fields: [{ name: 'body', type: 'string' }] })
+  const valueOf = (text: string): string =>
+    Buffer.from(frameWithSchemaId(id, Buffer.of(2 * text.length))).toString() + text
+  lake.startWriter(() => ({ registry }))
+  await commit(lake, valueOf('raw'))
+  assert.deepEqual(await warningsOf(lake), [])
+  await lake.settle(alterConfig(lake.client, { type: 'topic', name: 'a' }, { 'chronik.iceberg.mode': 'schema' }))
+  await lake.nodes.pass(5_000)
+  await commit(lake, valueOf('__debezium_unavailable_value'))
+  assert.match((await warningsOf(lake)).join('\n'), /^warning unavailable-values: .*: body\nwarning raw-rows: .*$/)
+  await rewrite(lake, { change: { kind: 'decode', topic: 'a', mode: 'schema', registry } })
+  assert.match((await warningsOf(lake)).join('\n'), /^warning unavailable-values: .*: body$/)
+})
+
+test('the status names the day of records that arrive beyond the retention', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: { ...SHORT_HISTORY, 'chronik.iceberg.retention.ms': '86400000' } })
+  lake.startWriter()
+  await commit(lake, 'today')
+  await lake.settle(
+    new Producer(lake.client).send({ topic: 'a', key: null, value: Buffer.of(1), timestampMs: 1_800_000_000 }),
+  )
+  await lake.nodes.pass(3_000)
+  assert.match((await warningsOf(lake)).join(), /^note expired-rows: .*: 1970-01-21$/)
 })
 
 test('a rewrite opens no warehouse below its feature level', async () => {

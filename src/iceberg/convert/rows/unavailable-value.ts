@@ -1,0 +1,36 @@
+// Recognizes Debezium's default `unavailable.value.placeholder`. It stands for a value that the database's log omits, such as one in
+// PostgreSQL's TOAST storage that an update did not change.
+
+import type { ColumnBuffer } from '../../../query/columns/buffer.ts'
+
+const TEXT = '__debezium_unavailable_value'
+/** By length: as text or bytes, in base64, in hex, as an hstore in JSON, and as the name-based UUID in an array of UUIDs. */
+const FORMS: ReadonlyMap<number, Buffer> = new Map(
+  [
+    TEXT,
+    btoa(TEXT),
+    Buffer.from(TEXT).toString('hex'),
+    JSON.stringify({ [TEXT]: TEXT }),
+    'b68a35a7-17ad-35b3-af2a-ae46edb4545a',
+  ].map((form) => [form.length, Buffer.from(form)]),
+)
+
+export function isUnavailableText(bytes: Uint8Array, start: number, end: number): boolean {
+  const form = end - start < TEXT.length ? undefined : FORMS.get(end - start)
+  return form !== undefined && form[0] === bytes[start] && form.compare(bytes, start, end) === 0
+}
+
+/** An array of numbers has an element for each character. Call it after `addElement`; that last element is not set yet, and is ignored. */
+export function isUnavailableArray(list: ColumnBuffer, row: number): boolean {
+  if (list.view.getUint32(row * list.width + 8, true) !== TEXT.length) return false
+  const elements = list.children[0]!
+  const first = list.elementCount - TEXT.length
+  for (let i = 0; i < TEXT.length - 1; i++) if (numberAt(elements, first + i) !== TEXT.charCodeAt(i)) return false
+  return true
+}
+
+function numberAt({ type, view, width }: ColumnBuffer, row: number): number | undefined {
+  if (type.kind === 'DOUBLE') return view.getFloat64(row * width, true)
+  if (type.kind === 'FLOAT') return view.getFloat32(row * width, true)
+  return width < 4 ? undefined : view.getInt32(row * width, true)
+}
