@@ -71,7 +71,7 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
     await run('link failover --yes'),
     /May be missing here:\n {2}logs: records that the source acknowledged after/,
   )
-  assert.equal(JSON.parse(await run('schema register three - --type avro --json', { input: ['"string"'] })).id, 3)
+  await run('schema register three - --type avro', { input: ['"string"'] })
   assert.match(
     await run(`link verify ${from}`, { exit: 1 }),
     /orders +3 +0 +equal\n[^]*logs-0: offsets 2 to 2 are only in the source/,
@@ -162,4 +162,46 @@ test('a fail-back refuses to start while this cluster has a user that the source
   assert.match(await east.run(`link start ${from}`, { exit: 1 }), /mallory.*--keep-users/)
   await east.run(`link start ${from} --keep-users --json`, following)
   assert.match(await east.run(`link promote ${from} --yes`, { exit: 1 }), /nothing was promoted.*mallory/)
+})
+
+test('after a failover, no context assigns an id that the source may have assigned since the last copy', async (t) => {
+  const [source, { run }] = [await side(t, {}), await side(t, {})]
+  const registry = `http://${source.http}/schema-registry`
+  const register = async (command: typeof run, subject: string, type: string): Promise<number> =>
+    JSON.parse(await command(`schema register ${subject} - --type avro --json`, { input: [`"${type}"`] })).id
+  await source.run('topic create a --partitions 1')
+  const put = {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: '{"context":".eu","upTo":5000000}',
+  }
+  assert.match(await (await fetch(`${registry}/v1/import/reserved-ids`, put)).text(), /upTo/)
+  for (const context of ['', ':.eu:']) await register(source.run, `${context}copied`, 'int')
+  await run(`link start --from ${source.node.bootstrap} --from-registry ${registry} --json`, {
+    stopWhen: (line) => /"following"/.test(line),
+  })
+  await run('link failover --yes')
+  for (const context of ['', ':.eu:', ':.new:']) {
+    const uncopied = await register(source.run, `${context}uncopied`, 'long')
+    assert.ok((await register(run, `${context}own`, 'string')) >= uncopied + 100_000, context)
+  }
+})
+
+test('a promotion warns of a registry that was not copied, and of a group that the source has deleted', async (t) => {
+  const [source, { run }] = [
+    await side(t, { 'offsets.topic.num.partitions': '1' }),
+    await side(t, { 'offsets.topic.num.partitions': '1' }),
+  ]
+  const from = `--from ${source.node.bootstrap}`
+  await source.run('topic create a --partitions 1')
+  await source.run('schema register a-value - --type avro', { input: ['"int"'] })
+  for (const group of ['deleted', 'kept'])
+    await source.run(`group reset-offsets ${group} --topic a --to-latest --execute`)
+  await run(`link start ${from} --json`, { stopWhen: (line) => /"groups":2/.test(line) })
+  assert.match(await run('link status'), /seems to have a schema registry/)
+  await source.run('group delete deleted --yes')
+  assert.match(
+    await run(`link promote ${from} --quiet-seconds 0.01 --yes`),
+    /seems to have a schema registry[^]*delete them here too: deleted\n/,
+  )
 })

@@ -34,6 +34,7 @@ import {
   sumOf,
   formatTopicPartitionCounts,
 } from './report.ts'
+import { uncopiedRegistryWarnings } from './schemas.ts'
 
 const NOUNS: readonly (readonly [LinkDataKind, string])[] = [
   ['groups', 'group'],
@@ -67,15 +68,7 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
     const leftover = await leftoverUsersProblem(given, scope)
     if (leftover !== undefined) checker.problem(leftover)
     for (const warning of await findUserMismatchWarnings(scope)) checker.warn(warning)
-    if (
-      given.fromRegistry === undefined &&
-      isDataKindCopied(given, 'schemas') &&
-      topics.some(({ topic }) => topic === '_schemas')
-    ) {
-      checker.warn(
-        "the source seems to have a schema registry; --from-registry URL copies its schemas into this cluster's registry",
-      )
-    }
+    for (const warning of await uncopiedRegistryWarnings(given, scope)) checker.warn(warning)
     const { findings } = checker
     const { problem: problems = [], warning: warnings = [] } = Object.groupBy(findings, ({ severity }) => severity)
     const size = topics.some(({ bytes }) => bytes === null)

@@ -4,6 +4,8 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
+import { listTopics } from '../../client/admin/topics.ts'
+import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import { readLinkLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../connect/admin-client.ts'
@@ -11,7 +13,14 @@ import { plural } from '../terminal/amounts.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
 import { registrySecurityOf } from '../schema/registry-properties.ts'
-import { type LinkCommandOptions, type LinkCliContext, REGISTRY_LOGIN_HINT, readSourceClientConfig } from './options.ts'
+import {
+  isDataKindCopied,
+  type LinkCommandOptions,
+  type LinkCliContext,
+  REGISTRY_LOGIN_HINT,
+  readSourceClientConfig,
+} from './options.ts'
+import { reserveSourceSchemaIds } from './reserve-schema-ids.ts'
 
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
@@ -20,6 +29,20 @@ const IMPORT_MODE = 'import mode'
 const RELEASED = 'released'
 const NOT_FOLLOWED =
   'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
+const NOT_RESERVED =
+  "warning: at this cluster's feature level, a new schema may get an id that the source has assigned since the last copy, and " +
+  'records with that id would be decoded wrongly; run "chronik schema import" before producers start'
+const NOT_COPIED =
+  "the source seems to have a schema registry; --from-registry URL copies its schemas into this cluster's registry, " +
+  'which otherwise gives their ids to other schemas'
+
+/** Warns if the source has a registry, and the user has neither named nor skipped it. Throws the client's errors. */
+export async function uncopiedRegistryWarnings(given: LinkCommandOptions, { source }: LinkScope): Promise<string[]> {
+  if (given.fromRegistry !== undefined || !isDataKindCopied(given, 'schemas')) return []
+  return (await listTopics(source)).some(({ name }) => name === '_schemas' || name === SCHEMAS_TOPIC)
+    ? [NOT_COPIED]
+    : []
+}
 
 /** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */
 export async function openSourceRegistry(world: LinkCliContext, given: LinkCommandOptions): Promise<RegistryClient> {
@@ -104,6 +127,7 @@ export async function endRegistryImportMode(
   try {
     const registry = await ownRegistry(world, given, scope)
     const { mode } = await registry.get<{ mode: string }>('/mode')
+    if (!(await reserveSourceSchemaIds(registry, world.env.random))) world.say(NOT_RESERVED)
     if (mode === 'IMPORT') await registry.send('PUT', '/mode', { mode: 'READWRITE' })
   } catch (error) {
     if (!(error instanceof Failure)) throw error

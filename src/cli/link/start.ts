@@ -33,6 +33,7 @@ import {
   withBothClusters,
 } from './options.ts'
 import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
+import { uncopiedRegistryWarnings } from './schemas.ts'
 
 export interface LinkStartOptions extends LinkCommandOptions {
   readonly rate?: string
@@ -81,6 +82,7 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
       return result
     }
     for (const part of given.skip ?? []) link.problems.skipped(LINK_SYNC_PROBLEM_KINDS[part], `--skip ${part}`)
+    link.problems.warnOfOption('--from-registry', 'schema', await uncopiedRegistryWarnings(given, scope))
     const followed = isDataKindCopied(given, 'groups') ? [...parts, 'groups' as const] : parts
     const metrics = new Metrics()
     declareLinkMetrics(

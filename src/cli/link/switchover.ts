@@ -15,8 +15,9 @@ import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { STOPPED_PARTITION_ADVICE } from '../../link/copy/partition-copy.ts'
 import { findUserMismatchWarnings } from '../../link/inspect/check.ts'
-import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
+import { findGroupsOnlyInDestination, findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import {
+  isExpectedLinkError,
   type LinkedTopic,
   type PromotionObstacle,
   type PromotionResult,
@@ -58,7 +59,7 @@ import {
   formatLinkNotices,
   sumOf,
 } from './report.ts'
-import { isRegistryInImportMode, endRegistryImportMode } from './schemas.ts'
+import { isRegistryInImportMode, endRegistryImportMode, uncopiedRegistryWarnings } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
 import { failoverCaution, transactionParagraphs } from './transactions.ts'
 import { readLinkStates } from '../../link/link-state.ts'
@@ -102,7 +103,14 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
     if (leftover !== undefined) throw new Failure(`${NOTHING}: ${leftover}`)
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
-    const notes = chosen.length === 0 ? [] : (await findUserMismatchWarnings(scope)).map(linkNoticeWithoutTopic)
+    const notes =
+      chosen.length === 0
+        ? []
+        : [
+            ...(await findUserMismatchWarnings(scope)),
+            ...(await uncopiedRegistryWarnings(given, scope)),
+            ...(await leftoverOffsetWarnings(given, chosenScope)),
+          ].map(linkNoticeWithoutTopic)
     if (given.yes !== true && chosen.length > 0) {
       if (notLinked.length > 0) world.say(`warning: never linked: ${formatNameList(notLinked)}`)
       const expected = await copyMetadata(world, given, chosenScope, { parts, dryRun: true })
@@ -141,6 +149,20 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
       )
     }
   })
+}
+
+async function leftoverOffsetWarnings(given: LinkCommandOptions, scope: LinkScope): Promise<string[]> {
+  try {
+    const groups = isDataKindCopied(given, 'groups') ? await findGroupsOnlyInDestination(scope) : []
+    if (groups.length === 0) return []
+    return [
+      'these groups resume at offsets that the source does not have; ' +
+        `if they were deleted there, delete them here too: ${formatNameList(groups)}`,
+    ]
+  } catch (error) {
+    if (!isExpectedLinkError(error)) throw error
+    return [`groups may have offsets here that the source has deleted; they could not be compared: ${error.message}`]
+  }
 }
 
 /** Returns the partial result of a `PromotionUnfinished` error, so that completed work can be reported. Rethrows other errors. */

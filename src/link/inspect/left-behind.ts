@@ -1,9 +1,11 @@
-// Finds data in the source's selected topics that no promotion will bring to the destination.
+// Finds data in the source's selected topics that no promotion will bring to the destination, and group offsets that it won't remove.
 
 import { isLinked } from '../../base/topic-link.ts'
+import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
+import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { describeLinks } from '../link-state.ts'
 import type { PromotionObstacle } from '../link-types.ts'
@@ -74,4 +76,23 @@ export async function findUncopiedSourceData({
       .map((topic) => ({ kind: 'not-linked', topic, partition: null, message })),
     late: [...late.flat(), ...unknown],
   }
+}
+
+/** The groups that have an offset in the selected topics only in the destination. Throws the client's errors. */
+export async function findGroupsOnlyInDestination({
+  source,
+  destination,
+  includesTopic,
+}: LinkScope): Promise<string[]> {
+  const keysOf = ({ group, topics }: GroupCommittedOffsets): string[] =>
+    topics
+      .filter(({ name }) => includesTopic(name))
+      .flatMap(({ name, partitions }) => partitions.map(({ partition }) => `${name} ${partition} ${group}`))
+  // The source is read last, so that it has every offset that a running link has copied.
+  const here = await readAllSourceGroupOffsets(destination)
+  const there = await readAllSourceGroupOffsets(source)
+  const known = new Set(there.committed.flatMap(keysOf))
+  return here.committed
+    .filter((one) => !there.unreadable.has(one.group) && keysOf(one).some((key) => !known.has(key)))
+    .map(({ group }) => group)
 }

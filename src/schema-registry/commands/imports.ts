@@ -3,7 +3,7 @@
 import { AclOperation } from '../../security/acl-operations.ts'
 import { contentDigest } from '../content.ts'
 import { nextSchemaId } from '../state/ids.ts'
-import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE } from '../subjects.ts'
+import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT, GLOBAL_SCOPE } from '../subjects.ts'
 import type { ImportedVersionSummary, RegistryCommand, RegistryResult } from './commands.ts'
 import type { RegistryChangeContext, RegistryDecision, RegistryQueryContext } from './context.ts'
 
@@ -55,12 +55,22 @@ export function dryRunSchemaImport(
 
 /**
  * Keeps ids up to `upTo` from being assigned to new schemas, because records may carry ids that were not imported. A later import can
- * still use them.
+ * still use them. `GLOBAL_CONTEXT` stands for all contexts, including future ones.
  */
 export function reserveIds(
   { table, floors, checkLimit }: RegistryChangeContext,
   { context, upTo }: RegistryCommand<'reserveIds'>,
 ): RegistryDecision<boolean> {
+  if (context === GLOBAL_CONTEXT) {
+    if (Math.min(floors.otherContexts, ...Object.values(floors.contexts)) > upTo) return { records: [], result: false }
+    const raised = Object.entries(floors.contexts).map(([name, floor]) => [name, Math.max(floor, upTo + 1)] as const)
+    const value = {
+      ...floors,
+      contexts: Object.fromEntries(raised),
+      otherContexts: Math.max(floors.otherContexts, upTo + 1),
+    }
+    return { records: [{ keytype: 'ID_FLOORS', key: {}, value }], result: true }
+  }
   if (nextSchemaId(table, floors, context) > upTo) return { records: [], result: false }
   const contexts = { ...floors.contexts, [context]: upTo + 1 }
   const others = Object.keys(contexts).filter((one) => one !== DEFAULT_CONTEXT)

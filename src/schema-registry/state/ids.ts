@@ -4,7 +4,7 @@
 import type { MinimumSchemaIds } from './records.ts'
 import type { RegistryTable } from './table.ts'
 
-const RESTORE_LEAP = 100_000
+export const SKIPPED_SCHEMA_IDS_MIN = 100_000
 /**
  * One more id is skipped for each such interval of the backup's age, so that a second restore also skips the ids assigned after the
  * first.
@@ -20,7 +20,7 @@ export function currentMinimumSchemaIds(table: RegistryTable, topicId: string, i
   const floors = table.floors ?? { topicId, contexts: {}, otherContexts: 1 }
   // Only an empty table counts as new. Ids without an ID_FLOORS record mean a restore from a backup that ended before that record.
   if (table.floors === undefined && table.highestIds.size === 0) return floors
-  const leap = RESTORE_LEAP + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
+  const leap = SKIPPED_SCHEMA_IDS_MIN + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
   const contexts = [...new Set([...table.highestIds.keys(), ...Object.keys(floors.contexts)])].map(
     (context) => [context, nextSchemaId(table, floors, context) + leap] as const,
   )
