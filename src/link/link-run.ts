@@ -13,6 +13,7 @@ import { OffsetCopier, groupOffsetsErrorReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
 import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
+import { UnconfirmedTopics } from './copy/unconfirmed-topics.ts'
 import { CutKeeper } from './cut/cut-keeper.ts'
 import { isGapInReading } from './cut/source-cuts.ts'
 import { DestinationFeatureLevel } from './destination-level.ts'
@@ -43,6 +44,7 @@ export class RunningClusterLink {
   readonly problems: LinkProblems
   readonly completion: LinkCompletionDetector
   readonly level: DestinationFeatureLevel
+  readonly #unconfirmed: UnconfirmedTopics
   readonly #reports: LinkProblemReportWriter
   readonly #confirmedOffsets = new GroupOffsetHoldback()
   readonly #options: DiscoveryOptions
@@ -73,6 +75,7 @@ export class RunningClusterLink {
       failed: this.#end.reject,
     })
     this.writer = new LinkStateWriter(destination, this.copier, this.#quietLog)
+    this.#unconfirmed = new UnconfirmedTopics(destination, this.copier.topics, this.#quietLog)
     this.offsets = new OffsetCopier(options)
     this.problems = new LinkProblems(source.env.clock, log)
     this.completion = new LinkCompletionDetector(options)
@@ -107,6 +110,12 @@ export class RunningClusterLink {
 
   problemOf(topic: string): string | undefined {
     return this.#discovery.problems.get(topic)
+  }
+
+  /** `asOfMs` is when the source's topics were read, on the monotonic clock. */
+  async updateTopicWarnings(asOfMs: number): Promise<void> {
+    await this.#unconfirmed.sync()
+    this.problems.copied('topic', [...this.#discovery.replicationWarnings, ...this.#unconfirmed.problems], asOfMs)
   }
 
   /** Runs until `stop`, and waits for clusters that are unavailable. Throws LinkError, or a client error that no retry can fix. */
@@ -193,8 +202,8 @@ export class RunningClusterLink {
     } finally {
       this.#isStarting = false
     }
-    this.problems.copied('topic', this.#discovery.replicationWarnings, startMs)
     this.problems.copied('config', this.#discovery.droppedConfigs, this.#discovery.plannedMs)
+    await this.updateTopicWarnings(startMs)
     await this.#pause(isDraining ? RETRY_MS : Math.min(this.writer.intervalMs, DISCOVERY_MS_MAX))
   }
 

@@ -7,11 +7,13 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import { truncateWithEllipsis } from '../../base/link-report.ts'
 import {
   isLinkStoppedPermanently,
+  type LinkBatchFingerprint,
   type PartitionLink,
   STOP_REASON_LENGTH_MAX,
   TRANSIENT_STOP_REASON_PREFIX,
 } from '../../base/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import type { BatchesToWrite } from '../../restore/batch-cut.ts'
 import type { SendablePartition } from '../../restore/record-sender.ts'
@@ -49,7 +51,6 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
   copiedUpToMs = -Infinity
   /** The source's log start offset, as last confirmed. */
   sourceLogStart = 0
-  #logStart = 0
   readonly #before: PartitionLink
   #stopped: string | null
   /** Source high watermarks that copying has not reached yet, each with the time it was fetched. Reaching one advances `copiedUpToMs`. */
@@ -76,7 +77,11 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
   /** Whether there is something to send to the destination. A stopped partition still writes what it has fetched. */
   get isReady(): boolean {
     if (this.owner.isDropped || this.owner.clock.monotonicMs() < this.retryAtMs) return false
-    return !this.isOpen || this.queue.isReady || this.#logStart < Math.min(this.logStartToCopy, this.queue.end)
+    return (
+      !this.isOpen ||
+      this.queue.isReady ||
+      this.cursor.destinationLogStart < Math.min(this.logStartToCopy, this.queue.end)
+    )
   }
 
   /** Behind a closed gate, trims follow the cut: an application may delete its input in a transaction that a failover aborts. */
@@ -87,6 +92,11 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
   /** Why the partition is temporarily not being copied, or undefined. */
   get delay(): string | undefined {
     return this.unwritable ?? this.waitingFor
+  }
+
+  /** Set if only this batch could have shown that the source's topic is still the linked one. */
+  get lostAnchor(): LinkBatchFingerprint | null {
+    return this.owner.link.sourceTopicId === ZERO_UUID ? this.cursor.lostAnchor : null
   }
 
   get state(): PartitionLink {
@@ -102,7 +112,8 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
       end,
       stopped,
       epochs,
-      anchor,
+      // Until the ledger has the finding, the next process must be able to make it again.
+      anchor: this.owner.isStoredAsUnconfirmed ? anchor : (this.lostAnchor ?? anchor),
       sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
       missed: Math.min(this.#before.missed + this.cursor.missed, Number.MAX_SAFE_INTEGER),
       copiedEnd: -1,
@@ -167,7 +178,7 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
   /** Records the destination's log bounds after a write. Returns the bytes and records removed from the queue. */
   commit(log: { readonly logStart: number; readonly end: number }): { bytes: number; records: number } {
     const done = this.queue.commit(log.end)
-    this.#logStart = log.logStart
+    this.cursor.destinationLogStart = log.logStart
     this.#passGoals()
     return done
   }

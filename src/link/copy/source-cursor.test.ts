@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { BadBatchError } from '../../records/read.ts'
@@ -71,4 +72,21 @@ test('an old record format, an overlapping batch and a wrong CRC are not copied'
     assert.equal(queue.next, 10)
   }
   assert.throws(() => resumed().take([batchAt(10).with(-1, 1)]), BadBatchError)
+})
+
+test('an anchor is lost if compaction has removed it, or if the log start passes it during an interruption', () => {
+  const anchor = { offset: 8, crc: header.crcAt(batchAt(8), 0), recordCount: 2 }
+  const lostAnchorAfter = (...responses: { readonly bytes: Uint8Array; readonly logStart: number }[]) => {
+    const cursor = new SourceCursor(new WriteQueue(10, { epochs: [], anchor }), ZERO_UUID)
+    for (const response of responses) {
+      const place = { topicId: ZERO_UUID, partition: 0, leaderEpoch: 5, ...cursor.position }
+      cursor.take({ place, errorCode: 0, highWatermark: 99, isOther: false, ...response }, 0)
+      cursor.interrupt()
+    }
+    return cursor.lostAnchor
+  }
+  const same = { bytes: batchAt(8), logStart: 0 }
+  assert.equal(lostAnchorAfter(same), null)
+  assert.equal(lostAnchorAfter({ bytes: batchAt(12), logStart: 0 }), anchor)
+  assert.equal(lostAnchorAfter(same, { bytes: batchAt(10), logStart: 9 }), anchor)
 })

@@ -3,12 +3,12 @@
 //
 // The leader reports truncation, because each fetch carries the last epoch (KIP-320). But epochs do not reveal a re-created topic,
 // and old brokers fetch by topic name. So at startup, and with such brokers after every interruption, the cursor first refetches an
-// already copied batch (the anchor) and compares it.
+// already copied batch (the anchor) and compares it. If the source no longer has that batch as it was, the cursor goes on, and says so.
 
 import type { LinkBatchFingerprint } from '../../base/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
+import { baseOffsetAt, BATCH_HEADER_BYTES, crcAt } from '../../records/batch-header.ts'
 import { COPIED_OFFSET_MAX } from '../../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import { startsWithCopiedBatch, splitBatchesByEpoch } from './source-batches.ts'
@@ -35,10 +35,14 @@ export class SourceCursor {
   mayLackTombstones = false
   /** True if unread records may have waited longer than `delete.retention.ms`. */
   isOverdue = false
+  /** The first anchor that could not be compared, although the destination had records that the source's might be mixed with. */
+  lostAnchor: LinkBatchFingerprint | null = null
+  destinationLogStart = 0
   highWatermark = -1
   logStart = 0
   readonly #queue: WriteQueue
   readonly #pauseMs: number
+  readonly #hasTopicId: boolean
   /** The batch that is being fetched for comparison. */
   #verifying: LinkBatchFingerprint | null
   /** The offset to skip to, set while the source's log start offset is beyond the last copied record. */
@@ -47,7 +51,8 @@ export class SourceCursor {
   #staleSinceMs: number | undefined
 
   constructor(queue: WriteQueue, topicId: string) {
-    this.#pauseMs = topicId === ZERO_UUID ? PAUSE_MS.without : PAUSE_MS.withTopicId
+    this.#hasTopicId = topicId !== ZERO_UUID
+    this.#pauseMs = this.#hasTopicId ? PAUSE_MS.withTopicId : PAUSE_MS.without
     this.#queue = queue
     this.#verifying = queue.anchor
   }
@@ -90,13 +95,12 @@ export class SourceCursor {
       this.#verify(fetched, this.#verifying)
       return false
     }
-    if (
-      fetched.isById !== true &&
-      nowMs - this.#heardMs > this.#pauseMs &&
-      (this.#queue.anchor?.offset ?? -1) >= fetched.logStart
-    ) {
-      this.#verifying = this.#queue.anchor
-      return false
+    if (fetched.isById !== true && nowMs - this.#heardMs > this.#pauseMs) {
+      if ((this.#queue.anchor?.offset ?? -1) >= fetched.logStart) {
+        this.#verifying = this.#queue.anchor
+        return false
+      }
+      this.#loseAnchor()
     }
     this.#heardMs = nowMs
     this.#staleSinceMs = undefined
@@ -110,6 +114,7 @@ export class SourceCursor {
     if (isStale && nowMs - (this.#staleSinceMs ??= nowMs) < STALE_LEADER_MS) return false
     if (leader.logStart > COPIED_OFFSET_MAX) this.problem = BEYOND_LIMIT
     else if (!isStale && leader.logStart > this.position.offset) {
+      this.#loseAnchor()
       this.#endVerification()
       if (leader.logStart > next) this.#skipTo = leader.logStart
     } else if (this.#skipTo === undefined) {
@@ -129,12 +134,20 @@ export class SourceCursor {
       // An empty response below the high watermark only means that the response was full, so keep verifying. Otherwise stop: the next
       // fetch detects a truncated log.
       if (highWatermark <= anchor.offset) this.#endVerification()
-    } else if (startsWithCopiedBatch(bytes, anchor)) this.#endVerification()
-    else {
+    } else if (startsWithCopiedBatch(bytes, anchor)) {
+      if (baseOffsetAt(bytes, 0) !== anchor.offset || crcAt(bytes, 0) !== anchor.crc) this.#loseAnchor()
+      this.#endVerification()
+    } else {
       this.#diverge(
         `the source has other records at offset ${anchor.offset} than the copy: it lost records, or the topic was re-created`,
       )
     }
+  }
+
+  #loseAnchor(): void {
+    // Even with an id, the first comparison counts: the topic may have got that id only since the anchor was copied.
+    const anchor = this.#verifying ?? (this.#hasTopicId ? null : this.#queue.anchor)
+    if (this.destinationLogStart < this.#queue.next) this.lostAnchor ??= anchor
   }
 
   #endVerification(): void {

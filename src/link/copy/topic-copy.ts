@@ -26,6 +26,8 @@ export class TopicCopyState {
   lacksPartitions = false
   /** True once this process has stopped copying the topic. */
   isDropped = false
+  /** True if the link's ledger says that the source may have re-created the topic (`UnconfirmedTopics`). */
+  isStoredAsUnconfirmed = false
   deleteRetentionMs = DELETE_RETENTION_MS
   #sequence = 0
   #copiedUpToMs = -Infinity

@@ -10,7 +10,7 @@ const NEEDED_ACL = `Create, Read and Write on the topic ${LINK_LEDGER_TOPIC} of 
 /** This function and the ledger's methods throw LinkError and the client's errors. */
 export const readLinkLedger = (
   { destination, sourceClusterId }: Pick<LinkScope, 'destination' | 'sourceClusterId'>,
-  kind: 'acl' | 'quota' | 'registry',
+  kind: 'acl' | 'quota' | 'registry' | 'unconfirmed',
 ): Promise<Ledger> =>
   Ledger.read(destination, {
     topic: LINK_LEDGER_TOPIC,

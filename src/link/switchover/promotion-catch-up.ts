@@ -37,6 +37,7 @@ export class PromotionCatchUp {
       await this.untilEqual(sample.ends)
       const { partitions } = copier
       await this.copyOffsets(sample)
+      await this.#run.updateTopicWarnings(this.#options.source.env.clock.monotonicMs())
       await writer.report()
       // Repeat if a link that started meanwhile has fenced some of these writes.
       if (partitions.every(({ owner }) => !owner.isDropped)) return

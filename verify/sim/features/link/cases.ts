@@ -41,6 +41,7 @@ import {
 } from '../../../../src/server/testing/transaction-script.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import './partial-failures.ts'
+import './without-topic-ids.ts'
 
 const A = { topic: 'a', partition: 0 }
 const TOPIC_A = { type: 'topic', name: 'a' } as const

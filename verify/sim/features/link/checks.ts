@@ -1,6 +1,7 @@
 // Compares the destination with the source, as consumers see them.
 
 import { isDeepStrictEqual } from 'node:util'
+import { LINK_LEDGER_TOPIC } from '../../../../src/base/link-status.ts'
 import type { PartitionLink } from '../../../../src/base/topic-link.ts'
 import { listTopics } from '../../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
@@ -20,7 +21,7 @@ async function placesOf(
   isSource: boolean,
 ): Promise<TopicPartition[]> {
   const topics = (await listTopics(client)).filter(
-    ({ name, internal }) => !internal && (!isSource || includesTopic(name)),
+    ({ name, internal }) => !internal && (isSource ? includesTopic(name) : name !== LINK_LEDGER_TOPIC),
   )
   return topics.flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
 }

@@ -174,7 +174,7 @@ function withoutTable(plan: DestinationTopicSettings | string): DestinationTopic
   return { ...plan, configs: Object.fromEntries(configs) }
 }
 
-function hideTopicIds(client: Cluster): void {
+export function hideTopicIds(client: Cluster): void {
   const hidden = (info: TopicInfo): TopicInfo => ({ ...info, topicId: ZERO_UUID })
   const [topic, refresh] = [client.topic.bind(client), client.refresh.bind(client)]
   client.topic = (name) => {
