@@ -37,6 +37,11 @@ export class CommittedOffsetMonitor {
     this.#watching = this.#watch()
   }
 
+  /** The committed offsets that were seen last, by partition. */
+  get latest(): readonly number[] {
+    return [...this.#latest]
+  }
+
   /** Waits until the group has committed the end offset of every partition, and returns the offsets. Producers must have stopped. */
   async reached(timeoutMs: number): Promise<CommittedOffset[]> {
     const { topic, partitions, group, answerMsMax = ANSWER_MS } = this.#options

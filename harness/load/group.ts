@@ -8,13 +8,21 @@ import { sleep } from '../../src/chaos/processes/process.ts'
 import { clients, clientProgramPath, type ClientName } from './clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
 import { CommittedOffsetMonitor, type CommittedOffsetMonitorOptions } from './committed.ts'
+import type { DeliveryOrder } from './delivery-order.ts'
 import { waitFor } from '../wait.ts'
 
+type Command = readonly [string, ...string[]]
+
 export interface GroupOptions extends CommittedOffsetMonitorOptions {
-  readonly client: ClientName
+  /** A client, or the command of a member program. */
+  readonly client: ClientName | Command
   readonly members: number
+  /** The members' arguments after their name. */
+  readonly moreArguments?: readonly string[]
+  /** Checks the order in which the members receive the records. */
+  readonly order?: DeliveryOrder
   /** Wraps a member's command to run it elsewhere. By default the command runs unchanged. */
-  readonly place?: (command: readonly [string, ...string[]]) => readonly string[]
+  readonly place?: (command: Command) => readonly string[]
 }
 
 /** An error that a client reported to the application. */
@@ -28,6 +36,14 @@ const programs: Partial<Record<ClientName, string>> = {
   librdkafka: 'member.py',
   'librdkafka-newest': 'member.py',
   java: 'Member.java',
+}
+
+function memberCommand(client: ClientName): Command {
+  const program = programs[client]
+  if (program === undefined) return [process.execPath, clientProgramPath('member.ts')]
+  // Use the same interpreter as this client's load program.
+  const [runtime, ...flags] = clients[client].command()
+  return [runtime, ...flags.slice(0, -1), clientProgramPath(program)]
 }
 
 const SHARED_MS_MAX = 60_000
@@ -92,17 +108,11 @@ export class Group {
   }
 
   #start(name: string): void {
-    const { bootstrap, topic, group, client, place = (command) => command } = this.#options
-    const program = programs[client]
-    // Use the same interpreter as this client's load program.
-    const [runtime, ...flags] = clients[client].command().slice(0, -1) as [string, ...string[]]
-    const command: readonly [string, ...string[]] =
-      program === undefined
-        ? [process.execPath, clientProgramPath('member.ts')]
-        : [runtime, ...flags, clientProgramPath(program)]
+    const { bootstrap, topic, group, client, moreArguments = [], place = (command) => command } = this.#options
+    const command = typeof client === 'string' ? memberCommand(client) : client
     const member = new LineProtocolProcess({
       name: `the member ${name}`,
-      command: [...place(command), bootstrap, topic, group, name],
+      command: [...place(command), bootstrap, topic, group, name, ...moreArguments],
       onLine: (line) => this.#take(name, line),
       onFailure: (error) => this.#options.problem(error.message),
     })
@@ -114,6 +124,7 @@ export class Group {
     if (word === 'share') {
       this.shares++
       this.#has.set(name, rest)
+      this.#options.order?.assigned(name, this.#watch.latest)
     } else if (word === 'given') {
       this.#given(name, rest)
     } else if (word === 'failed') {
@@ -129,6 +140,7 @@ export class Group {
     const records = rest.flatMap((value, i) =>
       i % 2 === 0 ? [] : [{ topic, partition: Number(partition), offset: Number(rest[i - 1]), value }],
     )
+    for (const record of records) this.#options.order?.received(name, record)
     this.#givenMs.push(nowMs())
     this.#recorder.note(name, { kind: 'poll', group, records })
   }

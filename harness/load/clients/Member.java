@@ -12,13 +12,16 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** Apache Kafka's Java consumer as a member of a group (member.ts tells the protocol); it commits by itself, else stock. */
+/** Apache Kafka's Java consumer as a member of a group (member.ts describes the protocol). */
 public final class Member {
     private static final long COMMIT_EVERY_MS = 200;
     private static volatile boolean over;
+    private static long newestMs;
 
-    public static void main(String[] arguments) throws IOException {
-        long commitEveryMs = arguments.length > 4 ? Long.parseLong(arguments[4]) : COMMIT_EVERY_MS;
+    public static void main(String[] arguments) throws IOException, InterruptedException {
+        boolean autoCommit = arguments.length > 4 && arguments[4].equals("auto");
+        long lagMs = arguments.length > 5 ? Long.parseLong(arguments[5]) : 0;
+        long commitEveryMs = arguments.length > 4 && !autoCommit ? Long.parseLong(arguments[4]) : COMMIT_EVERY_MS;
         Properties properties = new Properties();
         String access = System.getenv("LOAD_ACCESS");
         if (access != null) try (FileReader file = new FileReader(access + ".properties")) {
@@ -28,7 +31,7 @@ public final class Member {
         properties.put("group.id", arguments[2]);
         properties.put("client.id", arguments[3]);
         properties.put("auto.offset.reset", "earliest");
-        properties.put("enable.auto.commit", "false");
+        properties.put("enable.auto.commit", String.valueOf(autoCommit));
         KafkaConsumer<String, String> consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of(arguments[1]), new Shares());
         Thread listener = new Thread(Member::listen, "end");
@@ -37,7 +40,8 @@ public final class Member {
         long committed = 0;
         while (!over) {
             telling("poll", () -> tell(consumer.poll(Duration.ofMillis(100))));
-            if (System.currentTimeMillis() - committed < commitEveryMs) continue;
+            Thread.sleep(Math.max(0, newestMs + lagMs - System.currentTimeMillis()));
+            if (autoCommit || System.currentTimeMillis() - committed < commitEveryMs) continue;
             committed = System.currentTimeMillis();
             telling("commit", consumer::commitSync);
         }
@@ -49,6 +53,7 @@ public final class Member {
         for (TopicPartition place : records.partitions()) {
             StringBuilder line = new StringBuilder("given " + place.partition());
             for (ConsumerRecord<String, String> record : records.records(place)) {
+                newestMs = Math.max(newestMs, record.timestamp());
                 line.append(' ').append(record.offset()).append(' ').append(record.value().split("\n", 2)[0]);
             }
             say(line.toString());

@@ -1,4 +1,7 @@
-"""confluent_kafka (librdkafka) as a member of a consumer group (member.ts tells the protocol); it commits by itself, else stock."""
+"""A group member that uses confluent_kafka (librdkafka); member.ts describes the protocol.
+
+It calls `Consumer.consume`, or `Consumer.poll` if the last argument is --poll.
+"""
 
 import os
 import sys
@@ -10,7 +13,10 @@ from confluent_kafka import Consumer, KafkaError, KafkaException
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../../src/chaos/clients"))
 from load import access  # noqa: E402
 
-COMMIT_EVERY = int(sys.argv[5]) / 1000 if len(sys.argv) > 5 else 0.2
+COMMIT_MS = sys.argv[5] if len(sys.argv) > 5 else "200"
+AUTO_COMMIT = COMMIT_MS == "auto"
+LAG_MS = int(sys.argv[6]) if len(sys.argv) > 6 else 0
+ONE_BY_ONE = sys.argv[-1] == "--poll"
 # That a node is away, which is no error of the cluster.
 AWAY = (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN)
 
@@ -36,13 +42,11 @@ def share(_, partitions):
     say("share", *(place.partition for place in partitions))
 
 
-def poll(count):
-    """Holds records for less time than `Consumer.consume`, so a leader change drops them more rarely (docs/internals/failures.md)."""
-    for i in range(count):
-        message = consumer.poll(0.1 if i == 0 else 0)
-        if message is None:
-            return
-        yield message
+def receive():
+    if not ONE_BY_ONE:
+        return consumer.consume(1000, 0.1)
+    message = consumer.poll(0.1)
+    return [] if message is None else [message]
 
 
 consumer = Consumer(
@@ -51,7 +55,7 @@ consumer = Consumer(
         "client.id": name,
         "group.id": group,
         "auto.offset.reset": "earliest",
-        "enable.auto.commit": False,
+        "enable.auto.commit": AUTO_COMMIT,
         "error_cb": failed,
         "log_level": 0,
         **access(),
@@ -61,17 +65,19 @@ consumer.subscribe([topic], on_assign=share)
 threading.Thread(target=listen, daemon=True).start()
 committed, uncommitted = time.time(), False
 while not over.is_set():
-    given = {}
-    for message in poll(1000):
+    given, newest_ms = {}, 0
+    for message in receive():
         if message.error() is not None:
             say("failed", "poll", message.error())
             continue
+        newest_ms = max(newest_ms, message.timestamp()[1])
         token = message.value().split(b"\n", 1)[0].decode()
         given.setdefault(message.partition(), []).extend((message.offset(), token))
     for partition, records in given.items():
         uncommitted = True
         say("given", partition, *records)
-    if uncommitted and time.time() - committed >= COMMIT_EVERY:
+    time.sleep(max(0, (newest_ms + LAG_MS) / 1000 - time.time()))
+    if not AUTO_COMMIT and uncommitted and time.time() - committed >= int(COMMIT_MS) / 1000:
         committed = time.time()
         try:
             consumer.commit(asynchronous=False)
