@@ -3,7 +3,7 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { KafkaServer } from './kafka-server.ts'
+import { KAFKA_JVM_FLAGS, KafkaServer } from './kafka-server.ts'
 
 export interface KafkaOptions {
   readonly directory: string
@@ -16,6 +16,8 @@ export interface KafkaOptions {
   readonly settingsOf?: (id: number) => readonly string[]
   /** Listeners in addition to the plaintext one, as NAME://host:port. */
   readonly moreListeners?: readonly string[]
+  readonly jvmFlags?: readonly string[]
+  readonly startMsMax?: number
 }
 
 /** The non-default Kafka configs of a three-node cluster. */
@@ -34,7 +36,16 @@ export class KafkaProcesses {
   readonly #portBase: number
   readonly #servers: ReadonlyMap<number, KafkaServer>
 
-  constructor({ directory, nodes, portBase, settings, settingsOf = () => [], moreListeners = [] }: KafkaOptions) {
+  constructor({
+    directory,
+    nodes,
+    portBase,
+    settings,
+    settingsOf = () => [],
+    moreListeners = [],
+    jvmFlags = KAFKA_JVM_FLAGS,
+    startMsMax,
+  }: KafkaOptions) {
     this.#portBase = portBase
     this.ids = Array.from({ length: nodes }, (_, i) => i + 1)
     const voters = this.ids.map((id) => `${id}@127.0.0.1:${this.kafkaPort(id) + 1}`).join(',')
@@ -45,7 +56,7 @@ export class KafkaProcesses {
         mkdirSync(home, { recursive: true })
         const all = [...(nodes > 1 ? together : []), ...settings, ...settingsOf(id)]
         const port = this.kafkaPort(id)
-        const options = { directory: home, port, nodeId: id, settings: all, moreListeners }
+        const options = { directory: home, port, nodeId: id, settings: all, moreListeners, jvmFlags, startMsMax }
         return [id, new KafkaServer(options)]
       }),
     )
@@ -74,6 +85,18 @@ export class KafkaProcesses {
 
   async kill(id: number): Promise<void> {
     await this.#server(id).kill()
+  }
+
+  async stop(id: number): Promise<void> {
+    await this.#server(id).stop()
+  }
+
+  pause(id: number): void {
+    this.#server(id).signal('SIGSTOP')
+  }
+
+  resume(id: number): void {
+    this.#server(id).signal('SIGCONT')
   }
 
   #server(id: number): KafkaServer {

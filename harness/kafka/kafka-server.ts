@@ -33,6 +33,8 @@ export const KAFKA_JVM_FLAGS: readonly string[] = [
 export interface KafkaServerOptions extends ServerOptions {
   /** Listeners in addition to the plaintext one, as NAME://host:port. */
   readonly moreListeners?: readonly string[]
+  /** Default: `KAFKA_JVM_FLAGS`. */
+  readonly jvmFlags?: readonly string[]
 }
 
 /**
@@ -43,11 +45,13 @@ export class KafkaServer extends ProcessServer implements Server {
   readonly kind = 'kafka'
 
   private readonly listeners: readonly string[]
+  private readonly jvmFlags: readonly string[]
 
   constructor(options: KafkaServerOptions) {
     super(options)
 
     this.listeners = [`PLAINTEXT://${this.bootstrap}`, ...(options.moreListeners ?? [])]
+    this.jvmFlags = options.jvmFlags ?? KAFKA_JVM_FLAGS
   }
 
   private get isOneOfSeveral(): boolean {
@@ -65,7 +69,7 @@ export class KafkaServer extends ProcessServer implements Server {
         env: { JAVA_TOOL_OPTIONS: '' },
       })
     }
-    return this.launch('java', [...KAFKA_JVM_FLAGS, '-cp', kafkaClassPath, 'kafka.Kafka', properties], process.env)
+    return this.launch('java', [...this.jvmFlags, '-cp', kafkaClassPath, 'kafka.Kafka', properties], process.env)
   }
 
   private properties(): string {
