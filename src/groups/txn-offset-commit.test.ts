@@ -67,6 +67,26 @@ test('an offset is unstable from its append until its marker, and takes effect o
   assert.equal(await replayed.fetchOne(), 10)
 })
 
+test('an unknown partition begins no transaction, and keeps its error when the transaction is refused', async () => {
+  const { port, commit } = await open()
+  let joins = 0
+  port.join = () => {
+    joins++
+    return Promise.resolve({ kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE })
+  }
+  const commitTo = (...indexes: number[]) => {
+    const partitions = indexes.map((partitionIndex) => ({
+      partitionIndex,
+      committedOffset: 1,
+      committedMetadata: null,
+    }))
+    return commit(1, 1, { topics: [{ name: 't', partitions }] })
+  }
+  assert.deepEqual([await commitTo(999, -1), joins], ['UNKNOWN_TOPIC_OR_PARTITION', 0])
+  assert.equal(await commitTo(999, 0), 'UNKNOWN_TOPIC_OR_PARTITION')
+  assert.equal(await commitTo(0, 999), 'TRANSACTION_ABORTABLE')
+})
+
 test('the later record wins, not the later marker', async () => {
   const { rig, commit, end, stable } = await open()
   await commit(1, 10)

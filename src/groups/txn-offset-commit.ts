@@ -10,7 +10,7 @@ import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { AddPartitionToTxn, AddPartitionToTxnResult } from '../replicated-log/transaction-ports.ts'
 import type { TransactionalAppender, TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { checkGroupFeatureLevel } from './feature-level.ts'
-import type { GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
+import type { GroupMetadataPort, GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
 import { offsetsPartitionForGroup } from './group-partition.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
 import {
@@ -55,6 +55,16 @@ export async function commitTransactionalOffsets(
   if (needsMetadataCatchUp(request, byId, metadata) && !(await refreshMetadataForCommit(metadata))) {
     return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
+  /** Stores nothing. A partition that is invalid in itself keeps its own error. */
+  const refuseValid = (errorCode: ErrorCode): Promise<OffsetCommitResponse> =>
+    appendOffsets({ ...request, retentionTimeMs: -1 }, context, host, {
+      byId,
+      isTransactional: true,
+      admit: undefined,
+      append: () => Promise.resolve(errorCode),
+    })
+  // As in Kafka, such a request does not begin a transaction.
+  if (!namesKnownPartition(request, byId, metadata)) return refuseValid(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   const count = metadata.offsetsPartitionCount()
   const partition = count === undefined ? -1 : offsetsPartitionForGroup(request.groupId, count)
   const appender = port.appenderOf(partition)
@@ -64,7 +74,7 @@ export async function commitTransactionalOffsets(
   if (guard !== undefined) {
     const verifyOnly = apiVersion < IMPLICIT_JOIN_SINCE
     const joined = await port.join({ transactionalId, producerId, producerEpoch, partition, verifyOnly })
-    if (joined.kind === 'refused') return refuse(joinErrorCode(joined.errorCode, apiVersion))
+    if (joined.kind === 'refused') return refuseValid(joinErrorCode(joined.errorCode, apiVersion))
     join = { guard, position: joined.position }
   }
   return appendOffsets({ ...request, retentionTimeMs: -1 }, context, host, {
@@ -72,6 +82,14 @@ export async function commitTransactionalOffsets(
     isTransactional: true,
     admit: host.limits.offsetAdmission(offsetsPartition.offsets, request.groupId, true),
     append: (commit) => appendInTransaction(offsetsPartition, commit, { request, appender, join }),
+  })
+}
+
+function namesKnownPartition({ topics }: TxnOffsetCommitRequest, byId: boolean, metadata: GroupMetadataPort): boolean {
+  return topics.some((topic) => {
+    const name = byId ? metadata.topicName(topic.topicId) : topic.name
+    const count = name === undefined ? 0 : (metadata.partitionCount(name) ?? 0)
+    return topic.partitions.some(({ partitionIndex }) => partitionIndex >= 0 && partitionIndex < count)
   })
 }
 
