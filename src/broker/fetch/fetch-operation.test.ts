@@ -128,6 +128,17 @@ test('no partition is read from disk once the response is full, or has its targe
   }
 })
 
+test('a partition that is out of range or has diverged does not keep the later ones from being read', async (t) => {
+  const { logs, partitions, bytes } = await backlogs(t, 3)
+  logs[1]!.loseLeadership()
+  logs[1]!.lead()
+  for (const position of [{ fetchOffset: -2 }, { lastFetchedEpoch: 2 }]) {
+    const { set, fetch } = createSessionlessTestFetch(t, partitions, { maxBytes: 10_000, partitionMaxBytes: 10_000 })
+    Object.assign(set.pending[1]!, position)
+    assert.deepEqual((await fetch.run()).map(({ records }) => records?.bytes), [bytes, undefined, bytes])
+  }
+})
+
 test('after the first records, up to four disk reads run concurrently', async (t) => {
   const { logs, partitions, bytes, reads } = await backlogs(t, 10)
   const disk = Promise.withResolvers<void>()

@@ -5,7 +5,7 @@ import { failedFetch, type PartitionFetchResult, type FetchRequest } from '../..
 import type { Partition } from '../../partition/partition.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseReservation } from '../connection/response-memory.ts'
-import { type FetchEntry, fetchedRecordByteCount, releaseRecords } from './fetch-entry.ts'
+import { type FetchEntry, fetchedRecordByteCount, needsImmediateResponse, releaseRecords } from './fetch-entry.ts'
 import type { FetchPartitionSet } from './fetch-set.ts'
 import { RemoteFetch } from './remote-fetch.ts'
 import type { ReplicaSelector } from './replica-selector.ts'
@@ -192,7 +192,8 @@ export class FetchReader {
       this.#remote ??= new RemoteFetch(budget.maxBytes, this.#onRemoteArrived)
       this.#remote.begin(entry, answer)
     } else if (limit < entry.maxBytes && answer.records === undefined && !budget.isEmpty) {
-      if (entry.hasMoreAfter(answer, this.#limits.readCommitted)) budget.markFull()
+      // An error, a divergence or a redirect has no records either, but not for lack of space.
+      if (!needsImmediateResponse(answer) && entry.hasMoreAfter(answer, this.#limits.readCommitted)) budget.markFull()
     }
   }
 }
