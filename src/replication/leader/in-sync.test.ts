@@ -80,7 +80,18 @@ test('a follower that always reaches the log end as of its previous acknowledgem
   lags.acknowledged(node, at(10), at(20), 160)
   assert.equal(lags.caughtUpMs(node), 60, 'it fell behind')
   lags.acknowledged(node, at(19), at(30), 210)
-  assert.equal(lags.caughtUpMs(node), 60, 'what counts is the end when it last spoke')
+  assert.equal(lags.caughtUpMs(node), 110, 'it has what the log held then')
+})
+
+test('a follower that is always a few appends behind is in sync, and one that falls ever further behind is not', () => {
+  for (const [appendsPerAcknowledgement, isInSync] of [
+    [1, true],
+    [2, false],
+  ] as const) {
+    const lags = elected()
+    for (let i = 0; i <= 100; i++) lags.acknowledged(node, at(i), at(3 + appendsPerAcknowledgement * i), 10 * i)
+    assert.equal(lags.inSync(node, behind(1_000)), isInSync)
+  }
 })
 
 test("a follower's progress is forgotten when it goes down", () => {

@@ -18,7 +18,7 @@ interface Lag {
   caughtUpMs: number
   /** True if the follower was caught up at its last acknowledgement and nothing has been appended since. */
   holdsAll: boolean
-  /** The leader's log end at the follower's last acknowledgement, and the time of that acknowledgement. */
+  /** The log end that the follower must reach next, and when the leader's log ended there. */
   seenEnd: Position
   seenMs: number
 }
@@ -42,9 +42,11 @@ export class FollowerLags {
       this.#lags.set(node, { caughtUpMs, holdsAll, seenEnd: end, seenMs: nowMs })
       return
     }
+    lag.holdsAll = holdsAll
+    // Appends are pipelined, so a follower may need many acknowledgements to reach `seenEnd`. Until then, it must not move.
     if (holdsAll) lag.caughtUpMs = nowMs
     else if (comparePositions(durable, lag.seenEnd) >= 0) lag.caughtUpMs = lag.seenMs
-    lag.holdsAll = holdsAll
+    else return
     lag.seenEnd = end
     lag.seenMs = nowMs
   }
