@@ -16,7 +16,7 @@ export const run = (cwd: string, program: string, ...args: string[]): string =>
   })
 
 /** Creates the empty project `app`, and returns the package's tarball, which it puts into the parent directory. */
-function packFor(app: string): string {
+export function packFor(app: string): string {
   const folder = dirname(app)
   run(ROOT, process.execPath, join(ROOT, 'tools', 'run.mjs'), 'build', '--types')
   run(ROOT, 'npm', 'pack', '--ignore-scripts', '--silent', '--pack-destination', folder)

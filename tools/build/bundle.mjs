@@ -10,10 +10,10 @@ import { withLinesOnly } from './line-maps.mjs'
 import { planSharedChunk, sharedChunkPlugin } from './shared-chunk.mjs'
 
 /**
- * The dependencies that are inlined into the bundle. Only a small part of `zod` is used, and `commander` is slow to load as separate
- * files.
+ * The runtime dependencies that are inlined into the bundle: only a small part of `zod` is used. `commander` is inlined as a development
+ * dependency, because its `engines` would make Yarn 1 refuse the package on Node 20.
  */
-const TAKEN_IN = ['commander', 'zod']
+const TAKEN_IN = ['zod']
 
 /** The folder of the producer and consumer programs of `chronik chaos`. */
 const CLIENTS = 'src/chaos/clients'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
-import { cachedDataVersionTag } from 'node:v8'
+import { cachedDataVersionTag, getHeapStatistics } from 'node:v8'
 import { eventually } from '../testing/event-loop.ts'
 import {
   fitHeapToBudget,
@@ -53,11 +53,41 @@ if (process.argv[2] === 'grow') {
   process.exit(0)
 }
 
+if (process.argv[2] === 'churn') {
+  if (process.argv[3] === 'tuned') tuneGarbageCollector()
+  // 64 MB are live at any time, and each array lives long enough to reach the old generation.
+  const live: number[][] = []
+  let peakBytes = 0
+  for (let i = 0; i < 5_000; i++) {
+    live[i % 1_000] = new Array<number>(8_000).fill(0.5)
+    if (i % 20 === 0) await new Promise((resolve) => setImmediate(resolve))
+    if (i === 1_000) gc!()
+    peakBytes = Math.max(peakBytes, getHeapStatistics().used_heap_size)
+  }
+  console.log(String(peakBytes))
+  process.exit(0)
+}
+
+test('with the tuning, the heap holds less garbage', () => {
+  const args = [
+    '--max-semi-space-size=8',
+    '--max-old-space-size=4096',
+    '--single-threaded-gc',
+    '--expose-gc',
+    import.meta.filename,
+    'churn',
+  ]
+  const peakOf = (mode: string): number => Number(execFileSync(process.execPath, [...args, mode], { encoding: 'utf8' }))
+  const [before, after] = [peakOf('default'), peakOf('tuned')]
+  assert.ok(after < 0.75 * before, `${after} of ${before} bytes`)
+})
+
 test('a large heap is tuned at once, and again when the budget is used up', () => {
   assert.equal(execFileSync(process.execPath, [import.meta.filename, 'grow'], { encoding: 'utf8' }), '3 0.5\n')
 })
 
-test('with the tuning, short-lived buffers trigger fewer full collections', () => {
+const skip = !process.versions.node.startsWith('24.') && 'later versions of Node need no tuning for this'
+test('with the tuning, short-lived buffers trigger fewer full collections', { skip }, () => {
   // Use a child process, which starts with V8's defaults and keeps the tuning out of this process.
   const counts = execFileSync(process.execPath, [import.meta.filename, 'count'], { encoding: 'utf8' })
   const [before, after] = JSON.parse(counts) as [number, number]

@@ -25,8 +25,9 @@ export const FLAGS = [
   // With many requests in flight, most of their objects survive one young-generation GC, so V8 would allocate them in the old
   // generation. Dead objects there keep everything that they reference alive, which costs a third of the CPU time with 1,000 producers.
   '--no-allocation-site-pretenuring',
-  // Limits how many dead network buffers pile up between young-generation GCs. `bin/chronik` sets that generation's size.
-  '--scavenger-max-new-space-capacity-mb=8',
+  // Limits how many dead network buffers pile up between young-generation GCs. `bin/chronik` sets that generation's size. Node 26
+  // has no such flag.
+  ...(process.versions.node.startsWith('24.') ? ['--scavenger-max-new-space-capacity-mb=8'] : []),
 ]
 
 /** Applies the flags to the whole process. It loads `node:v8`, which takes a few milliseconds. */

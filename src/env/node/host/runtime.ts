@@ -18,11 +18,7 @@ export function olderNode(): string | undefined {
 }
 
 /** Optimizations that rely on internals of Node or V8, and the major versions of Node on which they work. */
-const OPTIMIZATIONS = {
-  'in-place socket reads': [24, 26],
-  // Node 26 is excluded, because the GC flags do not reduce full collections there.
-  'garbage collector tuning': [24],
-}
+const OPTIMIZATIONS = { 'in-place socket reads': [24, 26], 'garbage collector tuning': [24, 26] }
 
 type Optimization = keyof typeof OPTIMIZATIONS
 

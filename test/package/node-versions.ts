@@ -1,0 +1,46 @@
+// Tests the package on the oldest and the newest version of Node that it supports. All other suites run on the pinned one.
+//
+//   node --test test/package/node-versions.ts
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { installFromNpm, installNode } from '../../harness/install/provide.ts'
+import { ROOT } from '../../harness/paths.ts'
+import { packFor, run } from './packed.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'chronik-versions-'))
+const app = join(folder, 'app')
+const oldest = await installNode('queue-node', '20.20.2')
+const newest = await installNode('newest-node', '26.15.1')
+let tarball: string
+
+before(() => void (tarball = packFor(app)))
+after(() => rmSync(folder, { recursive: true, force: true }))
+
+test('Yarn 1, which enforces the `engines` of every dependency, installs the package on Node 20', async () => {
+  const yarn = join(await installFromNpm('yarn', ['yarn@1.22.22']), 'node_modules/yarn/bin/yarn.js')
+  const registry = run(ROOT, 'npm', 'config', 'get', 'registry').trim()
+  const flags = [
+    '--non-interactive',
+    '--ignore-optional',
+    '--registry',
+    registry,
+    '--cache-folder',
+    join(folder, 'cache'),
+  ]
+  run(app, oldest, yarn, 'add', ...flags, `file:${tarball}`)
+  assert.equal(run(app, oldest, '-p', 'typeof require("chronik/queue").Queue'), 'function\n')
+  assert.throws(() => run(app, oldest, '-e', 'require("chronik/testing").startCluster()'), /needs Node 22.19/)
+  assert.throws(() => run(app, oldest, '-e', 'require("chronik").Chronik.start()'), /needs Node 24/)
+})
+
+test('the tests of sockets, files, processes and the garbage collector pass on Node 26', () => {
+  assert.match(run(ROOT, newest, '--test', '--test-reporter=tap', 'src/env/node/**/*.test.ts'), /^# pass \d{3}/m)
+})
+
+test('a cluster on Node 26 loses no record when its leader is killed', () => {
+  run(folder, newest, join(ROOT, 'dist/cli/main.js'), 'chaos', 'leader-kill', '--repeat', '2')
+})
