@@ -151,9 +151,9 @@ function addProgram(target, cpu) {
   addCommand(target, place)
 }
 
-/** Sets up the `chronik` command to run Node directly with the launcher script's flags, because the image has no shell. */
+/** Sets up the `chronik` command to run Node directly with the launcher script's fixed flag, because the image has no shell. */
 function addCommand(target, place) {
-  const [flags] = /--max-\S+/.exec(readFileSync(join('bin', 'chronik'), 'utf8'))
+  const [flags] = /--max-semi-space-size=\d+/.exec(readFileSync(join('bin', 'chronik'), 'utf8'))
   const program = join(place, 'dist', 'cli', 'main.js')
   const text = readFileSync(program, 'utf8').replace(/^#!.*/, `#!/usr/bin/node ${flags}`)
   writeFileSync(program, text, { mode: 0o755 })

@@ -1,7 +1,7 @@
-// The manual's sizing table, computed by the code that sizes a real node.
+// The manual's sizing table, computed by the code that sizes a real node. test/node/heap.test.ts compares it with real processes.
 
 import { CONNECTION_BYTES } from '../src/broker/connection/client-memory.ts'
-import { REPLICA_BYTES } from '../src/base/memory-budget.ts'
+import { defaultBudgetBytesOf, heapMibOf, REPLICA_BYTES } from '../src/base/memory-budget.ts'
 import { FakeClock } from '../src/env/testing/fake-clock.ts'
 import { FakeLogger } from '../src/env/testing/fake-logger.ts'
 import { planNodeMemory } from '../src/server/node-memory.ts'
@@ -15,7 +15,8 @@ const count = (value: number): string => (Math.floor(value / 100) * 100).toLocal
 
 export function sizingTable(): string {
   const rows = MACHINE_GIB.map((gib) => {
-    const memoryLimits = () => ({ machineBytes: gib * GIB, heapBytes: Infinity })
+    const heapBytes = heapMibOf(defaultBudgetBytesOf(gib * GIB)) * 2 ** 20
+    const memoryLimits = () => ({ machineBytes: gib * GIB, heapBytes })
     const env = { host: { ...new FakeClock().host, memoryLimits }, log: new FakeLogger() }
     const { memory, replicasMax = 0 } = planNodeMemory(new Map(), env)
     const connections = [CONNECTION_BYTES.plaintext, CONNECTION_BYTES.tls].map((bytes) =>

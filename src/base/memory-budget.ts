@@ -6,6 +6,10 @@ const MIB = 1024 * 1024
 /** The smallest budget of one node. An idle node takes about 100 MB. */
 export const MEMORY_BUDGET_BYTES_MIN = 256 * MIB
 
+/** The default budget leaves a quarter of the container's or machine's memory for the page cache and socket buffers. */
+export const defaultBudgetBytesOf = (machineBytes: number): number =>
+  Math.max(MEMORY_BUDGET_BYTES_MIN, machineBytes * 0.75)
+
 /** The runtime's reserve covers code, threads, metadata and the young generation, plus garbage, which grows with the live data. */
 const RUNTIME = { bytes: 112 * MIB, fractionOfBudget: 0.25 }
 const runtimeBytesOf = (bytes: number): number => Math.floor(RUNTIME.bytes + bytes * RUNTIME.fractionOfBudget)
@@ -28,6 +32,16 @@ export function replicasMaxOf(bytes: number, heapBytesMax = Infinity): number {
   )
   return Math.floor(replicaBytesMax / REPLICA_BYTES)
 }
+
+/** Whether V8's heap limit keeps a node from using its budget. Replicas need more of the heap than the shares do. */
+export const isLimitedByHeap = (bytes: number, heapBytesMax: number): boolean =>
+  replicasMaxOf(bytes, heapBytesMax) < replicasMaxOf(bytes)
+
+/** Node keeps a compile cache for each set of V8 flags, so the limit must not follow small changes of a machine's memory. */
+const HEAP_STEP_MIB = 256
+
+/** The `--max-old-space-size` for a budget. `bin/chronik` computes the same for the default budget. */
+export const heapMibOf = (bytes: number): number => Math.ceil(bytes / MIB / HEAP_STEP_MIB) * HEAP_STEP_MIB
 
 /** The memory of one pending schedule on one replica, including the spare room of its index. */
 const SCHEDULE_BYTES = 80

@@ -17,6 +17,8 @@ const real = realStartCliContext()
 const command = (): ReturnType<typeof startCommand> =>
   startCommand({
     ...real,
+    // A test would rather start quickly than be able to fill the machine.
+    ensureHeapLimit: (bytes) => (bytes === -1 ? undefined : real.ensureHeapLimit?.(bytes)),
     makeEnv: async (log) => {
       const env = await real.makeEnv(log)
       return { ...env, network: withRedirectedPorts(env.network, proxyPorts), disk: new UnsyncedDisk() }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { divideMemory, heapMibOf, replicasMaxOf } from '../base/memory-budget.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { planNodeMemory } from './node-memory.ts'
@@ -7,9 +8,9 @@ import { checkOptions } from './options.ts'
 
 const MIB = 1024 * 1024
 
-function plan(machineMib: number, config: Record<string, number> = {}, shards = 1) {
+function plan(machineMib: number, config: Record<string, number> = {}, shards = 1, heapMib = Infinity) {
   const log = new FakeLogger()
-  const memoryLimits = () => ({ machineBytes: machineMib * MIB, heapBytes: 4096 * MIB })
+  const memoryLimits = () => ({ machineBytes: machineMib * MIB, heapBytes: heapMib * MIB })
   const given = new Map(Object.entries(config).map(([name, mib]) => [name, String(mib * MIB)]))
   const planned = planNodeMemory(given, { host: { ...new FakeClock().host, memoryLimits }, log }, shards)
   return { ...planned, warnings: log.lines.map(({ message }) => message).join('\n') }
@@ -57,8 +58,22 @@ test('the share for producer state grows with the budget, unless it is set', () 
   assert.equal(plan(16_384, { 'chronik.producer.state.bytes': 4_096 }).memory.bytesOf('producerState'), 4_096 * MIB)
 })
 
-test('a machine with 4 GiB allows the default number of partitions, and an explicit number lifts the limit', () => {
-  assert.ok(plan(4096).replicasMax! > 50_000)
+// test/node/heap.test.ts checks that a real node gets this heap limit.
+test('the heap limit for a budget shrinks nothing', () => {
+  for (let bytes = 256 * MIB; bytes < 2 ** 40; bytes *= 1.5) {
+    const heapBytes = heapMibOf(bytes) * MIB
+    assert.equal(replicasMaxOf(bytes, heapBytes), replicasMaxOf(bytes))
+    assert.deepEqual(divideMemory(bytes, heapBytes), divideMemory(bytes))
+  }
+})
+
+test('a smaller heap limit lowers the number of replicas, with a warning if the budget is explicit', () => {
+  const { replicasMax, warnings } = plan(8192, { 'chronik.memory.bytes': 6144 }, 1, 2072)
+  assert.equal(replicasMax, 37_888)
+  assert.match(warnings, /start Node with --max-old-space-size=6144/)
+})
+
+test('shards split the limit on replicas, and an explicit number of partitions lifts it', () => {
   assert.ok(plan(4096, {}, 2).replicasMax! <= plan(4096).replicasMax! / 2)
   assert.equal(plan(4096, { 'chronik.partitions.max': 0.5 }).replicasMax, undefined)
   assert.equal(plan(4096, { 'chronik.partitions.max': 1 / 1024 }).replicasMax, plan(4096).replicasMax)

@@ -3,7 +3,10 @@
 import { brokerConfigs } from '../base/config/broker-configs.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import {
+  defaultBudgetBytesOf,
   divideMemory,
+  heapMibOf,
+  isLimitedByHeap,
   MEMORY_BUDGET_BYTES_MIN,
   MemoryBudget,
   type MemoryShare,
@@ -14,8 +17,6 @@ import type { Env } from '../env/env.ts'
 import { OptionsError } from './options.ts'
 
 const MIB = 1024 * 1024
-/** The default budget's part of the container's or machine's memory. The rest is for the page cache and socket buffers. */
-const DEFAULT_FRACTION = 0.75
 
 /** The configs that set the size of a share explicitly. */
 const CONFIG_OF_SHARE = {
@@ -69,6 +70,12 @@ export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | '
     })
   }
   const fitting = replicasMaxOf(bytes, heapBytes)
+  if (isLimitedByHeap(bytes, heapBytes) && config['chronik.memory.bytes'] !== -1) {
+    env.log.warn(
+      `V8's heap limit is too small for the memory budget; start Node with --max-old-space-size=${heapMibOf(bytes)}`,
+      { heapBytes, budgetBytes: bytes, replicasMax: fitting },
+    )
+  }
   const isLifted = given.has('chronik.partitions.max') && config['chronik.partitions.max'] > fitting
   const replicasMax = isLifted ? undefined : fitting
   return { memory: new MemoryBudget(bytes, shares), configs, replicasMax }
@@ -82,7 +89,7 @@ function nodeBudgetBytes(configured: number, { host, log }: Pick<Env, 'host' | '
       `config chronik.memory.bytes: ${shards} shards need at least ${bytesMin} (${bytesMin / MIB} MiB); raise it, or run fewer shards`,
     )
   }
-  const bytes = configured === -1 ? Math.max(bytesMin, machineBytes * DEFAULT_FRACTION) : configured
+  const bytes = configured === -1 ? Math.max(bytesMin, defaultBudgetBytesOf(machineBytes)) : configured
   if (bytes > machineBytes) {
     log.warn('the memory budget exceeds the memory of the container or machine, so the node may be killed under load', {
       setting: 'chronik.memory.bytes',

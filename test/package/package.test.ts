@@ -60,7 +60,8 @@ async function loadedByStart(): Promise<{ files: string[]; sources: string[] }> 
   )
   const main = join(installed, 'dist', 'cli', 'main.js')
   const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'loads')]
-  const args = ['--import', preload, main, 'start', ...options]
+  // With a heap limit, as from the launcher, the process does not start a second time.
+  const args = ['--max-old-space-size=1024', '--import', preload, main, 'start', ...options]
   const node = await new Program(process.execPath, args, { cwd: app }).ready()
   await node.stop()
   const files = readFileSync(list, 'utf8')

@@ -78,6 +78,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/node/cluster-encryption.test.ts',
   'test/node/dev.test.ts',
   'test/node/embedded.test.ts',
+  'test/node/heap.test.ts',
   'test/node/logins.test.ts',
   'test/node/query.test.ts',
   'test/node/supervised.test.ts',

@@ -301,5 +301,6 @@ function withSickDisk(
   [node, ...args]: readonly [string, ...string[]],
   preload: string = nodeJsLoadDriverCommand('sick-disk')[1],
 ): [string, ...string[]] {
-  return [node, '--import', pathToFileURL(preload).href, ...args]
+  // With a heap limit of its own, the node does not replace its process, which would close the preload's pipe.
+  return [node, '--max-old-space-size=4096', '--import', pathToFileURL(preload).href, ...args]
 }

@@ -10,7 +10,7 @@ import { HTTP_TOKEN_SECRET_KIND, readSecret, readInitialUserCredentials, type Se
 import { securityWarnings } from '../options/security-warnings.ts'
 import { type ParsedConfigFile, parseConfigFile } from '../options/file.ts'
 import { absolutePath } from '../paths.ts'
-import { gatherStartSettings, type StartSettingsContext } from '../options/start-settings.ts'
+import { gatherStartSettings, type StartSettings, type StartSettingsContext } from '../options/start-settings.ts'
 import type { Address } from '../../base/parse-options.ts'
 import { type NodeOptions, type StartOptions, startOptionsFromSettings } from '../options/start.ts'
 import { CONFIG_FILE_ENV_VAR, KAFKA_ENV_SWITCH, settings } from '../options/options.ts'
@@ -52,6 +52,8 @@ export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' |
   readonly container: Container | undefined
   readonly makeEnv: (log: StartOptions['log']) => Promise<Env>
   readonly readSecret: SecretReader
+  /** Takes `chronik.memory.bytes`, and may start the command again in a process with another heap limit. */
+  readonly ensureHeapLimit?: (configuredBytes: number) => void
   readonly startNode: (options: NodeOptions, env: Env, signs?: SystemdNotifier) => Promise<RunningNode>
   /** Creates the liveness notifier for the supervisor that started this process. Absent if there is no supervisor. */
   readonly lifeSigns?: ((env: Env) => Promise<SystemdNotifier | undefined>) | undefined
@@ -215,7 +217,7 @@ async function readOptions(
     file,
   }
   const inContainer = world.container !== undefined
-  const { merged, kafka } = await gatherStartSettings(sources, { ...world, inContainer })
+  const { merged, kafka } = await gatherSettingsAndSizeHeap(sources, path, world)
   const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(merged, inContainer)
   const { nodeId, dataDir, chaosReportsDir } = options
   const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
@@ -239,6 +241,26 @@ async function readOptions(
         : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured(options)),
   }
   return { options: read, readsKafkaEnv: kafka !== undefined }
+}
+
+/** The heap is sized before anything is printed, and before the secrets are read, because they may come from a pipe. */
+async function gatherSettingsAndSizeHeap(
+  sources: Parameters<typeof gatherStartSettings>[0],
+  configPath: string | undefined,
+  world: StartCliContext,
+): Promise<StartSettings> {
+  const notes: string[] = []
+  try {
+    const say = (text: string): void => void notes.push(text)
+    const gathered = await gatherStartSettings(sources, { ...world, say, inContainer: world.container !== undefined })
+    const texts = [configPath ?? '', ...Array.from(gathered.merged.values(), ({ text }) => text)]
+    // A new process would not inherit such a file.
+    const readsDescriptor = texts.some((text) => /^\/(dev|proc\/self)\/fd\//.test(text))
+    if (!readsDescriptor) world.ensureHeapLimit?.(Number(gathered.merged.get('chronik.memory.bytes')?.text ?? -1))
+    return gathered
+  } finally {
+    for (const note of notes) world.say(note)
+  }
 }
 
 function isSecured({ listeners, config }: Pick<StartOptions, 'listeners' | 'config'>): boolean {

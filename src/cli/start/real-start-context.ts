@@ -10,6 +10,7 @@ import {
   tuneGarbageCollector,
   tuneWhenHeapIsLarge,
 } from '../../env/node/host/garbage-collector.ts'
+import { ensureHeapLimit } from '../../env/node/host/heap-limit.ts'
 import { hostName } from '../../env/node/host/host-name.ts'
 import { readPrivateFile } from '../../env/node/files/private-file.ts'
 import { readSecretFile } from '../../env/node/files/secret-file.ts'
@@ -56,6 +57,7 @@ export function realStartCliContext(): StartCliContext {
       const { nodeEnv } = await import('../../env/node/node-env.ts')
       return nodeEnv({ log })
     },
+    ensureHeapLimit,
     readSecret: readSecretFile,
     readText: readPrivateFile,
     hostName: hostName(),

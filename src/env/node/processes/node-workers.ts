@@ -3,6 +3,7 @@
 import type { Worker } from 'node:worker_threads'
 import { assert } from '../../../base/assert.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, Workers, WorkerThread } from '../../workers.ts'
+import { exemptWorkersFromHeapLimit } from '../host/heap-limit.ts'
 import { realTime } from '../real-time.ts'
 
 /**
@@ -30,6 +31,7 @@ export class NodeWorkers implements Workers {
     program: WorkerProgram<Request, Response>,
     limits: WorkerLimits,
   ): WorkerThread<Request, Response> {
+    exemptWorkersFromHeapLimit()
     const threads = process.getBuiltinModule('node:worker_threads')
     const worker = new threads.Worker(BOOTSTRAP, {
       eval: true,
