@@ -52,7 +52,10 @@ export function readInPlace(
   const inside = insideOf(socket)
   if (inside === undefined) return
   let hadRoom = false
+  /** The buffer that was chosen for the next read. It is the spare one until a chunk has been delivered without an exception. */
+  let next: Uint8Array = spare
   const onRead = (bytes: number, target: Uint8Array): boolean => {
+    next = spare
     const isQueued = socket.readableFlowing !== true || socket.readableLength > 0
     const isBorrowed = mayLend && target === spare && !isQueued && bytes > SLAB_CHUNK_BYTES_MAX
     const chunk = target === spare && !isBorrowed ? copyOfSpare(bytes, isQueued) : target.subarray(0, bytes)
@@ -61,7 +64,10 @@ export function readInPlace(
     // Ask for buffers only once the handler has offered one, because most connections never carry a large frame.
     if (!hadRoom && socket.readableLength === 0 && room() !== undefined) {
       hadRoom = true
-      readIntoRoom(socket, inside, room)
+      Reflect.set(socket, inside.nextTarget, () => (next = (socket.readableLength === 0 ? room() : undefined) ?? spare))
+      // An embedding program may survive an uncaught exception. Depending on its kind and on the version, Node then takes the chosen
+      // buffer, or reuses the previous one and would overwrite delivered bytes. Setting the chosen one is right in both cases.
+      onUncaught(socket, () => inside.readInto(next))
     }
     return true
   }
@@ -69,25 +75,14 @@ export function readInPlace(
   inside.readInto(spare)
 }
 
-function readIntoRoom(socket: Socket, inside: SocketInside, room: () => Uint8Array | undefined): void {
-  let isSure = true
-  Reflect.set(socket, inside.nextTarget, () => (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare)
-  // After an uncaught exception, Node reuses the previous buffer and would overwrite delivered bytes. An embedding program may
-  // survive the exception, so switch to the spare buffer for good.
-  onceUncaught(socket, () => {
-    isSure = false
-    inside.readInto(spare)
-  })
-}
-
 /** Registers `listener` while the socket is open, and raises the listener limit so that Node does not warn of a leak. */
-function onceUncaught(socket: Socket, listener: () => void): void {
+function onUncaught(socket: Socket, listener: () => void): void {
   const allow = (more: number): void => {
     const max = process.getMaxListeners()
     if (max > 0) process.setMaxListeners(max + more)
   }
   allow(1)
-  process.once('uncaughtExceptionMonitor', listener)
+  process.on('uncaughtExceptionMonitor', listener)
   socket.once('close', () => {
     process.off('uncaughtExceptionMonitor', listener)
     allow(-1)
