@@ -3,12 +3,13 @@
 //   node --test test/package/node-versions.ts
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { installFromNpm, installNode } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
+import { Program } from '../../harness/program.ts'
 import { packFor, run } from './packed.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-versions-'))
@@ -31,14 +32,17 @@ test('Yarn 1, which enforces the `engines` of every dependency, installs the pac
     '--cache-folder',
     join(folder, 'cache'),
   ]
+  writeFileSync(join(app, '.yarnrc'), 'disable-self-update-check true\n')
   run(app, oldest, yarn, 'add', ...flags, `file:${tarball}`)
   assert.equal(run(app, oldest, '-p', 'typeof require("chronik/queue").Queue'), 'function\n')
   assert.throws(() => run(app, oldest, '-e', 'require("chronik/testing").startCluster()'), /needs Node 22.19/)
   assert.throws(() => run(app, oldest, '-e', 'require("chronik").Chronik.start()'), /needs Node 24/)
 })
 
-test('the tests of sockets, files, processes and the garbage collector pass on Node 26', () => {
-  assert.match(run(ROOT, newest, '--test', '--test-reporter=tap', 'src/env/node/**/*.test.ts'), /^# pass \d{3}/m)
+test('the tests of sockets, files, processes and the garbage collector pass on Node 26', async () => {
+  const tests = new Program(newest, ['--test', '--test-reporter=spec', 'src/env/node/**/*.test.ts'], { cwd: ROOT })
+  assert.equal((await tests.ended).code, 0, tests.output)
+  assert.match(tests.stdout, /pass \d{3}/)
 })
 
 test('a cluster on Node 26 loses no record when its leader is killed', () => {

@@ -62,13 +62,16 @@ if (process.argv[2] === 'churn') {
     live[i % 1_000] = new Array<number>(8_000).fill(0.5)
     if (i % 20 === 0) await new Promise((resolve) => setImmediate(resolve))
     if (i === 1_000) gc!()
-    peakBytes = Math.max(peakBytes, getHeapStatistics().used_heap_size)
+    const bytes = getHeapStatistics().used_heap_size
+    const hasCollected = i > 1_000 && bytes < 0.9 * peakBytes
+    if (hasCollected) break
+    peakBytes = bytes
   }
   console.log(String(peakBytes))
   process.exit(0)
 }
 
-test('with the tuning, the heap holds less garbage', () => {
+test('with the tuning, the heap grows less until its next full collection', () => {
   const args = [
     '--max-semi-space-size=8',
     '--max-old-space-size=4096',
