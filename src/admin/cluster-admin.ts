@@ -237,4 +237,6 @@ export type Readiness =
       readonly reason: string
       /** True if the node will become ready by itself once enough other nodes are up. */
       readonly waitsForNodes?: boolean
+      /** True if the node, with all shards of its machine, was removed from the cluster. Set only for the criterion `asVoter`. */
+      readonly isRemoved?: boolean
     }

@@ -42,6 +42,14 @@ test('readyz?in-sync waits for the replicas too', () => {
   )
 })
 
+test('readyz?voter implies in-sync, and has a status of its own for a removed node', () => {
+  const response = serveHealthCheck({ method: 'GET', path: '/readyz', query: 'voter' }, (criteria) => {
+    assert.deepEqual(criteria, { inSync: true, asVoter: true })
+    return { ready: false, reason: 'removed', isRemoved: true }
+  })
+  assert.equal(response?.status, 410)
+})
+
 test('the HTTP listener responds, releases its port, and reports a port that is in use', async () => {
   const http = new NodeHttp()
   let state: Readiness = { ready: false, reason: 'starting' }

@@ -1,6 +1,6 @@
-// Health endpoints: `/livez` (the process runs and its event loop is responsive), `/readyz` (the node can serve clients) and
-// `/readyz?in-sync` (all its replicas have also been in sync once since startup). Probes come from any machine and under any host
-// name, so the responses reveal nothing else.
+// Health endpoints: `/livez` (the process runs and its event loop is responsive), `/readyz` (the node can serve clients),
+// `/readyz?in-sync` (all its replicas have also been in sync once since startup) and `/readyz?voter` (the same, for orchestrators that
+// count ready nodes). Probes come from any machine and under any host name, so the responses reveal nothing else.
 
 import type { HttpRequest, TextResponse } from '../env/http.ts'
 import type { Readiness } from './cluster-admin.ts'
@@ -8,6 +8,8 @@ import type { Readiness } from './cluster-admin.ts'
 export interface ReadinessCriteria {
   /** If true, the node is not ready until all its replicas have been in sync once. */
   readonly inSync: boolean
+  /** If true, a demoted node is ready while it keeps up with replication, and a removed one says so (decision 0122). */
+  readonly asVoter?: boolean
 }
 
 /** Returns undefined if the path is not a health endpoint. */
@@ -19,9 +21,11 @@ export function serveHealthCheck(
   if (method !== 'GET' && method !== 'HEAD') {
     return { ...text(405, 'only GET and HEAD'), headers: { allow: 'GET, HEAD' } }
   }
-  const inSync = new URLSearchParams(query).has('in-sync')
-  const state: Readiness = path === '/readyz' ? readiness({ inSync }) : { ready: true }
-  return state.ready ? text(200, 'ok') : text(503, `not ready: ${state.reason}`)
+  const parameters = new URLSearchParams(query)
+  const asVoter = parameters.has('voter')
+  const inSync = asVoter || parameters.has('in-sync')
+  const state: Readiness = path === '/readyz' ? readiness({ inSync, asVoter }) : { ready: true }
+  return state.ready ? text(200, 'ok') : text(state.isRemoved === true ? 410 : 503, `not ready: ${state.reason}`)
 }
 
 function text(status: number, body: string): TextResponse {

@@ -17,7 +17,7 @@ import { PeerLink } from './peer-link.ts'
 import { PeerOutages } from './peer-outages.ts'
 import { ReadProbe } from './read-probe.ts'
 import { SignalMeter } from './signal-meter.ts'
-import { describeCauses, type HealthVerdict, isSick, type NodeHealthView, type Staleness } from './verdict.ts'
+import { describeCauses, type HealthVerdict, isSick, keepsUp, type NodeHealthView, type Staleness } from './verdict.ts'
 import type { DiskWatch } from './watched-disk.ts'
 
 /** An older report no longer describes its node. */
@@ -120,10 +120,10 @@ export class HealthMonitor implements NodeHealthView {
     return this.#freshness.staleness()
   }
 
-  /** Why clients should not use this node, or undefined if they may. */
-  whyNotReady(): string | undefined {
+  /** Why clients should not use this node, or undefined if they may. With `asVoter`: why a majority should not count on it. */
+  whyNotReady({ asVoter = false }: { readonly asVoter?: boolean } = {}): string | undefined {
     const { verdict } = this.#demotion
-    if (isSick(verdict)) return `it is demoted (${describeCauses(verdict.causes)})`
+    if (isSick(verdict) && !(asVoter && keepsUp(verdict))) return `it is demoted (${describeCauses(verdict.causes)})`
     return this.staleness()?.reason
   }
 

@@ -35,6 +35,12 @@ export const HEALTHY: HealthVerdict = { isDemoted: false, isBackingOff: false, c
 /** Whether clients should avoid the node. */
 export const isSick = ({ isDemoted, isBackingOff }: HealthVerdict): boolean => isDemoted && !isBackingOff
 
+const LAGGING_CAUSES: readonly string[] = ['disk-writes', 'metadata-lag', 'link-backlog'] satisfies HealthCause[]
+
+/** Whether a majority can count on the node, although it may be a bad leader. */
+export const keepsUp = ({ causes }: HealthVerdict): boolean =>
+  !causes.some(({ cause }) => LAGGING_CAUSES.includes(cause))
+
 export const describeCauses = (causes: readonly HealthFinding[]): string =>
   causes.map(({ cause, detail }) => `${cause}: ${detail}`).join('; ')
 

@@ -146,6 +146,14 @@ export class AdminHttp {
     }
   }
 
+  markRemoved(nodeId: number): void {
+    const removed = {
+      ready: false,
+      reason: `node ${nodeId} was removed from its cluster and can be switched off`,
+    } as const
+    this.#state.readiness = (when) => (when?.asVoter === true ? { ...removed, isRemoved: true } : removed)
+  }
+
   /** Marks the node as not ready. `reason` is evaluated on each query. */
   notReady(reason: () => string): void {
     this.#state.readiness = () => ({ ready: false, reason: reason() })
@@ -243,8 +251,12 @@ export class AdminHttp {
   }
 }
 
-const machineReadiness = (own: Readiness, { shard }: ChronikOptions, when?: ReadinessCriteria): Readiness =>
-  own.ready && shard !== undefined ? shard.readinessOfOthers(when) : own
+function machineReadiness(own: Readiness, { shard }: ChronikOptions, when?: ReadinessCriteria): Readiness {
+  if (shard === undefined) return own
+  const state = own.ready ? shard.readinessOfOthers(when) : own
+  // The supervisor retires every removed shard but the first.
+  return !state.ready && state.isRemoved === true ? { ...state, isRemoved: shard.health().length === 1 } : state
+}
 
 const EVICTED = {
   name: 'chronik_http_connections_evicted_total',

@@ -401,7 +401,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = StartupCatchUpTracker.watch(held)
-  http.serve(served, (when) => readiness(controller, health, when?.inSync === true ? once : undefined))
+  http.serve(served, (when) => readiness(controller, health, once, when))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
   closing.add('readiness', () => http.leave())
@@ -420,7 +420,7 @@ async function stopServingAsRemoved(
   env.log.warn('this node was removed from its cluster and stops serving', { event: 'node' })
   const failure = await closing.run(whenRemoved)
   if (failure !== undefined) env.log.error(failure.message)
-  http.notReady(() => `node ${nodeId} was removed from its cluster and can be switched off`)
+  http.markRemoved(nodeId)
 }
 
 function newBroker(
@@ -444,13 +444,15 @@ function newBroker(
 function readiness(
   { controllerId }: MetadataView,
   health: HealthMonitor,
-  once: StartupCatchUpTracker | undefined,
+  once: StartupCatchUpTracker,
+  when: ReadinessCriteria | undefined,
 ): Readiness {
   const reason =
     controllerId === undefined
       ? 'no controller is known: a majority of the nodes is down or unreachable'
-      : health.whyNotReady()
-  return reason === undefined ? (once?.readiness() ?? { ready: true }) : { ready: false, reason }
+      : health.whyNotReady(when)
+  if (reason !== undefined) return { ready: false, reason }
+  return when?.inSync === true ? once.readiness() : { ready: true }
 }
 
 const auditTrail = (

@@ -39,9 +39,14 @@ export class Release {
     })
   }
 
+  async confirmRemoval(...pods: number[]): Promise<void> {
+    const names = pods.map((pod) => `pod/${this.name}-${pod}`)
+    await this.#charts.kubectl(['annotate', '-n', 'shop', ...names, 'chronik/removed=true'])
+  }
+
   /** Reports a pod's readiness, as its kubelet would. */
-  async setReady(pod: number, isReady: boolean): Promise<void> {
-    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] }
+  async setReady(pod: number, isReady: boolean, more: object = {}): Promise<void> {
+    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }], ...more }
     const patch = ['--subresource=status', '-p', JSON.stringify({ status })]
     await this.#charts.kubectl(['patch', '-n', 'shop', `pod/${this.name}-${pod}`, ...patch])
   }

@@ -26,6 +26,7 @@ import { renderingTests } from './renderings.ts'
 import { scalingTests } from './scaling.ts'
 import { installTools } from './tools.ts'
 import { upgradeTests } from './upgrades.ts'
+import { voterTests } from './voters.ts'
 
 export interface ChartTest {
   readonly name: string
@@ -49,7 +50,12 @@ async function inside(): Promise<number> {
   const charts = new HelmTestHarness(plane)
   await charts.addTypes()
   const counts = { passed: 0, failed: 0 }
-  const independent = [...renderingTests(charts), ...scalingTests(charts), ...upgradeTests(charts)]
+  const independent = [
+    ...renderingTests(charts),
+    ...scalingTests(charts),
+    ...upgradeTests(charts),
+    ...voterTests(charts),
+  ]
   const sequences = [...independent.map((test) => [test]), ...lifecycleTests(charts)]
   for (const { name, run } of testsOfShare(sequences, share).flat()) {
     if (!new RegExp(options.only, 'i').test(name)) continue

@@ -60,6 +60,7 @@ async function keepsTemplate(release: Release): Promise<void> {
   await release.helm('upgrade', perPodValues(5, ['a', 'b', 'c', 'd', 'other']))
   const second = await templateOf(release)
   assert.notEqual(second, first, 'a pod must restart to advertise another address')
+  await release.confirmRemoval(3, 4)
   await release.helm('upgrade', perPodValues(3))
   assert.equal(await templateOf(release), second)
   assert.deepEqual([await foundersOf(release), await foundingOf(release)], ['1', 'never'])

@@ -67,10 +67,10 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
     },
   },
   {
-    name: 'seven nodes with five replicas, of which two may be away',
+    name: 'seven nodes with five replicas, of which one may be away, because other topics have three',
     values: { nodes: 7, config: { 'default.replication.factor': 5 } },
     check: (rendered) => {
-      assert.equal(rendered.one('PodDisruptionBudget').spec['maxUnavailable'], 2)
+      assert.equal(rendered.one('PodDisruptionBudget').spec['maxUnavailable'], 1)
       assert.equal(rendered.startOf(6).config['default.replication.factor'], '5')
     },
   },

@@ -7,6 +7,7 @@ import { networkPartitionScenario } from './scenarios/cut-off.ts'
 import { drainScenario } from './scenarios/drain.ts'
 import { clusterLinkScenario } from './scenarios/link.ts'
 import { diskLostScenario, machineLostScenario } from './scenarios/machine-lost.ts'
+import { neededVoterScenario } from './scenarios/needed-voter.ts'
 import { restartOrderScenario } from './scenarios/orders.ts'
 import { podLifecycleScenario } from './scenarios/pod-life.ts'
 import { rollingRestartScenario } from './scenarios/rolling.ts'
@@ -21,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   clusterSelfTestScenario,
   toKubeScenario(podLifecycleScenario),
   toKubeScenario(rollingRestartScenario),
+  toKubeScenario(neededVoterScenario),
   toKubeScenario(deleteAllPodsScenario),
   toKubeScenario(restartOrderScenario),
   ...upgradeScenarios.map(toKubeScenario),

@@ -21,6 +21,7 @@ export interface ShardSpec {
 export interface ShardReadiness {
   readonly serving: Readiness
   readonly inSync: Readiness
+  readonly voter: Readiness
 }
 
 export interface ServingShardInfo extends Pick<BannerInfo, 'nodeId' | 'listeners' | 'http' | 'registryAddress'> {
@@ -64,5 +65,5 @@ export type MessageFromShard =
 
 export function notReady(reason: string): ShardReadiness {
   const readiness = { ready: false, reason } as const
-  return { serving: readiness, inSync: readiness }
+  return { serving: readiness, inSync: readiness, voter: readiness }
 }

@@ -125,6 +125,7 @@ export class ShardNode implements ShardContext {
   }
 
   readinessOfOthers(when?: ReadinessCriteria): Readiness {
+    if (when?.asVoter === true) return this.#others.voter
     return when?.inSync === true ? this.#others.inSync : this.#others.serving
   }
 
@@ -191,7 +192,11 @@ export class ShardNode implements ShardContext {
   }
 
   #report(changes: Partial<ShardStatus> = {}): void {
-    const readiness = { serving: this.#readiness(), inSync: this.#readiness({ inSync: true }) }
+    const readiness = {
+      serving: this.#readiness(),
+      inSync: this.#readiness({ inSync: true }),
+      voter: this.#readiness({ inSync: true, asVoter: true }),
+    }
     this.#status = { ...this.#status, ...changes, readiness, serving: this.#node && servingOf(this.#node) }
     const now = { text: JSON.stringify(this.#status), atMs: this.#env.clock.monotonicMs() }
     if (now.text === this.#sent.text && now.atMs - this.#sent.atMs < HEARTBEAT_MS) return

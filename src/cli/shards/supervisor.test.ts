@@ -9,7 +9,7 @@ import type { MessageFromShard, ServingShardInfo, ShardStatus, MessageToShard } 
 import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 import { optionsOf } from './testing/options.ts'
 
-const READY = { serving: { ready: true }, inSync: { ready: true } } as const
+const READY = { serving: { ready: true }, inSync: { ready: true }, voter: { ready: true } } as const
 
 function machine(plan: Partial<ShardStartupPlan> = {}) {
   const simulation = new Simulation(1)

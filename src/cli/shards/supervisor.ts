@@ -234,5 +234,5 @@ function readinessOf(shards: readonly ShardProcess[]): ShardReadiness {
     }
     return { ready: true }
   }
-  return { serving: of('serving'), inSync: of('inSync') }
+  return { serving: of('serving'), inSync: of('inSync'), voter: of('voter') }
 }

@@ -83,6 +83,8 @@ for (const [sickness, cause] of CAUSES) {
     assert.notEqual(cluster.partition(2, 't').leader, 1)
     assert.notEqual(cluster.node(2).admin.view().controller.leader, 1)
     assert.match(JSON.stringify(cluster.node(1).readiness()), new RegExp(`it is demoted \\(${cause}: `))
+    const replicates = sickness !== 'hung-writes' && sickness !== 'narrow-links'
+    assert.equal(cluster.node(1).readiness({ inSync: true, asVoter: true }).ready, replicates)
     assert.deepEqual((await metadataFrom(cluster, 2)).brokers, [2, 3])
     assert.equal(cluster.node(1).metrics.sum('chronik_unhealthy', { cause }), 1)
 

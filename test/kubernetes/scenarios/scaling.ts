@@ -17,7 +17,7 @@ export const sharedMachineHelmValues = {
 export const scalingScenario: DisruptionScenario = {
   name: 'scaling',
   about: '1 → 3 → 5 → 3 → 5 nodes, then two pods are dropped without a removal: no produce fails',
-  // Shorten the controlled shutdown. Otherwise a pod that is removed while it still holds replicas would delay its exit for five minutes.
+  // Shorten the controlled shutdown. Otherwise a pod that is removed while it still holds replicas would not exit.
   values: { ...sharedMachineHelmValues, nodes: 1, config: { 'chronik.stop.wait.ms': 5_000 } },
   async round(installation, number) {
     if (number === 0) for (const nodes of [3, 5]) await scaleUp(installation, nodes)

@@ -5,6 +5,7 @@
 {{- end -}}
 {{- include "chronik.checkScaling" . -}}
 {{- include "chronik.checkShards" . -}}
+{{- include "chronik.checkRollout" . -}}
 {{- $hosts := len (.Values.outside.hosts | default list) -}}
 {{- $nodes := int .Values.nodes -}}
 {{- if and $hosts (lt $hosts $nodes) (eq .Values.outside.type "LoadBalancer") -}}

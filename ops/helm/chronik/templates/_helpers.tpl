@@ -82,8 +82,8 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $settings := dict "http.api" "all" -}}
 {{- if include "chronik.isScalable" . -}}
 {{- $_ := set $settings "min.insync.replicas" 2 -}}
-{{- /* Long enough for a machine that is drained at the same time, or comes back. */}}
-{{- $_ := set $settings "chronik.stop.wait.ms" 300000 -}}
+{{- /* Three weeks. A rollout ignores the disruption budget, so only this wait keeps it from stopping a node that a majority needs. */}}
+{{- $_ := set $settings "chronik.stop.wait.ms" 1814400000 -}}
 {{- end -}}
 {{- if include "chronik.isSecured" . -}}
 {{- $_ := set $settings "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer" -}}
@@ -111,14 +111,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ if and (include "chronik.isSecured" .) (eq (get (include "chronik.settings" . | fromJson) "http.metrics") "rights") }}yes{{ end }}
 {{- end }}
 
-{{/* How many nodes may be away at a time, so that partitions with the default number of replicas go on. */}}
-{{- define "chronik.spareNodes" -}}
-{{- $settings := include "chronik.settings" . | fromJson -}}
-{{- $replicas := int (get $settings "default.replication.factor" | default 3) -}}
-{{- if lt $replicas 1 -}}{{- $replicas = 3 -}}{{- end -}}
-{{- $replicas = min $replicas (int .Values.nodes) -}}
-{{- $inSync := int (get $settings "min.insync.replicas" | default 1) -}}
-{{ max 1 (min (div (sub $replicas 1) 2) (sub $replicas $inSync)) }}
+{{/* A node that is told to stop first waits until the others can do without it. */}}
+{{- define "chronik.graceSeconds" -}}
+{{ add 30 (div (int64 (get (include "chronik.settings" . | fromJson) "chronik.stop.wait.ms" | default 0)) 1000) }}
 {{- end }}
 
 {{- define "chronik.spread" -}}

@@ -113,13 +113,8 @@ three pods that every replicated cluster has.
 {{- if and (lt $nodes (int $founders)) (not (dig "status" "readyReplicas" 0 $present)) -}}
 {{- fail (printf "nodes: no pod is ready, and the cluster forms only when all %s founders run. If it has never formed, uninstall the release, delete its volume claims, and install it again with nodes=%d." $founders $nodes) -}}
 {{- end -}}
-{{- /* A removed node is never ready. */}}
 {{- range $node := untilStep $nodes $running 1 -}}
-{{- range dig "status" "conditions" (list) (lookup "v1" "Pod" $namespace (printf "%s-%d" $name $node)) -}}
-{{- if and (eq .type "Ready") (eq .status "True") -}}
-{{- fail (printf "nodes: the pod %s-%d is still a member of the cluster. Look up its node id and remove it. A few seconds later the pod is no longer ready, and you can repeat this command:\n  kubectl exec -n %s %s-0 -- chronik cluster status\n  kubectl exec -n %s %s-0 -- chronik cluster remove ID%s --yes" $name $node $namespace $name $namespace $name (ternary " --machine" "" $isSharded)) -}}
-{{- end -}}
-{{- end -}}
+{{- include "chronik.checkRemoved" (list $ (printf "%s-%d" $name $node)) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

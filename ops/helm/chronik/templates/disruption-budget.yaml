@@ -6,9 +6,10 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "chronik.labels" . | nindent 4 }}
 spec:
-  maxUnavailable: {{ include "chronik.spareNodes" . }}
-  # A pod that is not ready may go at any time: it waits until the others can do without it, and would else keep its machine.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # Whatever the default replication factor is, any two pods may be the majority of some partition.
+  maxUnavailable: 1
+  # A pod that is not ready may still vote, so it is evicted only while all others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels: {{- include "chronik.selector" . | nindent 6 }}
 {{- end }}

@@ -50,8 +50,7 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      # A node that is told to stop first waits until the others can do without it.
-      terminationGracePeriodSeconds: {{ add 30 (div (int64 (get $settings "chronik.stop.wait.ms" | default 0)) 1000) }}
+      terminationGracePeriodSeconds: {{ include "chronik.graceSeconds" . }}
       securityContext: {{- include "chronik.podSecurityContext" . | nindent 8 }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
@@ -184,10 +183,11 @@ spec:
             - name: {{ .name }}
               containerPort: {{ .port }}
             {{- end }}
-          # Ready when all of its replicas have been in sync once: only then the next pod of a rollout is stopped.
+          # Ready when all of its replicas have been in sync once: only then the next pod of a rollout is stopped. A demoted node that
+          # keeps up stays ready. Images up to 0.4.0 know only the first parameter.
           readinessProbe:
             httpGet:
-              path: /readyz?in-sync
+              path: /readyz?in-sync&voter
               port: http
             periodSeconds: 2
             timeoutSeconds: 5
@@ -198,6 +198,8 @@ spec:
               port: http
             timeoutSeconds: 10
             failureThreshold: 6
+            # A hung process does not vote, and would otherwise get the pod's whole grace period.
+            terminationGracePeriodSeconds: 30
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
