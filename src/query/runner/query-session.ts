@@ -84,9 +84,10 @@ export class QuerySession {
     }
   }
 
-  /** Throws if a topic has been replaced, which a broker without topic ids in Fetch would not have reported. */
-  confirmTopics(): Promise<void> {
-    return this.#topics.confirm()
+  /** Throws if a topic has been replaced, which a broker without topic ids in Fetch would not have reported, or truncated. */
+  async confirmTopics(): Promise<void> {
+    await this.#topics.confirm()
+    await this.#fetcher.confirmPositions()
   }
 
   summary(): Pick<QuerySummary, 'ranges' | 'heldBack' | 'fetchedBytes'> {

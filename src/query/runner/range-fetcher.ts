@@ -11,6 +11,7 @@ import type { QueryContext } from '../query.ts'
 import { QueryError } from '../result.ts'
 import { type FetchedPiece, type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
 import type { QueryTopics } from './query-topics.ts'
+import { ReadPositions } from './read-positions.ts'
 
 const FETCH_BYTES_MAX = 2 * 1024 * 1024
 /** A fetch is sized for the offsets that remain, so that a short range does not read far beyond its end. */
@@ -29,6 +30,7 @@ export class RangeFetcher {
   readonly #signal: AbortSignal
   readonly #lanes: readonly ConnectionPoolKey[]
   readonly #freeLanes: ConnectionPoolKey[]
+  readonly #positions = new ReadPositions()
   readonly #laneFreed = new Condition()
 
   constructor(context: QueryContext, topics: QueryTopics, signal: AbortSignal) {
@@ -67,8 +69,17 @@ export class RangeFetcher {
     }
   }
 
+  /** Throws if a partition was truncated between two fetches. */
+  confirmPositions(): Promise<void> {
+    return this.#topics.request('the leader epochs', () => this.#positions.confirm(this.#context.cluster))
+  }
+
   close(): void {
     for (const lane of this.#lanes) this.#context.cluster.closeLane(lane)
+  }
+
+  #leaderEpoch(topic: string, partition: number): number {
+    return this.#context.cluster.leaderOf(topic, partition)?.epoch ?? -1
   }
 
   async #attempt(topic: string, cursors: readonly RangeCursor[], lane: ConnectionPoolKey): Promise<FetchedPiece[]> {
@@ -76,6 +87,8 @@ export class RangeFetcher {
     const [group] = await groupByLeader(this.#context.cluster, wanted)
     const [node, led] = group!
     const ledCursors = led.map(({ cursor }) => cursor)
+    // `#request` fences with these epochs, because it reads them before it first waits.
+    const epochs = new Map(led.map(({ cursor }) => [cursor, this.#leaderEpoch(topic, cursor.partition)]))
     const response = await this.#request(topic, ledCursors, node, lane)
 
     const bytes = [...response.values()].reduce((sum, partition) => sum + partition.bytes.length, 0)
@@ -90,6 +103,8 @@ export class RangeFetcher {
       return answer === undefined ? [] : [{ cursor, answer }]
     })
     const pieces = answers.flatMap(({ cursor, answer }) => takeCommittedBatches(topic, cursor, answer) ?? [])
+    for (const { cursor, answer } of answers)
+      this.#positions.add({ topic, partition: cursor.partition, leaderEpoch: epochs.get(cursor)! }, answer.bytes)
     if (pieces.length > 0) return pieces
     const { partition, next } = ledCursors[0]!
     throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `partition ${partition}`, `no records came for offset ${next}`)
@@ -105,7 +120,7 @@ export class RangeFetcher {
     this.#signal.throwIfAborted()
     const { topicId } = this.#topics.authorized(topic)
     const wanted = cursors.map(({ partition, next }) => {
-      return { topic, partition, offset: next, leaderEpoch: cluster.leaderOf(topic, partition)?.epoch ?? -1 }
+      return { topic, partition, offset: next, leaderEpoch: this.#leaderEpoch(topic, partition) }
     })
     const offsets = Math.max(...cursors.map(({ next, end, budget }) => Math.min(end - next, budget?.records ?? end)))
     // A frozen leader keeps its connections open. Closing the lane is not enough, because that does not end a handshake.
