@@ -1,7 +1,13 @@
 // The search of a whole topic. It runs the SQL of `chronik search` on the node.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { SEARCH_COLUMNS, searchSql, searchTermsOf, searchTermsProblem } from '../../src/query/search.ts'
+import {
+  literalTermWarning,
+  SEARCH_COLUMNS,
+  searchSql,
+  searchTermsOf,
+  searchTermsProblem,
+} from '../../src/query/search.ts'
 import { invalidInputError } from '../api/client.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useObservable } from '../live/use-observable.ts'
@@ -123,12 +129,12 @@ function Searcher(search: SearchProps) {
           Cancel
         </button>
       </form>
-      <RunOutcome run={run} as={presentationOf(topic)} />
+      <RunOutcome run={run} as={presentationOf(search)} />
     </>
   )
 }
 
-function presentationOf(topic: string): Presentation {
+function presentationOf({ topic, words }: SearchProps): Presentation {
   const rule = 'Each word or quoted phrase must occur in the key, the value or a header, in upper or lower case.'
   const [partition, offset] = [SEARCH_COLUMNS.indexOf('partition'), SEARCH_COLUMNS.indexOf('offset')]
   return {
@@ -136,7 +142,9 @@ function presentationOf(topic: string): Presentation {
     rowNoun: 'message',
     fileName: `${topic}-search`,
     idle: <EmptyPlaceholder title="Search all committed messages of this topic">{rule}</EmptyPlaceholder>,
-    noRows: <EmptyPlaceholder title="No message matches">{rule}</EmptyPlaceholder>,
+    noRows: (
+      <EmptyPlaceholder title="No message matches">{literalTermWarning(searchTermsOf(words)) ?? rule}</EmptyPlaceholder>
+    ),
     truncationAdvice: (
       <>
         These are the first that were found, not the newest. Add words, select a period, or use{' '}

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
-import { SEARCH_TERMS_MAX, searchSql, searchTermsOf, searchTermsProblem, type TextSearch } from './search.ts'
+import {
+  literalTermWarning,
+  SEARCH_TERMS_MAX,
+  searchSql,
+  searchTermsOf,
+  searchTermsProblem,
+  type TextSearch,
+} from './search.ts'
 
 const TOPIC = 'app.logs-1'
 const RECORDS: readonly (readonly [key: string | null, value: string | null, header?: [string, string | null]])[] = [
@@ -14,6 +21,9 @@ const RECORDS: readonly (readonly [key: string | null, value: string | null, hea
   ['ΟΔΟΣ', 'νομος'],
   [null, '{\n  "total": 12,\n  "city": "Mu\u0308nchen",\n  "road": "Hauptstraße\u00a05"\n}'],
   [null, String.raw`{"doc":"{\"name\":\"J\\u00d6rg\",\"url\":\"a\\/b\"}","note":"reset\nby  peer in İzmir"}`],
+  [null, String.raw`{"message":"relation \"orders\" does not exist","ids":[1, 2]}`],
+  [null, 'relation "orders" does not exist\nin D:\\new/é😀'],
+  [null, String.raw`sent {"q":"a\u003db\u0026c"}`],
 ]
 
 let instance: DuckDBInstance
@@ -68,6 +78,29 @@ test('a term matches every spelling that reads the same', async () => {
   })) {
     assert.deepEqual(await hits(text), expected, text)
   }
+})
+
+test('a term may have quotes, and the escapes and spaces of the text that it was copied from', async () => {
+  for (const [text, expected] of [
+    [String.raw`"relation \"orders\" does not exist"`, [9, 10]],
+    ['"relation "orders" does not exist"', [9, 10]],
+    ['"relation "orders"" "does not"', [9, 10]],
+    [String.raw`"relation \"order\" does"`, []],
+    [String.raw`"\"message\" : \"relation" [1,2]`, [9]],
+    [String.raw`exist\nin "D:\" "new" D:\\new\/\u00e9\ud83d\ude00`, [10]],
+    ['"does\tnot\nexist"', [9, 10]],
+    ['a=b b&c', [11]],
+    [String.raw`\ud83d \u005c \U0041`, []],
+  ] as const) {
+    assert.deepEqual(await hits(text), expected, text)
+  }
+})
+
+test('the syntax of other search engines is named', () => {
+  for (const text of ['a OR b', 'time*', '-debug', 'level:error', '"login timeout', "'a b'", '“a b”']) {
+    assert.match(literalTermWarning(searchTermsOf(text)) ?? '', /as it is written/, text)
+  }
+  assert.equal(literalTermWarning(searchTermsOf('"a b" "id":4711 -5 http://x 12:30 or')), undefined)
 })
 
 test('no character of a term has a meaning in SQL or in a pattern', async () => {

@@ -22,13 +22,29 @@ export interface TextSearch {
 /** The columns of a hit, in order. `headers` is a list of `{key, value}`, and `error` says why a record could not be decoded. */
 export const SEARCH_COLUMNS = ['partition', 'offset', 'timestamp', 'key', 'value', 'headers', 'error'] as const
 
+/** Inside a phrase, a quote is escaped, or is one of a pair that begins a word. */
+const TERM = /"((?:\\"|(?<=[\s=([])"[^"\s][^"]*(?<![\s\\])"|[^"])*)"(?!\S)|\S+/g
+
 /**
  * Splits the text into words and "quoted phrases". A quote inside a word is an ordinary character, so that pasted JSON such as
  * `"id":4711` is one term.
  */
 export function searchTermsOf(text: string): string[] {
-  const terms = [...text.matchAll(/"([^"]*)"(?!\S)|\S+/g)].map(([word, phrase]) => phrase ?? word)
+  const terms = [...text.matchAll(TERM)].map(([word, phrase]) => phrase ?? word)
   return [...new Set(terms)].filter((term) => term !== '')
+}
+
+/** Operators, wildcards, `field:value` and quotes that delimit no phrase. */
+const OTHER_SYNTAX = /^(?:AND|OR|NOT|&&)$|[*|]|^[-+!^%]\p{L}|^\p{L}[\w.]*:[^\s/]|^['‘“„]|^"[^"]*$|^[^"\s]*"$|""/u
+
+/** For a search without hits: names a term that looks like the syntax of another search engine. */
+export function literalTermWarning(terms: readonly string[]): string | undefined {
+  const term = terms.find((one) => OTHER_SYNTAX.test(one))
+  return (
+    term &&
+    `The term ${term} was searched for as it is written. A search has only words and "phrases", in which \\" is a quote. ` +
+      'For operators, wildcards or fields, use SQL.'
+  )
 }
 
 /** Returns why the terms cannot be searched for, or undefined if they can. */
@@ -59,7 +75,7 @@ const timestampAt = (unixMs: number): string => `epoch_ms(${Math.round(unixMs)})
 function occurrenceOf(term: string): string {
   const word = term.toLowerCase()
   // A word with only one spelling needs no pattern, which keeps the query easy to read and to change.
-  const isPlain = /^[\w.@=+-]+$/.test(term) && !word.includes('ss')
+  const isPlain = /^[\w.@-]+$/.test(term) && !word.includes('ss')
   const isIn = (text: string): string =>
     isPlain
       ? `contains(lower(${text}), ${quoteString(word)})`
@@ -68,16 +84,30 @@ function occurrenceOf(term: string): string {
   return `(${isIn('_kafka_value')} OR ${isIn('_kafka_key')} OR ${inHeaders})`
 }
 
-/** The punctuation of JSON that writers may surround with spaces, a run of spaces, or a character with its accents. */
-const TERM_PART = /(?<=")[:,]|[:,{[](?=")|[ \p{Zs}]+|ss|[^]\p{M}*/giu
+/** An escape of JSON, a run of backslashes, punctuation with its spaces, a run of spaces, or a character with its accents. */
+const TERM_PART = /(?:\\+u[\da-f]{4})+|\\+["/nrt]?|\s*[:,{}[\]]\s*|\s+|ss|[^]\p{M}*/giu
+const SPACE = String.raw`(?:[\s\p{Zs}\x{b}\x{2028}\x{2029}\x{feff}]|\\+[nrt])`
+
+/** A term that was copied from a record may have escapes which the searched text has resolved. */
+function escapePattern(escape: string): string {
+  const single = escape.replaceAll(/\\+/g, '\\').toLowerCase()
+  const written = single.replaceAll('\\', String.raw`\\+`)
+  const meant = single === '\\' ? single : (JSON.parse(`"${single}"`) as string).toWellFormed()
+  return meant.includes('\\') ? written : `(?:${written}|${/^\s$/.test(meant) ? literal(meant) : patternOf(meant)})`
+}
 
 /** Returns an RE2 pattern for the term in every spelling that reads the same. */
 function patternOf(term: string): string {
+  const isJson = /["[{]/.test(term)
   return term.replace(TERM_PART, (part, at: number) => {
-    if (/^\p{Zs}+$/u.test(part)) return String.raw`(?:[\s\p{Zs}]|\\+[nrt])+`
+    if (part.startsWith('\\')) return escapePattern(part)
     if (/^(ss|ß)$/iu.test(part)) return String.raw`(?:ss|ß|\\+u00df)`
-    const isPunctuation = /^[:,{}[\]]$/.test(part) && (term[at - 1] === '"' || term[at + 1] === '"')
-    if (isPunctuation) return String.raw`\s*${literal(part)}${at === term.length - 1 ? '' : String.raw`\s*`}`
+    if (/^[\s:,{}[\]]+$/.test(part)) {
+      const mark = part.trim()
+      if (mark === '' || !isJson)
+        return part.replaceAll(/\s+|\S/g, (one) => (one === mark ? literal(one) : `${SPACE}+`))
+      return `${at === 0 ? '' : `${SPACE}*`}${literal(mark)}${at + part.length === term.length ? '' : `${SPACE}*`}`
+    }
     const spellings = spellingsOf(part)
     return spellings.length === 1 ? spellings[0]! : `(?:${spellings.join('|')})`
   })
@@ -85,8 +115,14 @@ function patternOf(term: string): string {
 
 /** JSON escapes some characters, and JSON inside a JSON string escapes them again. An accent may be a character of its own. */
 function spellingsOf(character: string): string[] {
-  if (character === '\\') return [String.raw`\\+`]
-  if (character === '"' || character === '/') return [String.raw`\\*${character}`]
+  // The writers of Go, Gson and .NET escape these for HTML.
+  if (/^["'&+<=>`]$/.test(character)) {
+    return [
+      character === '"' ? String.raw`\\*"` : literal(character),
+      String.raw`\\+u00${character.charCodeAt(0).toString(16)}`,
+    ]
+  }
+  if (character === '/') return [String.raw`\\*/`]
   if (/^[iIİ]$/.test(character)) return ['[iİ]']
   if (/^[ -~]$/.test(character)) return [literal(character)]
   const forms = [character, character.normalize('NFC'), character.normalize('NFD')]

@@ -6,7 +6,13 @@ import { parseWholeNumber } from '../../base/parse-options.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { Row } from '../../query/query.ts'
-import { searchSql, searchTermsOf, searchTermsProblem, type TextSearch } from '../../query/search.ts'
+import {
+  literalTermWarning,
+  searchSql,
+  searchTermsOf,
+  searchTermsProblem,
+  type TextSearch,
+} from '../../query/search.ts'
 import { collectRepeatedOption, parseTimeOptionMs, withCluster } from '../connect/cluster-access.ts'
 import { executeQuery } from '../sql/execute.ts'
 import { realSqlCliContext } from '../sql/real-sql-context.ts'
@@ -31,6 +37,7 @@ Examples:
   chronik search orders 4711
   chronik search logs "login timeout" --since 2h
   chronik search logs '"connection reset" eu-west' --max 10
+  chronik search logs '"relation \\"orders\\" does not exist"'
   chronik search counts 4711 --key-format int64
   chronik search logs timeout --json | jq -r .value`
 
@@ -61,7 +68,12 @@ export function command(world: () => SqlCliContext = realSqlCliContext): Command
       if (given.printSql === true) return here.output.write(`${sql}\n`)
       await checkPartitions(here, given, search)
       if (given.quiet !== true) sayTimeRange(here, search)
-      await executeQuery(here, given, { request: { sql, fields: false }, format, noun: 'hit' })
+      await executeQuery(here, given, {
+        request: { sql, fields: false },
+        format,
+        noun: 'hit',
+        warningIfEmpty: literalTermWarning(search.terms),
+      })
     })
 }
 

@@ -18,6 +18,7 @@ export interface QueryJob {
   readonly format: ResultFormat
   /** What the messages call a row of the result. */
   readonly noun: 'row' | 'hit'
+  readonly warningIfEmpty?: string | undefined
   /** Stops the query, as a stop signal of the process does. */
   readonly signal?: AbortSignal
 }
@@ -104,6 +105,7 @@ async function printRanges(world: SqlCliContext, format: ResultFormat, { ranges 
 function report(world: SqlCliContext, given: QueryCommandOptions, job: QueryJob, summary: QuerySummary): void {
   const { warnings, heldBack, undecodable, undecodableRecords } = summary
   for (const warning of warnings) world.say(`warning: ${warning}`)
+  if (summary.rowCount === 0 && job.warningIfEmpty !== undefined) world.say(`warning: ${job.warningIfEmpty}`)
   const [held, ...others] = heldBack
   if (held !== undefined) {
     const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
