@@ -5,7 +5,7 @@ import { registerHooks } from 'node:module'
 
 export interface PlantedBug {
   /** The program that must find it. */
-  readonly check: 'random' | 'mixed' | 'faults'
+  readonly check: 'random' | 'mixed' | 'excluded' | 'faults'
   /** Relative to `src/query`. */
   readonly file: string
   readonly from: string
@@ -52,6 +52,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     from: 'this.#parent?.resolve(names)',
     to: 'this.#parent?.resolve(names)\n    if (outer) { for (const topic of topics) topic.missingNames.clear(); return outer }',
   },
+  'trusts-every-use': { check: 'excluded', file: 'typing/unproven.ts', from: 'concerns(value)', to: 'false' },
   'skips-deleted-records': {
     check: 'faults',
     file: 'runner/range-fetcher.ts',

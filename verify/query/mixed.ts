@@ -1,5 +1,6 @@
 // Runs random queries over generated webhooks, change records, logs and Avro unions. Each must give the answer that mixed/questions.ts
-// computes from the events, without a warning, or an error that names a field or the memory limit. At most 2% may fail.
+// computes from the events, or an error that names a field or the memory limit. At most 2% may fail. A query may warn only of a
+// field of mixed types, or of grouping by a time.
 //
 //   node verify/query/mixed.ts [--seeds N] [--from N] [--bugs] [--bug NAME]
 //
@@ -27,6 +28,7 @@ const SEEDS_PER_DATA_SET = 500
 /** A query that hangs counts as wrong. */
 const QUERY_MS_MAX = 120_000
 const ERROR_SHARE_MAX = 0.02
+const TRUE_OF_THE_EVENTS = /has several types, so the result of (min|max|ORDER BY) |which GROUP BY tells apart/
 const NAMES_ITS_CAUSE = /(?:The field|There is no (?:column|field)) "|needs more memory than its limit/
 
 const { values } = parseProgramArguments(import.meta.filename, {
@@ -98,8 +100,9 @@ async function outcomeOf(subject: QuerySubject, seed: number): Promise<Outcome> 
     const lines = all.map((row) => JSON.stringify(row.map((cell) => (cell === null ? null : String(cell)))))
     return isOrdered ? lines : lines.toSorted()
   }) as [string[], string[]]
-  if (answer.warnings.length > 0 || answer.undecodableRecords > 0)
-    return outcome('wrong', answer.warnings[0] ?? answer.undecodable[0]!.error)
+  const warning = answer.warnings.find((one) => !TRUE_OF_THE_EVENTS.test(one))
+  if (warning !== undefined || answer.undecodableRecords > 0)
+    return outcome('wrong', warning ?? answer.undecodable[0]!.error)
   if (isDeepStrictEqual(actual, expected)) return { kind: 'right' }
   const at = Math.max(
     0,

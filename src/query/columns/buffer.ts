@@ -16,9 +16,14 @@ export interface ScanState {
   onScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void
   /** Called for a number that was read as milliseconds, and has the size of a recent time in another unit. */
   readonly onOddTime?: (buffer: ColumnBuffer) => void
+  /** Called for a value that SQL gets in another form than the record has. */
+  readonly onAltered?: (buffer: ColumnBuffer, alteration: Alteration) => void
   /** Called if the buffers may not hold all of the current row's value. */
   readonly onLoss?: (() => void) | undefined
 }
+
+/** Invalid UTF-8 was replaced; a time's digits were cut; a record's timestamp, or its key's fields, became NULL. */
+export type Alteration = 'text' | 'digits' | 'timestamp' | 'key'
 
 /** The buffers of a struct's fields, by their names in the records. A field that the query does not use is null. */
 export interface FieldBuffers {
@@ -149,7 +154,12 @@ export class ColumnBuffer {
     this.#state.onOddTime?.(this)
   }
 
+  reportAltered(alteration: Alteration): void {
+    this.#state.onAltered?.(this, alteration)
+  }
+
   reportLoss(): void {
+    if (this.type.kind.startsWith('TIME')) this.reportAltered('digits')
     this.#state.onLoss?.()
   }
 
@@ -271,7 +281,9 @@ export class ColumnBuffer {
     for (let row = 0; row < rows; row++) {
       if (this.valid[row] === 0 || (isHeapValid && !this.#isInlineBeyondAscii(row))) continue
       const bytes = this.bytesAt(row)
-      if (!isUtf8(bytes)) this.setText(row, Buffer.from(bytes).toString())
+      if (isUtf8(bytes)) continue
+      this.setText(row, Buffer.from(bytes).toString())
+      this.reportAltered('text')
     }
   }
 

@@ -60,13 +60,19 @@ export class KeyFieldsWriter {
     this.#buffer = buffer
   }
 
+  /** For a key that is not null, and has no fields. */
+  skip(row: number): void {
+    this.#buffer.setNull(row)
+    this.#buffer.reportAltered('key')
+  }
+
   /** A key that does not decode is no error, and leaves the row NULL. Throws MisfitError. */
   write(row: number, format: ValueFormat, payload: Uint8Array): void {
     const buffer = this.#buffer
     let read = this.#readers.get(format)
     if (read === undefined) this.#readers.set(format, (read = format.reader(buffer.fields(), ignore)))
     buffer.valid[row] = 1
-    if (!tryRead(read, payload, row)) buffer.setNull(row)
+    if (!tryRead(read, payload, row)) this.skip(row)
   }
 }
 

@@ -1,7 +1,7 @@
 // The messages about values and fields that a table's columns do not hold. Each names the `--column` option that helps.
 
 import { quoteExcerpt } from '../../schemas/errors.ts'
-import type { ColumnBuffer, MisfitError } from './buffer.ts'
+import type { Alteration, ColumnBuffer, MisfitError } from './buffer.ts'
 import { type Column, groupIgnoringCase, typeText, UNKNOWN_TYPE } from './types.ts'
 
 export interface RecordPosition {
@@ -71,6 +71,25 @@ export function stringAsJsonMessage(buffer: ColumnBuffer, position: RecordPositi
 export const missingDefaultMessage = (topic: string, path: string): string =>
   `The field ${quoteExcerpt(path)} of ${topic} has a default, but is NULL in the records whose schema lacks it. ` +
   'If it was added to a table, older rows have the default there: use coalesce.'
+
+export const repeatedFieldMessage = (topic: string, path: string): string =>
+  `The field ${quoteExcerpt(path)} of ${topic} occurs twice in one object, and only its first value was read.`
+
+export const renamedFieldMessage = (topic: string, path: string, laterName: string): string =>
+  `The field ${quoteExcerpt(path)} of ${topic} was renamed to ${quoteExcerpt(laterName)}, so it is NULL in newer records.`
+
+const ALTERATIONS: Readonly<Record<Alteration, (buffer: ColumnBuffer) => string>> = {
+  text: () =>
+    'has bytes that are not UTF-8, which were read as U+FFFD, so text may not match it. _kafka_value_bytes has the original.',
+  digits: (buffer) =>
+    `has more digits than the type ${buffer.type.kind} holds, which were cut. ` +
+    `To keep them, give ${remedyOption(buffer, /^TIMESTAMP(TZ)?$/.test(buffer.type.kind) ? 'TIMESTAMP_NS' : 'VARCHAR')}`,
+  timestamp: () => 'is NULL where it is more than 290,000 years from 1970. A producer may have written nanoseconds.',
+  key: () => 'is NULL for keys that have no schema of this topic, or do not decode. _kafka_key_bytes has them.',
+}
+
+export const alterationMessage = (topic: string, buffer: ColumnBuffer, alteration: Alteration): string =>
+  `The field ${quoteExcerpt(buffer.place.path)} of ${topic} ${ALTERATIONS[alteration](buffer)}`
 
 export const keySchemasMessage = (position: RecordPosition): string =>
   `The key in ${recordPositionText(position)} has another schema than earlier keys. Like compaction, latest compares ` +

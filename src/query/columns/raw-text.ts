@@ -28,6 +28,14 @@ export class RawText {
     this.#examined = new Set(examined)
   }
 
+  isExamined(part: FormattedPart): boolean {
+    return this.#examined.has(part)
+  }
+
+  hasBinary(part: FormattedPart): boolean {
+    return this.#binary.has(part)
+  }
+
   /** Sets the row, and returns true if the bytes were counted as binary. */
   set(
     part: FormattedPart,

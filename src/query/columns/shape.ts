@@ -19,6 +19,8 @@ import {
 export class Shape {
   /** True if the value has more top-level fields than a table may have columns. */
   hasOmittedFields = false
+  /** True if a value in JSON was added, and not only what schemas declare. */
+  isInferred = false
   readonly #depth: number
   /** Shared by all shapes of a topic. */
   readonly #nested: { count: number }

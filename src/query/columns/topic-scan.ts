@@ -1,16 +1,19 @@
 // Decodes records into a chunk of rows that has only the columns that the query uses.
 
 import { assert } from '../../base/assert.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { decodePrimitive } from '../../base/primitive-formats.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { QueryError } from '../result.ts'
-import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
+import { type Alteration, ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
+import { encodedFieldWarning } from './encoded-fields.ts'
 import { isJson, JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { jsonObjectReader } from './json/read.ts'
 import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
 import { givesKeyFields, KEY_FIELDS_COLUMN, KeyFieldsWriter } from './key-fields.ts'
 import {
+  alterationMessage,
   decimalAsTextMessage,
   keySchemasMessage,
   misfitMessage,
@@ -35,6 +38,8 @@ export interface ScanNeeds {
   readonly seeksFields: boolean
   /** Called for a field that has no column. `path` ends with `name`. Returns true if the user must be warned of it. */
   readonly onUnknownField: (path: string, name: string) => boolean
+  /** Whether the user must be warned if a value at this path is altered. Default: never. */
+  readonly usesField?: (path: string) => boolean
   /** True if JSON columns are compared as they are, so that the user must be warned of their numbers and strings. */
   readonly warnsOfJson: boolean
   /** True if keys are compared by their bytes, so that the user must be warned if their schema changes. */
@@ -79,6 +84,9 @@ export class TopicScan {
   readonly #seeksFields: boolean
   readonly #keyFields: KeyFieldsWriter | undefined
   readonly #readers = new WeakMap<ValueFormat, RowReader>()
+  readonly #altered = new Set<ColumnBuffer>()
+  /** The formats, each with its Protobuf messages, whose text the statement has examined. */
+  readonly #examined = new Map<ValueFormat, Set<string | undefined>>()
   readonly #cursor = new JsonCursor()
   readonly #readJsonObject: (cursor: JsonCursor, row: number) => void
   readonly #warnOfRecord = (reason: string): void =>
@@ -103,6 +111,7 @@ export class TopicScan {
         if (needs?.onUnknownField(path, name) ?? true) this.#warnOfField(path)
       },
       onOddTime: (buffer) => options.warn(`time ${buffer.place.path}`, () => timeUnitMessage(buffer, this.#position())),
+      onAltered: (buffer, alteration) => this.#warnOfAlteration(buffer, alteration),
       onScalarAsJson: (buffer, kind) => {
         if (needs?.warnsOfJson ?? true) this.#warnOfScalarAsJson(buffer, kind)
       },
@@ -179,9 +188,9 @@ export class TopicScan {
     const { key, value, timestampMs } = record
     kafka._kafka_partition?.trySetInteger(row, this.#partition)
     kafka._kafka_offset?.trySetInteger(row, record.offset)
-    // A timestamp beyond DuckDB's range stays NULL.
     if (timestampMs !== NO_TIMESTAMP) {
-      kafka._kafka_timestamp?.trySetScaled(row, record.exactTimestamp ?? timestampMs, 1000)
+      const fits = kafka._kafka_timestamp?.trySetScaled(row, record.exactTimestamp ?? timestampMs, 1000)
+      if (fits === false) kafka._kafka_timestamp!.reportAltered('timestamp')
     }
     if (value !== null) kafka._kafka_value_bytes?.setBytes(row, value, 0, value.length)
     if (key !== null) kafka._kafka_key_bytes?.setBytes(row, key, 0, key.length)
@@ -199,6 +208,7 @@ export class TopicScan {
     try {
       if (typeof format === 'object' && isEnvelope !== true) {
         format.setText(buffer, row, payload!)
+        this.#warnOfEncodedField('key', format, payload!)
         return format.warning === undefined ? undefined : this.#warnOfRecord(format.warning)
       }
     } catch (error) {
@@ -210,6 +220,7 @@ export class TopicScan {
   #setKeyFields(writer: KeyFieldsWriter, row: number, record: LogRecord): void {
     const { format, payload } = this.#options.keySchemas.of(record) ?? {}
     if (givesKeyFields(format)) writer.write(row, format, payload!)
+    else if (record.key !== null) writer.skip(row)
   }
 
   #checkKeySchema(record: LogRecord): void {
@@ -247,6 +258,8 @@ export class TopicScan {
     const format = isText ? undefined : found?.format
     let reason = typeof format === 'string' ? format : undefined
     try {
+      if (text !== undefined && typeof found?.format === 'object')
+        this.#warnOfEncodedField('value', found.format, found.payload)
       if (format === undefined) reason = this.#readPlain(row, value)
       else if (typeof format === 'object') {
         const { payload, isEnvelope } = found!
@@ -321,6 +334,27 @@ export class TopicScan {
       if (error instanceof MisfitError) format.reader(NO_FIELDS, this.#warnOfRecord)(payload, row)
       throw error
     }
+  }
+
+  #warnOfAlteration(buffer: ColumnBuffer, alteration: Alteration): void {
+    if (this.#altered.has(buffer)) return
+    this.#altered.add(buffer)
+    const { needs, rawText, topic, warn } = this.#options
+    const { path } = buffer.place
+    const isCountedAsBinary = path === '_kafka_value' && rawText.hasBinary('value')
+    if (needs?.usesField?.(path) === true && !isCountedAsBinary)
+      warn(`altered ${path}`, () => alterationMessage(topic, buffer, alteration))
+  }
+
+  #warnOfEncodedField(part: FormattedPart, format: ValueFormat, payload: Uint8Array): void {
+    const { rawText, topic, warn } = this.#options
+    if (!rawText.isExamined(part)) return
+    const messages = getOrInsert(this.#examined, format, () => new Set())
+    const message = format.messageOf?.(payload)
+    if (messages.has(message)) return
+    messages.add(message)
+    const warning = encodedFieldWarning(topic, format, message)
+    if (warning !== undefined) warn(`encoded ${part}`, () => warning)
   }
 
   #warnOfScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void {

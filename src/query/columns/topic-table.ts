@@ -86,6 +86,12 @@ export class TopicTable {
     return this.#root.hasOmittedFields || (this.#hasText && this.#fields.length === 0)
   }
 
+  /** Whether values in JSON have had a part in the type of the field with these names. */
+  isInferred(names: readonly string[]): boolean {
+    const shape = names.reduce<Shape | undefined>((at, name) => at?.innermost().existingField(name), this.#root)
+    return shape?.isInferred === true && !this.#declared.some(({ name }) => name === names.join('.'))
+  }
+
   /** Adds the record to the sample. `isWanted` selects the top-level fields of JSON. The columns change only in `adoptColumns`. */
   learn(record: LogRecord, isWanted?: (name: string) => boolean): void {
     this.#sampledRecords++

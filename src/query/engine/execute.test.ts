@@ -156,3 +156,40 @@ test("a change of an envelope's schema is reported where it affects the result",
     assert.match((await askEngine({ t: { records } }, sql)).warnings.join(), warning, sql)
   }
 })
+
+test("latest warns of Debezium's placeholder in the fields that it returns, and of records without a key", async () => {
+  const placeholder = '__debezium_unavailable_value'
+  const row = (after: object) => ({ key: Buffer.from('k'), value: { after: { id: 1, ...after } } })
+  const unchanged = row({ body: placeholder, codes: [...Buffer.from(placeholder)] })
+  for (const [records, select, warning] of [
+    [[unchanged], 'after.body', /1 of the keys .*"after.body"/],
+    [[unchanged], 'len(after.codes)', /"after.codes"/],
+    [[unchanged], 'after.id', /^$/],
+    [[unchanged, row({ body: 'new' }), { value: {} }], '*', /^latest left out 1 [^.]*\.$/],
+  ] as const) {
+    assert.match((await askEngine({ t: { records } }, `SELECT ${select} FROM latest(t)`)).warnings.join(), warning)
+  }
+})
+
+test('a byte order mark stays in its cell', async () => {
+  const { rows } = await askEngine({ t: topicOfValues([{ s: '\ufeffa' }]) }, 'SELECT s, [s] FROM t')
+  assert.deepEqual(rows, [['\ufeffa', '["\ufeffa"]']])
+})
+
+test('a value that the query does not get as it was written is reported', async () => {
+  const value = Buffer.from('{"d":{"name":"Müller","unused":"ü"},"ts":"2026-03-02T10:00:00.1234567Z"}', 'latin1')
+  const overrides = [{ name: 'ts', type: 'TIMESTAMP' }]
+  const t = { records: [{ value }] }
+  const json = await askEngine({ t }, 'SELECT d.name, ts FROM t', { overrides })
+  assert.match(json.warnings.join('\n'), /^.*"ts".*cut.*\n.*"d.name".*not UTF-8.*$/)
+
+  const record = (name: string, field: object) => ({ type: 'record', name, fields: [field] })
+  const schemas = [{ name: 'old' }, { name: 'young', aliases: ['old'] }].map((names) => {
+    const text = JSON.stringify(record('Outer', { name: 'd', type: record('Inner', { ...names, type: 'bytes' }) }))
+    return { type: 'AVRO', text, references: [] } as const
+  })
+  const framed = Uint8Array.of(0, 0, 0, 0, 2, 0)
+  const u = { schemas, records: [framed, Buffer.from('text')].map((key) => ({ key, value: framed })) }
+  const avro = await askEngine({ u }, "SELECT d.old, _kafka_key_fields FROM u WHERE _kafka_value LIKE '%d%'")
+  assert.match(avro.warnings.join('\n'), /has bytes.*\n.*NULL for keys.*\n.*"d.old" of u was renamed to "young"/)
+})

@@ -1,11 +1,16 @@
 // Reads a prepared statement's result: as rows of cells, or into a Parquet file.
 
 import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBResult } from '@duckdb/node-api'
+import { textDecoder } from '@duckdb/node-api/lib/vectors/dataAccessors.js'
 import type { EngineJob } from '../engine-messages.ts'
 import type { ResultColumn, Row } from '../query.ts'
 import { QueryError } from '../result.ts'
 import { distinctNames, quoteIdentifier, quoteString } from '../sql-text.ts'
 import { cellKindOf, cellWriterOf, sqlTypeName } from './cells.ts'
+
+// The library decodes all text with this one decoder, which would drop a leading byte order mark. It has no option for that.
+const exactDecoder = new TextDecoder('utf-8', { ignoreBOM: true })
+textDecoder.decode = exactDecoder.decode.bind(exactDecoder)
 
 /** A message ends with the row that reaches this size, so that parsing it does not stall the runner's event loop. */
 const MESSAGE_CHARACTERS = 256 * 1024

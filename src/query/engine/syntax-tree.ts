@@ -58,6 +58,8 @@ export interface SqlNode {
   readonly identifier?: string
   readonly function_name?: string
   readonly arguments?: readonly { readonly name: string; readonly expression: SqlNode }[]
+  readonly distinct?: boolean
+  readonly partitions?: readonly SqlNode[]
   readonly filter?: SqlNode | null
   readonly order_bys?: SqlNode
   readonly start?: string

@@ -2,7 +2,12 @@
 
 import type { LogRecord } from '../../records/read.ts'
 import { KEY_FIELDS_COLUMN } from '../columns/key-fields.ts'
-import { missingDefaultMessage, unknownFieldMessage } from '../columns/messages.ts'
+import {
+  missingDefaultMessage,
+  renamedFieldMessage,
+  repeatedFieldMessage,
+  unknownFieldMessage,
+} from '../columns/messages.ts'
 import { RawText, type FormattedPart } from '../columns/raw-text.ts'
 import { MisfitQueryError, type TopicScan } from '../columns/topic-scan.ts'
 import { TopicTable } from '../columns/topic-table.ts'
@@ -12,6 +17,7 @@ import { dottedNameWarnings } from '../typing/dotted-names.ts'
 import { TopicUse } from '../typing/field.ts'
 import { observeColumn, weighTimes } from '../typing/observe.ts'
 import type { SeenValues } from '../typing/seen-values.ts'
+import { LatestGaps } from './latest-gaps.ts'
 import { RecordFeed, type RunnerLink } from './runner-link.ts'
 import { foldName } from './syntax-tree.ts'
 
@@ -42,6 +48,7 @@ export interface SourceScan {
   readonly scan: TopicScan
   readonly feed: RecordFeed
   readonly projection: readonly number[]
+  readonly gaps: LatestGaps | undefined
   /** Set while a record is read: a field without a column that the statement needs. */
   unknown: { readonly path: string; readonly isNamed: boolean } | undefined
 }
@@ -61,6 +68,7 @@ export class TopicSource {
   /** The paths of fields that get no column, whatever is learned. */
   readonly #omitted = new Set<string>()
   #rawText: RawText
+  #gaps: LatestGaps[] = []
 
   /** `names` are those of the statement, in lower case. */
   constructor(link: RunnerLink, topic: string, job: EngineJob, names: ReadonlySet<string>) {
@@ -99,6 +107,7 @@ export class TopicSource {
     const examined = [...this.use.examinedPaths].flatMap((path) => TEXT_COLUMNS.get(path.replace(/\.value$/, '')) ?? [])
     this.#rawText = new RawText(this.#job.formats, examined)
     this.completeScans = 0
+    this.#gaps = []
     for (const seen of this.#seen.values()) seen.wasSought = false
     this.table.forgetScans()
   }
@@ -110,6 +119,13 @@ export class TopicSource {
     return [
       ...table.warnings(),
       ...this.#rawText.warnings(),
+      ...(use.repeatedPath === undefined ? [] : [repeatedFieldMessage(topic, use.repeatedPath)]),
+      ...new Set(this.#gaps.flatMap((gaps) => gaps.warnings())),
+      ...[...use.namedFields].flatMap(({ path, names, laterName }) =>
+        laterName === undefined || use.usesField([...names.slice(0, -1), laterName].join('.'))
+          ? []
+          : renamedFieldMessage(topic, path, laterName),
+      ),
       ...dottedNameWarnings(use, table.columns),
       ...(withoutDefault === undefined ? [] : [missingDefaultMessage(topic, withoutDefault)]),
     ]
@@ -154,11 +170,14 @@ export class TopicSource {
     const needs = {
       seeksFields: showsAll || use.missingNames.size > 0,
       onUnknownField,
+      usesField: (path: string) => use.usesField(path),
       warnsOfJson: use.hasUntypedUse,
       comparesKeys: this.isLatest && table.columns.some(({ name }) => name === KEY_FIELDS_COLUMN),
     }
     const scan = table.scan(projection, needs, this.#rawText)
-    const state: SourceScan = { scan, feed: this.feed(), projection, unknown: undefined }
+    const gaps = this.isLatest ? new LatestGaps(this.topic, needs.usesField) : undefined
+    if (gaps !== undefined) this.#gaps.push(gaps)
+    const state: SourceScan = { gaps, scan, feed: this.feed(), projection, unknown: undefined }
     return state
   }
 
@@ -177,6 +196,7 @@ export class TopicSource {
       }
       counts.scannedRecords++
       const error = this.#append(state, record, mayReplan)
+      state.gaps?.add(feed.partition, record, scan)
       if (scan.hasBinary) counts.binaryRecords++
       if (error === undefined || ++counts.undecodableRecords > UNDECODABLE_EXAMPLES_MAX) continue
       const place = { topic: this.topic, partition: feed.partition, offset: record.offset }
@@ -223,7 +243,7 @@ export class TopicSource {
   }
 
   #newUse(): TopicUse {
-    const use = new TopicUse(this.topic, this.table.columns, this.#seen)
+    const use = new TopicUse(this.topic, this.table.columns, this.#seen, (names) => this.table.isInferred(names))
     for (const field of use.columns) {
       const part = TEXT_COLUMNS.get(field.path)
       if (part !== undefined && part !== 'header' && NUMBER_FORMAT.test(this.#job.formats[part] ?? ''))

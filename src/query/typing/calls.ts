@@ -5,9 +5,11 @@ import { expectsQuotes, sortOperands } from './comparisons.ts'
 import type { Conversions } from './conversions.ts'
 import { type FunctionKind, functionKindOf } from './function-kinds.ts'
 import {
+  computedLineage,
   elementLineage,
   examine,
   type FieldLineage,
+  jsonLineage,
   type Lineage,
   lineageOfFields,
   memberLineage,
@@ -39,6 +41,8 @@ const PASSING_KINDS: ReadonlySet<FunctionKind | undefined> = new Set([
   'byMinOrMax',
 ] as const)
 
+const KEEPS_NUMBER_TYPE = /^([-+*%@]|sum|abs|round|trunc)$/
+
 function withArguments(call: SqlNode, nodes: readonly SqlNode[]): SqlNode {
   const given = call.arguments ?? []
   const keepingAlias = (node: SqlNode, i: number): SqlNode => ({ ...node, alias: given[i]?.expression.alias ?? '' })
@@ -56,7 +60,8 @@ export function typedCall(context: CallContext, call: SqlNode, operands: readonl
     const nodes = given.map(({ node }) => node)
     return { node: withArguments(call, nodes), lineage }
   }
-  const each = (convert: (operand: Operand) => Operand): Operand => result(operands.map(convert))
+  const computed = KEEPS_NUMBER_TYPE.test(name) ? computedLineage(operands.map(({ lineage }) => lineage)) : undefined
+  const each = (convert: (operand: Operand) => Operand): Operand => result(operands.map(convert), computed)
   if (first === undefined) return result([])
   if (!PASSING_KINDS.has(kind)) for (const { lineage } of operands) examine(lineage)
   switch (kind) {
@@ -185,12 +190,18 @@ export function extraction(context: CallContext, given: Operand, path: SqlNode |
   const isString = given.lineage?.kind === 'field' && given.lineage.form === 'text'
   if (isString && steps?.length !== 0) return { node: given.node, lineage: undefined }
   const { node, lineage } = context.asJson(given)
-  const start = lineage?.kind === 'field' && lineage.form !== 'extracted' ? lineageOfFields(lineage.fields) : undefined
+  const start =
+    lineage?.kind === 'field' && lineage.form !== 'extracted' && lineage.form !== 'computed'
+      ? lineageOfFields(lineage.fields)
+      : undefined
   const root: Lineage = start && { ...start, form: 'json', isExplicit: true }
   const end = steps?.reduce<Lineage>(
     (at, step) => (step === undefined ? elementLineage(at) : memberLineage(at, step)),
     root,
   )
+  // Observing a path finds a name that an object repeats.
+  if (end?.kind === 'field' && jsonLineage(lineage) !== undefined && steps!.length > 0)
+    for (const field of end.fields) field.watch()
   // Text has no JSON type of its own at the root.
   if (end?.kind !== 'field' || (steps!.length === 0 && textLineage(lineage))) return { node, lineage: undefined }
   return { node, lineage: isText ? { ...end, form: 'extracted' } : end }

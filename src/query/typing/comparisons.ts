@@ -1,10 +1,11 @@
 // Converts the operands of comparisons and sorts, so that numbers and times compare by their values and not by their text.
 
 import { isJson } from '../columns/json/cursor.ts'
+import { survivesDouble } from '../columns/numbers.ts'
 import type { SqlNode } from '../engine/syntax-tree.ts'
-import { type Conversions, instantTemplate, timeTemplate, type Wanted } from './conversions.ts'
+import { type Conversions, factsOf, instantTemplate, timeTemplate, UNWRAPPED, type Wanted } from './conversions.ts'
 import { examine, type FieldLineage, jsonLineage, mergedLineage, textLineage, useWhole } from './lineage.ts'
-import { hasAny, hasOnly, isTimeText, Seen } from './seen-values.ts'
+import { hasAny, hasOnly, isTimeText, Seen, SeenValues } from './seen-values.ts'
 import { type Constant, constantOf, fromTemplate, type Operand } from './templates.ts'
 
 const NUMBER = /^-?\d+(\.\d+)?$/
@@ -26,8 +27,12 @@ const kindsOf = ({ lineage }: Operand): readonly string[] =>
 const isTemporal = (operand: Operand): boolean =>
   [...kindsOf(operand), operand.node.type_expr?.type_name ?? ''].some((type) => /^(TIMESTAMP|DATE)/i.test(type))
 
-const isNumeric = (operand: Operand): boolean =>
-  constantOf(operand.node)?.kind === 'number' || kindsOf(operand).some((kind) => /INT|DOUBLE|FLOAT|DECIMAL/.test(kind))
+export const isNumeric = (operand: Operand): boolean =>
+  constantOf(operand.node)?.kind === 'number' ||
+  (operand.lineage?.kind === 'field' &&
+    operand.lineage.form === 'typed' &&
+    hasAny(factsOf(operand.lineage), Seen.number)) ||
+  kindsOf(operand).some((kind) => /INT|DOUBLE|FLOAT|DECIMAL/.test(kind))
 
 function wantedBy(operands: readonly Operand[], constants: readonly Constant[], isOrdering: boolean): Wanted {
   if (operands.some(isNumeric)) return 'number'
@@ -46,11 +51,12 @@ export function comparedOperands(conversions: Conversions, given: readonly Opera
   }
   if (given.some(({ lineage }) => lineage?.kind === 'struct')) return comparedRows(conversions, given, isOrdering)
   const wanted = wantedBy(given, constants, isOrdering)
+  if (wanted === 'any' && constants.length === given.length - 1) return given.map((one) => spelledLike(constants, one))
   const operands = given.map((operand) => conversions.fromJson(operand, wanted))
   const nodes = operands.map(({ node }) => node)
   const text = textLineage(mergedLineage(operands.map(({ lineage }) => textLineage(lineage))))
   if (text === undefined || wanted === 'boolean') return nodes
-  if (wanted === 'number') return operands.map((operand) => conversions.textToNumber(operand).node)
+  if (wanted === 'number') return operands.map((operand) => conversions.textToNumber(operand, true).node)
   const times = isOrdering || operands.some(isTemporal) ? orderedTimes : equalTimes
   const converted = times(conversions, operands, constants, text)
   if (converted !== undefined || !isOrdering) return converted ?? nodes
@@ -64,6 +70,20 @@ export function comparedOperands(conversions: Conversions, given: readonly Opera
   }
   conversions.warnOfUntypedText(text)
   return nodes
+}
+
+/** For an equality with numbers in quotes. A string in JSON must have a constant's text, and a number its value. */
+function spelledLike(constants: readonly Constant[], { node, lineage }: Operand): SqlNode {
+  if (jsonLineage(lineage) === undefined) return node
+  const exact = `[${constants.flatMap(({ text }) => (survivesDouble(text) && Math.abs(Number(text)) < 2 ** 53 ? `'${text}'` : [])).join()}]::VARCHAR[]`
+  const equal = `(${exact})[list_position(${exact}::DOUBLE[], TRY_CAST(${UNWRAPPED} AS DOUBLE))]`
+  return fromTemplate(`coalesce(CASE WHEN NOT starts_with($1, '"') THEN ${equal} END, ${UNWRAPPED})`, node)
+}
+
+function factsOfConstants(constants: readonly Constant[]): number {
+  const seen = new SeenValues()
+  for (const { text } of constants) seen.addString(text)
+  return seen.facts
 }
 
 /** Rows such as `(a, b)` are compared member by member, and the members are not converted. */
@@ -123,7 +143,7 @@ function orderedTimes(
   conversions.warnOfOtherText(text)
   const hasNanoseconds = conversions.choose(
     text,
-    (seen) => hasAny(seen, Seen.nanoseconds),
+    (seen) => hasAny(seen | factsOfConstants(constants), Seen.nanoseconds),
     () => true,
   )
   return operands.map(({ node, lineage }) => {
@@ -143,8 +163,9 @@ function equalTimes(
   if (!areAllText || (constants.length > 0 && !constants.some((constant) => isTimeText(constant.text))))
     return undefined
   const key = conversions.choose(text, (seen) => {
-    if (!hasAny(seen, constants.length > 0 ? Seen.time : Seen.mostlyTimes)) return undefined
-    return `coalesce('@' || ${instantTemplate(timeTemplate(seen), seen)}, '=' || $1)`
+    if (!hasAny(seen, Seen.time)) return undefined
+    const all = seen | factsOfConstants(constants)
+    return `coalesce('@' || ${instantTemplate(timeTemplate(all), all)}, '=' || $1)`
   })
   return key === undefined ? undefined : operands.map(({ node }) => fromTemplate(key, node))
 }

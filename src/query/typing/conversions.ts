@@ -11,7 +11,6 @@ import {
   jsonLineage,
   type Lineage,
   lineageOfFields,
-  mergedLineage,
   textLineage,
 } from './lineage.ts'
 import { hasAny, hasOnly, hasValue, Seen, SEEN_STRING } from './seen-values.ts'
@@ -31,7 +30,7 @@ const AS_JSON = "nullif($1, 'null')"
 const AS_STRING = "($1 ->> '$')"
 /** `->>` would reformat numbers and objects. */
 const AS_TEXT = `CASE WHEN starts_with($1, '"') THEN $1 ->> '$' ELSE nullif(CAST($1 AS VARCHAR), 'null') END`
-const UNWRAPPED = String.raw`regexp_replace(${AS_TEXT}, '^\{"(?:int|long|float|double)":(.*)\}$', '\1')`
+export const UNWRAPPED = String.raw`regexp_replace(${AS_TEXT}, '^\{"(?:int|long|float|double)":(.*)\}$', '\1')`
 const NUMBERS = Seen.number | Seen.numberText
 const WARNINGS_MAX = 10
 
@@ -68,7 +67,7 @@ export function instantTemplate(time: string, seen: number): string {
 export const fieldText = ({ fields: [field] }: FieldLineage): string =>
   `The field ${quoteExcerpt(field!.path)} of ${field!.use.topic}`
 
-const factsOf = ({ fields }: FieldLineage): number => fields.reduce((facts, field) => facts | field.facts(), 0)
+export const factsOf = ({ fields }: FieldLineage): number => fields.reduce((facts, field) => facts | field.facts(), 0)
 
 export class Conversions {
   readonly choices: Choice[] = []
@@ -87,7 +86,7 @@ export class Conversions {
 
   /** The warning is given if `applies` holds for what has been seen by then. */
   warnIf(lineage: FieldLineage, applies: (seen: number) => boolean, problem: () => string): void {
-    factsOf(lineage)
+    for (const field of lineage.fields) field.watch()
     this.#warnings.push(() => (applies(factsOf(lineage)) ? `${fieldText(lineage)} ${problem()}` : undefined))
   }
 
@@ -102,17 +101,24 @@ export class Conversions {
       (seen) => naturalTemplate(seen) ?? AS_JSON,
       (chosen) => chosen === AS_JSON,
     )
+    this.warnOfMissingPath(lineage)
+    return { ...this.#converted(path, lineage, template), untyped: path }
+  }
+
+  warnOfMissingPath(lineage: FieldLineage): void {
+    const spelling = (): string | undefined => lineage.fields[0]!.seen?.otherSpelling
     this.warnIf(
       lineage,
-      (seen) => seen === 0 && lineage.fields.some((field) => field.seen?.wasSought === true),
+      (seen) =>
+        (seen === 0 || spelling() !== undefined) && lineage.fields.some((field) => field.seen?.wasSought === true),
       () => {
-        const spelling = lineage.fields[0]!.seen?.otherSpelling
         const advice =
-          spelling === undefined ? '' : ` Names inside JSON are case-sensitive: did you mean ${quoteExcerpt(spelling)}?`
-        return `is in no record that the query read, so it is NULL.${advice}`
+          spelling() === undefined
+            ? ''
+            : ` Names inside JSON are case-sensitive: did you mean ${quoteExcerpt(spelling()!)}?`
+        return `${factsOf(lineage) === 0 ? 'is in no record that the query read, so it is NULL' : 'has several spellings'}.${advice}`
       },
     )
-    return { ...this.#converted(path, lineage, template), untyped: path }
   }
 
   /** Converts an operand that is JSON, and returns any other as it is. */
@@ -147,12 +153,12 @@ export class Conversions {
     }
   }
 
-  /** Converts text in which every value is a number, and returns any other operand as it is. */
-  textToNumber(operand: Operand): Operand {
+  /** Converts text that has numbers: only numbers, unless it must be one. Returns any other operand as it is. */
+  textToNumber(operand: Operand, isRequired = false): Operand {
     const lineage = textLineage(operand.lineage)
     if (lineage === undefined) return operand
     const type = this.choose(lineage, (seen) =>
-      hasAny(seen, NUMBERS) && hasOnly(seen, NUMBERS) ? numberType(seen) : undefined,
+      hasAny(seen, NUMBERS) && (isRequired || hasOnly(seen, NUMBERS)) ? numberType(seen) : undefined,
     )
     return type === undefined ? operand : this.#converted(operand, lineage, `CAST($1 AS ${type})`)
   }
@@ -173,6 +179,7 @@ export class Conversions {
       if (hasAny(seen, Seen.mostlyTimes)) return instantTemplate(timeTemplate(seen), seen)
       return hasAny(seen, Seen.number) ? `TRY_CAST($1 AS ${numberType(seen)})` : undefined
     })
+    if (key?.endsWith('DOUBLE)') === true) this.#warnOfRounding(lineage)
     if (key === undefined) this.warnOfUntypedText(lineage)
     else this.#warnOfNumbersAmongTimes(lineage, Seen.mostlyTimes)
     return key
@@ -216,29 +223,13 @@ export class Conversions {
     )
   }
 
-  /** USING and NATURAL compare the columns of the two sides as they are. */
-  warnOfJoinColumns(sides: readonly Lineage[]): void {
-    const problem = (what: string) => () => `${what}, which USING and NATURAL compare as written. Join with ON instead.`
-    for (const json of sides.flatMap((side) => jsonLineage(side) ?? [])) {
-      this.warnIf(json, (seen) => hasAny(seen, Seen.number | SEEN_STRING), problem('has values of mixed types'))
-    }
-    const text = sides.every(textLineage) ? textLineage(mergedLineage(sides)) : undefined
-    if (text === undefined) return
-    const spellings = (): number => new Set(text.fields.flatMap(({ seen }) => seen?.timeSpelling ?? [])).size
-    this.warnIf(
-      text,
-      (seen) => hasAny(seen, Seen.mostlyTimes) && (hasAny(seen, Seen.unevenTime) || spellings() > 1),
-      problem('has times in several spellings'),
-    )
-  }
-
   /** For the constructs that cannot be given a sort key. `what` names one. */
   warnOfTextOrder(lineage: Lineage, what: string): void {
     const isMisordered = (seen: number): boolean =>
       hasAny(seen, Seen.number) ||
-      (hasAny(seen, Seen.mostlyTimes) && hasAny(seen, Seen.unevenTime)) ||
+      hasAny(seen, Seen.unevenTime) ||
       (hasOnly(seen, Seen.numberText) && hasAny(seen, Seen.unevenNumberText))
-    const isTyped = lineage?.kind === 'field' && lineage.form === 'typed'
+    const isTyped = lineage?.kind === 'field' && (lineage.form === 'typed' || lineage.form === 'computed')
     for (const field of isTyped ? [] : fieldsIn(lineage)) {
       if (!field.isJson && field.type?.kind !== 'VARCHAR') continue
       this.warnIf(
@@ -270,7 +261,8 @@ export class Conversions {
   }
 
   #warnOfRounding(lineage: FieldLineage): void {
-    const isRounded = (seen: number): boolean => hasAny(seen, Seen.beyondDouble) && hasAny(seen, Seen.fraction)
+    const isRounded = (seen: number): boolean =>
+      hasAny(seen, Seen.beyondDouble | Seen.beyondBigint) && hasAny(seen, Seen.fraction)
     this.warnIf(lineage, isRounded, () => 'has numbers with more digits than a DOUBLE holds, which were rounded.')
   }
 }

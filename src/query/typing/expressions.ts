@@ -1,9 +1,10 @@
 // Rewrites one expression: paths into JSON get types, and the operands of comparisons, sorts and functions are converted.
 
 import { foldName, selectNode, type SqlNode, type SqlOrder } from '../engine/syntax-tree.ts'
+import { QueryError } from '../result.ts'
 import { alternatives, type CallContext, extraction, typedCall } from './calls.ts'
 import { comparedOperands, sortOperands } from './comparisons.ts'
-import type { Conversions } from './conversions.ts'
+import { type Conversions, fieldText } from './conversions.ts'
 import { functionKindOf, isAggregateFunction } from './function-kinds.ts'
 import {
   elementLineage,
@@ -17,27 +18,33 @@ import {
   useWhole,
 } from './lineage.ts'
 import { type Relation, Scope, useAllColumns } from './scope.ts'
+import { hasAny, Seen } from './seen-values.ts'
 import { constantOf, fromTemplate, mapExpressions, type Operand } from './templates.ts'
+import type { UnprovenUses } from './unproven.ts'
 
 export interface StatementContext {
   readonly conversions: Conversions
-  /** True if the statement has the index 0, which shows that it counts as JSON does. */
-  readonly countsFromZero: boolean
+  readonly unproven: UnprovenUses
+  /** The expressions that have the index 0 somewhere in the statement, as the JSON of their trees. */
+  readonly zeroBased: ReadonlySet<string>
   readonly query: (node: SqlNode, outer: Scope) => { readonly node: SqlNode; readonly relation: Relation }
 }
 
+const SCALAR_TYPE = /int|double|float|real|decimal|numeric|bool|date|time/
 const ORDERING = /LESSTHAN|GREATERTHAN|BETWEEN/
 
 export class ExpressionTyper {
   readonly scope: Scope
   readonly #statement: StatementContext
   readonly #conversions: Conversions
+  readonly #unproven: UnprovenUses
   readonly #calls: CallContext
 
   constructor(statement: StatementContext, scope: Scope) {
     this.scope = scope
     this.#statement = statement
     this.#conversions = statement.conversions
+    this.#unproven = statement.unproven
     this.#calls = { conversions: statement.conversions, asJson: (operand) => this.#asJson(operand) }
   }
 
@@ -53,11 +60,26 @@ export class ExpressionTyper {
     return this.#conversions.fromJson(this.typed(node), 'boolean').node
   }
 
+  /** For a key of GROUP BY or the like. `what` names the clause. */
+  key(node: SqlNode, what: string): SqlNode {
+    const operand = this.typed(node)
+    this.#unproven.matched(operand.lineage, what)
+    return operand.node
+  }
+
+  /** For an operand of a construct that has no rule. */
+  unconverted(node: SqlNode, what: string): SqlNode {
+    const operand = this.typed(node)
+    this.#unproven.unconverted(operand.lineage, what)
+    return operand.node
+  }
+
   /** Notes that the relation's columns reach a construct whose operands cannot be converted. `what` names it. */
   useUntyped(relation: Relation, what: string): void {
     useAllColumns(relation)
     for (const { lineage } of relation.columns) {
       if (jsonLineage(lineage) === undefined) this.#conversions.warnOfTextOrder(textLineage(lineage), what)
+      this.#unproven.untyped(lineage, what)
       for (const { use } of fieldsIn(lineage)) use.hasUntypedUse = true
     }
   }
@@ -77,22 +99,43 @@ export class ExpressionTyper {
     const json = jsonLineage(parent.lineage)
     const lineage =
       constant?.kind === 'text' ? memberLineage(parent.lineage, constant.text) : elementLineage(parent.lineage)
-    const index = constant?.kind === 'number' ? Number(constant.text) : 0
-    if (json === undefined || json.isExplicit === true || index <= 0 || this.#statement.countsFromZero) {
-      const isKnown = json === undefined || constant !== undefined
-      return {
-        node: { ...node, children: [parent.node, key] },
-        lineage: isKnown ? lineage : undefined,
-        isInsideJson: json !== undefined,
-      }
+    const index = constant?.kind === 'text' ? key : this.#index(node, parent.lineage, key)
+    return {
+      node: { ...node, children: [parent.node, index] },
+      lineage: json === undefined || constant !== undefined ? lineage : undefined,
+      isInsideJson: json !== undefined,
     }
-    // Whether a field is a list or JSON depends on the sample, and must not change which element an index means.
-    this.#conversions.warnIf(
-      json,
-      () => true,
-      () => 'is JSON, whose indexes count from 1 here, as in a list. To count from 0, use ->, as in (… -> 0).',
-    )
-    return { node: { ...node, children: [parent.node, fromTemplate(String(index - 1))] }, lineage, isInsideJson: true }
+  }
+
+  /** DuckDB counts from 1 in a list and from 0 in JSON, and one record can turn a list into JSON. */
+  #index(path: SqlNode, array: Lineage, key: SqlNode): SqlNode {
+    if (array?.kind !== 'field' || array.isExplicit === true) return key
+    const index = Number(constantOf(key)?.text)
+    const { zeroBased } = this.#statement
+    const warn = (problem: string): void =>
+      this.#conversions.warnIf(
+        array,
+        () => true,
+        () => problem,
+      )
+    const advice = 'Use list_extract(…, i) to count from 1, or (… -> i) to count from 0.'
+    const refusal = (problem: string) =>
+      new QueryError('invalid-query', `${fieldText(array)} is JSON, ${problem}. ${advice}`)
+    if (array.form !== 'json') {
+      if (index === 0 && array.fields[0]!.type?.kind === 'LIST') warn('is a list, which counts from 1, so [0] is NULL.')
+    } else if (index < 0) this.#unproven.indexed(array, false)
+    else if (Number.isNaN(index)) {
+      const isArray = this.#conversions.choose(array, (seen) => hasAny(seen, Seen.array) && !hasAny(seen, Seen.object))
+      if (isArray) throw refusal('in which a computed index is ambiguous')
+      warn('is JSON, in which a computed index counts from 0 and returns JSON. If you mean that, use (… -> i).')
+    } else if (zeroBased.has(JSON.stringify(path.children![0])))
+      warn(`is JSON, and has the index [0], so its indexes count from 0. ${advice}`)
+    else if (zeroBased.size > 0) throw refusal(`and [${index}] is ambiguous beside the [0] of another array`)
+    else {
+      warn(`is JSON, whose indexes count from 1 here, as in a list. ${advice}`)
+      return fromTemplate(String(index - 1))
+    }
+    return key
   }
 
   #typedPath({ isInsideJson, ...path }: Operand & { readonly isInsideJson?: boolean }): Operand {
@@ -111,10 +154,20 @@ export class ExpressionTyper {
     return { node: fromTemplate('to_json($1)', node), lineage: { ...lineage, form: 'json' } }
   }
 
+  #compared(operands: readonly Operand[], isOrdering: boolean): SqlNode[] {
+    this.#unproven.compared(operands, isOrdering)
+    return comparedOperands(this.#conversions, operands, isOrdering)
+  }
+
+  #alternatives(nodes: readonly SqlNode[], what: string): Operand[] {
+    const operands = nodes.map((one) => this.typed(one))
+    this.#unproven.merged(operands, what)
+    return alternatives(this.#conversions, operands)
+  }
+
   #other(node: SqlNode): Operand {
     const compared = (nodes: readonly SqlNode[]): SqlNode[] =>
-      comparedOperands(
-        this.#conversions,
+      this.#compared(
         nodes.map((one) => this.typed(one)),
         ORDERING.test(node.type!),
       )
@@ -123,7 +176,9 @@ export class ExpressionTyper {
     if (node.class === 'CASE') return this.#case(node)
     if (node.class === 'SUBQUERY') return this.#subquery(node)
     if (node.class === 'LAMBDA') {
-      const { node: lhs, lineage } = extraction(this.#calls, this.typed(node.lhs!), node.expr, false)
+      const json = this.typed(node.lhs!)
+      this.#unproven.extracted(json, node.expr)
+      const { node: lhs, lineage } = extraction(this.#calls, json, node.expr, false)
       return { node: { ...node, lhs, expr: this.typed(node.expr!).node }, lineage }
     }
     if (node.class === 'COMPARISON') {
@@ -138,10 +193,7 @@ export class ExpressionTyper {
       return { node: { ...node, children: compared(node.children!) }, lineage: undefined }
     }
     if (node.type === 'OPERATOR_COALESCE') {
-      const operands = alternatives(
-        this.#conversions,
-        node.children!.map((one) => this.typed(one)),
-      )
+      const operands = this.#alternatives(node.children!, 'coalesce')
       return {
         node: { ...node, children: operands.map((one) => one.node) },
         lineage: mergedLineage(operands.map((one) => one.lineage)),
@@ -149,17 +201,29 @@ export class ExpressionTyper {
     }
     if (node.type === 'ARRAY_SLICE') {
       const [whole, ...bounds] = node.children!.map((one) => this.typed(one))
+      this.#unproven.indexed(whole!.lineage, true)
       const sliced = this.#conversions.toList(whole!, false)
       const lineage = textLineage(sliced.lineage) === undefined ? sliced.lineage : undefined
       return { node: { ...node, children: [sliced, ...bounds].map((one) => one.node) }, lineage }
+    }
+    if (node.class === 'COLLATE') {
+      return {
+        node: { ...node, child: this.#conversions.fromJson(this.typed(node.child!), 'text').node },
+        lineage: undefined,
+      }
     }
     if (node.class === 'STAR') {
       for (const source of this.scope.sources) this.useUntyped(source, 'an expression over COLUMNS')
       return { node, lineage: undefined }
     }
+    if (/^OPERATOR_IS_(NOT_)?NULL$/.test(node.type!)) {
+      const tested = this.typed(node.children![0]!)
+      this.#unproven.testedForNull(tested.lineage, 'IS NULL')
+      return { node: { ...node, children: [tested.node] }, lineage: undefined }
+    }
     const isLogical = node.class === 'CONJUNCTION' || node.type === 'OPERATOR_NOT'
     return {
-      node: mapExpressions(node, (one) => (isLogical ? this.condition(one) : this.typed(one).node)),
+      node: mapExpressions(node, (one) => (isLogical ? this.condition(one) : this.unconverted(one, 'an operator'))),
       lineage: undefined,
     }
   }
@@ -172,12 +236,24 @@ export class ExpressionTyper {
     const path = isPath(child) && !isText ? this.path(child) : undefined
     const isGrouped = jsonLineage(path?.lineage)?.fields.some((field) => this.scope.groupedFields.has(field)) === true
     const operand = path !== undefined && !isGrouped ? path : this.typed(child)
+    for (const field of fieldsIn(operand.lineage)) field.noteUse()
     useWhole(operand.lineage)
     examine(operand.lineage)
+    this.#unproven.cast(node, operand.lineage)
+    const inner = path?.isInsideJson === true ? jsonLineage(path.lineage) : undefined
+    if (inner !== undefined) this.#conversions.warnOfMissingPath(inner)
     if (type !== 'json') {
       const isColumn = jsonLineage(operand.lineage)?.isExplicit !== true
       const converted = isText && isColumn ? this.#conversions.fromJson(operand, 'text') : operand
-      return { node: { ...node, child: converted.node }, lineage: undefined }
+      const cast = { ...node, child: converted.node }
+      if (!isColumn || !jsonLineage(converted.lineage) || !SCALAR_TYPE.test(type))
+        return { node: cast, lineage: undefined }
+      // DuckDB is stricter with a string in JSON than with text, and TRY_CAST would hide that.
+      const ofString = { ...node, child: fromTemplate("($1 ->> '$')", operand.node) }
+      return {
+        node: fromTemplate(`CASE WHEN starts_with($1, '"') THEN $2 ELSE $3 END`, operand.node, ofString, cast),
+        lineage: undefined,
+      }
     }
     const json = this.#asJson(operand)
     const { lineage } = json
@@ -193,10 +269,7 @@ export class ExpressionTyper {
 
   #case(node: SqlNode): Operand {
     const checks = node.case_checks!
-    const results = alternatives(
-      this.#conversions,
-      [...checks.map((check) => check.then_expr), node.else_expr!].map((one) => this.typed(one)),
-    )
+    const results = this.#alternatives([...checks.map((check) => check.then_expr), node.else_expr!], 'CASE')
     const case_checks = checks.map((check, i) => ({
       when_expr: this.condition(check.when_expr),
       then_expr: results[i]!.node,
@@ -216,16 +289,25 @@ export class ExpressionTyper {
     }
     const value: SqlNode = { class: 'POSITIONAL_REFERENCE', type: 'POSITIONAL_REFERENCE', index: 1 }
     const operands = [this.typed(node.child!), { node: value, lineage: column?.lineage }]
-    const [child, converted] = comparedOperands(this.#conversions, operands, ORDERING.test(node.comparison_type!))
+    const [child, converted] = this.#compared(operands, ORDERING.test(node.comparison_type!))
     const selected = converted === value ? inner : selectFrom(inner, [converted!])
     return { node: { ...node, child: child!, subquery: { ...subquery, node: selected } }, lineage: undefined }
   }
 
   #call(given: SqlNode): Operand {
-    const { arguments: args = [], orders, arg_orders, order_bys, filter, ...rest } = this.#withReceiver(given)
+    const {
+      arguments: args = [],
+      orders,
+      arg_orders,
+      order_bys,
+      filter,
+      partitions,
+      ...rest
+    } = this.#withReceiver(given)
     const call: SqlNode = {
       ...mapExpressions(rest, (one) => this.typed(one).node),
       arguments: args,
+      ...(partitions && { partitions: partitions.map((one) => this.key(one, 'PARTITION BY')) }),
       ...(orders && { orders: this.#orders(orders, given) }),
       ...(arg_orders && { arg_orders: this.#orders(arg_orders, {}) }),
       ...(order_bys && { order_bys: { ...order_bys, orders: this.#orders(order_bys.orders ?? [], given) } }),
@@ -240,6 +322,7 @@ export class ExpressionTyper {
         operands.push(this.#lambda(expression, elementLineage(operands[0].lineage), name.includes('reduce')))
       } else operands.push(this.typed(expression))
     }
+    this.#unproven.called(call, operands)
     const result = typedCall(this.#calls, call, operands)
     const isAggregate = call.class === 'FUNCTION' && isAggregateFunction(name) && result.lineage?.kind === 'field'
     return isAggregate ? { node: result.node, lineage: { ...result.lineage, isAggregate } } : result
@@ -251,6 +334,7 @@ export class ExpressionTyper {
     const name = foldName(call.function_name)
     return orders.flatMap((order) => {
       const operand = this.typed(order.expression)
+      this.#unproven.ordered(operand.lineage, 'ORDER BY')
       const hasDistance = /EXPR_\w+_RANGE/.test(`${call.start} ${call.end}`)
       if (!hasDistance && (call.class !== 'FUNCTION' || !/^(quantile|percentile|mode)/.test(name))) {
         return sortOperands(conversions, operand).map((expression) => ({ ...order, expression }))

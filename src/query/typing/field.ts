@@ -28,12 +28,22 @@ export class TopicUse {
   hasUntypedUse = false
   /** True if the statement names a field that has had only nulls. */
   hasUnknownType = false
+  /** A path into JSON that one object had twice. */
+  repeatedPath: string | undefined
   /** True if a field is observed that has not seen the sample. */
   needsSample = false
+  /** Whether the records, and no schema or `--column`, decide the type of the field with these names. */
+  readonly isInferred: (names: readonly string[]) => boolean
   readonly #seen: Map<string, SeenValues>
 
   /** `seen` outlives the plan. */
-  constructor(topic: string, columns: readonly Column[], seen: Map<string, SeenValues>) {
+  constructor(
+    topic: string,
+    columns: readonly Column[],
+    seen: Map<string, SeenValues>,
+    isInferred: TopicUse['isInferred'],
+  ) {
+    this.isInferred = isInferred
     this.topic = topic
     this.#seen = seen
     this.columns = columns.map(({ name, type }) => new TopicField(this, undefined, name, type))
@@ -50,6 +60,11 @@ export class TopicUse {
 
   expectColumn(name: string): void {
     if (!this.columns.some((column) => foldName(column.name) === foldName(name))) this.missingNames.add(foldName(name))
+  }
+
+  /** Whether the result may depend on the value at this dotted path. */
+  usesField(path: string): boolean {
+    return this.showsField(path) || [...this.namedFields].some((field) => `${field.path}.`.startsWith(`${path}.`))
   }
 
   /** Whether the result would show a field at this dotted path. */
@@ -74,6 +89,7 @@ export class TopicField {
   isObserved = false
   readonly #parent: TopicField | undefined
   readonly #id: string
+  #isSampled = false
 
   constructor(use: TopicUse, parent: TopicField | undefined, name: string | undefined, type: ColumnType | undefined) {
     this.use = use
@@ -97,6 +113,24 @@ export class TopicField {
 
   get isJson(): boolean {
     return this.type === undefined || this.type.kind === 'JSON'
+  }
+
+  get isInferred(): boolean {
+    return this.type !== undefined && this.use.isInferred(this.names)
+  }
+
+  /** The new name of a struct's member that an Avro alias has renamed. */
+  get laterName(): string | undefined {
+    const struct = this.#parent?.type
+    return struct?.kind === 'STRUCT'
+      ? struct.fields.find(({ traits }) => traits?.aliases?.includes(this.name!))?.name
+      : undefined
+  }
+
+  /** A struct's members, or the elements of a list or map. */
+  inner(): TopicField[] {
+    if (this.type?.kind === 'STRUCT') return this.type.fields.map(({ name }) => this.member(name)!)
+    return this.type !== undefined && 'element' in this.type ? [this.elements()!] : []
   }
 
   /** Returns undefined if the field's type has no such member. With `readsText`, text counts as JSON, as it does for `->`. */
@@ -135,16 +169,23 @@ export class TopicField {
   }
 
   observe(): SeenValues {
-    if (this.seen !== undefined) return this.seen
+    this.watch()
+    if (!this.#isSampled) this.use.needsSample = true
+    this.#isSampled = true
+    return this.seen!
+  }
+
+  /** For a warning, which needs the scans' values but not the sample's. */
+  watch(): void {
+    if (!this.#holdsJson(true)) return
     this.#markObserved()
-    this.use.needsSample = true
-    return (this.seen = this.use.seenAt(this.#id))
+    this.seen ??= this.use.seenAt(this.#id)
   }
 
   /** Call it where the statement depends on the field's type. */
   noteUse(): void {
     this.use.namedFields.add(this)
-    const hasNoValue = this.type === UNKNOWN_TYPE || this.seen?.facts === 0 || this.seen?.facts === Seen.null
+    const hasNoValue = this.type === UNKNOWN_TYPE || (this.#isSampled && (this.seen!.facts & ~Seen.null) === 0)
     if (hasNoValue) this.use.hasUnknownType = true
   }
 

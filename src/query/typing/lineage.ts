@@ -9,9 +9,9 @@ export interface FieldLineage {
   readonly fields: readonly TopicField[]
   /**
    * The values' SQL type. `column`: that of the fields. `json`: JSON. `extracted`: the text that `->>` returns. `text` and `typed`: the
-   * type that a path into JSON was given, which is VARCHAR or another one.
+   * type that a path into JSON was given, which is VARCHAR or another one. `computed`: that of arithmetic on the fields.
    */
-  readonly form: 'column' | 'json' | 'extracted' | 'text' | 'typed'
+  readonly form: 'column' | 'json' | 'extracted' | 'text' | 'typed' | 'computed'
   /** True for JSON that `->` or a JSON function returned. */
   readonly isExplicit?: boolean
   /** True if the expression has an aggregate function. */
@@ -42,7 +42,7 @@ export function textLineage(lineage: Lineage): FieldLineage | undefined {
   if (lineage?.kind !== 'field') return undefined
   const { form, fields } = lineage
   const isText =
-    form === 'column' ? fields.every(({ type }) => type?.kind === 'VARCHAR') : form !== 'json' && form !== 'typed'
+    form === 'column' ? fields.every(({ type }) => type?.kind === 'VARCHAR') : form === 'extracted' || form === 'text'
   return isText ? lineage : undefined
 }
 
@@ -76,7 +76,8 @@ export function membersOf(lineage: Lineage): readonly NamedLineage[] | undefined
 
 /** The lineage of a value that is any one of these. */
 export function mergedLineage(all: readonly Lineage[]): Lineage {
-  const known = all.filter((one) => one !== undefined)
+  const known = all.filter((one) => one !== undefined).filter((one) => one.kind !== 'field' || one.form !== 'computed')
+  if (known.length === 0) return computedLineage(all)
   if (known.length <= 1) return known[0]
   if (known.every((one) => one.kind === 'field')) {
     const forms = new Set(known.map(({ form }) => form))
@@ -94,6 +95,20 @@ export function mergedLineage(all: readonly Lineage[]): Lineage {
   )
   const members = [...byName].map(([name, same]) => ({ name, lineage: mergedLineage(same.map((one) => one.lineage)) }))
   return { kind: 'struct', members }
+}
+
+export function computedLineage(operands: readonly Lineage[]): Lineage {
+  const lineage = lineageOfFields(operands.flatMap(fieldsIn))
+  return lineage && { ...lineage, form: 'computed' }
+}
+
+/** The value itself, or all that its lists and structs hold. */
+export function leavesOf(lineage: Lineage): readonly FieldLineage[] {
+  if (lineage === undefined) return []
+  if (lineage.kind === 'list') return leavesOf(lineage.element)
+  if (lineage.kind === 'struct') return lineage.members.flatMap((member) => leavesOf(member.lineage))
+  const inner = lineage.form === 'column' ? lineage.fields.flatMap((field) => field.inner()) : []
+  return inner.length === 0 ? [lineage] : inner.flatMap((field) => leavesOf(lineageOfFields([field])))
 }
 
 export function fieldsIn(lineage: Lineage): readonly TopicField[] {

@@ -67,6 +67,8 @@ function observeJson(field: TopicField, seen: SeenValues | undefined, cursor: Js
     seen.facts |= Seen.number | (cursor.places > 0 ? Seen.fraction : 0)
     if (Number.isNaN(cursor.digits)) seen.addNumber(cursor.textFrom(start))
   } else if (first === QUOTE) {
+    if (cursor.bytes[start + 1] === OPEN_BRACE || cursor.bytes[start + 1] === OPEN_BRACKET)
+      seen.hasJsonText ||= isJson(Buffer.from(cursor.unescape(start)))
     if (seen.needsText(cursor.bytes[start + 1]!)) seen.addString(cursor.unescape(start).slice(0, TEXT_BYTES_MAX))
     else seen.addOtherString()
   } else if (first === OPEN_BRACE) {
@@ -79,16 +81,19 @@ function observeJson(field: TopicField, seen: SeenValues | undefined, cursor: Js
 
 function observeMembers({ children }: TopicField, cursor: JsonCursor): void {
   for (const { seen } of children.values()) if (seen !== undefined) seen.wasSought = true
+  const found: TopicField[] = []
   for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
     const key = cursor.key()
     const child = children.get(key)
     if (child?.isObserved === true) {
+      if (found.includes(child)) child.use.repeatedPath ??= child.path
+      else found.push(child)
       observeJson(child, child.seen, cursor)
       continue
     }
     cursor.skipValue()
     for (const [name, { seen }] of children) {
-      if (seen?.facts === 0 && name.length === key.length && name.toLowerCase() === key.toLowerCase()) {
+      if (seen !== undefined && name.length === key.length && name.toLowerCase() === key.toLowerCase()) {
         seen.otherSpelling = key
       }
     }

@@ -3,12 +3,20 @@ import { test } from 'node:test'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import { askEngine, type MemoryTopic, topicOfValues } from '../testing/engine-in-process.ts'
 
-/** Each answer is written as its rows, separated by `;`. No query may warn. */
-async function assertAnswers(t: MemoryTopic, answers: Readonly<Record<string, string>>): Promise<void> {
+/** Each answer is written as its rows, separated by `;`. Any warning must match `allowed`. */
+async function assertAnswers(
+  t: MemoryTopic,
+  answers: Readonly<Record<string, string>>,
+  allowed?: RegExp,
+): Promise<void> {
   const actual: Record<string, string> = {}
   for (const sql of Object.keys(answers)) {
     actual[sql] = await askEngine({ t }, sql).then(
-      ({ rows, warnings }) => [rows.map((row) => row.map(String).join(' ')).join('; '), ...warnings].join('\n'),
+      ({ rows, warnings }) =>
+        [
+          rows.map((row) => row.map(String).join(' ')).join('; '),
+          ...warnings.filter((one) => allowed?.test(one) !== true),
+        ].join('\n'),
       String,
     )
   }
@@ -48,13 +56,17 @@ test('a path into JSON has the type of its values, wherever the query takes it',
   }))
 
 test('queries that treat a path as JSON keep their results and their column names', async () => {
-  await assertAnswers(EVENTS, {
-    "SELECT data.state->>'$', data->'state', json_type(data.amount), data.amount::DOUBLE, data.items[0].price FROM t LIMIT 1":
-      'open "open" DOUBLE 0.4 9',
-    "SELECT count(*) FILTER (data.state = '\"open\"'), count(*) FILTER (data = '[]'), count(*) FILTER (data.amount LIKE '9%') FROM t":
-      '2 1 1',
-    "SELECT s->>'$' FROM (SELECT data.state AS s FROM t) LIMIT 1": 'open',
-  })
+  await assertAnswers(
+    EVENTS,
+    {
+      "SELECT data.state->>'$', data->'state', json_type(data.amount), data.amount::DOUBLE, data.items[0].price FROM t LIMIT 1":
+        'open "open" DOUBLE 0.4 9',
+      "SELECT count(*) FILTER (data.state = '\"open\"'), count(*) FILTER (data = '[]'), count(*) FILTER (data.amount LIKE '9%') FROM t":
+        '2 1 1',
+      "SELECT s->>'$' FROM (SELECT data.state AS s FROM t) LIMIT 1": 'open',
+    },
+    /count from 0|a comparison|LIKE takes 1 as 1.0/,
+  )
   const { names, types } = await askEngine({ t: EVENTS }, "SELECT data.amount, data['state'], data.tags, data FROM t")
   assert.deepEqual(names, ['amount', `"data"['state']`, 'tags', 'data'])
   assert.deepEqual(types, ['DOUBLE', 'VARCHAR', 'JSON', 'JSON'])
@@ -66,12 +78,16 @@ test('a field of mixed types is read as the expression needs it, or the query na
     { v: '100', s: 'OK' },
     { v: 0.4, s: 31 },
   ])
-  await assertAnswers(t, {
-    "SELECT max(v), sum(v), count(*) FILTER (v > 0), count(*) FILTER (s = 'OK'), count(*) FILTER (lower(s) LIKE 'o%') FROM t":
-      '100 109.9 3 1 1',
-    'SELECT s FROM t ORDER BY s': '31; 200; "OK"',
-    'SELECT max(s) FROM t WHERE v < 50': '200',
-  })
+  await assertAnswers(
+    t,
+    {
+      "SELECT max(v), sum(v), count(*) FILTER (v > 0), count(*) FILTER (s = 'OK'), count(*) FILTER (lower(s) LIKE 'o%') FROM t":
+        '100 109.9 3 1 1',
+      'SELECT s FROM t ORDER BY s': '31; 200; "OK"',
+      'SELECT max(s) FROM t WHERE v < 50': '200',
+    },
+    /the result of (max|ORDER BY) may depend/,
+  )
   await assert.rejects(askEngine({ t }, 'SELECT max(s) FROM t'), /"s" of t is used as a number, but has the value "OK"/)
 })
 
@@ -88,25 +104,29 @@ const TIMES = ['2026-03-02T11:00:00+02:00', '2026-03-02T10:00:00Z', '2026-03-02T
 const LOG = topicOfValues(TIMES.map((ts, n) => ({ n, ts, d: n === 0 ? { ts, x: 1 } : { ts } })).toReversed())
 
 test('ISO 8601 text is compared as a time, and keeps its spelling', () =>
-  assertAnswers(LOG, {
-    "SELECT n FROM t WHERE ts BETWEEN '2026-03-02 10:00:00' AND '2026-03-02 10:15:00' ORDER BY ts": '1; 2',
-    'SELECT min(ts), max(d.ts), arg_min(n, ts), min(greatest(ts, d.ts)) FROM t': `${TIMES[0]} ${TIMES[3]} 0 ${TIMES[0]}`,
-    "SELECT count(*) FILTER (ts >= '2026-03-02 10'), count(*) FILTER (ts < '2026-04'), count(*) FILTER (ts LIKE '%T10%') FROM t":
-      '3 4 2',
-    "SELECT n FROM t WHERE ts IN ('2026-03-02 09:00:00', 'x') OR ts = TIMESTAMP '2026-03-02 10:00:00' ORDER BY n":
-      '0; 1',
-    "SELECT count(*) FROM t WHERE ts > TIMESTAMPTZ '2026-03-02 11:00:00Z' - INTERVAL 1 HOUR AND ts > _kafka_timestamp":
-      '2',
-    "SELECT date_trunc('hour', ts) AS h, count(*) FROM t GROUP BY h ORDER BY h":
-      '2026-03-02T09:00:00.000Z 1; 2026-03-02T10:00:00.000Z 3',
-    'SELECT ts, count(*) FROM t GROUP BY ALL ORDER BY ts LIMIT 1': `${TIMES[0]} 1`,
-    'SELECT n % 2, min(ts) AS m FROM t GROUP BY ALL ORDER BY m LIMIT 1': `0 ${TIMES[0]}`,
-    'SELECT n, ts FROM t UNION SELECT n, d.ts FROM t ORDER BY 2 LIMIT 1': `0 ${TIMES[0]}`,
-    'SELECT list(n ORDER BY ts), max(r) FROM (SELECT *, n * row_number() OVER (ORDER BY ts DESC) AS r FROM t)':
-      '[0,1,2,3] 4',
-    'SELECT DISTINCT ON (n % 1) n FROM t ORDER BY ts': '0',
-    'SELECT n FROM t WHERE ts <= ALL (SELECT ts FROM t)': '0',
-  }))
+  assertAnswers(
+    LOG,
+    {
+      "SELECT n FROM t WHERE ts BETWEEN '2026-03-02 10:00:00' AND '2026-03-02 10:15:00' ORDER BY ts": '1; 2',
+      'SELECT min(ts), max(d.ts), arg_min(n, ts), min(greatest(ts, d.ts)) FROM t': `${TIMES[0]} ${TIMES[3]} 0 ${TIMES[0]}`,
+      "SELECT count(*) FILTER (ts >= '2026-03-02 10'), count(*) FILTER (ts < '2026-04'), count(*) FILTER (ts LIKE '%T10%') FROM t":
+        '3 4 2',
+      "SELECT n FROM t WHERE ts IN ('2026-03-02 09:00:00', 'x') OR ts = TIMESTAMP '2026-03-02 10:00:00' ORDER BY n":
+        '0; 1',
+      "SELECT count(*) FROM t WHERE ts > TIMESTAMPTZ '2026-03-02 11:00:00Z' - INTERVAL 1 HOUR AND ts > _kafka_timestamp":
+        '2',
+      "SELECT date_trunc('hour', ts) AS h, count(*) FROM t GROUP BY h ORDER BY h":
+        '2026-03-02T09:00:00.000Z 1; 2026-03-02T10:00:00.000Z 3',
+      'SELECT ts, count(*) FROM t GROUP BY ALL ORDER BY ts LIMIT 1': `${TIMES[0]} 1`,
+      'SELECT n % 2, min(ts) AS m FROM t GROUP BY ALL ORDER BY m LIMIT 1': `0 ${TIMES[0]}`,
+      'SELECT n, ts FROM t UNION SELECT n, d.ts FROM t ORDER BY 2 LIMIT 1': `0 ${TIMES[0]}`,
+      'SELECT list(n ORDER BY ts), max(r) FROM (SELECT *, n * row_number() OVER (ORDER BY ts DESC) AS r FROM t)':
+        '[0,1,2,3] 4',
+      'SELECT DISTINCT ON (n % 1) n FROM t ORDER BY ts': '0',
+      'SELECT n FROM t WHERE ts <= ALL (SELECT ts FROM t)': '0',
+    },
+    /which (GROUP BY|UNION) tells apart/,
+  ))
 
 test('clauses with rules of their own survive the rewrite', async () => {
   await assertAnswers(LOG, {
@@ -183,10 +203,7 @@ test('times that are compared as text, or not at all, are reported', async () =>
     [`SELECT max(text), max(v), ${others.map((_, i) => `max(f${i})`).join()} FROM t`, others.map(() => /not ISO 8601/)],
     ["SELECT 1 FROM t WHERE f0 >= '2026-03-02' AND unix < '2026-03-02'", [/"f0".*strptime/, /"unix".*to_timestamp/]],
     ["SELECT 1 FROM t WHERE mixed < '2026-04-01'", [/its numbers were NULL/]],
-    [
-      'SELECT 1 FROM t JOIN u USING ("at", mixed)',
-      [/several spellings/, /of t has values of mixed/, /of u has values of mixed/],
-    ],
+    ['SELECT 1 FROM t JOIN u USING ("at", mixed)', [/several spellings/, /"mixed" of t .* USING/]],
     ['SELECT 1 FROM t JOIN t b USING ("at")', []],
   ] as const) {
     const answer = await askEngine(topics, sql)
@@ -209,5 +226,6 @@ test('a field that is both nested and dotted is reported, unless the query reads
 
 test('a field outside the sample takes precedence over an alias, as any field does', () =>
   assertAnswers(topicOfValues([{ id: 1 }, { id: 2, rare: 0 }], 1), {
-    'SELECT id AS rare FROM t WHERE rare IS NOT NULL': '2',
+    'SELECT id AS rare FROM t WHERE rare IS NOT NULL':
+      '2\nThe field "rare" of t has the name of an alias, and was used in its place. Rename the alias.',
   }))

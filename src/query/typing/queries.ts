@@ -16,6 +16,7 @@ import {
 } from './lineage.ts'
 import { type Relation, Scope, type Source, useAllColumns } from './scope.ts'
 import { constantOf, fromTemplate, hasTemplates, mapExpressions, type Operand } from './templates.ts'
+import { UnprovenUses } from './unproven.ts'
 
 export interface TypedStatement {
   /** It may have templates. */
@@ -40,19 +41,25 @@ export function typeStatement(tree: SqlNode, topics: readonly TopicUse[]): Typed
   const typer = new QueryTyper(tree, topics)
   const { node, relation } = typer.query(tree, new Scope())
   useAllColumns(relation)
+  for (const { lineage } of relation.columns) typer.unproven.shown(lineage)
   return { tree: node, conversions: typer.conversions }
 }
 
 class QueryTyper implements StatementContext {
   readonly conversions = new Conversions()
-  readonly countsFromZero: boolean
+  readonly unproven = new UnprovenUses(this.conversions)
+  readonly zeroBased: ReadonlySet<string>
   readonly #topics: readonly TopicUse[]
 
   constructor(tree: SqlNode, topics: readonly TopicUse[]) {
     this.#topics = topics
-    this.countsFromZero = sqlNodesIn(tree).some(
-      ({ type, children }) => type === 'ARRAY_EXTRACT' && constantOf(children![1])?.text === '0',
+    const zeros = sqlNodesIn(tree).filter(
+      ({ type, children }) =>
+        type === 'ARRAY_EXTRACT' &&
+        constantOf(children![1])?.kind === 'number' &&
+        constantOf(children![1])!.text === '0',
     )
+    this.zeroBased = new Set(zeros.map(({ children }) => JSON.stringify(children![0])))
   }
 
   query(given: SqlNode, outer: Scope): TypedQuery {
@@ -74,7 +81,13 @@ class QueryTyper implements StatementContext {
         scope.ctes.set(foldName(given.cte_name), renamed(parts[0]!.relation, given.aliases))
     }
     const relations = parts.map((part) => part.relation)
-    const all = relations.flatMap(({ columns }) => columns.map((column, i) => ({ ...column, i })))
+    const all = parts.flatMap(({ node: { select_list }, relation: { columns } }) =>
+      columns.map((column, i) => ({
+        ...column,
+        i,
+        node: select_list?.length === columns.length ? select_list[i]! : {},
+      })),
+    )
     const groups = Map.groupBy(all, ({ name, i }) => (given.setop_type === 'UNION_BY_NAME' ? foldName(name) : i))
     const relation = {
       columns: [...groups.values()].map((same) => ({
@@ -84,7 +97,9 @@ class QueryTyper implements StatementContext {
       topics: relations.flatMap(({ topics }) => topics),
       isPartial: relations.some(({ isPartial }) => isPartial),
     }
-    if (given.setop_all !== true && given.union_all !== true) useAllColumns(relation)
+    const what = given.setop_type?.split('_')[0] ?? 'UNION'
+    for (const same of groups.values()) this.unproven.merged(same, what)
+    if (what !== 'UNION' || (given.setop_all !== true && given.union_all !== true)) this.#matchRows(relation, what)
     const nodes = parts.map((part) => part.node)
     const node =
       given.children === undefined ? { ...given, left: nodes[0]!, right: nodes[1]! } : { ...given, children: nodes }
@@ -94,6 +109,38 @@ class QueryTyper implements StatementContext {
     const modifiers = this.#modifiers(node, new ExpressionTyper(this, scope), selected, relation)
     if (!modifiers.some(hasTemplates)) return { node, relation }
     return { node: { ...selectFrom({ ...node, modifiers: [] }, [fromTemplate('*')]), modifiers }, relation }
+  }
+
+  #matchRows(relation: Relation, what: string, keys = relation.columns): void {
+    useAllColumns(relation)
+    for (const { lineage } of keys) this.unproven.matched(lineage, what)
+  }
+
+  /** A field takes precedence over an alias, even if only one record has it. */
+  #warnOfHiddenAliases(
+    { select_list = [], where_clause, group_expressions, qualify }: SqlNode,
+    from: Relation,
+    scope: Scope,
+  ): void {
+    const namesIn = (tree: object): Set<string> =>
+      new Set(
+        sqlNodesIn(tree).flatMap(({ column_names = [] }) =>
+          column_names.length === 1 ? foldName(column_names[0]) : [],
+        ),
+      )
+    const used = namesIn([where_clause, group_expressions, qualify])
+    for (const item of select_list) {
+      const alias = foldName(item.alias)
+      const field = used.has(alias) ? findNamed(from.columns, alias)?.lineage : undefined
+      const isItself = ({ column_names: [first = '', second] = [] }: SqlNode): boolean =>
+        foldName(scope.source(first) ? second : first) === alias
+      if (field?.kind !== 'field' || !field.fields[0]!.use.isInferred([]) || sqlNodesIn(item).some(isItself)) continue
+      this.conversions.warnIf(
+        field,
+        () => true,
+        () => 'has the name of an alias, and was used in its place. Rename the alias.',
+      )
+    }
   }
 
   #select(given: SqlNode, scope: Scope): TypedQuery {
@@ -120,13 +167,21 @@ class QueryTyper implements StatementContext {
     const isDistinct = given.modifiers?.some(
       (one) => one.type === 'DISTINCT_MODIFIER' && !one.distinct_on_targets?.length,
     )
-    if (groupsByAll || isDistinct === true) useAllColumns(relation)
+    if (isDistinct === true) this.#matchRows(relation, 'DISTINCT')
+    if (groupsByAll)
+      this.#matchRows(
+        relation,
+        'GROUP BY',
+        selected.filter(({ lineage }) => lineage?.kind !== 'field' || lineage.isAggregate !== true),
+      )
+    for (const key of groups) this.unproven.matched(selected[Number(constantOf(key)?.text) - 1]?.lineage, 'GROUP BY')
+    this.#warnOfHiddenAliases(given, from, scope)
     const { where_clause, having, qualify } = given
     const node: SqlNode = {
       ...given,
       from_table,
       select_list,
-      group_expressions: groups.map((key) => typer.typed(key).node),
+      group_expressions: groups.map((key) => typer.key(key, 'GROUP BY')),
       ...(where_clause && { where_clause: typer.condition(where_clause) }),
       ...(having && { having: typer.condition(having) }),
       ...(qualify && { qualify: typer.condition(qualify) }),
@@ -161,6 +216,7 @@ class QueryTyper implements StatementContext {
       }
       const operand: Operand =
         column === undefined ? typer.typed(order.expression) : { node: column.node!, lineage: column.lineage }
+      this.unproven.ordered(operand.lineage, 'ORDER BY')
       const keys = sortOperands(this.conversions, operand)
       // GROUP BY ALL accepts no expression over a group's key.
       const isKey =
@@ -173,8 +229,9 @@ class QueryTyper implements StatementContext {
       })
     }
     return (query.modifiers ?? []).map((modifier) => {
+      for (const key of modifier.distinct_on_targets ?? []) this.unproven.matched(selectedBy(key)?.lineage, 'DISTINCT')
       if (modifier.orders === undefined)
-        return mapExpressions(modifier, (one) => (selectedBy(one) ? one : typer.typed(one).node))
+        return mapExpressions(modifier, (one) => (selectedBy(one) ? one : typer.key(one, 'DISTINCT')))
       const [all] = modifier.orders
       if (all?.expression.class !== 'STAR' || all.expression.expr || isPartial)
         return { ...modifier, orders: modifier.orders.flatMap(sorted) }
@@ -230,7 +287,7 @@ class QueryTyper implements StatementContext {
       }
       default:
         return add(
-          mapExpressions(table, (one) => typer.typed(one).node),
+          mapExpressions(table, (one) => typer.unconverted(one, 'VALUES')),
           UNKNOWN,
         )
     }
@@ -257,7 +314,7 @@ class QueryTyper implements StatementContext {
     )
     for (const name of shared) {
       const pair = sides.flatMap((side) => findNamed(side.columns, name) ?? [])
-      if (pair.length === 2) this.conversions.warnOfJoinColumns(pair.map(({ lineage }) => lineage))
+      if (pair.length === 2) this.unproven.matched(mergedLineage(pair.map(({ lineage }) => lineage)), 'USING')
     }
     if (join.join_type === 'SEMI' || join.join_type === 'ANTI') {
       sources.length = leftSources

@@ -43,6 +43,9 @@ export const hasValue = (seen: number): boolean => hasAny(seen, SEEN_VALUE)
 const DATE = String.raw`\d{4}[-/](?:0[1-9]|1[0-2])[-/](?:0[1-9]|[12]\d|3[01])`
 const TIME_OF_DAY = String.raw`(?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:[.,](\d+))?)?`
 const TIME_TEXT = new RegExp(String.raw`^${DATE}(?:[Tt ]${TIME_OF_DAY}(?: ?(?:[Zz]|[+-]\d\d(?::?\d\d)?)| UTC)?)?$`)
+/** Where a time has its separators. */
+const SEPARATORS = [4, 10, 19]
+const offsetOf = (time: string): string => /[ Zz+-].*/.exec(time.slice(16))?.[0] ?? ''
 const LOOSE_TIME = /[,tz]| [Z+-]/
 const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}'
 /** The start of a time that is not ISO 8601 as `TIME_TEXT` has it: of web servers, mail, syslog, Java, Go and national formats. */
@@ -68,6 +71,8 @@ export class SeenValues {
   wasSought = false
   /** A key that differs from the field's name only in case. */
   otherSpelling: string | undefined
+  /** True if a string in JSON held an object or array. */
+  hasJsonText = false
   #strings = 0
   #times = 0
   #firstTime: { readonly text: string; readonly offset: string } | undefined
@@ -106,8 +111,11 @@ export class SeenValues {
     this.#times++
     this.facts |= Seen.time
     if ((time[1]?.length ?? 0) > 6) this.facts |= Seen.nanoseconds
-    const first = (this.#firstTime ??= { text, offset: /(?<=:.*)[+-][\d:]+$/.exec(text)?.[0] ?? '' })
-    const isAlike = text.length === first.text.length && text[10] === first.text[10] && text.endsWith(first.offset)
+    const first = (this.#firstTime ??= { text, offset: offsetOf(text) })
+    const isAlike =
+      text.length === first.text.length &&
+      offsetOf(text) === first.offset &&
+      SEPARATORS.every((at) => text[at] === first.text[at])
     if (!isAlike) this.facts |= Seen.unevenTime
     if (LOOSE_TIME.test(text)) this.facts |= Seen.looseTime
   }

@@ -7,7 +7,9 @@ import { Engine } from '../../../harness/iceberg/engine.ts'
 import { Lake } from '../../../harness/iceberg/lake.ts'
 import { type Cell, offsetOf, type Row } from '../../../harness/iceberg/rows.ts'
 import { throwIfInstallFailed, tryInstallJava } from '../../../harness/install/provide.ts'
+import { CHRONIK } from '../../../harness/paths.ts'
 import { PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { prepareJavaLauncher } from '../ecosystem/java.ts'
 import { type Postgres, startPostgres } from '../ecosystem/postgres.ts'
 import type { Suite, SuiteContext } from '../suite.ts'
@@ -45,6 +47,14 @@ const COLUMNS: Readonly<Record<string, readonly [keyof typeof KINDS, string, str
 }
 const ALL_COLUMNS = { ...COLUMNS, refund: ['decimal', 'numeric(8,3)', ''] } as typeof COLUMNS
 
+/** Some rows have values that PostgreSQL stores apart (TOAST). With the default replica identity, it does not send them unless they change. */
+const LARGE_COLUMNS = {
+  body: ['text', "string_agg(md5(g::text), '')"],
+  image: ['bytea', "decode(string_agg(md5(g::text), ''), 'hex')"],
+  codes: ['int[]', 'array_agg(hashint4(g))'],
+  links: ['uuid[]', 'array_agg(md5(g::text)::uuid)'],
+} as const
+
 const insert = (from: number, to: number): string => {
   const values = Object.values(COLUMNS).map(([, , value]) => value)
   return `INSERT INTO orders (${Object.keys(COLUMNS).join()}) SELECT ${values.join()} FROM generate_series(${from}, ${to}) i`
@@ -57,6 +67,7 @@ const CHANGES = [
   `ALTER TABLE orders ADD refund numeric(8,3), ADD tier int NOT NULL DEFAULT 3, ALTER seen TYPE timestamp(6),
     ALTER price TYPE numeric(14,2), ALTER quantity TYPE bigint`,
   insert(201, ROWS),
+  'ALTER TABLE orders REPLICA IDENTITY FULL',
   `UPDATE orders SET seen = seen + interval '0.000123 seconds', price = price * 100000, quantity = quantity * 10000000000,
     refund = id / 8.0 WHERE id % 3 = 0`,
   'DELETE FROM orders WHERE id % 11 = 0',
@@ -101,6 +112,10 @@ class Capture {
     return jsonLines(await this.lake.chronik('sql', sql, '--json', ...addressesOf(this.lake)))
   }
 
+  async warnings(sql: string): Promise<string> {
+    return (await runOrThrow(CHRONIK, ['sql', sql, '-q', ...addressesOf(this.lake)], { timeoutMs })).stderr.toString()
+  }
+
   async inDatabase(select: string): Promise<Record<string, string | null>[]> {
     return jsonLines(await this.postgres.sql(`SELECT row_to_json(t) FROM (${select}) t`))
   }
@@ -119,8 +134,13 @@ async function capture(context: SuiteContext): Promise<Capture> {
   const postgres = await startPostgres(context)
   context.afterSuite(() => postgres.stop())
   const columns = Object.entries(COLUMNS).map(([name, [, type]]) => `${name} ${type}`)
+  const large = Object.entries(LARGE_COLUMNS).map(([name, [type]]) => `ADD ${name} ${type}`)
+  const values = Object.entries(LARGE_COLUMNS).map(
+    ([name, [, value]]) => `${name} = (SELECT ${value} FROM generate_series(1, 1000) g)`,
+  )
   await postgres.sql(
-    `CREATE TABLE orders (${columns.join()}); ALTER TABLE orders REPLICA IDENTITY FULL; ${insert(1, 100)}`,
+    `CREATE TABLE orders (${columns.join()}); ALTER TABLE orders ${large.join()}; ${insert(1, 100)};
+    UPDATE orders SET ${values.join()} WHERE id <= 20`,
   )
   const engine = java(lake.cluster.bootstrap(), lake.registry, postgres.port)
   const result = new Capture(lake, postgres)
@@ -160,6 +180,25 @@ async function latestInSql(run: Capture, topic: string): Promise<void> {
   if (topic === 'avro') {
     assert.deepEqual(await run.query(`SELECT DISTINCT after.tier::varchar AS tier FROM ${latest}`), [{ tier: '3' }])
   }
+}
+
+async function largeValuesInSql(run: Capture, topic: string): Promise<void> {
+  const after = topic === 'json' ? 'payload.after' : 'after'
+  for (const name of [...Object.keys(LARGE_COLUMNS), 'name']) {
+    const warnings = await run.warnings(`SELECT count(${after}.${name}) FROM latest(${topic})`)
+    assert.equal(
+      /records of 3 of the keys .* Debezium's placeholder/.test(warnings),
+      name !== 'name',
+      `${name}: ${warnings}`,
+    )
+  }
+  // The manual's query.
+  const body = `arg_max_null(${after}.body, _kafka_offset) FILTER (${after}.body IS DISTINCT FROM '__debezium_unavailable_value')`
+  assert.deepEqual(
+    await run.query(`SELECT arg_max_null(${after}.id, _kafka_offset) AS id, md5(${body}) AS body FROM ${topic}
+      GROUP BY _kafka_key_bytes HAVING id IS NOT NULL ORDER BY id`),
+    await run.inDatabase('SELECT id, md5(body) AS body FROM orders ORDER BY id'),
+  )
 }
 
 async function latestInIceberg(run: Capture, engine: Engine, topic: string): Promise<void> {
@@ -203,6 +242,11 @@ export const debeziumSuite: Suite = {
         name: `the latest state in SQL equals the database's (${topic})`,
         timeoutMs,
         run: async () => latestInSql(await run(), topic),
+      },
+      {
+        name: `latest warns of large values that an UPDATE left out (${topic})`,
+        timeoutMs,
+        run: async () => largeValuesInSql(await run(), topic),
       },
       {
         name: `the latest state in Iceberg equals the database's (${topic})`,

@@ -43,6 +43,7 @@ export function trySetParsed(buffer: ColumnBuffer, row: number, text: string): b
     return true
   }
   const integer = parseAsInteger(kind, text)
+  if ((kind === 'TIMESTAMP_NS' ? /\.\d{9}0*[1-9]/ : /\.\d{6}0*[1-9]/).test(text)) buffer.reportAltered('digits')
   return integer !== undefined && buffer.trySetInteger(row, integer)
 }
 

@@ -45,6 +45,7 @@ function infer(
 ): void {
   const first = cursor.peek()
   if (shape === undefined || first === LETTER_N || logical?.reader !== undefined) return cursor.skipValue()
+  shape.isInferred = true
   if (first === OPEN_BRACE) {
     for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
       const key = cursor.key()

@@ -54,6 +54,7 @@ function durationReader(buffer: ColumnBuffer): ProtoRead {
     if (buffer.type.kind !== 'INTERVAL') return write(row, decimalText(total, 9))
     const microseconds = total / 1000n
     if (BigInt.asIntN(64, microseconds) !== microseconds) return buffer.rejectMisfit(`${seconds} seconds`, 'DOUBLE')
+    if (total % 1000n !== 0n) buffer.reportAltered('digits')
     buffer.setInterval(row, { months: 0, days: 0, microseconds })
   })
 }
