@@ -3,19 +3,9 @@
 import type { LogRecord } from '../../records/read.ts'
 import { quoteExcerpt } from '../../schemas/errors.ts'
 import type { ColumnBuffer } from '../columns/buffer.ts'
+import { hasUnavailableText, isUnavailableArray } from '../columns/connect/unavailable-value.ts'
 import type { TopicScan } from '../columns/topic-scan.ts'
-import { isIntegerKind } from '../columns/types.ts'
 
-/** Debezium's default for a large value that an UPDATE has not changed, such as one in PostgreSQL's TOAST storage. */
-const PLACEHOLDER = Buffer.from('__debezium_unavailable_value')
-/** It is base64 or hex for bytes in JSON, a list of its bytes in an array of integers, and its name-based UUID in an array of UUIDs. */
-const SPELLINGS = [
-  PLACEHOLDER.toString(),
-  PLACEHOLDER.toString('base64'),
-  PLACEHOLDER.toString('hex'),
-  PLACEHOLDER.join(),
-  'b68a35a7-17ad-35b3-af2a-ae46edb4545a',
-].map((text) => Buffer.from(text))
 /** Beyond this size of the affected keys, the warning stands even if later records replace them all. */
 const KEY_BYTES_MAX = 1024 * 1024
 
@@ -55,7 +45,7 @@ export class LatestGaps {
     const keys = this.#untrackedPath === undefined ? this.#paths.size : 'many'
     const keyless = `latest left out ${this.#keyless} of the records of ${this.#topic}, because they have no key.`
     const placeholder =
-      `The last records of ${keys} of the keys of ${this.#topic} have Debezium's placeholder ${PLACEHOLDER.toString()} for a large ` +
+      `The last records of ${keys} of the keys of ${this.#topic} have Debezium's placeholder for a large ` +
       `value that an UPDATE did not change, as in ${quoteExcerpt(path ?? '')}. ` +
       'See "Unchanged large values" in docs/reference/sql-columns.md.'
     return [...(this.#keyless > 0 ? [keyless] : []), ...(path === undefined ? [] : [placeholder])]
@@ -74,17 +64,12 @@ export class LatestGaps {
     if (type.kind === 'STRUCT') return this.#find(children, row)
     let isFound = false
     if ('element' in type) {
-      const [first, count] = [view.getUint32(row * 16, true), view.getUint32(row * 16 + 8, true)]
-      const element = children.at(-1)!
-      if (!isIntegerKind(element.type.kind)) return count === 0 ? undefined : this.#find(children, first)
-      isFound =
-        count === PLACEHOLDER.length &&
-        PLACEHOLDER.every((byte, i) => element.view.getInt32((first + i) * element.width, true) === byte)
+      if (view.getUint32(row * 16 + 8, true) === 0) return undefined
+      if (!isUnavailableArray(buffer, row)) return this.#find(children, view.getUint32(row * 16, true))
+      isFound = true
     } else if (type.kind === 'VARCHAR' || type.kind === 'JSON' || type.kind === 'BLOB') {
       // `latest` itself reads the value's bytes, to find tombstones.
-      if (place.path === '_kafka_value_bytes' || view.getUint32(row * 16, true) < PLACEHOLDER.length) return undefined
-      const bytes = viewOf(buffer.bytesAt(row))
-      isFound = SPELLINGS.some((spelling) => bytes.includes(spelling))
+      isFound = place.path !== '_kafka_value_bytes' && hasUnavailableText(viewOf(buffer.bytesAt(row)))
     }
     return isFound && this.#usesField(place.path) ? place.path : undefined
   }

@@ -29,7 +29,8 @@ const OF_TIMES = items(`
   date_trunc('hour', $x); hour($x); $x::TIMESTAMPTZ; TRY_CAST($x AS DATE); $x + INTERVAL 1 HOUR; $x - $y; epoch_ms($x); substr($x, 12, 2)
   $x > TIMESTAMP '2026-03-02 09:30'; $x = TIMESTAMP '2026-03-02 09:00'; $x > _kafka_timestamp`)
 const OF_LISTS = items(`
-  $x[0]; $x[1]; $x[2]; $x[-1]; $x[n]; $x[n - 1]; $x[len($x)]; [$x[0], $y[1]]; $x[1:2]; $x[2:]; len($x); list_extract($x, n); $x -> 0; $x ->> 1
+  $x[0]; $x[1]; $x[2]; $x[-1]; $x[n]; $x[n - 1]; $x[len($x)]; [$x[0], $y[1]]; $x[1:2]; $x[2:]; len($x); list_extract($x, n); $x -> 0
+  $x ->> 1
   list_sort($x); list_max($x); list_sum($x); list_reverse($x); list_unique($x); list_concat($x, $y); list_has_any($x, $y); '10' IN $x
   list_contains($x, 9); list_position($x, 'a'); array_to_string($x, '-'); [e FOR e IN $x IF e > '1']; json_array_length($x); $x::VARCHAR[]
   (SELECT max(e) FROM unnest($x) u(e)); list_reduce($x, lambda a, b: greatest(a, b)); list_prepend($y[-1], $x); '9' = ANY ($x)`)
@@ -95,5 +96,6 @@ export const QUERY_FORMS: readonly string[] = items(`
   SELECT count(*) FROM (SELECT $e FROM $t EXCEPT ALL SELECT $y FROM $t); SELECT n, $e FROM $t UNION ALL SELECT 0, $c ORDER BY 1
   WITH c AS (SELECT $e AS e FROM $t) SELECT count(*) FROM c a JOIN c b USING (e); SELECT max(COLUMNS('e')) FROM (SELECT $e AS e FROM $t)
   WITH c AS (SELECT $e AS e, $y AS f FROM $t) SELECT count(*) FROM c a JOIN c b ON a.e = b.f; SELECT n FROM $t AND $e = $c ORDER BY n
-  SELECT $e AS extra FROM $t AND extra IS NOT NULL ORDER BY n; SELECT coalesce(TRY_CAST(max AS DOUBLE)::VARCHAR, max) FROM (SUMMARIZE SELECT $e FROM $t)
+  SELECT $e AS extra FROM $t AND extra IS NOT NULL ORDER BY n
+  SELECT coalesce(TRY_CAST(max AS DOUBLE)::VARCHAR, max) FROM (SUMMARIZE SELECT $e FROM $t)
   SELECT v FROM (SELECT n, $e AS e FROM $t), LATERAL (VALUES (e)) l(v) ORDER BY v, n`)

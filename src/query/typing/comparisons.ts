@@ -75,7 +75,8 @@ export function comparedOperands(conversions: Conversions, given: readonly Opera
 /** For an equality with numbers in quotes. A string in JSON must have a constant's text, and a number its value. */
 function spelledLike(constants: readonly Constant[], { node, lineage }: Operand): SqlNode {
   if (jsonLineage(lineage) === undefined) return node
-  const exact = `[${constants.flatMap(({ text }) => (survivesDouble(text) && Math.abs(Number(text)) < 2 ** 53 ? `'${text}'` : [])).join()}]::VARCHAR[]`
+  const doubles = constants.filter(({ text }) => survivesDouble(text) && Math.abs(Number(text)) < 2 ** 53)
+  const exact = `[${doubles.map(({ text }) => `'${text}'`).join()}]::VARCHAR[]`
   const equal = `(${exact})[list_position(${exact}::DOUBLE[], TRY_CAST(${UNWRAPPED} AS DOUBLE))]`
   return fromTemplate(`coalesce(CASE WHEN NOT starts_with($1, '"') THEN ${equal} END, ${UNWRAPPED})`, node)
 }

@@ -125,7 +125,7 @@ const FEW_TIMES: Doubt = {
 
 const PRINTS = /^(\|\||concat.*|format|printf|string_agg|group_concat|listagg|array_to_string)$/
 const MATCHES =
-  /^(nullif|mode|histogram|entropy|approx_count_distinct|hash|contains|(list|array)_(distinct|unique|contains|has.*|position|indexof|intersect))$/
+  /^(nullif|mode|histogram|entropy|hash|contains)$|_(distinct|unique|contains|has.*|position|indexof|intersect)$/
 
 export class UnprovenUses {
   readonly #conversions: Conversions

@@ -47,7 +47,7 @@ const COLUMNS: Readonly<Record<string, readonly [keyof typeof KINDS, string, str
 }
 const ALL_COLUMNS = { ...COLUMNS, refund: ['decimal', 'numeric(8,3)', ''] } as typeof COLUMNS
 
-/** Some rows have values that PostgreSQL stores apart (TOAST). With the default replica identity, it does not send them unless they change. */
+/** Some rows have values that PostgreSQL stores apart (TOAST). With the default replica identity, it sends them only if they change. */
 const LARGE_COLUMNS = {
   body: ['text', "string_agg(md5(g::text), '')"],
   image: ['bytea', "decode(string_agg(md5(g::text), ''), 'hex')"],

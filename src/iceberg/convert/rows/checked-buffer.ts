@@ -6,7 +6,7 @@ import { type BufferPlace, ColumnBuffer, type FieldBuffers, type ScanState } fro
 import type { ColumnType } from '../../../query/columns/types.ts'
 import type { BoundListType } from '../columns/match-fields.ts'
 import { DAY_RANGE, MICROSECOND_RANGE } from './days.ts'
-import { isUnavailableArray, isUnavailableText } from './unavailable-value.ts'
+import { isUnavailableArray, isUnavailableText } from '../../../query/columns/connect/unavailable-value.ts'
 
 const REPLACEMENT_CHARACTER = Buffer.from('\uFFFD')
 

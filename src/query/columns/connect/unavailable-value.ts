@@ -1,7 +1,7 @@
 // Recognizes Debezium's default `unavailable.value.placeholder`. It stands for a value that the database's log omits, such as one in
 // PostgreSQL's TOAST storage that an update did not change.
 
-import type { ColumnBuffer } from '../../../query/columns/buffer.ts'
+import type { ColumnBuffer } from '../buffer.ts'
 
 const TEXT = '__debezium_unavailable_value'
 /** By length: as text or bytes, in base64, in hex, as an hstore in JSON, and as the name-based UUID in an array of UUIDs. */
@@ -20,11 +20,17 @@ export function isUnavailableText(bytes: Uint8Array, start: number, end: number)
   return form !== undefined && form[0] === bytes[start] && form.compare(bytes, start, end) === 0
 }
 
-/** An array of numbers has an element for each character. Call it after `addElement`; that last element is not set yet, and is ignored. */
+const FORMS_IN_JSON = [...FORMS.values(), Buffer.from(Buffer.from(TEXT).join())]
+
+/** For text that may hold several values, as JSON does. */
+export const hasUnavailableText = (bytes: Buffer): boolean =>
+  bytes.length >= TEXT.length && FORMS_IN_JSON.some((form) => bytes.includes(form))
+
+/** An array of numbers has an element for each character. The last one is ignored, so it need not be set yet. */
 export function isUnavailableArray(list: ColumnBuffer, row: number): boolean {
   if (list.view.getUint32(row * list.width + 8, true) !== TEXT.length) return false
   const elements = list.children[0]!
-  const first = list.elementCount - TEXT.length
+  const first = list.view.getUint32(row * list.width, true)
   for (let i = 0; i < TEXT.length - 1; i++) if (numberAt(elements, first + i) !== TEXT.charCodeAt(i)) return false
   return true
 }
