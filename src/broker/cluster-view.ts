@@ -104,8 +104,10 @@ export class ClusterView {
     return { nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack }
   }
 
+  /** -1 also after a lasting doubt, which tells tools that the leaders may be out of date. */
   get controllerId(): number {
-    return this.metadata.controllerId ?? this.#host.lastLeaderOf(METADATA_LOG_ID).nodeId ?? -1
+    const nodeId = this.metadata.controllerId ?? this.#host.lastLeaderOf(METADATA_LOG_ID).nodeId
+    return nodeId === undefined || this.#host.doubtOf(nodeId) === 'lasting' ? -1 : nodeId
   }
 
   /** The partition's leader, if this node reaches it, and its last leader epoch. */
@@ -126,7 +128,7 @@ export class ClusterView {
   }
 
   isPresumedUp(nodeId: NodeId): boolean {
-    return this.#host.isUp(nodeId) || this.#host.isDoubted(nodeId)
+    return this.#host.isUp(nodeId) || this.#host.doubtOf(nodeId) !== undefined
   }
 
   isUp(nodeId: NodeId): boolean {
@@ -167,7 +169,7 @@ export class ClusterView {
   presumedInSyncReplicas(topic: TopicImage, partition: PartitionImage, leaderId: number): readonly NodeId[] {
     const known = this.inSyncReplicas(topic, partition)
     const { replicas, index } = partition
-    const isDoubted = (node: NodeId): boolean => this.#host.isDoubted(node)
+    const isDoubted = (node: NodeId): boolean => this.#host.doubtOf(node) !== undefined
     if (leaderId < 0 || leaderId === this.nodeId || !replicas.some(isDoubted)) return known
     const leader = leaderId as NodeId
     const lagging = this.#host.lastLagging(logIdOf(topic, index), leader)

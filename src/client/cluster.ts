@@ -94,6 +94,10 @@ export class Cluster {
     return this.#options.requestTimeoutMs
   }
 
+  get knowsController(): boolean {
+    return this.#controllerId >= 0
+  }
+
   /** The cached metadata, from the last refresh that requested and found the topic. */
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name)

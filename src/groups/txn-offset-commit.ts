@@ -81,7 +81,7 @@ export async function commitTransactionalOffsets(
     byId,
     isTransactional: true,
     admit: host.limits.offsetAdmission(offsetsPartition.offsets, request.groupId, true),
-    append: (commit) => appendInTransaction(offsetsPartition, commit, { request, appender, join }),
+    append: (commit) => appendInTransaction(offsetsPartition, commit, { request, apiVersion, appender, join }),
   })
 }
 
@@ -98,8 +98,15 @@ function joinErrorCode(errorCode: ErrorCode, apiVersion: number): ErrorCode {
   return isUnknown ? ErrorCode.INVALID_TXN_STATE : errorCode
 }
 
+function appendErrorCode(errorCode: ErrorCode, apiVersion: number): ErrorCode {
+  if (errorCode === ErrorCode.INVALID_TXN_STATE) return joinErrorCode(ErrorCode.TRANSACTION_ABORTABLE, apiVersion)
+  // All other errors but fencing are retriable, and their codes are valid only in Produce responses.
+  return errorCode === ErrorCode.INVALID_PRODUCER_EPOCH ? errorCode : ErrorCode.COORDINATOR_NOT_AVAILABLE
+}
+
 interface JoinedTransaction {
   readonly request: TxnOffsetCommitRequest
+  readonly apiVersion: number
   readonly appender: TransactionalAppender
   readonly join: TxnVerification | undefined
 }
@@ -107,17 +114,14 @@ interface JoinedTransaction {
 async function appendInTransaction(
   offsetsPartition: OffsetsPartition,
   commit: OffsetCommit,
-  { request: { producerId, producerEpoch }, appender, join }: JoinedTransaction,
+  { request: { producerId, producerEpoch }, apiVersion, appender, join }: JoinedTransaction,
 ): Promise<ErrorCode> {
   if (offsetsPartition.unavailable !== ErrorCode.NONE) return offsetsPartition.unavailable
   let refusal: ErrorCode | undefined
   const append: ReplicatedLog['append'] = (batch, options) => {
     const result = appender.appendForCoordinator(batch, { ...options, join })
     if (result.kind !== 'refused') return result
-    // Report every error but fencing as COORDINATOR_NOT_AVAILABLE. Those errors are retriable, but their codes are valid only in
-    // Produce responses.
-    const isFenced = result.error === ErrorCode.INVALID_PRODUCER_EPOCH
-    refusal = isFenced ? result.error : ErrorCode.COORDINATOR_NOT_AVAILABLE
+    refusal = appendErrorCode(result.error, apiVersion)
     return { kind: 'rejected', reason: 'fenced-epoch' }
   }
   const transaction = { producerId, producerEpoch, writer: { append } }

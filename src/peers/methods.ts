@@ -33,6 +33,7 @@ export const RpcMethodId = {
   SCHEDULE_STATUS: 29,
   SCHEDULE_COPY: 30,
   LIVE_PEERS: 31,
+  PEER_CLAIMS: 32,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

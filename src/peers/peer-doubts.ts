@@ -1,48 +1,61 @@
 // Tells a peer that is down from one that only this node has lost (law R15). A node that was paused or is cut off loses all of its
 // peers, although the cluster is healthy. Raft must treat them as down, but clients must not be told so.
 //
-//   up ──lost──▶ doubted ──confirmed──▶ down ──▶ up
-//                   └──back──▶ returning ──its claims had time to arrive──▶ up
+//   state      meaning                                          next
+//   doubted    lost, or not seen since the start                relayed, down, returning
+//   relayed    another node reaches it, and relays its claims   doubted, down, returning
+//   down       the others have confirmed that                   relayed, up
+//   returning  up, but its claims may still be on their way     doubted, up
 //
-// Every peer starts as doubted. While it is doubted or returning, its last claims are presumed to hold.
+// In every state but `down`, the peer's last claims are presumed to hold.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import { FeatureLevel } from '../base/format-level.ts'
 import { majorityOf } from '../base/voter-set.ts'
 import type { Env, Timer } from '../env/env.ts'
 import { backoffMs, poll } from '../env/retry.ts'
-import { json } from '../protocol/json.ts'
-import { defineRpc, type PeerBuild } from './define-rpc.ts'
-import type { PeerLeaderClaim } from './liveness/peer.ts'
-import { emptyBody, jsonBody } from './rpc-bodies.ts'
+import type { PeerBuild } from './define-rpc.ts'
+import type { Liveness } from './liveness/liveness.ts'
 import type { RpcTransport } from './rpc.ts'
-
-/** Asks a node which of its peers are up. */
-export const LIVE_PEERS_RPC = defineRpc({
-  name: 'LIVE_PEERS',
-  since: FeatureLevel.FIRST,
-  request: emptyBody,
-  response: jsonBody(json.array(json.nodeId)),
-})
+import { LIVE_PEERS_RPC, PEER_CLAIMS_RPC } from './witness-rpc.ts'
 
 const RPC_TIMEOUT_MS = 1_000
 const SETTLING = { delay: 10, timeoutMs: 1_000 }
 const CHECK_DELAY = { firstMs: 10, maxMs: 250 }
+/** The delay between checks while no peer is `doubted`. */
+const RECHECK_MS = 1_000
 /** A peer that has been up for less may have been paused along with this node, so it can't confirm that another is down. */
 const WITNESS_UP_MS_MIN = 500
+/** Before this, a node that reaches the peer has probably just not noticed its failure. */
+const RELAY_AFTER_MS = 500
 /** The time in which a peer sends all of its claims again. */
 const RETURNING_MS = 2_000
+/** A doubt that lasts this long is no brief pause: this node is cut off, or the majority is down. */
+const LASTING_DOUBT_MS = 10_000
 
-type Claims = ReadonlyMap<LogId, PeerLeaderClaim>
+type Claims = ReadonlyMap<LogId, { readonly epoch: LeaderEpoch }>
 
 interface Absence {
-  readonly state: 'doubted' | 'down' | 'returning'
-  readonly claims: Claims
+  state: 'doubted' | 'relayed' | 'down' | 'returning'
+  readonly sinceMs: number
+  /** Undefined until this process has received any, from the peer or from a witness. */
+  claims: Claims | undefined
+  /** The version of relayed claims. */
+  version: string | null
 }
+
+export interface LastClaim {
+  readonly nodeId: NodeId
+  readonly epoch: LeaderEpoch
+  readonly mayHold: boolean
+}
+
+/** Why a peer that this node does not reach is presumed up. `recent` and `lasting` mean that no node can tell. */
+export type PeerDoubt = 'recent' | 'lasting' | 'relayed'
 
 export interface DoubtedCluster {
   readonly peers: readonly NodeId[]
   readonly calls: RpcTransport
+  readonly liveness: Pick<Liveness, 'claimsOf' | 'claimsVersionOf'> | undefined
   isUp(peer: NodeId): boolean
   upSinceMs(peer: NodeId): number | undefined
   buildOf(peer: NodeId): PeerBuild | undefined
@@ -52,7 +65,7 @@ export interface DoubtedCluster {
 export class PeerDoubts {
   readonly #env: Pick<Env, 'clock' | 'timers'>
   readonly #cluster: DoubtedCluster
-  /** An entry is replaced at each transition, so that a check which began earlier can't decide it. */
+  /** An entry is replaced when its peer comes or goes, so that a check which began earlier can't decide it. */
   readonly #absences = new Map<NodeId, Absence>()
   #timer: Timer | undefined
   #checks = 0
@@ -62,49 +75,57 @@ export class PeerDoubts {
     this.#env = env
     this.#cluster = cluster
     LIVE_PEERS_RPC.serve(cluster.calls, () => cluster.peers.filter((peer) => cluster.isUp(peer)))
+    PEER_CLAIMS_RPC.serve(cluster.calls, ({ peer, version: known }) => {
+      const version = cluster.liveness?.claimsVersionOf(peer) ?? ''
+      if (version === known) return null
+      const claims = cluster.isUp(peer) ? cluster.liveness?.claimsOf(peer) : this.#absences.get(peer)?.claims
+      return { version, claims: Array.from(claims ?? [], ([id, { epoch }]) => [id, epoch] as const) }
+    })
   }
 
-  /** True if this node does not reach the peer, and has no proof that it is down. */
-  isDoubted(peer: NodeId): boolean {
-    return this.#absences.get(peer)?.state === 'doubted'
+  /** Undefined if the peer is up, or proven to be down. */
+  doubtOf(peer: NodeId): PeerDoubt | undefined {
+    const absence = this.#absences.get(peer)
+    if (absence?.state !== 'doubted') return absence?.state === 'relayed' ? 'relayed' : undefined
+    return this.#nowMs - absence.sinceMs < LASTING_DOUBT_MS ? 'recent' : 'lasting'
   }
 
   /** The group's latest claim among the peers that this node has lost. */
-  lastClaim(
-    id: LogId,
-  ): { readonly nodeId: NodeId; readonly epoch: LeaderEpoch; readonly mayHold: boolean } | undefined {
-    let last: ReturnType<PeerDoubts['lastClaim']>
+  lastClaim(id: LogId): LastClaim | undefined {
+    let last: LastClaim | undefined
     for (const [nodeId, { state, claims }] of this.#absences) {
-      const epoch = claims.get(id)?.epoch
+      const epoch = claims?.get(id)?.epoch
       if (epoch !== undefined && epoch > (last?.epoch ?? -1)) last = { nodeId, epoch, mayHold: state !== 'down' }
     }
     return last
   }
 
-  /** Waits briefly until no peer is doubted. A node that has just started knows no claims of such a peer. */
+  /** Waits briefly until a node that has just started has heard from or of each peer. */
   async settled(): Promise<void> {
-    await poll(this.#env, SETTLING, () => this.#isClosed || !this.#cluster.peers.some((peer) => this.isDoubted(peer)))
+    const isKnown = ({ state, claims }: Absence): boolean => state === 'returning' || claims !== undefined
+    this.#checkSoon()
+    await poll(this.#env, SETTLING, () => this.#isClosed || [...this.#absences.values()].every(isKnown))
   }
 
   /** Call at the start, and when the list of peers has changed. */
   peersChanged(): void {
     const { peers } = this.#cluster
     for (const peer of this.#absences.keys()) if (!peers.includes(peer)) this.#absences.delete(peer)
-    for (const peer of peers) if (!this.#cluster.isUp(peer) && !this.#absences.has(peer)) this.peerDown(peer, new Map())
+    for (const peer of peers) if (!this.#cluster.isUp(peer) && !this.#absences.has(peer)) this.peerDown(peer)
   }
 
-  peerDown(peer: NodeId, claims: Claims): void {
+  peerDown(peer: NodeId, latest?: Claims): void {
     // A returning peer may have sent only some of its claims.
     const earlier = this.#absences.get(peer)?.claims
-    this.#absences.set(peer, { state: 'doubted', claims: earlier ? new Map([...earlier, ...claims]) : claims })
-    this.#checks = 0
-    this.#checkAfter(0)
+    const claims = earlier && latest ? new Map([...earlier, ...latest]) : latest
+    this.#absences.set(peer, { state: 'doubted', sinceMs: this.#nowMs, claims, version: null })
+    this.#checkSoon()
   }
 
   peerUp(peer: NodeId): void {
     const absence = this.#absences.get(peer)
-    if (absence?.state === 'doubted') this.#absences.set(peer, { ...absence, state: 'returning' })
-    else this.#absences.delete(peer)
+    if (absence === undefined || absence.state === 'down') this.#absences.delete(peer)
+    else this.#absences.set(peer, { ...absence, state: 'returning', sinceMs: this.#nowMs })
   }
 
   close(): void {
@@ -112,43 +133,79 @@ export class PeerDoubts {
     this.#timer?.cancel()
   }
 
+  get #nowMs(): number {
+    return this.#env.clock.monotonicMs()
+  }
+
+  #checkSoon(): void {
+    this.#checks = 0
+    this.#checkAfter(0)
+  }
+
   #checkAfter(delayMs: number): void {
     this.#timer?.cancel()
-    if (!this.#isClosed) this.#timer = this.#env.timers.after(delayMs, () => void this.#check())
+    if (this.#isClosed || this.#absences.size === 0) return
+    this.#timer = this.#env.timers.after(delayMs, () => void this.#check())
   }
 
   async #check(): Promise<void> {
-    for (const [peer, { state }] of this.#absences) {
-      if (state === 'returning' && this.#upForMs(peer) >= RETURNING_MS) this.#absences.delete(peer)
+    for (const [peer, { state, sinceMs }] of this.#absences) {
+      if (state === 'returning' && this.#nowMs - sinceMs >= RETURNING_MS) this.#absences.delete(peer)
     }
-    const doubted = [...this.#absences].filter(([, { state }]) => state === 'doubted')
-    if (doubted.length > 0) await this.#confirm(doubted)
-    const isSettled = [...this.#absences.values()].every(({ state }) => state === 'down')
-    if (!isSettled) this.#checkAfter(backoffMs(CHECK_DELAY, ++this.#checks))
+    const absent = [...this.#absences].filter(([, { state }]) => state !== 'returning')
+    if (absent.length > 0) {
+      const testimony = await this.#askWitnesses()
+      await Promise.all(absent.map(([peer, absence]) => this.#decide(peer, absence, testimony)))
+    }
+    const isUrgent = [...this.#absences.values()].some(({ state }) => state === 'doubted')
+    this.#checkAfter(isUrgent ? backoffMs(CHECK_DELAY, ++this.#checks) : RECHECK_MS)
+  }
+
+  /** A build without the RPC counts as reaching no peer. */
+  async #askWitnesses(): Promise<Testimony> {
+    const cluster = this.#cluster
+    const reached = new Map<NodeId, readonly NodeId[]>()
+    let witnesses = 1
+    const ask = async (peer: NodeId): Promise<void> => {
+      const isSettled = this.#nowMs - cluster.upSinceMs(peer)! >= WITNESS_UP_MS_MIN
+      if (PEER_CLAIMS_RPC.isSupportedBy(cluster.buildOf(peer))) {
+        const live = await LIVE_PEERS_RPC.tryCall(cluster.calls, peer, null, RPC_TIMEOUT_MS)
+        if (live === undefined) return
+        reached.set(peer, live)
+      }
+      if (isSettled) witnesses++
+    }
+    await Promise.all(cluster.peers.filter((peer) => cluster.isUp(peer)).map(ask))
+    return { reached, isMajority: witnesses >= majorityOf(cluster.peers.length + 1) }
   }
 
   /** A peer is down if no node that responds reaches it, and either those nodes are a majority or nothing listens on its port. */
-  async #confirm(doubted: readonly (readonly [NodeId, Absence])[]): Promise<void> {
-    const cluster = this.#cluster
-    const reached = new Set<NodeId>()
-    let witnesses = 1
-    const ask = async (peer: NodeId): Promise<void> => {
-      const isWitness = this.#upForMs(peer) >= WITNESS_UP_MS_MIN
-      const live = LIVE_PEERS_RPC.isSupportedBy(cluster.buildOf(peer))
-        ? await LIVE_PEERS_RPC.tryCall(cluster.calls, peer, null, RPC_TIMEOUT_MS)
-        : []
-      for (const node of live ?? []) reached.add(node)
-      if (isWitness && live !== undefined) witnesses++
-    }
-    await Promise.all(cluster.peers.filter((peer) => cluster.isUp(peer)).map(ask))
-    const isMajority = witnesses >= majorityOf(cluster.peers.length + 1)
-    for (const [peer, absence] of doubted) {
-      if (this.#absences.get(peer) !== absence || reached.has(peer)) continue
-      if (isMajority || cluster.refusesConnections(peer)) this.#absences.set(peer, { ...absence, state: 'down' })
-    }
+  async #decide(peer: NodeId, absence: Absence, { reached, isMajority }: Testimony): Promise<void> {
+    const relay = [...reached].find(([, live]) => live.includes(peer))?.[0]
+    if (relay !== undefined) {
+      if (absence.claims !== undefined && this.#nowMs - absence.sinceMs < RELAY_AFTER_MS) return
+      if (await this.#fetchClaims(peer, absence, relay)) absence.state = 'relayed'
+    } else if (isMajority || this.#cluster.refusesConnections(peer)) {
+      absence.state = 'down'
+      // The claims have the leader epochs of the partitions that went offline before this process started.
+      const [witness] = reached.keys()
+      if (absence.claims === undefined && witness !== undefined) await this.#fetchClaims(peer, absence, witness)
+    } else if (absence.state === 'relayed') absence.state = 'doubted'
   }
 
-  #upForMs(peer: NodeId): number {
-    return this.#env.clock.monotonicMs() - (this.#cluster.upSinceMs(peer) ?? Infinity)
+  /** Returns false if the witness did not respond. The next check asks again. */
+  async #fetchClaims(peer: NodeId, absence: Absence, witness: NodeId): Promise<boolean> {
+    const request = { peer, version: absence.version }
+    const response = await PEER_CLAIMS_RPC.tryCall(this.#cluster.calls, witness, request, RPC_TIMEOUT_MS)
+    if (response === undefined || response === null) return response === null
+    absence.version = response.version
+    absence.claims = new Map(response.claims.map(([id, epoch]) => [id, { epoch }]))
+    return true
   }
+}
+
+interface Testimony {
+  /** The peers that each responding node reaches. */
+  readonly reached: ReadonlyMap<NodeId, readonly NodeId[]>
+  readonly isMajority: boolean
 }

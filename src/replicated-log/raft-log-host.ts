@@ -5,6 +5,7 @@ import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
+import type { PeerDoubt } from '../peers/peer-doubts.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from '../raft/removal.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { declareReplicationMetrics } from '../replication/replication-metrics.ts'
@@ -63,16 +64,18 @@ export class RaftLogHost implements ReplicatedLogHost {
     return this.#node.leaderOf(id)
   }
 
-  isDoubted(node: NodeId): boolean {
-    return this.#node.cluster.doubts.isDoubted(node)
+  doubtOf(node: NodeId): PeerDoubt | undefined {
+    return this.#node.cluster.doubts.doubtOf(node)
   }
 
   peerCondition(): PeerCondition {
     const { cluster } = this.#node
     if (cluster.peers.length === 0) return 'none'
-    return cluster.peers.every((peer) => cluster.isUp(peer) || cluster.refusesConnections(peer))
-      ? 'responsive'
-      : 'silent'
+    const responds = (peer: NodeId): boolean =>
+      cluster.isUp(peer)
+        ? cluster.isLeaderEligible(peer) && !cluster.isDemoted(peer)
+        : cluster.refusesConnections(peer) && this.doubtOf(peer) === undefined
+    return cluster.peers.every(responds) ? 'responsive' : 'silent'
   }
 
   lastLeaderOf(id: LogId): LastLeader {

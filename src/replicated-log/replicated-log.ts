@@ -5,6 +5,7 @@
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
+import type { PeerDoubt } from '../peers/peer-doubts.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { LearnerProgress } from '../replication/catch-up/learner-progress.ts'
@@ -200,7 +201,7 @@ export interface LastLeader {
   readonly epoch: number
 }
 
-/** The state of a node's peers. `silent`: one is unreachable and does not refuse connections, so requests to it may hang. */
+/** The state of a node's peers. `silent`: one is sick, or unreachable without refusing connections, so requests to it may hang. */
 export type PeerCondition = 'none' | 'responsive' | 'silent'
 
 /** This node's replicated logs, and its view of the logs on other nodes. */
@@ -214,8 +215,8 @@ export interface ReplicatedLogHost {
   isUp(node: NodeId): boolean
   /** The log's leader, whether or not this node has a replica. Undefined if no leader is known. */
   leaderOf(id: LogId): Leader | undefined
-  /** True if this node does not reach the given one, but others may (law R15). */
-  isDoubted(node: NodeId): boolean
+  /** Set if this node does not reach the given one, but others may (law R15). */
+  doubtOf(node: NodeId): PeerDoubt | undefined
   peerCondition(): PeerCondition
   /** What is known of a log for which `leaderOf` has no live leader. */
   lastLeaderOf(id: LogId): LastLeader

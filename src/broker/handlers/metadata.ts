@@ -30,7 +30,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
     'those that the client is not authorized to describe. The brokers do not include a sick node that leads nothing. ' +
     'A node that does not reach a leader still names it, until it has proof that the leader is down. A partition without a ' +
-    'leader keeps its last leader epoch; a node that has restarted since then and holds no replica of it reports epoch 1.'
+    'leader keeps its last leader epoch, as far as the node or its peers have learned it.'
   readonly #descriptions = new WideTopicDescriptions()
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
@@ -67,7 +67,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     const { cluster, controller } = this.services
     return {
       throttleTimeMs: 0,
-      brokers: cluster.advertised(context.listener),
+      brokers: cluster.advertised(context.listener, new Set([cluster.controllerId])),
       clusterId: controller.image.clusterId,
       controllerId: cluster.controllerId,
       topics: asked.map(({ name, topicId }) => refused(name, topicId, ErrorCode.LEADER_NOT_AVAILABLE)),

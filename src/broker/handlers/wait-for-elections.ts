@@ -33,7 +33,7 @@ export function watchPendingElections(
   topics: readonly TopicDescription[],
 ): (() => boolean) | undefined {
   const isElecting = (topicId: string, { errorCode, partitionIndex, leaderId }: Described): boolean => {
-    if (errorCode !== ErrorCode.LEADER_NOT_AVAILABLE && !host.isDoubted(leaderId as NodeId)) return false
+    if (errorCode !== ErrorCode.LEADER_NOT_AVAILABLE && host.doubtOf(leaderId as NodeId) !== 'recent') return false
     const partition = controller.image.topicsById.get(topicId)?.partitions[partitionIndex]
     if (partition === undefined) return false
     const { voters } = membershipOf(partition)

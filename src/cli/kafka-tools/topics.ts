@@ -96,6 +96,9 @@ async function onMatching(
   const topics = (await listTopics(cluster)).filter(
     ({ name, internal }) => pattern.test(name) && !(internal && given.excludeInternal === true),
   )
+  if (action === 'describe' && !cluster.knowsController) {
+    world.say('warning: the broker knows no controller, so the leaders and ISRs that it reports may be out of date')
+  }
   if (action !== 'delete') await warnOfTwoReplicas(world, cluster, topics)
   if (action === 'list') return topics.length === 0 ? [''] : topics.map(({ name }) => name)
   if (topics.length === 0 && given.topic !== undefined && given.ifExists !== true) {

@@ -3,15 +3,14 @@
 import type { PartitionName } from '../../admin/loss-admin.ts'
 import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
 
-const TORN =
-  'transactions may be torn: committed in some partitions, and lost or aborted in others.\n' +
-  'Stop transactional producers until a minute after the recovery, or their next commit may expose aborted records'
+const TORN = 'transactions may be torn: committed in some partitions, and lost or aborted in others'
 
 const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
   [
     '__transaction_state',
     'transactions that the coordinator has forgotten are aborted wherever they are still open, even if their commit was acknowledged, ' +
-      'and producers that were fenced may be accepted again',
+      'and producers that were fenced may be accepted again. ' +
+      'Restart transactional producers, or their next commit may expose aborted records',
   ],
   ['__consumer_offsets', 'groups may go back to older committed offsets, or lose them and follow auto.offset.reset'],
   [

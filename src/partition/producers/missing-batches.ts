@@ -26,7 +26,7 @@ import type { PeerCondition } from '../../replicated-log/replicated-log.ts'
 const OWN_SLOTS = 16
 const PRODUCERS_MAX = 10_000
 /** For this long after a batch is rejected, its retry is expected, and later batches get the same retriable error. */
-const AWAITED_MS = 30_000
+export const AWAITED_MS = 30_000
 /**
  * How long to wait for a batch that another node rejected. Its retry arrives after the producer's backoff, at most a second. If it
  * does not, the producer has abandoned it and can continue only after an out-of-order error.
@@ -39,7 +39,7 @@ const CLIENT_METADATA_AGE_MS_MAX = 15 * 60_000
 
 /**
  * How long a batch waits for earlier ones that may have gone to a former leader (law R12.8). A producer without state waits longer,
- * because it would be allowed to skip the gap. A node that responds rejects a batch at once, but a silent one holds it until the
+ * because it would be allowed to skip the gap. A healthy node rejects a batch promptly, but a silent one holds it until the
  * producer's request timeout.
  */
 export function gapWaitMs(of: {

@@ -11,7 +11,7 @@ import {
   producerIdAt,
 } from '../../records/batch-header.ts'
 import type { PeerCondition, ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { gapWaitMs, type MissingBatchSlots, MissingBatchTracker } from './missing-batches.ts'
+import { AWAITED_MS, gapWaitMs, type MissingBatchSlots, MissingBatchTracker } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
 
 /** A partition's first leader epoch. In later epochs, a producer may have sent batches to another node before. */
@@ -38,6 +38,8 @@ export interface SequenceValidatorOptions {
 export class SequenceValidator {
   readonly #options: SequenceValidatorOptions
   readonly #missing: MissingBatchTracker
+  /** When a gap last met a silent peer. */
+  #silentMs = -Infinity
 
   constructor(options: SequenceValidatorOptions) {
     this.#options = options
@@ -71,7 +73,11 @@ export class SequenceValidator {
     const hasOverflowed = this.#missing.hasOverflowed(nowMs)
     if (epoch <= FIRST_EPOCH && !hasOverflowed) return verdict
     const ledForMs = hasOverflowed ? 0 : this.#options.ledForMs()
-    const waitMs = gapWaitMs({ hasState: isKnown, ledForMs, peers: host?.peerCondition() ?? 'silent' })
+    const peers = host?.peerCondition() ?? 'silent'
+    if (peers === 'silent') this.#silentMs = nowMs
+    // A wait must not end when that peer wakes or dies, because only then does the producer get its batch back.
+    const wasSilent = nowMs - this.#silentMs <= AWAITED_MS
+    const waitMs = gapWaitMs({ hasState: isKnown, ledForMs, peers: wasSilent ? 'silent' : peers })
     return this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown, waitMs }, nowMs)
       ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       : verdict

@@ -96,6 +96,12 @@ export class Liveness {
     return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
   }
 
+  /** Identifies the state of `claimsOf`, on whichever node has received it. Undefined while the node is down. */
+  claimsVersionOf(node: NodeId): string | undefined {
+    const peer = this.#peers.get(node)
+    return peer?.up === true ? `${peer.boot} ${peer.pairing.claimsTaken}` : undefined
+  }
+
   /** How many groups the node claims to lead. For this node, a withdrawn claim counts until the peers have acknowledged that. */
   claimCountOf(node: NodeId): number {
     return node === this.#options.self.nodeId ? this.#claims.size : this.claimsOf(node).size

@@ -340,8 +340,8 @@ export class LogHostDouble implements ReplicatedLogHost {
     return nodeId === undefined ? undefined : { nodeId, epoch: role.epoch }
   }
 
-  isDoubted(): boolean {
-    return false
+  doubtOf(): undefined {
+    return undefined
   }
 
   peerCondition(): PeerCondition {

@@ -76,26 +76,49 @@ for (const fault of ['killed', 'paused', 'killed with the majority']) {
     await cluster.pass(2_000)
     const { leaders, epochs, offline } = await view()
     assert.deepEqual([leaders[2], epochs[2], offline.at(-1)], [-1, epoch, 2])
+    if (fault === 'killed with the majority') return
+    cluster.kill(3)
+    await cluster.boot(3)
+    const restarted = await (await viewOf(cluster, 3))()
+    assert.deepEqual([restarted.leaders[2], restarted.epochs[2]], [-1, epoch])
   })
 }
 
-test('a node that has just started names the leaders of a peer that it reaches late', async () => {
-  const { cluster, view } = await start()
-  const before = await view()
-  await cluster.stop(3)
-  const { controllerId } = await cluster.settle((await cluster.connect(1)).send(APIS.Metadata, 12, { topics: [] }))
-  cluster.simulation.network.block(`node-${3 - controllerId}`, 'node-3')
-  void cluster.begin(3)
-  await cluster.simulation.run({ untilMs: cluster.simulation.nowMs + 600, until: () => cluster.up.includes(3) })
-  cluster.simulation.network.heal()
-  await cluster.until('it serves', () => cluster.up.includes(3))
-  assert.deepEqual(await (await viewOf(cluster, 3))(), before)
+for (const restarted of [2, 3]) {
+  test(`node 3 learns the leaders of node 2 through node 1, after node ${restarted} has started with their link cut`, async () => {
+    const { cluster } = await start()
+    await cluster.stop(restarted)
+    await cluster.pass(3_000)
+    cluster.simulation.network.block('node-2', 'node-3')
+    await cluster.boot(restarted)
+    if (restarted === 2) await cluster.pass(1_500)
+    const view = await (await viewOf(cluster, 3))()
+    assert.deepEqual(
+      [view.brokers, view.leaders],
+      [
+        [1, 2, 3],
+        [1, 1, 2],
+      ],
+    )
+    assert.equal(view.epochs[2], cluster.partition(2, 'one', 1).leaderEpoch)
+  })
+}
+
+test('a node that has lacked a majority for 10 s names no controller', async () => {
+  const { cluster } = await start()
+  const client = await cluster.connect(3)
+  const controller = async () => (await cluster.settle(client.send(APIS.Metadata, 12, { topics: [] }))).controllerId
+  for (const id of [1, 2]) cluster.host(id).pause()
+  await cluster.pass(9_000)
+  assert.equal(await controller(), 1)
+  await cluster.pass(3_000)
+  assert.equal(await controller(), -1)
 })
 
 test('the waits of pipelined Metadata requests for an election do not add up', async () => {
   const { cluster } = await start()
   cluster.simulation.network.block('node-1', 'node-3')
-  await cluster.pass(2_000)
+  await cluster.until('it is lost', () => cluster.partition(3, 'one').leader === null)
   const client = await cluster.connect(3)
   const requests = Array.from({ length: 20 }, () => client.send(APIS.Metadata, 12, { topics: [{ name: 'three' }] }))
   const sinceMs = cluster.simulation.nowMs
@@ -106,6 +129,7 @@ test('the waits of pipelined Metadata requests for an election do not add up', a
 for (const [fault, expectedSeconds] of [
   ['killed', 3],
   ['paused', 30],
+  ['paused until the wait began', 30],
 ] as const) {
   test(`40 s after the former leader was ${fault}, a producer without state waits ${expectedSeconds} s`, async () => {
     const { cluster } = await start()
@@ -116,6 +140,7 @@ for (const [fault, expectedSeconds] of [
     const producer = { producerId: 7, producerEpoch: 0, baseSequence: 5 }
     const send = async () => (await cluster.settle(produce(client, 'three', batchOf(['a'], { producer })))).errorCode
     assert.equal(await send(), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (fault === 'paused until the wait began') cluster.host(1).resume()
     await cluster.pass(expectedSeconds * 1_000 - 200)
     assert.equal(await send(), ErrorCode.NOT_LEADER_OR_FOLLOWER)
     await cluster.pass(400)

@@ -15,7 +15,7 @@ import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
 import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, LINK_TEST_RPC } from '../../../src/health/health-rpc.ts'
 import { BUILD_INFO_RPC } from '../../../src/peers/peer-build-tracker.ts'
-import { LIVE_PEERS_RPC } from '../../../src/peers/peer-doubts.ts'
+import { LIVE_PEERS_RPC, PEER_CLAIMS_RPC } from '../../../src/peers/witness-rpc.ts'
 import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
 import { LEARNER_PROGRESS_RPC } from '../../../src/replication/catch-up/learner-progress.ts'
@@ -227,6 +227,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   exchange(DATA_LANE_PING_RPC, null, null),
   exchange(LINK_TEST_RPC, new Uint8Array(4), null),
   exchange(LIVE_PEERS_RPC, null, [asNodeId(2), asNodeId(3)]),
+  exchange(PEER_CLAIMS_RPC, { peer: four, version: null }, { version: 'boot 7', claims: [[log, leader.epoch]] }),
   exchange(SHUTDOWN_ORDER_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),
   exchange(
     ADD_PARTITION_TO_TXN_RPC.rpc,

@@ -26,6 +26,6 @@ export const RESPONSE_BUGS: readonly Bug[] = [
     name: 'doubt-reported-as-down',
     what: 'R15.5: a node reports every peer that it does not reach as down',
     nodes: 3,
-    plant: () => replaceMethod(PeerDoubts.prototype, 'isDoubted', () => false),
+    plant: () => replaceMethod(PeerDoubts.prototype, 'doubtOf', () => undefined),
   },
 ]

@@ -1,5 +1,5 @@
 // Law R15 under faults. For each node, an observer pipelines writes, long polls and reads on one connection, and checks that the
-// responses never go back in time. At the end, a node that is not the leader is cut off, and must still name the leader.
+// responses never go back in time. At the end, a node that is not the leader is cut off from it, and must still name the leader.
 
 import { batchOf, fetchRequest, produceRequest } from '../../../../src/broker/testing/requests.ts'
 import type { BrokerConnection } from '../../../../src/client/connection.ts'
@@ -52,7 +52,7 @@ async function observe(client: Client, nodeId: number): Promise<void> {
   }
 }
 
-const REQUESTS = ['produce', 'fetch', 'listOffsets', 'metadata'] as const
+const REQUESTS = ['produce', 'fetch', 'listOffsets', 'endOfEpoch', 'metadata'] as const
 
 /** Each method sends a request, and resolves with the check of its response. The checks must run in the order of the requests. */
 class ConnectionHistory {
@@ -90,6 +90,17 @@ class ConnectionHistory {
     const response = await this.#connection.request(APIS.ListOffsets, () => request, REQUEST_OPTIONS)
     const { errorCode, offset } = response.topics[0]!.partitions[0]!
     return () => this.#sawEnd('ListOffsets', errorCode, offset)
+  }
+
+  async endOfEpoch(): Promise<() => void> {
+    const leaderEpoch = this.#highest['leader epoch']
+    const request = {
+      topics: [{ topic: TOPIC, partitions: [{ partition: 0, leaderEpoch, currentLeaderEpoch: leaderEpoch }] }],
+    }
+    const response = await this.#connection.request(APIS.OffsetForLeaderEpoch, () => request, REQUEST_OPTIONS)
+    const { errorCode, endOffset } = response.topics[0]!.partitions[0]!
+    // The end of an epoch may include uncommitted records, so later responses may lie below it.
+    return () => this.#sawEnd('OffsetForLeaderEpoch', errorCode, Math.min(endOffset, this.#highest['log end']))
   }
 
   async metadata(): Promise<() => void> {
@@ -145,7 +156,8 @@ async function cutOffFollower(client: Client): Promise<void> {
   const leader = leaders[0]!
   const follower = client.chance.pick(ids.filter((id) => id !== leader))
   const { network } = world.simulation
-  for (const id of ids) if (id !== follower) network.block(nodeHost(id), nodeHost(follower))
+  const lost = client.chance.chance(0.5) ? [leader] : ids.filter((id) => id !== follower)
+  for (const id of lost) network.block(nodeHost(id), nodeHost(follower))
   await client.sleep(CUT_OFF_MS)
   world.count('cut-off followers')
   if ((await leaderAt(follower)) !== leader && (await leaderAt(leader)) === leader) {

@@ -1,0 +1,24 @@
+// The RPCs by which a node asks the others about a peer that it does not reach (`peer-doubts.ts`).
+
+import { FeatureLevel } from '../base/format-level.ts'
+import { json } from '../protocol/json.ts'
+import { defineRpc } from './define-rpc.ts'
+import { emptyBody, jsonBody } from './rpc-bodies.ts'
+
+/** Asks a node which of its peers are up. */
+export const LIVE_PEERS_RPC = defineRpc({
+  name: 'LIVE_PEERS',
+  since: FeatureLevel.FIRST,
+  request: emptyBody,
+  response: jsonBody(json.array(json.nodeId)),
+})
+
+/** Asks for the last claims that a node has received from `peer`. The response is null if they still have `version`. */
+export const PEER_CLAIMS_RPC = defineRpc({
+  name: 'PEER_CLAIMS',
+  since: FeatureLevel.FIRST,
+  request: jsonBody(json.object({ peer: json.nodeId, version: json.nullable(json.string) })),
+  response: jsonBody(
+    json.nullable(json.object({ version: json.string, claims: json.array(json.tuple(json.logId, json.leaderEpoch)) })),
+  ),
+})
