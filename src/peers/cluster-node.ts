@@ -224,7 +224,10 @@ export class ClusterNode {
         onClaimGone: (group, leader) => handlers.onClaimGone(group, leader),
         onHigherEpoch: (group, epoch, from) => handlers.onHigherEpoch(group, epoch, from),
         epochOf: (group) => handlers.epochOf(group),
-        onStatus: (peer, status) => this.#diskHealth?.onStatus(peer, status),
+        onStatus: (peer, status) => {
+          this.doubts.peerReported(peer)
+          this.#diskHealth?.onStatus(peer, status)
+        },
       },
     })
   }

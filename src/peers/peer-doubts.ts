@@ -27,7 +27,7 @@ const RECHECK_MS = 1_000
 const WITNESS_UP_MS_MIN = 500
 /** Before this, a node that reaches the peer has probably just not noticed its failure. */
 const RELAY_AFTER_MS = 500
-/** The time in which a peer sends all of its claims again. */
+/** The time in which a peer sends the rest of its claims. */
 const RETURNING_MS = 2_000
 /** A doubt that lasts this long is no brief pause: this node is cut off, or the majority is down. */
 const LASTING_DOUBT_MS = 10_000
@@ -36,7 +36,8 @@ type Claims = ReadonlyMap<LogId, { readonly epoch: LeaderEpoch }>
 
 interface Absence {
   state: 'doubted' | 'relayed' | 'down' | 'returning'
-  readonly sinceMs: number
+  /** When the peer was lost. For a returning peer, when it first reported, and Infinity until then. */
+  sinceMs: number
   /** Undefined until this process has received any, from the peer or from a witness. */
   claims: Claims | undefined
   /** The version of relayed claims. */
@@ -102,7 +103,8 @@ export class PeerDoubts {
 
   /** Waits briefly until a node that has just started has heard from or of each peer. */
   async settled(): Promise<void> {
-    const isKnown = ({ state, claims }: Absence): boolean => state === 'returning' || claims !== undefined
+    const isKnown = ({ state, sinceMs, claims }: Absence): boolean =>
+      (state === 'returning' && sinceMs < Infinity) || claims !== undefined
     this.#checkSoon()
     await poll(this.#env, SETTLING, () => this.#isClosed || [...this.#absences.values()].every(isKnown))
   }
@@ -125,7 +127,13 @@ export class PeerDoubts {
   peerUp(peer: NodeId): void {
     const absence = this.#absences.get(peer)
     if (absence === undefined || absence.state === 'down') this.#absences.delete(peer)
-    else this.#absences.set(peer, { ...absence, state: 'returning', sinceMs: this.#nowMs })
+    else this.#absences.set(peer, { ...absence, state: 'returning', sinceMs: Infinity })
+  }
+
+  /** Call when the peer's status arrives. It comes with the first claims, which the peer sends only once it sees this node as up. */
+  peerReported(peer: NodeId): void {
+    const absence = this.#absences.get(peer)
+    if (absence?.state === 'returning') absence.sinceMs = Math.min(absence.sinceMs, this.#nowMs)
   }
 
   close(): void {
