@@ -360,6 +360,8 @@ const declared: Rule = {
       .flatMap((file) =>
         importsOf(file.text)
           .filter(({ specifier }) => !/^(\.|node:)/.test(specifier))
+          // The build inlines it, so users do not install it (tools/build/bundle.mjs).
+          .filter(({ specifier }) => specifier !== 'commander')
           .filter(({ specifier }) => !names.some((name) => specifier === name || specifier.startsWith(`${name}/`)))
           .map(({ specifier, line }) => ({
             rule: 'declared',

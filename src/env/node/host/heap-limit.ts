@@ -1,5 +1,5 @@
 // Gives this process a V8 heap limit that fits the memory budget (decision 0121). V8 fixes the limit when it starts, by default at half of
-// the memory and at most 2 or 4 GiB, so a process with the wrong limit replaces itself. `bin/chronik` predicts the usual limit, to save that.
+// the memory and at most 2 or 4 GiB, so a process with the wrong limit replaces itself. `bin/chronik` predicts the usual limit.
 
 import { defaultBudgetBytesOf, heapMibOf, isLimitedByHeap } from '../../../base/memory-budget.ts'
 import { availableResources } from './resources.ts'
