@@ -22,7 +22,7 @@ export interface ScanState {
   readonly onLoss?: (() => void) | undefined
 }
 
-/** Invalid UTF-8 was replaced; a time's digits were cut; a record's timestamp, or its key's fields, became NULL. */
+/** Invalid UTF-8 was replaced; digits were cut; a record's timestamp, or its key's fields, became NULL. */
 export type Alteration = 'text' | 'digits' | 'timestamp' | 'key'
 
 /** The buffers of a struct's fields, by their names in the records. A field that the query does not use is null. */

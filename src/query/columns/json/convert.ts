@@ -16,6 +16,8 @@ export function trySetNumber(buffer: ColumnBuffer, row: number, text: string): b
     const value = type.kind === 'FLOAT' ? Math.fround(Number(text)) : Number(text)
     const isExact = (survivesDouble(text) || isPrintedDouble(text)) && value === Number(text)
     if (!(place.isDeclared ? Number.isFinite(value) : isExact)) return false
+    // A double holds 2^64 exactly, but is printed with other digits.
+    if (!place.isDeclared && /^-?\d{17,}$/.test(text) && String(value) !== text) buffer.reportAltered('digits')
     buffer.setFloat(row, value)
     return true
   }
