@@ -5,6 +5,7 @@ import type { ServedApi } from '../../src/broker/dispatcher.ts'
 import { API_KEYS } from '../../src/protocol/api-keys.ts'
 import { anchorOf } from '../tidy-docs.ts'
 import { clients } from './clients.ts'
+import { clientDefects } from '../../harness/docs/client-defects.ts'
 import { type ClientAuthSupport, clientAuthSupport, CLIENT_AUTH_METHODS } from '../../harness/docs/client-logins.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
@@ -39,6 +40,12 @@ export function compatibilityPage(): string {
     markdownTable(
       ['client', 'version', 'what is tested'],
       clients.map(({ name, version, runs }) => [name, version, runs]),
+    ),
+    '### Known defects of clients',
+    defectsIntro,
+    markdownTable(
+      ['client', 'defect', 'remedy'],
+      Object.values(clientDefects).map(({ client, what, remedy }) => [client, what, remedy]),
     ),
     '### Logins',
     loginsIntro,
@@ -75,6 +82,11 @@ const clientsIntro = [
   'compatibility test produces every entry of a Debian package index with each client and each codec, and consumes the records with',
   'each of the other clients. `npm run compat -- responses` sends the same scripted requests for groups, queues and transactions to',
   'Kafka 4.4 and to Chronik, and compares the responses; `test/compat/responses/intended.ts` lists the differences with their reasons.',
+].join('\n')
+
+const defectsIntro = [
+  'These defects occur with Apache Kafka 4.4 as with Chronik, and those in bold raise no error. `node verify/clients/defects/main.ts`',
+  '[reproduces each](../internals/failures.md#defects-of-clients) on both systems, without and with its remedy.',
 ].join('\n')
 
 const loginsIntro = [

@@ -1,8 +1,6 @@
 // A scenario in which consumer groups of four clients follow one topic, while nodes are killed and paused and leaderships move.
 // Each round is one fault.
 
-import { goProgram } from '../../harness/install/compile.ts'
-import { clientProgramPath } from '../../harness/load/clients.ts'
 import { DeliveryOrder } from '../../harness/load/delivery-order.ts'
 import { Group } from '../../harness/load/group.ts'
 import { waitFor } from '../../harness/wait.ts'
@@ -13,9 +11,8 @@ import type { Scenario } from '../../src/chaos/scenario.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { finishLoad } from '../cluster/checks.ts'
 import { clusterCommand, CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
+import { FRANZ_GO_LOOKUP_ERROR, franzGoMember } from './franz-go.ts'
 import { moveLeader, NO_DEMOTION } from './move-leader.ts'
-
-export const franzGoMember = goProgram('franz-go-member', clientProgramPath('franz-go'))
 
 export const CONSUMERS = [
   { group: 'librdkafka-poll', client: 'librdkafka-newest', flags: ['--poll'] },
@@ -123,7 +120,10 @@ async function catchUp(stage: ScenarioContext, groups: readonly CheckedGroup[]):
 function summarize(stage: ScenarioContext, { name, group, order }: CheckedGroup): void {
   const records = stage.partitions.reduce((sum, partition) => sum + order.endOf(partition), 0)
   stage.note(`${name}: ${records} records, ${group.shares} assignments, ${group.errors.length} errors`)
-  for (const text of new Set(group.errors.map((error) => error.text))) stage.problem(`An error in ${name}: ${text}`)
+  for (const text of new Set(group.errors.map((error) => error.text))) {
+    if (FRANZ_GO_LOOKUP_ERROR.test(text)) stage.note(`a known defect of ${name}: ${text}`)
+    else stage.problem(`An error in ${name}: ${text}`)
+  }
 }
 
 /** A short interruption ends before an election, and a long one after it. */

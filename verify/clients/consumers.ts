@@ -1,5 +1,5 @@
 // Kills and pauses nodes, and moves leaders, under consumer groups of librdkafka (`poll` and `consume`), Java and franz-go. Fails if
-// an application misses a record, receives one again without a rebalance, or gets an error.
+// an application misses a record, receives one again without a rebalance, or gets an error other than a lost connection.
 //
 //   --faults N   how many faults to inject (default: 10)
 //   --seed N     fixes the victims and the durations (default: 1)
@@ -19,7 +19,8 @@ import { liveView } from '../../src/chaos/live/view.ts'
 import type { ChaosOptions } from '../../src/chaos/options.ts'
 import { renderText } from '../../src/chaos/report/text.ts'
 import { ChaosRun } from '../../src/chaos/run.ts'
-import { CONSUMERS, consumersUnderFaults, franzGoMember } from './consumer-scenario.ts'
+import { CONSUMERS, consumersUnderFaults } from './consumer-scenario.ts'
+import { franzGoMember } from './franz-go.ts'
 
 const COLUMNS = 120
 

@@ -16,6 +16,9 @@ export interface TrafficObserver {
   onEnd(): void
 }
 
+/** An observer sees a response before it is forwarded, so it can hold it back by corking the socket to the client. */
+type WatchConnection = (node: number, client: Socket) => TrafficObserver
+
 export interface TcpProxyPorts {
   kafkaPort(id: number): number
   tapPort(id: number): number
@@ -29,7 +32,7 @@ export interface TcpProxySlowLinks {
 export class TcpProxies {
   readonly #ids: readonly number[]
   readonly #ports: TcpProxyPorts
-  readonly #watch: ((node: number) => TrafficObserver) | undefined
+  readonly #watch: WatchConnection | undefined
   readonly #lines: TcpProxySlowLinks | undefined
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
@@ -38,7 +41,7 @@ export class TcpProxies {
   constructor(
     ids: readonly number[],
     ports: TcpProxyPorts,
-    watch: ((node: number) => TrafficObserver) | undefined,
+    watch: WatchConnection | undefined,
     lines?: TcpProxySlowLinks,
   ) {
     this.#ids = ids
@@ -71,7 +74,7 @@ export class TcpProxies {
     const node = connect({ port: this.#ports.kafkaPort(id), host: '127.0.0.1', noDelay: true })
     this.#pass(client, node, this.#lines?.toNodes)
     this.#pass(node, client, this.#lines?.toClients)
-    const watcher = this.#watch?.(id)
+    const watcher = this.#watch?.(id, client)
     if (watcher === undefined) return
     client.once('close', () => watcher.onEnd())
     showFrames(client, (frame) => watcher.onRequest(frame))

@@ -138,7 +138,7 @@ export class GroupMember {
   #failed(text: string): void {
     this.errors++
     this.#context.log(`${this.group}: ${text}`)
-    // librdkafka does not retry an OffsetFetch that gets NOT_COORDINATOR, and then never fetches. An application must restart it.
+    // The remedy for `failedOffsetFetch` in harness/docs/client-defects.ts.
     if (!text.includes('Failed to fetch committed offsets')) return
     this.#process = this.#process.then((member) => member.finish()).then(() => this.#start())
   }

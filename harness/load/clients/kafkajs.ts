@@ -1,7 +1,5 @@
-// A load client that uses kafkajs (load.ts describes the protocol). It has one producer per partition, with one `send` in flight that
-// carries all queued records, to avoid two bugs in kafkajs 2.2. A retried multi-partition send treats a partition as written when its
-// new leader responded for another one (tulios/kafkajs issue 1303). And of two concurrent sends to a partition, the later may reuse
-// the earlier's sequence number and falsely report success. For the same reason, a producer is discarded after a failure.
+// A load client that uses one idempotent kafkajs producer (load.ts describes the protocol). It follows the remedies in
+// harness/docs/client-defects.ts: a `send` has one partition, a partition has one `send` at a time, and a failure replaces the producer.
 
 import kafkajs from 'kafkajs'
 import { readDriverCredentials } from '../../../src/chaos/clients/credentials.ts'
@@ -34,25 +32,39 @@ const kafka = new Kafka({
   retry: { retries, initialRetryTime: FIRST_RETRY_MS, maxRetryTime: RETRY_MS_MAX },
 })
 
+/** The producer that all partitions share, until one of its sends fails. */
+class SharedProducer {
+  static current = new SharedProducer()
+  readonly #producer = kafka.producer({ idempotent: true, retry: { retries } })
+  #connected: Promise<void> | undefined
+  #sends = 0
+
+  connect(): Promise<void> {
+    return (this.#connected ??= this.#producer.connect())
+  }
+
+  async send(record: kafkajs.ProducerRecord): Promise<kafkajs.RecordMetadata[]> {
+    this.#sends++
+    try {
+      await this.connect()
+      return await this.#producer.send(record)
+    } catch (error) {
+      if (SharedProducer.current === this) SharedProducer.current = new SharedProducer()
+      throw error
+    } finally {
+      if (--this.#sends === 0 && SharedProducer.current !== this) await this.#producer.disconnect()
+    }
+  }
+}
+
+/** Queues the records of one partition while its `send` is in flight. */
 class Lane {
-  #producer: kafkajs.Producer | undefined
   #queue: Waiting[] = []
   #sending = false
 
   add(waiting: Waiting): void {
     this.#queue.push(waiting)
     setImmediate(() => void this.#drain())
-  }
-
-  async connected(): Promise<kafkajs.Producer> {
-    if (this.#producer !== undefined) return this.#producer
-    const next = kafka.producer({
-      idempotent: true,
-      maxInFlightRequests: 1,
-      retry: { retries, initialRetryTime: FIRST_RETRY_MS, maxRetryTime: RETRY_MS_MAX },
-    })
-    await next.connect()
-    return (this.#producer = next)
   }
 
   async #drain(): Promise<void> {
@@ -65,17 +77,13 @@ class Lane {
         await this.#sendAll(batch)
       } catch (error) {
         for (const { reject } of batch) reject(error)
-        const old = this.#producer
-        this.#producer = undefined
-        await old?.disconnect()
       }
     }
     this.#sending = false
   }
 
   async #sendAll(batch: readonly Waiting[]): Promise<void> {
-    const client = await this.connected()
-    const [answer] = await client.send({
+    const [answer] = await SharedProducer.current.send({
       topic: given.topic,
       acks: -1,
       timeout: Math.min(given.timeoutMs, ANSWER_MS_MAX),
@@ -91,5 +99,5 @@ const lanes = Array.from({ length: given.partitions }, () => new Lane())
 const load = new LoadGenerator(given, (record) => {
   return new Promise((resolve, reject) => lanes[record.partition]?.add({ record, resolve, reject }))
 })
-await Promise.all(lanes.map((lane) => lane.connected()))
+await SharedProducer.current.connect()
 load.serve()

@@ -1,8 +1,9 @@
 // A consumer group member that uses Chronik's own client. The Python, Java and Go members use the same line protocol.
 //
 // Arguments: BOOTSTRAP TOPIC GROUP NAME. The member consumes from the beginning and commits five times a second.
-// The other members also take COMMIT_MS and LAG_MS. COMMIT_MS is the commit interval, or `auto` to leave commits to the client. With LAG_MS,
-// the application is busy with each record until it is that old. The Python and Java members read `LOAD_ACCESS` as a load driver does.
+// The other members also take COMMIT_MS and LAG_MS. The first is the commit interval, or `auto` for the client's auto-commit.
+// With LAG_MS, the application is busy with each record until it is that old.
+// The Python and Java members read `LOAD_ACCESS` as a load driver does.
 // Standard input: at EOF the member leaves the group and exits.
 // Standard output:
 //   `share P …`                            the assigned partitions, after each rebalance

@@ -137,7 +137,7 @@ def kafka_python():
         consumer = KafkaConsumer(topic, **settings(access), group_id=request["group"], auto_offset_reset="earliest")
         end = time.time() + patience_s
         try:
-            # Where its first polls are short, version 3 now and then gets no record, ever.
+            # A long poll is the remedy for `pollEndsDuringRebalance` in harness/docs/client-defects.ts.
             while (left_s := end - time.time()) > 0:
                 for batch in consumer.poll(timeout_ms=int(left_s * 1000) + 1).values():
                     if any(record.value.decode() == value for record in batch):

@@ -2,7 +2,7 @@
 //
 // The library does not recover when a node disappears from Metadata. A fetch from that node ends the stream. If the node was the
 // coordinator, the library does not find the new one, and keeps consuming after its session has expired. In both cases the worker
-// replaces the consumer, as an application would have to.
+// replaces the consumer, which is the remedy in harness/docs/client-defects.ts.
 
 import { inspect } from 'node:util'
 import { Consumer } from '@platformatic/kafka'

@@ -44,7 +44,7 @@ def consume():
             "group.protocol": protocol,
             "auto.offset.reset": "earliest",
             "auto.commit.interval.ms": 500,
-            "enable.auto.offset.store": False,
+            "enable.auto.offset.store": False,  # the remedy for `close` in harness/docs/client-defects.ts
             **({"heartbeat.interval.ms": 500} if protocol == "classic" else {}),
         }
     )
