@@ -11,6 +11,8 @@ import { idleVariants } from './model/idle/variants.ts'
 import { membershipVariants } from './model/membership/variants.ts'
 import { variants } from './model/replication/variants.ts'
 import { transactionVariants } from './model/transactions/variants.ts'
+import { LISTED_DIFFERENCES } from './parity/answers/listed.ts'
+import { INVARIANTS } from './parity/faults/invariants.ts'
 import { problemMeanings } from './sim/world/problems.ts'
 import { sizingTable } from './sizing-table.ts'
 import { markdownTable } from '../harness/docs/markdown.ts'
@@ -30,7 +32,13 @@ const brokenRules = (variants: readonly (readonly [name: string, breaks: string]
 const tables: Readonly<Record<string, () => string>> = {
   anomalies: () => meanings(anomalyMeanings),
   cut: () => brokenRules(Object.entries(cutVariants)),
+  differences: () =>
+    markdownTable(
+      ['API', 'in Chronik', 'why'],
+      LISTED_DIFFERENCES.map(({ apis, what, why }) => [apis.join(', '), what, why]),
+    ),
   idle: () => brokenRules(Object.entries(idleVariants)),
+  invariants: () => meanings(INVARIANTS),
   membership: () =>
     markdownTable(
       ['variant', 'what is done instead of the rule', 'violates'],
@@ -57,8 +65,10 @@ export const PAGES = [
   'guides/chaos',
   'internals/failures',
   'internals/model',
+  'internals/parity',
   'internals/simulation',
   'operations/memory',
+  'reference/kafka-differences',
 ].map((name) => join(ROOT, `docs/${name}.md`))
 
 /** Returns the page with its tables regenerated from the code. */

@@ -63,10 +63,11 @@ export class KafkaServer extends ProcessServer implements Server {
 
     if (!existsSync(properties)) {
       writeFileSync(properties, this.properties())
-      const format = ['-cp', kafkaClassPath, 'kafka.tools.StorageTool', 'format']
+      const format = ['-XX:TieredStopAtLevel=1', '-cp', kafkaClassPath, 'kafka.tools.StorageTool', 'format']
       if (!this.isOneOfSeveral) format.push('--standalone')
       await runOrThrow('java', [...format, '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', properties], {
         env: { JAVA_TOOL_OPTIONS: '' },
+        timeoutMs: this.options.startMsMax ?? 60_000,
       })
     }
     return this.launch('java', [...this.jvmFlags, '-cp', kafkaClassPath, 'kafka.Kafka', properties], process.env)

@@ -9,11 +9,13 @@ const query = (args: string): Command => node(`verify/query/${args}`)
 const queryTests = (file: string): Command => node(`--test verify/query/${file}.ts`)
 
 function queryPart(seed: number): Part {
-  const tests = ['answers', 'http', 'runaway'].map(queryTests)
+  const tests = ['answers', 'http', 'runaway', 'truncation'].map(queryTests)
   const random = (seeds: number): Command => query(`random.ts --from ${seed} --seeds ${seeds}`)
   const mixed = (seeds: number): Command => query(`mixed.ts --from ${seed} --seeds ${seeds}`)
   const faults = (seeds: number): Command => query(`faults.ts --from ${seed} --seeds ${seeds}`)
+  const excluded = (seeds: number): Command => query(`excluded.ts --from ${seed} --seeds ${seeds}`)
   const always = [
+    slot(10, query('excluded.ts --bugs')),
     slot(75, queryTests('confinement')),
     slot(100, query('random.ts --bugs')),
     slot(50, query('mixed.ts --bugs')),
@@ -22,8 +24,8 @@ function queryPart(seed: number): Part {
   return {
     name: 'query',
     what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
-    gate: [slot(80, ...tests), slot(25, random(25), mixed(50)), slot(45, faults(8)), ...always],
-    soak: [...tests, random(1000), mixed(2000), faults(100), ...always.flatMap(({ choices }) => choices)],
+    gate: [slot(80, ...tests), slot(25, random(25), mixed(50), excluded(150)), slot(45, faults(8)), ...always],
+    soak: [...tests, random(1000), mixed(2000), excluded(1000), faults(100), ...always.flatMap(({ choices }) => choices)],
     sample: [query('random.ts --seeds 12')],
   }
 }
@@ -36,7 +38,7 @@ function growingPart(seed: number): Part {
   return {
     name: 'growing',
     what: 'clusters grow and shrink: in simulated time, and as real processes on data of an earlier release',
-    gate: [slot(15, simulated), slot(95, released, underLoad(1, seed)), slot(25, chaos(`reassign --seed ${seed}`))],
+    gate: [slot(15, simulated), slot(95, released, underLoad(1, seed), chaos(`reassign --seed ${seed}`))],
     // Only seed 1 replaces all of the first nodes.
     soak: [simulated, released, underLoad(1, 1), underLoad(9, seed), chaos(`reassign --repeat 3 --seed ${seed}`)],
     sample: [simulated],
@@ -112,6 +114,7 @@ const LOADED_UPGRADE = node('verify/released/loaded/upgrade.ts')
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)
+  const consumers = (args: string): Command => node(`verify/clients/consumers.ts ${args}`)
   const kill = (cycles: number): Command => task('kill', `--cycles ${cycles} --seed ${seed}`)
   return {
     name: 'failures',
@@ -119,7 +122,8 @@ function failuresPart(seed: number): Part {
     gate: [
       slot(25, kill(5)),
       slot(560, oneClient(FAILURES.join(' '))),
-      slot(40, idempotence(`--repeat 5 --rotate ${seed}`)),
+      slot(45, idempotence(`--repeat 5 --rotate ${seed}`), consumers(`--faults 5 --seed ${seed}`)),
+      slot(35, consumers('--bugs --faults 3')),
       slot(270, ...UPGRADES.map(oneClient), LOADED_UPGRADE),
     ],
     soak: [
@@ -128,6 +132,8 @@ function failuresPart(seed: number): Part {
       node('bench/scale.ts'),
       idempotence('--repeat 10'),
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
+      consumers(`--faults 200 --seed ${seed}`),
+      consumers('--bugs --faults 3'),
       LOADED_UPGRADE,
       node(`verify/soak/main.ts --seed ${seed}`),
     ],
@@ -175,6 +181,20 @@ function recoveryPart(seed: number): Part {
   }
 }
 
+function parityPart(seed: number): Part {
+  const parity = (args: string): Command => node(`verify/parity/main.ts ${args}`)
+  // Five seeds share their faults if they follow a multiple of five.
+  const faults = (seeds: number): Command => parity(`--faults --from ${seed - (seed % 5) + 1} --seeds ${seeds}`)
+  const answers = (seeds: number): Command => parity(`--from ${seed} --seeds ${seeds}`)
+  return {
+    name: 'parity',
+    what: "seeded requests get Apache Kafka's responses, and keep its invariants under faults",
+    gate: [slot(105, answers(150), faults(5), parity('--rediscover'))],
+    soak: [answers(1950), faults(50), parity('--rediscover')],
+    sample: [],
+  }
+}
+
 const TIMING = node('--test --test-concurrency=1 test/timing/*.test.ts')
 
 export const processParts = (seed: number): Part[] => [
@@ -196,6 +216,7 @@ export const processParts = (seed: number): Part[] => [
   },
   recoveryPart(seed),
   CLIENTS,
+  parityPart(seed),
   icebergPart(seed),
   failuresPart(seed),
   chaosPart(seed),

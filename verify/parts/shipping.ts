@@ -8,13 +8,14 @@ const PACKAGE = [
   node('test/package/git-install.ts'),
   node('--test test/package/runners.ts'),
   node('--test test/package/test-cluster.ts'),
+  node('--test test/package/node-versions.ts'),
   node('--test test/package/jobs.ts'),
 ]
 
 const KUBERNETES = [
   'plane pod-life',
   'upgrade secured-upgrade upgrade-from-0.1',
-  'rolling all-gone orders volume-lost',
+  'rolling needed-voter all-gone orders volume-lost',
   'scaling shards link',
   'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
   'drain machine-lost disk-lost cut-off',

@@ -137,8 +137,8 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'sick',
     what: 'nodes that hang, crawl or flap in the simulation: they are demoted, and clients are served meanwhile',
-    // Twelve consecutive seeds run every scenario.
-    seeds: { gate: 12, soak: 300 },
+    // Thirteen consecutive seeds run every scenario.
+    seeds: { gate: 13, soak: 300 },
     budgetSeconds: 35,
     fixed: [slot(25, sim('--mode sick --bugs --seeds 5'))],
   },

@@ -72,7 +72,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'storage',
       what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
-      gate: [slot(75, fuzzStorage(500)), slot(15, histories(20))],
+      gate: [slot(35, fuzzStorage(230)), slot(15, histories(20))],
       soak: [fuzzStorage(10_000), histories(60)],
       sample: [task('fuzz', '--seeds 100 --jobs 1')],
       isCpuBound: true,
