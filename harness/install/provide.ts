@@ -89,7 +89,7 @@ export const rejectionMessage = (installing: Promise<unknown>): Promise<string |
 /** Whether the program exists and exits with 0. */
 export async function runsSuccessfully(command: string, args: readonly string[]): Promise<boolean> {
   try {
-    return (await run(command, args, { timeoutMs: 30_000 })).code === 0
+    return (await run(command, args, { timeoutMs: 240_000 })).code === 0
   } catch {
     return false // not installed: the caller installs it
   }

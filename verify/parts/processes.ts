@@ -25,7 +25,14 @@ function queryPart(seed: number): Part {
     name: 'query',
     what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
     gate: [slot(80, ...tests), slot(25, random(25), mixed(50), excluded(150)), slot(45, faults(8)), ...always],
-    soak: [...tests, random(1000), mixed(2000), excluded(1000), faults(100), ...always.flatMap(({ choices }) => choices)],
+    soak: [
+      ...tests,
+      random(1000),
+      mixed(2000),
+      excluded(1000),
+      faults(100),
+      ...always.flatMap(({ choices }) => choices),
+    ],
     sample: [query('random.ts --seeds 12')],
   }
 }
