@@ -7,7 +7,7 @@ import { Prng } from '../../../src/env/sim/prng.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { createNodes, ESTABLISHED_MS, type Finding, type Nodes, type RunOptions, type SystemName } from '../systems.ts'
-import { HANG_MS, Wire } from '../wire.ts'
+import { HANG_MS, ignoreDisconnect, Wire } from '../wire.ts'
 import type { Leadership } from './leader-history.ts'
 import { PARTITIONS } from './subject.ts'
 import { Workload } from './workload.ts'
@@ -37,7 +37,7 @@ function scheduleOf(index: number): Fault[] {
 async function inject(nodes: Nodes, { kind, node, durationMs }: Fault): Promise<void> {
   if (kind === 'elect') {
     using wire = new Wire(nodes.kafkaPort(node))
-    await wire.ask(APIS.ElectLeaders, { topicPartitions: null })
+    await wire.ask(APIS.ElectLeaders, { topicPartitions: null }).catch(ignoreDisconnect)
     return
   }
   await nodes[kind](node)
@@ -120,7 +120,7 @@ async function checkEstablished(nodes: Nodes, workloads: readonly Workload[]): P
           (await waitForRecovery(nodes, [one.workload])).get(key)!.leaderEpoch === leaderEpoch
         if (
           leaderEpoch === before.get(key)!.leaderEpoch &&
-          (await one.workload.checkPartition(one.partition, leaderId, keptLeader))
+          (await one.workload.checkPartition(one.partition, leaderId, keptLeader).catch(ignoreDisconnect)) === true
         )
           unchecked.delete(one)
       }),
@@ -153,7 +153,8 @@ function waitForRecovery(nodes: Nodes, workloads: readonly Workload[]): Promise<
     'the cluster to recover',
     HANG_MS,
     async () => {
-      const [first, ...others] = await Promise.all(nodes.ids.map(viewOf))
+      // The faults may have got a node demoted, which then closes its clients' connections.
+      const [first, ...others] = await Promise.all(nodes.ids.map((node) => viewOf(node).catch(ignoreDisconnect)))
       return (
         first !== undefined &&
         [...first].every(([key, { leaderEpoch }]) =>
