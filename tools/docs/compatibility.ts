@@ -31,7 +31,7 @@ export function compatibilityPage(): string {
       ]),
     ),
     '## Notes on each API',
-    'These notes include the differences from Kafka.',
+    'These notes include the differences from Kafka. A seeded search keeps [a list of the responses that differ](kafka-differences.md).',
     ...sections.map(({ heading, text }) => `### ${heading}\n\n${text}`),
     '## Unsupported APIs',
     notServed(apis.map(({ key }) => key)),

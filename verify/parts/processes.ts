@@ -63,6 +63,8 @@ const CLIENT_SUITES = [
   'prometheus quickstart manual',
 ].map(compat)
 
+const CLIENT_DEFECTS = ['kafka', 'chronik'].map((system) => node(`verify/clients/defects/main.ts --system ${system}`))
+
 const CLIENTS: Part = {
   name: 'clients',
   what: "unmodified Kafka clients, Kafka's tools, frameworks, object stores, Prometheus and a browser",
@@ -71,6 +73,7 @@ const CLIENTS: Part = {
     slot(
       380,
       ...CLIENT_SUITES,
+      ...CLIENT_DEFECTS,
       compat('link-metadata mirror'),
       compat('debezium'),
       compat('job-kills'),
@@ -82,6 +85,7 @@ const CLIENTS: Part = {
   soak: [
     compat(MAIN_CLIENTS),
     ...CLIENT_SUITES,
+    ...CLIENT_DEFECTS,
     ...['link-metadata mirror', 'migration', 'ecosystem', 'debezium', 'installs', 'job-kills'].map(compat),
   ],
   sample: [compat('kcat confluent kafka-python java acls')],
