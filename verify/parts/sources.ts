@@ -8,7 +8,7 @@ const SURFACE = node('--test verify/released/surface.ts')
 const EXHAUSTIVE: readonly Command[] = [
   'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches records/scratch',
   'wide-link',
-  'link-cut',
+  'link-cut node/heap',
   'wide-values columns/avro/read columns/protobuf/read',
   'table-maintenance',
   'integration/limits beside-0-3',
