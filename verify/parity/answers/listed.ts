@@ -266,6 +266,14 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
   },
   {
     apis: ['EndTxn'],
+    line: 'errorCode is PRODUCER_FENCED, in Kafka INVALID_TXN_STATE',
+    when: ({ version, asked, state }) =>
+      version >= 5 && asked['committed'] === true && asked['producerEpoch'] === state.transactional.producerEpoch - 1,
+    what: 'From version 5 on, a commit of a transaction that was just aborted gets `PRODUCER_FENCED`.',
+    why: 'Clients can recover from that error, but not from `INVALID_TXN_STATE`.',
+  },
+  {
+    apis: ['EndTxn'],
     line: 'response is a closed connection, in Kafka present',
     when: ({ version, state }) => version < 5 && state.connections > 1,
     what: 'Before version 5, the connection is closed if a newer connection has added partitions to the transaction.',
@@ -297,6 +305,13 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: ({ asked, state }) => asked['protocolType'] === '' && state.hasRestarted,
     what: 'In such a group, an unknown member is reported before an empty protocol type.',
     why: BOTH_APPLY,
+  },
+  {
+    apis: ['DescribeGroups'],
+    line: 'groupState is Empty, in Kafka Dead|errorCode is NONE, in Kafka GROUP_ID_NOT_FOUND',
+    when: ({ round }) => round.steps[0]?.api === APIS.JoinGroup,
+    what: 'A new group is described as soon as its first JoinGroup has a response. Kafka may not show it yet.',
+    why: "A connection's responses never go back in time.",
   },
   {
     apis: ['DescribeGroups'],
