@@ -129,7 +129,7 @@ export class Conversions {
       if (wanted === 'text') return AS_TEXT
       const natural = naturalTemplate(seen)
       if (natural !== undefined && wanted !== 'number') return natural
-      if (wanted === 'boolean') return `CAST(${AS_STRING} AS BOOLEAN)`
+      if (wanted === 'boolean') return booleanTemplate(lineage)
       const isNumeric = hasAny(seen, Seen.number) && (wanted === 'ordered' || hasOnly(seen, NUMBERS))
       if (wanted === 'number' || isNumeric) return numberTemplate(seen, lineage)
       return hasValue(seen) && !hasAny(seen, SEEN_STRING) ? AS_JSON : AS_TEXT
@@ -271,9 +271,18 @@ export class Conversions {
 function numberTemplate(seen: number, lineage: FieldLineage): string {
   const text = hasAny(seen, Seen.wrappedNumber) ? UNWRAPPED : AS_STRING
   if (hasOnly(seen, NUMBERS)) return `CAST(${text} AS ${numberType(seen)})`
-  const before = `${fieldText(lineage)} is used as a number, but has the value `
-  const after = ". Use TRY_CAST(… AS DOUBLE) to skip such values, or (… ->> '$') to compare it as text."
-  const failure = `error(${quoteString(before)} || left(CAST($1 AS VARCHAR), 60) || ${quoteString(after)})`
+  const failure = failureTemplate(lineage, 'number', 'DOUBLE')
   const number = `CASE WHEN json_type($1) <> 'BOOLEAN' THEN TRY_CAST(${text} AS ${numberType(seen)}) END`
   return `CASE WHEN ${text} IS NOT NULL THEN coalesce(${number}, ${failure}) END`
+}
+
+function booleanTemplate(lineage: FieldLineage): string {
+  const failure = failureTemplate(lineage, 'boolean', 'BOOLEAN')
+  return `CASE WHEN ${AS_STRING} IS NOT NULL THEN coalesce(TRY_CAST(${AS_STRING} AS BOOLEAN), ${failure}) END`
+}
+
+function failureTemplate(lineage: FieldLineage, wanted: Wanted, type: string): string {
+  const before = `${fieldText(lineage)} is used as a ${wanted}, but has the value `
+  const after = `. Use TRY_CAST(… AS ${type}) to skip such values, or (… ->> '$') to compare it as text.`
+  return `error(${quoteString(before)} || left(CAST($1 AS VARCHAR), 60) || ${quoteString(after)})`
 }

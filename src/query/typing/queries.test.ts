@@ -182,6 +182,27 @@ test('equal instants are ordered by the next key', () =>
     { 'SELECT n FROM t ORDER BY ts, n': '0; 1; 3; 2' },
   ))
 
+test('a value that is no boolean fails with the name of its field, and with remedies that work', async () => {
+  const t = topicOfValues([
+    { pure: false, by: 'a' },
+    { pure: ['x'], by: { name: 'b' } },
+    { pure: true },
+    { pure: null },
+  ])
+  for (const condition of ['pure = false', 'NOT pure']) {
+    await assert.rejects(
+      askEngine({ t }, `SELECT 1 FROM t WHERE ${condition}`),
+      /"pure" of t is used as a boolean.*TRY_CAST/,
+    )
+  }
+  await assertAnswers(t, {
+    'SELECT count(*) FROM t WHERE TRY_CAST(pure AS BOOLEAN) = false': '1',
+    "SELECT count(*) FROM t WHERE (pure ->> '$') = 'false'": '1',
+    "SELECT count(*) FROM t WHERE pure = 'false'": '1',
+    'SELECT count("by".name) FROM t': '1',
+  })
+})
+
 test('times that are compared as text, or not at all, are reported', async () => {
   const others = [
     '28/Feb/2026:10:00:00 +0000',
@@ -196,7 +217,7 @@ test('times that are compared as text, or not at all, are reported', async () =>
   const row = { ...Object.fromEntries(others.map((text, i) => [`f${i}`, text])), at: TIMES[0], unix: '1772445600' }
   const t = topicOfValues([
     { f0: '-', mixed: 1772445600, text: 'March 2 was sunny', v: '1.2.3' },
-    { ...row, mixed: TIMES[1] },
+    { ...row, v: '7.0.2007', mixed: TIMES[1] },
   ])
   const topics = { t, u: topicOfValues([{ at: '2026-03-02T09:00:00Z', mixed: 1 }, { mixed: true }]) }
   for (const [sql, warnings] of [
