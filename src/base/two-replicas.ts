@@ -4,6 +4,11 @@
 export const TWO_REPLICAS_RISK =
   'replication factor 2 tolerates no failure: unlike in Kafka, a partition is offline while either of its replicas is down'
 
+export const RAISE_CONFIG = 'chronik.replication.factor.raise.two'
+
+/** Whichever node is the controller applies its own value. */
+export const RAISE_ADVICE = `for new topics, set ${RAISE_CONFIG}=true on every node`
+
 const NAMED_MAX = 5
 
 export const threeReplicasAdvice = (topic = 'TOPIC'): string =>
@@ -14,13 +19,13 @@ export const hasTwoReplicas = ({ replicas }: { readonly replicas: readonly numbe
 /** One warning for all the topics, or none if there are none. */
 export function twoReplicasWarnings(topics: readonly string[]): string[] {
   if (topics.length === 0) return []
-  return [`${namesText(topics)}: ${TWO_REPLICAS_RISK}; ${adviceFor(topics)}`]
+  return [`${namesText(topics)}: ${TWO_REPLICAS_RISK}; ${adviceFor(topics)}; ${RAISE_ADVICE}`]
 }
 
 /** `subject` is a node or a machine, such as `node 2`. `topics` may leave out those that the reader must not see. */
 export function twoReplicasStopWarning(subject: string, partitions: number, topics: readonly string[]): string {
-  const which = `${partitions} partition${partitions === 1 ? '' : 's'}${topics.length === 0 ? '' : ` (${namesText(topics)})`}`
-  return `stopping ${subject} takes ${which} offline, because replication factor 2 needs both replicas; ${adviceFor(topics)}`
+  const which = `${partitions} partition${partitions === 1 ? '' : 's'} with two replicas${topics.length === 0 ? '' : ` (${namesText(topics)})`}`
+  return `stopping ${subject} takes ${which} offline, and any partition whose only replica it holds; replication factor 2 needs both replicas; ${adviceFor(topics)}`
 }
 
 const adviceFor = (topics: readonly string[]): string =>

@@ -1,12 +1,10 @@
 // Logs what replication factor 2 means for this node, when it starts and before it stops.
 
 import type { NodeId } from '../base/brand.ts'
-import { TWO_REPLICAS_RISK, twoReplicasStopWarning, twoReplicasWarnings } from '../base/two-replicas.ts'
+import { RAISE_CONFIG, TWO_REPLICAS_RISK, twoReplicasStopWarning, twoReplicasWarnings } from '../base/two-replicas.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { findTwoVoterPartitions } from '../controller/metadata/two-voters.ts'
 import type { Env } from '../env/env.ts'
-
-const RAISE_CONFIG = 'chronik.replication.factor.raise.two'
 
 interface WarnedNode {
   readonly env: Pick<Env, 'log'>
@@ -21,7 +19,7 @@ export function logTwoReplicaWarnings({ env: { log }, nodeId, controller }: Warn
     name.endsWith('.replication.factor') && value === 2 ? name : [],
   )
   if (configs.length > 0 && !broker[RAISE_CONFIG]) {
-    log.warn(`${TWO_REPLICAS_RISK}; set these configs to 3, or set ${RAISE_CONFIG}=true`, {
+    log.warn(`${TWO_REPLICAS_RISK}; set these configs to 3, or set ${RAISE_CONFIG}=true on every node`, {
       event: 'config',
       configs: configs.join(', '),
     })

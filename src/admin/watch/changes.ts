@@ -1,7 +1,7 @@
 // Logs cluster metadata changes. Every node applies them, but only the controller logs them.
 
 import type { NodeId } from '../../base/brand.ts'
-import { threeReplicasAdvice, TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
+import { RAISE_ADVICE, threeReplicasAdvice, TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { MetadataChange, TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { replicationFactorOf } from '../../controller/reassignment/membership.ts'
@@ -60,7 +60,7 @@ function logTwoReplicas(log: Logger, { before, topicsCreated, topicsChanged }: M
     const old = before.topicsById.get(topic.id)
     if (old?.partitions === topic.partitions || !hasTwo(topic)) continue
     if (old?.partitions.length === topic.partitions.length && hasTwo(old)) continue
-    log.warn(`${TWO_REPLICAS_RISK}; ${threeReplicasAdvice()}`, { event: 'topic', topic: topic.name })
+    log.warn(`${TWO_REPLICAS_RISK}; ${threeReplicasAdvice()}; ${RAISE_ADVICE}`, { event: 'topic', topic: topic.name })
   }
 }
 

@@ -24,6 +24,9 @@ test('the exit code tells repaired damage from damage that remains, and from a n
 
   corruptBatch(cluster.host(2), 'one', 1)
   await cluster.stop(3)
+  const unknown = await runClusterCommand(operator, 'status --fail-on-unrepairable')
+  assert.equal(unknown.code, 1)
+  assert.match(unknown.said, /node 3 .*, so unrepairable damage cannot be ruled out/)
   const remains = await runClusterCommand(operator, 'scrub --wait')
   assert.deepEqual([remains.code, remains.said], [1, 'node 2 has 1 damaged file; node 3 is down'])
   assert.match(remains.out, /not repaired: logs\/one-0.*offsets 1 to 1: no other replica can supply/)
@@ -32,11 +35,20 @@ test('the exit code tells repaired damage from damage that remains, and from a n
   const status = await runClusterCommand(operator, 'status --json --fail-on-unrepairable')
   assert.equal(status.code, 1)
   assert.match(status.out, /"state":"unrepairable"/)
-  assert.match(status.said, /warning: node 3 does not respond[^]*node 2 has unrepairable damage/)
+  assert.match(status.said, /node 2 has unrepairable damage; node 3 is down/)
 
   const may = (operation: AclOperation, ...asked: unknown[]) =>
     operation !== AclOperation.alter && !asked.includes('one')
   const hidden = await runClusterCommand({ ...operator, may }, 'scrub --status --json')
   assert.match(hidden.out, /"file":null,"from":1,"to":2,"state":"unrepairable"/)
   assert.doesNotMatch(hidden.out, /one-0/)
+
+  await cluster.boot(3)
+  for (const line of ['scrub --status', 'status --fail-on-unrepairable']) {
+    await cluster.stop(2)
+    await cluster.boot(2)
+    const restarted = await runClusterCommand(operator, line)
+    assert.equal(restarted.code, 1, line)
+    assert.match(restarted.said, /node 2 has (1 damaged file|unrepairable damage)/)
+  }
 })

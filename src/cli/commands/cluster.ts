@@ -11,6 +11,7 @@ import {
 import { plural } from '../terminal/amounts.ts'
 import { parsePositiveNumber, parseWholeNumber } from '../../base/parse-options.ts'
 import { clusterText, partitionsText } from '../notes/cluster-text.ts'
+import { scrubProblems } from '../notes/scrub-text.ts'
 import { drainTargetOf, partitionNamesText, waitUntilDrained } from '../start/draining.ts'
 import { Failure } from '../../base/failure.ts'
 import { realAdminCliContext } from '../real-admin-context.ts'
@@ -56,7 +57,10 @@ function status(world: World): Command {
     .option('--json', 'print one JSON object')
     .option('--partitions', 'also list every partition')
     .option('--topic <name>', 'list the partitions of this topic')
-    .option('--fail-on-unrepairable', 'exit with 1 if a node has damage that no replica can repair')
+    .option(
+      '--fail-on-unrepairable',
+      'exit with 1 if a node has damage that no replica can repair, or if that cannot be ruled out',
+    )
     .action(async (given: StatusGiven) => {
       const { output, ...rest } = world()
       const client = await AdminClient.open({ output, ...rest }, given)
@@ -72,22 +76,30 @@ function status(world: World): Command {
           ? `${JSON.stringify(listed ? { ...whole, page: { partitions: rows, next: null } } : whole)}\n`
           : `${clusterText(whole)}${listed ? `\n${partitionsText(rows)}` : ''}`
       await output.write(text)
-      if (given.failOnUnrepairable === true) failOnUnrepairable(rest, whole, await client.everyStatus())
+      if (given.failOnUnrepairable === true) await failOnUnrepairable(client, whole)
     })
 }
 
-/** Every node reports its damaged ranges to its peers, but its suspect replicas only in its own status. */
-function failOnUnrepairable(
-  { say }: Pick<AdminCliContext, 'say'>,
-  { nodes }: ClusterStatus,
-  statuses: readonly ClusterStatus[],
-): void {
+/**
+ * Every node reports its damaged ranges to its peers, but its suspect replicas only in its own status, and the damage from before a
+ * restart only in its scrub status.
+ */
+async function failOnUnrepairable(client: AdminClient, { nodes, partitions }: ClusterStatus): Promise<void> {
+  const scrubs = await client.query('scrub', {})
+  const statuses = await client.everyStatus()
+  // By default only the local node answers over HTTP. That is enough while every replica is in sync with a leader.
+  const mayHaveSuspects = partitions.offline + partitions.underReplicated > 0
   const problems: string[] = []
   for (const { nodeId, damage } of nodes) {
     const own = statuses.find((one) => one.nodeId === nodeId)
-    if (own === undefined) say(`warning: node ${nodeId} does not respond over HTTP, so it may have unreported damage`)
+    const [doubt] = scrubs.nodes.filter((node) => node.nodeId === nodeId).flatMap(scrubProblems)
     const ranges = (own?.nodes.find((node) => node.nodeId === nodeId)?.damage ?? damage)?.ranges ?? []
     if (ranges.some(({ state }) => state === 'unrepairable')) problems.push(`node ${nodeId} has unrepairable damage`)
+    else if (doubt !== undefined || (own === undefined && mayHaveSuspects)) {
+      problems.push(
+        `${doubt ?? `node ${nodeId} does not respond over HTTP`}, so unrepairable damage cannot be ruled out`,
+      )
+    }
     const stuck = own?.suspects?.stuck ?? 0
     if (stuck > 0) problems.push(`node ${nodeId} has ${plural(stuck, 'replica')} that cannot recover`)
   }

@@ -50,8 +50,10 @@ test('two replicas get a warning where they are created and shown, until the fac
     cluster.ids.reduce((sum, id) => sum + cluster.node(id).metrics.sum('chronik_partitions_two_replicas'), 0)
   assert.match(logged().join(), /default\.replication\.factor/)
   for (const line of ['topic create orders -p 2', 'topic alter orders -p 3']) {
-    assert.match(await run(line), WARNING)
-    assert.equal(logged().length, 1)
+    const texts = [await run(line), ...logged()]
+    assert.match(texts[0]!, WARNING)
+    assert.equal(texts.length, 2)
+    for (const text of texts) assert.match(text, /raise\.two=true on every node/)
   }
   const views = ['topic list', 'topic list --json', 'topic describe orders', 'cluster status', 'cluster wait']
   for (const line of views) assert.match(await run(line), WARNING)
@@ -69,7 +71,10 @@ test('a drain and a stop warn of the partitions that need the node', async () =>
   const { cluster, run, logged } = await start({})
   for (const name of ['orders', 'secret']) await cluster.create(name, { assignments: [[1, 2]] })
   logged()
-  assert.match(await run('cluster drain 2'), /warning: stopping node 2 takes 2 partitions \(orders\) offline/)
+  assert.match(
+    await run('cluster drain 2'),
+    /warning: stopping node 2 takes 2 partitions with two replicas \(orders\) offline, and any partition whose only replica/,
+  )
   assert.doesNotMatch(await run('cluster drain 3'), /warning/)
   await cluster.settle(cluster.node(2).leave())
   assert.match(logged().join(), /stopping this node takes 2 partitions/)

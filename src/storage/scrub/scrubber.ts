@@ -132,7 +132,13 @@ export class Scrubber {
   }
 
   *damage(): Iterable<KnownDamage> {
+    const unchecked = Map.groupBy(this.#unchecked, ({ incarnation }) => incarnation)
     for (const log of this.#options.target.logs.values()) {
+      for (const { segment } of unchecked.get(log.incarnation) ?? []) {
+        if (log.damages.live.some((known) => known.segment === segment)) continue
+        const path = segment === null ? log.path : segmentFile(log.path, asOffset(segment), 'log')
+        yield { file: this.#relative(path), reason: 'it was damaged before the restart, and is being verified again' }
+      }
       for (const { segment, from, to } of log.damages.live) {
         yield { file: this.#relative(segmentFile(log.path, segment, 'log')), log: log.id, range: { from, to } }
       }
