@@ -149,6 +149,14 @@ test('a slow scheduled pass ends although the node keeps restarting, and its dam
     if (isDone) assert.deepEqual(existingLog(store).damage, { from: 0, to: 1 })
   }
   assert.ok(restarts > 2)
+
+  world.host.kill()
+  const { scrubber } = await open()
+  const files = () => [...scrubber.damage()].map(({ file }) => file)
+  const beforeVerifying = scrubber.load().then(files)
+  await world.pass(3_000)
+  assert.equal(files().length, 1)
+  assert.deepEqual(await beforeVerifying, files())
 })
 
 test('version 1 of the state file can be read, and a corrupt one is ignored', () => {
