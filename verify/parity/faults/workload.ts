@@ -164,6 +164,8 @@ export class Workload {
     const request = this.subject.produce(partition, `stateless ${producer.producerId}`, { producer }, HANG_MS)
     const policy = { delay: 1000, timeoutMs: STATELESS_WAIT_MS_MAX, until: (code: number) => code === ErrorCode.NONE }
     const errorCode = await poll(realClockAndTimers, policy, async () => {
+      // Chronik closes a connection that it has redirected for 5 s, so each attempt takes a new one.
+      wire.close()
       return (await wire.ask(APIS.Produce, request)).responses[0]!.partitionResponses[0]!.errorCode
     })
     const log = await readLog(wire, name, partition)
