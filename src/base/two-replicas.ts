@@ -24,8 +24,12 @@ export function twoReplicasWarnings(topics: readonly string[]): string[] {
 
 /** `subject` is a node or a machine, such as `node 2`. `topics` may leave out those that the reader must not see. */
 export function twoReplicasStopWarning(subject: string, partitions: number, topics: readonly string[]): string {
-  const which = `${partitions} partition${partitions === 1 ? '' : 's'} with two replicas${topics.length === 0 ? '' : ` (${namesText(topics)})`}`
-  return `stopping ${subject} takes ${which} offline, and any partition whose only replica it holds; replication factor 2 needs both replicas; ${adviceFor(topics)}`
+  const names = topics.length === 0 ? '' : ` (${namesText(topics)})`
+  const which = `${partitions} partition${partitions === 1 ? '' : 's'} with two replicas${names}`
+  return (
+    `stopping ${subject} takes ${which} offline, and any partition whose only replica it holds; ` +
+    `replication factor 2 needs both replicas; ${adviceFor(topics)}`
+  )
 }
 
 const adviceFor = (topics: readonly string[]): string =>

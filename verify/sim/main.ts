@@ -13,8 +13,8 @@
 //                 Iceberg and link in one cluster)
 //   --every-mode  with --seeds: run them in every profile but scale, in the same processes, which saves a cold start for each
 //   --features L  run these features (a,b,c) under the faults of the profile (default: combined): membership, transactions, transfers,
-//                 consumers, queues, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link, replication, tiering,
-//                 shards, sick, scale
+//                 consumers, queues, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link, replication,
+//                 tiering, shards, sick, scale
 //   --nodes N     that many nodes (default: as many as --bug needs, or as the seed draws, mostly 3)
 //   --builds B    one: today's build on every node; two: a released one on some; or the version of that release, such as 0.2.0
 //                 (default: as the seed draws, mostly one)
