@@ -125,7 +125,9 @@ export class BrokerConnection {
     this.#frames = new FrameSplitter({ frameBytesMax: options.responseBytesMax })
     connection.start({
       onData: (chunk) => this.#receive(chunk),
-      onClose: (error) => this.#end(error?.message ?? CLOSED_BY_BROKER),
+      // A broker that closes a connection with unread requests resets it.
+      onClose: (error) =>
+        this.#end(error === undefined || error.code === 'ECONNRESET' ? CLOSED_BY_BROKER : error.message),
       onDrain: () => {
         this.#blocked = false
         this.#flush()
