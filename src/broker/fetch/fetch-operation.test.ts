@@ -135,7 +135,10 @@ test('a partition that is out of range or has diverged does not keep the later o
   for (const position of [{ fetchOffset: -2 }, { lastFetchedEpoch: 2 }]) {
     const { set, fetch } = createSessionlessTestFetch(t, partitions, { maxBytes: 10_000, partitionMaxBytes: 10_000 })
     Object.assign(set.pending[1]!, position)
-    assert.deepEqual((await fetch.run()).map(({ records }) => records?.bytes), [bytes, undefined, bytes])
+    assert.deepEqual(
+      (await fetch.run()).map(({ records }) => records?.bytes),
+      [bytes, undefined, bytes],
+    )
   }
 })
 

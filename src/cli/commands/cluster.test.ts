@@ -412,8 +412,7 @@ These partitions have lost a majority of their replicas. This is the remaining d
 topic  partition  replicas
 a              0  node 1 up to 214; node 2 lost; node 3 lost, fetched up to 7
 
-warning: transactions may be torn: committed in some partitions, and lost or aborted in others.
-Stop transactional producers until a minute after the recovery, or their next commit may expose aborted records
+warning: transactions may be torn: committed in some partitions, and lost or aborted in others
 
 These partitions have no leader for another reason:
 b-1: start node 2: nothing need be lost then
@@ -430,7 +429,7 @@ Nothing has been changed. To continue with the remaining data, add --yes; the re
     assert.equal(code, 1)
     assert.match(
       said,
-      /remaining data: a-0\nwarning: transactions may be torn.*\n.*\nthis recovery may reveal.*\n.*b-1: start node 2/,
+      /remaining data: a-0\nwarning: transactions may be torn.*\nthis recovery may reveal.*\n.*b-1: start node 2/,
     )
     assert.deepEqual(accepted, [{ newDisks: [], partitions: [{ topic: 'a', partition: 0 }] }])
   })
