@@ -5,7 +5,8 @@ import type { Clock, Logger } from '../env/env.ts'
 import type { BackupProblem } from './backup-problems.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
-import { FollowedPartition, type FollowedPartitionId } from './followed-partition.ts'
+import { type ContinuityHost, ContinuousPartition, type Discontinuity } from './continuity.ts'
+import type { FollowedPartitionId } from './followed-partition.ts'
 import { type BrokerPartitionFetcherOptions, UnreadablePartition } from './node-reader.ts'
 import type { BackupPositions } from './positions.ts'
 
@@ -25,6 +26,16 @@ const STALE_MS = 60_000
 /** A partition whose fetches fail for this long no longer holds the others back. Longer than an election takes. */
 const FAILING_MS = 15_000
 
+const MESSAGES: Record<Discontinuity, string> = {
+  lost:
+    'the cluster lost records that are in the backup; copying the partition again. To recover the ' +
+    'lost records, run "chronik restore --at" with a time before the loss',
+  compacted: 'compaction has overtaken the backup; copying the partition again',
+  unproven:
+    'compaction keeps overtaking the backup, so deleted keys may return in a restore; ' +
+    "raise the topic's delete.retention.ms, and start a new copy with --new-base",
+}
+
 interface FollowedTopic {
   readonly name: string
   readonly id: string
@@ -32,42 +43,44 @@ interface FollowedTopic {
 }
 
 interface BackupFollowerOptions extends Pick<
-  BrokerPartitionFetcherOptions<FollowedPartition>,
+  BrokerPartitionFetcherOptions<ContinuousPartition>,
   'cluster' | 'fetchTimeoutMs' | 'room' | 'failed'
 > {
   readonly log: Logger
+  readonly cleanupOf: ContinuityHost['cleanupOf']
   /** `readUpToMs` is the partition's `upToMs` before this piece. */
   take(piece: FetchedRecordRange, of: FollowedPartitionId, readUpToMs: number): void
 }
 
 export class BackupFollower {
-  readonly #follower: ClusterFollower<FollowedPartition>
-  readonly #log: Logger
+  readonly #follower: ClusterFollower<ContinuousPartition>
+  readonly #host: ContinuityHost
   readonly #clock: Clock
   /** When each partition was added, on the monotonic clock. */
-  readonly #addedMs = new WeakMap<FollowedPartition, number>()
+  readonly #addedMs = new WeakMap<ContinuousPartition, number>()
   /** The partitions that have failed, and have not caught up since. A partition that is merely slow is never stale. */
-  readonly #stale = new WeakSet<FollowedPartition>()
+  readonly #stale = new WeakSet<ContinuousPartition>()
   /** When the cluster last denied access to each topic, on the monotonic clock. */
   readonly #deniedMs = new Map<string, number>()
 
   constructor(options: BackupFollowerOptions) {
-    this.#log = options.log
+    this.#host = {
+      cleanupOf: options.cleanupOf,
+      monotonicMs: () => this.#clock.monotonicMs(),
+      report: (partition, what) => options.log[what === 'compacted' ? 'info' : 'warn'](MESSAGES[what], { partition }),
+    }
     this.#clock = options.cluster.env.clock
-    this.#follower = new ClusterFollower<FollowedPartition>({
+    this.#follower = new ClusterFollower<ContinuousPartition>({
       ...options,
       job: 'backup',
       limits: LIMITS,
       take: (partition, fetched, askedMs) => {
-        const continuity = fetched.isOther ? 'diverges' : partition.checkContinuity(fetched)
-        if (continuity === 'diverges') return this.#copyAgain(partition, Math.max(0, fetched.logStart))
-        if (continuity === 'fetch-again') return
         const { upToMs } = partition
         const piece = partition.take(fetched, askedMs)
         if (piece !== undefined) options.take(piece, partition, upToMs)
       },
       outOfRange: (partition, { logStart }) => {
-        if (!partition.skipToLogStart(logStart)) this.#copyAgain(partition, logStart)
+        partition.outOfRange(logStart)
         return true
       },
       unauthorized: (topic) => void this.#deniedMs.set(topic, this.#clock.monotonicMs()),
@@ -103,7 +116,7 @@ export class BackupFollower {
         const of = { topic, topicId, partition }
         if (unwanted.delete(fetchPositionKey(of))) continue
         const staleMs = staleSinceMs?.get(fetchPositionKey(of))
-        const added = new FollowedPartition(of, positions.of(topicId, partition), staleMs ?? sinceMs)
+        const added = new ContinuousPartition(of, positions.of(topicId, partition), staleMs ?? sinceMs, this.#host)
         if (staleMs !== undefined) this.#stale.add(added)
         this.#addedMs.set(added, this.#clock.monotonicMs())
         this.#follower.add(added)
@@ -132,9 +145,9 @@ export class BackupFollower {
   }
 
   /** Returns the stale partitions, and the `upToMs` of all others. */
-  progress(): { readonly stale: readonly FollowedPartition[]; readonly currentMs: number } {
+  progress(): { readonly stale: readonly ContinuousPartition[]; readonly currentMs: number } {
     const recentMs = this.#clock.monotonicMs() - FAILING_MS
-    const stale: FollowedPartition[] = []
+    const stale: ContinuousPartition[] = []
     let currentMs = Infinity
     for (const partition of this.#follower.partitions.values()) {
       if (partition.failingMs >= FAILING_MS || this.#persistentProblemOf(partition) !== undefined)
@@ -167,17 +180,8 @@ export class BackupFollower {
     this.#follower.close()
   }
 
-  #persistentProblemOf({ topic, fetchedMs = -Infinity, waitingFor }: FollowedPartition): string | undefined {
+  #persistentProblemOf({ topic, fetchedMs = -Infinity, waitingFor }: ContinuousPartition): string | undefined {
     if ((this.#deniedMs.get(topic) ?? -Infinity) <= fetchedMs) return waitingFor
     return `the backup is not authorized to read topic ${topic}: give its user the Read ACL on all topics`
-  }
-
-  #copyAgain(partition: FollowedPartition, logStart: number): void {
-    partition.restartAt(logStart)
-    this.#log.warn(
-      'the cluster lost records that are in the backup; copying the partition again. To recover the ' +
-        'lost records, run "chronik restore --at" with a time before the loss',
-      { partition: partition.name },
-    )
   }
 }

@@ -5,9 +5,12 @@ import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
-import type { PointInTimeBackupView, PartitionRecordRanges, StoredRecordRange } from './open-backup.ts'
+import type { PointInTimeBackupView } from './open-backup.ts'
 import { isExplainedByCompaction, isSameBatch, PartitionCopy } from './partition-copy.ts'
 import { type BootHistory, type BootIds, keptRunning, readBootHistory } from './restarts.ts'
+import { BaseSummary } from './base-summary.ts'
+import type { PartitionSummary, StoredLog, StoredRecordRange } from './partition-history.ts'
+import { PieceIndex } from './piece-index.ts'
 
 type StoreReader = Pick<ObjectStore, 'get'>
 
@@ -21,9 +24,7 @@ export interface Objection {
 }
 
 /** A place up to which the newer base must have the same log. */
-interface PartitionEnd {
-  readonly next: number
-  readonly last: StoredRecordRange | undefined
+interface PartitionEnd extends StoredLog {
   /** `lost`: the backup saw the cluster lose these records. `possible`: the replicas restarted afterwards. */
   readonly rollback: 'lost' | 'possible' | 'impossible'
 }
@@ -36,14 +37,15 @@ export class BackupBaseContents {
   /** By topic id. */
   readonly #topics: ReadonlyMap<string, TopicImage>
   /** By `fetchPositionKey`. */
-  readonly #partitions: ReadonlyMap<string, PartitionRecordRanges>
+  readonly #partitions: ReadonlyMap<string, PartitionSummary>
   readonly #boots: BootHistory
+  #restoredBytes: ReadonlyMap<PartitionSummary, number> | undefined
 
   private constructor(
     store: StoreReader,
     backup: PointInTimeBackupView,
     topics: ReadonlyMap<string, TopicImage>,
-    partitions: ReadonlyMap<string, PartitionRecordRanges>,
+    partitions: ReadonlyMap<string, PartitionSummary>,
     boots: BootHistory,
   ) {
     this.#store = store
@@ -56,7 +58,7 @@ export class BackupBaseContents {
   /** Throws ObjectStoreError. */
   static async read(store: StoreReader, backup: PointInTimeBackupView): Promise<BackupBaseContents> {
     const { topicsById } = await backup.metadata()
-    const partitions = await backup.pieces('all', { withTrimmed: true })
+    const partitions = await backup.partitions('all')
     return new BackupBaseContents(store, backup, topicsById, partitions, await readBootHistory(backup))
   }
 
@@ -74,7 +76,7 @@ export class BackupBaseContents {
     if (hasSecrets && !newer.backup.hasSecrets) {
       return { reason: `it has users' credentials, and ${other} was made without --key-file` }
     }
-    const filled = [...this.#partitions.values()].filter((one) => liveOf(one).length > 0 || one.beforeLosses.length > 0)
+    const filled = [...this.#partitions.values()].filter((one) => hasRecords(one) || one.beforeLosses.length > 0)
     if (filled.length === 0) return undefined
     const surviving = filled.filter(({ topicId }) => newer.#topics.has(topicId))
     if (surviving.length === 0) return { reason: `${other} has none of its topics that contain records` }
@@ -88,21 +90,19 @@ export class BackupBaseContents {
       }
     }
     let doubt: Objection | undefined
-    for (const own of surviving) {
+    const indexes = { old: new PieceIndex(this.backup), newer: new PieceIndex(newer.backup) }
+    // Versions up to 0.3.0 copy the ledger, which is never restored.
+    const compared = surviving.filter(({ topicId }) => newer.#topics.get(topicId)!.name !== RESTORE_LEDGER_TOPIC)
+    for await (const [own, end] of this.#endsOf(compared, newer)) {
+      const comparison = await this.#compare(own, end, newer, indexes)
+      if (comparison === 'continued') continue
       const { name } = newer.#topics.get(own.topicId)!
-      // Versions up to 0.3.0 copy this topic, which is never restored.
-      if (name === RESTORE_LEDGER_TOPIC) continue
-      for (const end of this.#endsOf(own, newer)) {
-        const comparison = await this.#compare(own, end, newer)
-        const records = `this copy has records of ${name}-${own.partition} below offset ${end.next}`
-        if (comparison === 'lost') return { reason: `${records} that the cluster lost before ${other} was made` }
-        if (comparison === 'continued') continue
-        const reason = `${records} that ${other} lacks; the cluster may have deleted them, or lost them in a rollback when it restarted`
-        doubt ??= { reason, isDoubt: true }
-      }
+      const records = `this copy has records of ${name}-${own.partition} below offset ${end.next}`
+      if (comparison === 'lost') return { reason: `${records} that the cluster lost before ${other} was made` }
+      const reason = `${records} that ${other} lacks; the cluster may have deleted them, or lost them in a rollback when it restarted`
+      doubt ??= { reason, isDoubt: true }
     }
-    const hasRecords = [...newer.#partitions.values()].some((one) => liveOf(one).length > 0)
-    return hasRecords ? doubt : { reason: `${other} contains no records` }
+    return [...newer.#partitions.values()].some(hasRecords) ? doubt : { reason: `${other} contains no records` }
   }
 
   async #topicsText(topicIds: readonly string[]): Promise<string> {
@@ -114,39 +114,71 @@ export class BackupBaseContents {
     return `topic${topicIds.length > 1 ? 's' : ''} ${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
   }
 
-  /** The partition's end, and each earlier place after which the cluster lost records or may have been rolled back unnoticed. */
-  #endsOf(own: PartitionRecordRanges, newer: BackupBaseContents): PartitionEnd[] {
-    const { topicId, partition, next, beforeLosses } = own
+  /** Each partition's end, and each earlier place after which the cluster lost records or may have been rolled back unnoticed. */
+  async *#endsOf(
+    partitions: readonly PartitionSummary[],
+    newer: BackupBaseContents,
+  ): AsyncGenerator<[PartitionSummary, PartitionEnd]> {
+    for (const own of partitions) for (const log of own.beforeLosses) yield [own, { ...log, rollback: 'lost' }]
+    yield* this.#endsBeforeRestarts(partitions, newer)
+    const between = { before: this.#boots.last, after: newer.#boots.first }
+    for (const own of partitions) {
+      const rollback = this.#mayHaveRolledBack(own, newer, between) ? 'possible' : 'impossible'
+      yield [own, { ...own, last: hasRecords(own) ? own.last : undefined, rollback }]
+    }
+  }
+
+  /** Replays the index, because a recopy may since have replaced the records that a rollback lost. */
+  async *#endsBeforeRestarts(
+    partitions: readonly PartitionSummary[],
+    newer: BackupBaseContents,
+  ): AsyncGenerator<[PartitionSummary, PartitionEnd]> {
+    const changes = this.#boots.changes.flatMap((change) => change.objects.map((object) => ({ object, change })))
+    const left = Map.groupBy(changes, ({ object }) => object)
+    const replayed = new BaseSummary()
+    const compared = new WeakSet<StoredRecordRange>()
+    for await (const chunk of this.backup.chunks()) {
+      if (left.size === 0) return
+      for (const { change } of left.get(chunk.object) ?? []) {
+        for (const own of partitions.filter((one) => this.#mayHaveRolledBack(one, newer, change))) {
+          const log = replayed.histories.get(own.topicId, own.partition)?.log
+          if (log?.last === undefined || log.last.to <= own.logStart || compared.has(log.last)) continue
+          compared.add(log.last)
+          yield [own, { ...log, next: log.last.to, rollback: 'possible' }]
+        }
+      }
+      left.delete(chunk.object)
+      replayed.add(chunk)
+    }
+  }
+
+  #mayHaveRolledBack(
+    { topicId, partition }: StoredLog,
+    newer: BackupBaseContents,
+    { before, after }: Record<'before' | 'after', BootIds>,
+  ): boolean {
     // The partition may have moved, and a rollback may have happened before or after the move.
     const replicaSets = [this, newer].flatMap((base) => {
       const replicas = base.#topics.get(topicId)?.partitions[partition]?.replicas
       return replicas === undefined ? [] : [replicas]
     })
-    const mayHaveRolledBack = (before: BootIds, after: BootIds): boolean =>
-      replicaSets.length === 0 || replicaSets.some((replicas) => !keptRunning(replicas, before, after))
-    const pieces = liveOf(own)
-    const beforeRestarts = this.#boots.changes
-      .flatMap(({ objects, before, after }) => (mayHaveRolledBack(before, after) ? objects : []))
-      .flatMap((object) => pieces.findLast((piece) => piece.object < object) ?? [])
-    const rollback = mayHaveRolledBack(this.#boots.last, newer.#boots.first) ? 'possible' : 'impossible'
-    return [
-      ...beforeLosses.map((end): PartitionEnd => ({ ...end, rollback: 'lost' })),
-      ...Array.from(new Set(beforeRestarts), (last): PartitionEnd => ({ next: last.to, last, rollback: 'possible' })),
-      { next, last: pieces.at(-1), rollback },
-    ]
+    return replicaSets.length === 0 || replicaSets.some((replicas) => !keptRunning(replicas, before, after))
   }
 
   /** Whether `newer` holds the same log as this copy up to offset `next`, which means that no records were lost in between. */
   async #compare(
-    own: PartitionRecordRanges,
-    { next, last, rollback }: PartitionEnd,
+    own: PartitionSummary,
+    end: PartitionEnd,
     newer: BackupBaseContents,
+    indexes: Record<'old' | 'newer', PieceIndex>,
   ): Promise<Comparison> {
+    const { next, last, rollback } = end
     const later = newer.#partitions.get(fetchPositionKey(own))
     if (later === undefined || later.next < next) return 'lost'
     if (last === undefined) return 'continued'
     if (later.logStart >= last.to && newer.#hasExpired(own, last)) return 'continued'
-    const [old, fresh] = [new PartitionCopy(this.#store, own.pieces), new PartitionCopy(this.#store, later.pieces)]
+    const old = new PartitionCopy(this.#store, indexes.old, end)
+    const fresh = new PartitionCopy(this.#store, indexes.newer, later)
     const after = await fresh.batchAt(last.to - 1)
     const before = after && (await old.batchAt(last.to - 1, last))
     if (before !== undefined && after !== undefined && isSameBatch(before, after)) return 'continued'
@@ -160,37 +192,35 @@ export class BackupBaseContents {
     }
     if (rollback === 'impossible') return 'continued'
     // The leader epoch proves nothing here: a node that restarts from a snapshot begins the same epoch again.
-    if (later.logStart >= last.to) return newer.#isOverSize(later) ? 'continued' : 'unknown'
+    if (later.logStart >= last.to) return (await newer.#isOverSize(later)) ? 'continued' : 'unknown'
     const range = { start: Math.max(own.logStart, later.logStart), end: last.to }
-    return mayCompact && (await isExplainedByCompaction(old, fresh, range)) ? 'continued' : 'unknown'
+    const successors = [fresh, new PartitionCopy(this.#store, indexes.old, own)] as const
+    return mayCompact && (await isExplainedByCompaction(old, successors, range)) ? 'continued' : 'unknown'
   }
 
-  #mayCompact(partition: PartitionRecordRanges): boolean {
+  #mayCompact(partition: PartitionSummary): boolean {
     return this.#configOf(partition, 'cleanup.policy')?.includes('compact') === true
   }
 
   /** Whether the range's records were older than the topic's `retention.ms` when this copy was last written. */
-  #hasExpired(partition: PartitionRecordRanges, { maxTimestampMs }: StoredRecordRange): boolean {
+  #hasExpired(partition: PartitionSummary, { maxTimestampMs }: StoredRecordRange): boolean {
     if (this.#configOf(partition, 'cleanup.policy')?.includes('delete') !== true) return false
     const retentionMs = Number(this.#configOf(partition, 'retention.ms') ?? -1)
     return retentionMs >= 0 && maxTimestampMs >= 0 && maxTimestampMs + retentionMs < this.backup.atMs
   }
 
   /** Whether `retention.bytes` leaves no room for records below the partition's log start offset. */
-  #isOverSize(partition: PartitionRecordRanges): boolean {
+  async #isOverSize(partition: PartitionSummary): Promise<boolean> {
     if (this.#configOf(partition, 'cleanup.policy')?.includes('delete') !== true) return false
     const retentionBytes = Number(this.#configOf(partition, 'retention.bytes') ?? -1)
-    return retentionBytes >= 0 && liveOf(partition).reduce((sum, { bytes }) => sum + bytes, 0) >= retentionBytes
+    if (retentionBytes < 0) return false
+    this.#restoredBytes ??= await this.backup.restoredBytes(this.#partitions.values())
+    return (this.#restoredBytes.get(partition) ?? 0) >= retentionBytes
   }
 
-  #configOf(
-    { topicId }: PartitionRecordRanges,
-    name: 'cleanup.policy' | `retention.${'ms' | 'bytes'}`,
-  ): string | undefined {
+  #configOf({ topicId }: PartitionSummary, name: 'cleanup.policy' | `retention.${'ms' | 'bytes'}`): string | undefined {
     return this.#topics.get(topicId)?.configs.get(name) ?? this.backup.topicDefaults?.get(name)
   }
 }
 
-/** The pieces that a restore of the copy's latest state reads. */
-const liveOf = ({ pieces, logStart }: PartitionRecordRanges): readonly StoredRecordRange[] =>
-  pieces.filter(({ to }) => to > logStart)
+const hasRecords = ({ last, logStart }: PartitionSummary): boolean => last !== undefined && last.to > logStart

@@ -10,6 +10,7 @@ import { backupsFolder, chunkFolder, backupFolderOf } from './names.ts'
 import { decodeBackupPart, isDamagedBackupError, readIndex } from './object-footer.ts'
 
 const DELETE_BATCH_SIZE = 500
+const DELETE_ROUND_NAMES = 50_000
 
 /** Returns the folders of a backup's bases, oldest first. */
 export const listBackupBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
@@ -122,11 +123,24 @@ function damagedOr(error: unknown): 'damaged' {
   throw error
 }
 
-export async function deleteBackupBase(store: ObjectStore, folder: string): Promise<void> {
+export async function deleteBackupBase(
+  store: ObjectStore,
+  folder: string,
+  roundNames = DELETE_ROUND_NAMES,
+): Promise<void> {
   // Delete the newest objects first, so that an interruption leaves a chain that still starts at its first chunk.
-  const names: string[] = []
-  for await (const { name } of listAllObjects(store, folder)) names.push(name)
-  for (let end = names.length; end > 0; end -= DELETE_BATCH_SIZE) {
-    await store.delete(names.slice(Math.max(0, end - DELETE_BATCH_SIZE), end))
+  // Only the names of one round are in memory, so each round but the newest is listed again.
+  const starts = ['']
+  let names: string[] = []
+  for await (const { name } of listAllObjects(store, folder)) {
+    if (names.length === roundNames) {
+      starts.push(names.at(-1)!)
+      names = []
+    }
+    names.push(name)
+  }
+  for (const after of starts.toReversed()) {
+    if (names.length === 0) for await (const { name } of listAllObjects(store, folder, after)) names.push(name)
+    while (names.length > 0) await store.delete(names.splice(-DELETE_BATCH_SIZE))
   }
 }

@@ -4,9 +4,9 @@
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
-import { type DecodedIndexPage, type ChainTail } from './chain.ts'
+import type { ChainTail, EncodedChunk } from './chain.ts'
 import { ConcatenatedObjectBody, ChunkDraft, type ClusterStateUpdate, type ChunkLocations } from './chunk-draft.ts'
-import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type EncodableBackupIndexPage } from './chunk-index.ts'
+import { type ChunkIndex, backupIndexPage, type EncodableBackupIndexPage } from './chunk-index.ts'
 import { listChunkIds } from './lists.ts'
 import { chunkFolder, newChunkId, indexPageFolder, parseChunkId, type ParsedChunkId } from './names.ts'
 import { encodeBackupTrailer } from './object-footer.ts'
@@ -22,12 +22,6 @@ const FIRST_CHUNKS = 5
 /** Thrown when another process is writing to the same base, or has deleted it. This process must stop. */
 export class WrittenByOther extends Error {
   override readonly name = 'WrittenByOther'
-}
-
-interface WrittenChunk {
-  readonly word: string
-  readonly bytes: number
-  readonly index: Uint8Array
 }
 
 interface WriteOptions {
@@ -56,9 +50,9 @@ export class ChunkChainWriter {
   #previous: string | null
   #state: ChunkLocations
   #topicDefaults: ChunkIndex['topicDefaults']
-  #earlierPages: string[]
+  #earlierPages: readonly string[]
   /** Chunks that are not in a page yet. */
-  #unpaged: WrittenChunk[]
+  #unpaged: EncodedChunk[]
   /** The id of an early chunk, checked periodically to detect that this backup copy has been deleted. */
   #witness: string | null
   /** The number of this writer's first chunk, and when it opened the copy. Undefined if the copy was empty. */
@@ -88,8 +82,8 @@ export class ChunkChainWriter {
       cutOffsets,
     }
     this.#topicDefaults = index?.topicDefaults ?? null
-    this.#earlierPages = pagesUpTo(tail?.page)
-    this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({ ...chunk, index: encodeChunkIndex(chunk.index) }))
+    this.#earlierPages = tail?.pages ?? []
+    this.#unpaged = [...(tail?.chunks ?? [])]
     this.#writerCheckedMs = options.env.clock.monotonicMs()
     this.#upToMs = index?.upToMs ?? -1
     this.clusterId = index?.clusterId ?? options.clusterId
@@ -173,12 +167,10 @@ export class ChunkChainWriter {
 
   async #writePage(word: string, persist: RetryStoreAction): Promise<void> {
     const { store, folder } = this.#options
-    const content: EncodableBackupIndexPage = {
-      earlier: this.#earlierPages,
-      chunks: this.#unpaged,
-      positions: this.positions.list(),
-    }
-    const encoded = encodeVersioned(backupIndexPage, backupIndexPage.maxVersion, content)
+    const positions = this.positions.list()
+    const hasRecopy = positions.some(({ partitions }) => partitions.some(({ recopy }) => recopy !== null))
+    const content: EncodableBackupIndexPage = { earlier: this.#earlierPages, chunks: this.#unpaged, positions }
+    const encoded = encodeVersioned(backupIndexPage, hasRecopy ? 1 : 0, content)
     const body = new ConcatenatedObjectBody()
     body.add(encoded)
     body.add(encodeBackupTrailer(encoded))
@@ -231,8 +223,4 @@ async function exists(store: Pick<ObjectStore, 'get'>, name: string): Promise<bo
     if (error instanceof ObjectStoreError && error.code === 'not-found') return false
     throw error
   }
-}
-
-function pagesUpTo(last: DecodedIndexPage | undefined): string[] {
-  return last === undefined ? [] : [...last.earlier, last.chunks.at(-1)!.word]
 }

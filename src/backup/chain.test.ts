@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import type { ObjectList } from '../objects/object-store.ts'
-import { listBackupBases } from './bases.ts'
+import { deleteBackupBase, listBackupBases } from './bases.ts'
 import { allChunks, openChainTail } from './chain.ts'
 import { WrittenByOther } from './chain-writer.ts'
 import { chunkFolder, indexPageFolder } from './names.ts'
@@ -12,6 +12,7 @@ import { PointInTimeBackupView } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
 import {
   TEST_BACKUP_BASE_FOLDER,
+  collectAsync,
   openWriter,
   testRecordRange,
   TOPIC_ID,
@@ -19,6 +20,8 @@ import {
   writerEnv,
 } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
+import { piecesOf } from './testing/pieces.ts'
+import { PieceIndex } from './piece-index.ts'
 
 async function opened(store: MemoryStore): Promise<PointInTimeBackupView> {
   const backup = await PointInTimeBackupView.open(store, { backup: 'test' })
@@ -27,7 +30,7 @@ async function opened(store: MemoryStore): Promise<PointInTimeBackupView> {
 }
 
 const offsetsOf = async (store: MemoryStore): Promise<readonly (readonly number[])[]> => {
-  const pieces = await (await opened(store)).pieces(new Set([TOPIC_ID]))
+  const pieces = await piecesOf(await opened(store), new Set([TOPIC_ID]))
   return pieces.get(`${TOPIC_ID}-0`)!.pieces.map(({ from, to }) => [from, to])
 }
 
@@ -163,6 +166,8 @@ test('records that replaced earlier ones at the same offsets take precedence', a
     [0, 2],
     [2, 5],
   ])
+  assert.match(String(await damageOf(store)), /offset 4 lies inside a batch/)
+  await writeChunk(writer, [testRecordRange(0, 5)])
   assert.deepEqual(await damageOf(store), [])
 })
 
@@ -203,4 +208,30 @@ test('folders are listed in a store that can only resume a listing after an exis
     const bases = await listBackupBases(store, 'test')
     assert.deepEqual(bases, ['backups/test/1/', 'backups/test/2/', 'backups/test/3/'])
   }
+})
+
+test('pieces are found by offset across pages, without the replaced ones', async () => {
+  const store = new MemoryStore()
+  const writer = await openWriter(store, { pageChunks: 2 })
+  for (const from of [0, 2, 4, 6, 4, 6, 8]) await writeChunk(writer, [testRecordRange(from, from + 2)])
+  const backup = await opened(store)
+  const [log] = (await piecesOf(backup, 'all')).values()
+  const index = new PieceIndex(backup)
+  assert.deepEqual(await collectAsync(index.pieces(log!, { start: 3, end: 8 })), log!.pieces.slice(1, 4))
+  const lost = await collectAsync(index.pieces(log!.beforeLosses[0]!, { isNewestFirst: true }))
+  assert.deepEqual(
+    lost.map(({ from }) => from),
+    [6, 4, 2, 0],
+  )
+})
+
+test('a base is deleted in rounds, newest objects first', async (t) => {
+  const store = new MemoryStore()
+  for (const name of ['a/1', 'a/2', 'a/3', 'a/4', 'a/5', 'b/1']) store.objects.set(name, new Uint8Array(1))
+  const { mock } = t.mock.method(store, 'delete')
+  await deleteBackupBase(store, 'a/', 2)
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0].join()),
+    ['a/5', 'a/3,a/4', 'a/1,a/2'],
+  )
 })

@@ -9,26 +9,29 @@ import { corruptBackupError, decodeBackupPart, indexFromObjectTail, readIndex } 
 
 const READ_CONCURRENCY = 16
 
-export interface IndexedChunk {
-  /** The last path component of the chunk's object name. */
+/** A chunk with its index as it is stored, which takes a fraction of the memory. */
+export type EncodedChunk = BackupIndexPage['chunks'][number]
+
+export interface NamedChunk {
+  readonly object: string
+  /** The last path component of `object`. */
   readonly word: string
   readonly bytes: number
   readonly index: ChunkIndex
 }
 
-export interface DecodedIndexPage extends Omit<BackupIndexPage, 'chunks'> {
-  /** Never empty. */
-  readonly chunks: readonly IndexedChunk[]
-}
+interface LinkedChunk extends EncodedChunk, Pick<ChunkIndex, 'previous'> {}
 
-/** The newest part of a chain: the last page, and the chunks that are not in a page yet. */
+/** The newest part of a chain: the list of pages, and the chunks that are not in a page yet. */
 export interface ChainTail {
   /** The base's folder, with a trailing slash. */
   readonly folder: string
-  readonly page: DecodedIndexPage | undefined
-  readonly chunks: readonly IndexedChunk[]
+  /** The ids of all pages, and the positions after the last one. */
+  readonly pages: readonly string[]
+  readonly positions: BackupIndexPage['positions']
+  readonly chunks: readonly EncodedChunk[]
   /** The newest chunk of the chain. */
-  readonly head: IndexedChunk
+  readonly head: NamedChunk
 }
 
 /** Thrown when a chunk is missing. The backup copy can then be opened only as of a time before that chunk. */
@@ -57,11 +60,11 @@ export async function openChainTail(
   folder: string,
   atMs = Infinity,
 ): Promise<ChainTail | undefined> {
-  const pages = await wordsUpTo(store, indexPageFolder(folder), 0, atMs)
+  const pages = await listChunkIds(store, indexPageFolder(folder), 0, atMs)
   // Try the index pages from newest to oldest, because the newest may come from a concurrent writer whose chain was abandoned.
   for (const last of [...pages.toReversed(), undefined]) {
     const from = last === undefined ? 0 : last.number + 1
-    const listed = await wordsUpTo(store, chunkFolder(folder), from, atMs)
+    const listed = await listChunkIds(store, chunkFolder(folder), from, atMs)
     const read = await readChunks(store, folder, listed)
     const missing = missingFrom(read, from)
     if (missing !== undefined) {
@@ -72,49 +75,59 @@ export async function openChainTail(
     if (isOvertaken) continue
     const known = last === undefined ? undefined : await readPage(store, folder, last.word)
     const head = chunks.at(-1) ?? known?.chunks.at(-1)
-    return head === undefined ? undefined : { folder, page: known, chunks, head }
+    if (head === undefined) return undefined
+    const paged = {
+      pages: known === undefined ? [] : [...known.earlier, last!.word],
+      positions: known?.positions ?? [],
+    }
+    return { folder, ...paged, chunks, head: decodeChunk(folder, head) }
   }
   return undefined
 }
 
 /** Yields every chunk of the chain, from the first to the head. */
-export async function* allChunks(store: StoreReader, tail: ChainTail): AsyncGenerator<IndexedChunk> {
-  for (const word of tail.page?.earlier ?? []) {
-    yield* (await readPage(store, tail.folder, word)).chunks
-  }
-  yield* tail.page?.chunks ?? []
-  yield* tail.chunks
+export async function* allChunks(store: StoreReader, tail: ChainTail): AsyncGenerator<NamedChunk> {
+  for (let number = 0; number <= tail.pages.length; number++) yield* await readSection(store, tail, number)
 }
 
-async function wordsUpTo(
+/** The sections of a chain are its pages, and then the chunks that are in none. */
+export async function readSection(
   store: StoreReader,
-  folder: string,
-  from: number,
-  atMs: number,
-): Promise<readonly ListedChunkId[]> {
-  const words = await listChunkIds(store, folder, from)
-  return words.filter(({ timeMs }) => timeMs <= atMs)
+  { folder, pages, chunks }: ChainTail,
+  number: number,
+): Promise<Iterable<NamedChunk>> {
+  const word = pages[number]
+  return decodeChunks(folder, word === undefined ? chunks : (await readPage(store, folder, word)).chunks)
 }
 
-async function readPage(store: StoreReader, folder: string, word: string): Promise<DecodedIndexPage> {
+export function* decodeChunks(folder: string, chunks: readonly EncodedChunk[]): Generator<NamedChunk> {
+  for (const chunk of chunks) yield decodeChunk(folder, chunk)
+}
+
+function decodeChunk(folder: string, { word, bytes, index }: EncodedChunk): NamedChunk {
+  const object = `${chunkFolder(folder)}${word}`
+  return { object, word, bytes, index: decodeBackupPart(chunkIndex, index, object) }
+}
+
+async function readPage(store: StoreReader, folder: string, word: string): Promise<BackupIndexPage> {
   const name = `${indexPageFolder(folder)}${word}`
-  const { chunks, ...rest } = decodeBackupPart(backupIndexPage, indexFromObjectTail(await store.get(name), name), name)
-  if (chunks.length === 0) throw corruptBackupError(name)
-  const known = chunks.map(({ index, ...chunk }) => ({ ...chunk, index: decodeBackupPart(chunkIndex, index, name) }))
-  return { ...rest, chunks: known }
+  const page = decodeBackupPart(backupIndexPage, indexFromObjectTail(await store.get(name), name), name)
+  if (page.chunks.length === 0) throw corruptBackupError(name)
+  return page
 }
 
 async function readChunks(
   store: StoreReader,
   folder: string,
   listed: readonly ListedChunkId[],
-): Promise<IndexedChunk[]> {
-  const chunks: IndexedChunk[] = []
+): Promise<LinkedChunk[]> {
+  const chunks: LinkedChunk[] = []
   for (let i = 0; i < listed.length; i += READ_CONCURRENCY) {
     const some = listed.slice(i, i + READ_CONCURRENCY).map(async ({ word, bytes }) => {
       const name = `${chunkFolder(folder)}${word}`
-      const index = decodeBackupPart(chunkIndex, await readIndex(store, { name, bytes }), name)
-      return { word, bytes, index }
+      // Copy the index, or it would keep the records in memory that were read with it.
+      const index = new Uint8Array(await readIndex(store, { name, bytes }))
+      return { word, bytes, index, previous: decodeBackupPart(chunkIndex, index, name).previous }
     })
     chunks.push(...(await Promise.all(some)))
   }
@@ -122,10 +135,9 @@ async function readChunks(
 }
 
 /** Returns a predecessor that a chunk names but that is not in `chunks`. Chunks numbered below `from` are in pages. */
-function missingFrom(chunks: readonly IndexedChunk[], from: number): string | undefined {
+function missingFrom(chunks: readonly LinkedChunk[], from: number): string | undefined {
   const there = new Set(chunks.map(({ word }) => word))
-  for (const { index } of chunks) {
-    const { previous } = index
+  for (const { previous } of chunks) {
     if (previous === null || there.has(previous)) continue
     if ((parseChunkId(previous)?.number ?? 0) >= from) return previous
   }
@@ -133,15 +145,15 @@ function missingFrom(chunks: readonly IndexedChunk[], from: number): string | un
 }
 
 /** Returns the longest chain that follows `before`. `chunks` must be sorted by name. */
-function chainAfter(before: string | null, chunks: readonly IndexedChunk[]): readonly IndexedChunk[] {
+function chainAfter(before: string | null, chunks: readonly LinkedChunk[]): readonly LinkedChunk[] {
   const byWord = new Map(chunks.map((chunk) => [chunk.word, chunk]))
-  let longest: IndexedChunk[] = []
+  let longest: LinkedChunk[] = []
   for (const last of chunks) {
-    const chain: IndexedChunk[] = []
+    const chain: LinkedChunk[] = []
     let word: string | null = last.word
     for (let chunk = byWord.get(word); chunk !== undefined;) {
       chain.push(chunk)
-      word = chunk.index.previous
+      word = chunk.previous
       chunk = word === null ? undefined : byWord.get(word)
     }
     // If two chains are equally long, the first by name wins. Concurrent writers use the same rule to decide which one stops.

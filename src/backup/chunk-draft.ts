@@ -5,12 +5,23 @@ import { binarySearchBoundary } from '../base/binary-search.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
-import { type ChunkIndex, encodeChunkIndex, type ChunkRecordRange, type ChunkByteRange } from './chunk-index.ts'
+import {
+  type ChunkIndex,
+  encodeChunkIndex,
+  type ChunkRecordRange,
+  type ChunkByteRange,
+  RecopyPart,
+} from './chunk-index.ts'
 import { type BatchTraits, traitsOfBatches } from './cuts/batch-traits.ts'
 import { encodeBackupTrailer } from './object-footer.ts'
 
+type Continuity = Pick<ChunkRecordRange, 'anchor' | 'recopyPart' | 'recopy' | 'isUnproven'>
+
+const UNCHECKED: Continuity = { anchor: null, recopyPart: RecopyPart.NONE, recopy: null, isUnproven: false }
+
 /** The data that one fetch returned for one partition. */
-export interface FetchedRecordRange extends Omit<ChunkRecordRange, 'at' | 'bytes' | 'crc' | keyof BatchTraits> {
+export interface FetchedRecordRange
+  extends Omit<ChunkRecordRange, 'at' | 'bytes' | 'crc' | keyof BatchTraits | keyof Continuity>, Partial<Continuity> {
   readonly topicId: string
   /** Complete record batches. Empty if only the log start offset moved. */
   readonly batches: Uint8Array
@@ -57,23 +68,26 @@ export class ChunkDraft {
     return this.#topics.size === 0
   }
 
-  take({ topicId, batches, ...taken }: FetchedRecordRange): BatchTraits {
+  take({ topicId, batches, ...given }: FetchedRecordRange): BatchTraits {
+    const taken = { ...UNCHECKED, ...given }
     const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, DraftPiece[]>())
     const pieces = getOrInsert(partitions, taken.partition, () => [])
     const last = pieces.at(-1)
     this.#bytes += batches.length
     const traits = traitsOfBatches(batches, taken)
-    if (last === undefined || last.piece.to !== taken.from || taken.missed > 0) {
+    const continuingPart = last?.piece.recopyPart === RecopyPart.NONE ? RecopyPart.NONE : RecopyPart.LATER
+    if (last === undefined || last.piece.to !== taken.from || taken.missed > 0 || taken.recopyPart !== continuingPart) {
       pieces.push({ piece: { ...taken, crc: crc32c(batches), ...traits }, batches: [batches] })
       return traits
     }
     const hasNoPlain = (one: BatchTraits, parts: readonly Uint8Array[]): boolean =>
       one.hasOnlyTransactions || parts.every(({ length }) => length === 0)
-    const { from, missed, crc, maxTimestampMs } = last.piece
+    const { from, missed, crc, maxTimestampMs, recopyPart } = last.piece
     last.piece = {
       ...taken,
       from,
       missed,
+      recopyPart,
       maxTimestampMs: Math.max(maxTimestampMs, taken.maxTimestampMs),
       crc: crc32c(batches, crc),
       isTransactional: traits.isTransactional || last.piece.isTransactional,

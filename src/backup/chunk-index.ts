@@ -3,6 +3,8 @@
 //
 // Index version 1 is written only for data that Chronik 0.2.0 would restore incorrectly: transactional batches (it would expose
 // aborted records) and share group offsets. Chronik 0.2.0 rejects index version 1 before it changes anything.
+//
+// Index version 2 is written only if a chunk leaves a recopy unfinished. Versions up to 0.4.0 would restore a part of that partition.
 
 import {
   encodeVersioned,
@@ -35,6 +37,23 @@ const place = struct([
   field('crc', uint32),
 ])
 
+/** The last batch with records, which shows whether a log continues the copy. An offset of -1 means that no batch can show it. */
+const anchor = struct([field('offset', int64), field('crc', uint32)])
+
+/** A recopy reads a partition again from its log start offset, and replaces the earlier pieces once it is whole (`continuity.ts`). */
+const recopy = struct([
+  /** From 1. */
+  field('attempt', int32),
+  /** Where the pieces end that the recopy will replace. */
+  field('replacedEnd', int64),
+  /** Checksums of the batches so far, of those up to the last hole (0: no hole), and the latter for the previous attempt. */
+  field('digest', uint32),
+  field('digestAtHole', uint32),
+  field('previousDigest', uint32),
+])
+
+export const RecopyPart = { NONE: 0, FIRST: 1, LATER: 2 } as const
+
 const piece = struct([
   field('partition', int32),
   /** The first offset that the piece covers. If it is below the end of the previous piece, it replaces the records from there on. */
@@ -60,6 +79,13 @@ const piece = struct([
   field('hasOnlyTransactions', bool, { tag: 1, default: false }),
   /** See `BackupPosition`. */
   field('lastCrc', uint32, { tag: 2, default: 0 }),
+  /** Versions up to 0.4.0 write none of the following tags. */
+  field('anchor', nullable(anchor), { tag: 3, default: null }),
+  field('recopyPart', int32, { tag: 4, default: RecopyPart.NONE }),
+  /** Null unless the piece leaves a recopy unfinished. */
+  field('recopy', nullable(recopy), { tag: 5, default: null }),
+  /** True if the piece ends a recopy that may lack tombstones. */
+  field('isUnproven', bool, { tag: 6, default: false }),
 ])
 
 /** See `coverage.ts`. */
@@ -101,7 +127,7 @@ const cut = struct([
 
 export const chunkIndex = defineVersionedRecord({
   name: 'ChunkIndex',
-  versions: [0, 1],
+  versions: [0, 2],
   flexibleSince: 0,
   fields: [
     field('clusterId', string),
@@ -141,10 +167,14 @@ export const chunkIndex = defineVersionedRecord({
 
 export type ChunkIndex = DecodedMessageOf<typeof chunkIndex>
 export type ChunkRecordRange = ChunkIndex['topics'][number]['pieces'][number]
+export type Anchor = NonNullable<ChunkRecordRange['anchor']>
+export type RecopyProgress = NonNullable<ChunkRecordRange['recopy']>
 export type ChunkByteRange = NonNullable<ChunkIndex['metadata']>
 
 /** Encodes the index in the oldest version that can represent it. */
 export function encodeChunkIndex(index: ChunkIndex): Uint8Array {
+  if (index.topics.some(({ pieces }) => pieces.some((one) => one.recopy !== null)))
+    return encodeVersioned(chunkIndex, 2, index)
   const isTransactional = index.topics.some(({ pieces }) => pieces.some((one) => one.isTransactional))
   return encodeVersioned(chunkIndex, isTransactional || index.hasShareGroups ? 1 : 0, index)
 }
@@ -156,12 +186,15 @@ const position = struct([
   field('lastEpoch', int32),
   field('logStart', int64),
   field('lastCrc', uint32, { tag: 0, default: 0 }),
+  field('anchor', nullable(anchor), { tag: 1, default: null }),
+  field('recopy', nullable(recopy), { tag: 2, default: null }),
 ])
 
 /** The indexes of many chunks in one object, so that a backup of months is opened with few requests. */
 export const backupIndexPage = defineVersionedRecord({
   name: 'BackupPage',
-  versions: [0, 0],
+  // Version 1 has the same fields. It keeps versions up to 0.4.0 from resuming at a position within a recopy.
+  versions: [0, 1],
   flexibleSince: 0,
   fields: [
     /** The ids (last path components) of all earlier pages, in order. A page has the same id as its last chunk. */

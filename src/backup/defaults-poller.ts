@@ -32,6 +32,12 @@ export class TopicDefaultsPoller {
     this.#options = options
   }
 
+  /** The defaults of the node that removes tombstones first. Undefined until a node has responded. */
+  get ofEarliestCleaner(): TopicDefaults | undefined {
+    const retentionOf = (defaults: TopicDefaults): number => Number(defaults.get('delete.retention.ms'))
+    return [...this.#known.values()].toSorted((a, b) => retentionOf(a) - retentionOf(b))[0]
+  }
+
   start(): void {
     if (this.#isClosed) return
     const { cluster } = this.#options

@@ -40,6 +40,8 @@ import {
   writerEnv,
 } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
+import { piecesOf } from './testing/pieces.ts'
+import { RECOPY, writeRecopies } from './testing/recopied-backup.ts'
 
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', name)
 const KEY = 'a text that an operator keeps'
@@ -167,7 +169,7 @@ if (wanted.startsWith('backup-')) {
     const directory = fixtureOf(wanted)
     assert.ok(!existsSync(directory), `${directory} is there, and fixtures never change`)
     mkdirSync(directory, { recursive: true })
-    const writer = wanted.endsWith('-cut') ? writeCut : wanted.endsWith('-partial') ? writePartial : write
+    const writer = { cut: writeCut, partial: writePartial, recopy: writeRecopies }[wanted.split('-').at(-1)!] ?? write
     return writer(new DirectoryStore(directory, nodeEnv()))
   })
 }
@@ -189,7 +191,7 @@ for (const name of ['backup-v0', 'backup-v0-topic-defaults']) {
     assert.equal(metadata.topics.get('orders')?.configs.get('retention.ms'), '5')
     assert.deepEqual(metadata.users.get('alice')?.get('SCRAM-SHA-256')?.storedKey, key(2))
     for await (const group of backup.committedOffsets()) assert.deepEqual(group, GROUPS[0])
-    const pieces = await backup.pieces(new Set([TOPIC_ID]))
+    const pieces = await piecesOf(backup, new Set([TOPIC_ID]))
     const found = [...pieces.values()].map(({ partition, logStart, next, pieces: all }) => [
       partition,
       logStart,
@@ -209,11 +211,12 @@ test('the fixture backup-v1 is read, with its transactions and its share group',
   for (const store of [new DirectoryStore(fixtureOf('backup-v1'), nodeEnv()), written]) {
     const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
     const { problems, openTransactions } = await verifyBackup(store, backup, {})
-    assert.deepEqual([problems, openTransactions], [[], 1])
+    // The fixture's marker is only a record with the control bit, which a leader refuses.
+    assert.match(problems[0]!, /offset 7 is neither a transaction's records nor its marker/)
+    assert.deepEqual([problems.length, openTransactions], [1, 2])
     assert.deepEqual(await collectAsync(backup.committedOffsets()), [SHARE_GROUP])
-    const [first] = (await backup.pieces('all')).values()
-    const marked = first?.pieces.map(({ isTransactional }) => isTransactional)
-    assert.deepEqual(marked, [false, false, true])
+    const marked = [...(await backup.partitions('all')).values()].map(({ isTransactional }) => isTransactional)
+    assert.deepEqual(marked, [true, false])
     const versions: number[] = []
     for await (const { object } of backup.chunks()) {
       versions.push(peekVersion(indexFromObjectTail(await store.get(object), object)))
@@ -274,5 +277,28 @@ test('the fixture backup-v1-cut is read, with its cut and what followed it', asy
     ])
     const positions = BackupPositions.after(await openChainTail(store, TEST_BACKUP_BASE_FOLDER))
     assert.equal(positions.of(TOPIC_ID, 0)?.lastCrc, BEYOND_CUT.lastCrc)
+  }
+})
+
+test('the fixture backup-v2-recopy is read, and only its whole recopy replaces records', async () => {
+  const written = new MemoryStore()
+  await writeRecopies(written)
+  for (const store of [new DirectoryStore(fixtureOf('backup-v2-recopy'), nodeEnv()), written]) {
+    const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
+    assert.deepEqual((await verifyBackup(store, backup, {})).problems, [])
+    const found = Array.from((await piecesOf(backup, 'all')).values(), (one) => [
+      one.pieces.map(({ to }) => to),
+      one.beforeLosses,
+      one.uncheckedMs,
+    ])
+    assert.deepEqual(found, [
+      [[2, 6], [], Infinity],
+      [[4], [], -1],
+    ])
+    const { next, anchor, recopy } = BackupPositions.after(await openChainTail(store, TEST_BACKUP_BASE_FOLDER)).of(
+      TOPIC_ID,
+      1,
+    )!
+    assert.deepEqual([next, anchor, recopy], [2, { offset: 0, crc: 5 }, RECOPY])
   }
 })

@@ -2,9 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { SessionFetchResult } from '../client/consumer/fetch-session.ts'
-import { fillerBatch } from '../records/filler.ts'
 import { BadBatchError } from '../records/read.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { testRecordRange, TOPIC_ID } from './testing/written-backup.ts'
@@ -98,34 +96,4 @@ test("a log that ends before the backup's position has diverged, and is read aga
   assert.deepEqual([partition.place(3).offset, partition.place(3).lastEpoch], [2, -1])
   const piece = partition.take(answer(partition, testRecordRange(2, 4).batches, { logStart: 2 }), 10)
   assert.deepEqual([piece?.from, piece?.to, piece?.missed], [2, 4, 0])
-})
-
-test('after a reconnect, new records are taken only if the log still has the last batch', () => {
-  const [last, next] = [testRecordRange(0, 3), testRecordRange(3, 5)]
-  const filler = fillerBatch(asOffset(0), asOffset(2), asLeaderEpoch(3))
-  const logs = [
-    [last.batches, 'continues'],
-    [filler, 'continues'],
-    [testRecordRange(2, 3).batches, 'diverges'],
-  ] as const
-  for (const [first, expected] of logs) {
-    const partition = new FollowedPartition(OF, { ...last, next: last.to }, -Infinity)
-    partition.reconnected()
-    assert.equal(partition.checkContinuity(answer(partition, new Uint8Array(0))), 'continues')
-    assert.equal(partition.checkContinuity(answer(partition, next.batches)), 'fetch-again')
-    assert.equal(partition.place(3).offset, 2)
-    const fetched = answer(partition, new Uint8Array([...first, ...next.batches]))
-    assert.equal(partition.checkContinuity(fetched), expected)
-    if (expected === 'continues') assert.deepEqual(partition.take(fetched, 1), next)
-  }
-})
-
-test('a last batch that the cluster has deleted is not compared, and is no loss', () => {
-  const partition = new FollowedPartition(OF, { ...testRecordRange(0, 3), next: 3 }, -Infinity)
-  const { batches } = testRecordRange(3, 5)
-  partition.reconnected()
-  assert.equal(partition.checkContinuity(answer(partition, batches, { logStart: 3 })), 'continues')
-  partition.reconnected()
-  assert.equal(partition.checkContinuity(answer(partition, batches)), 'fetch-again')
-  assert.deepEqual([partition.skipToLogStart(3), partition.place(3).offset], [true, 3])
 })

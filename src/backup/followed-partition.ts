@@ -19,12 +19,9 @@ import type { BackupPosition } from './positions.ts'
 const NO_EPOCH = -1
 const NO_CRC = 0
 
-const positionAt = (logStart: number): BackupPosition => ({
-  next: logStart,
-  lastEpoch: NO_EPOCH,
-  logStart,
-  lastCrc: NO_CRC,
-})
+type Position = Omit<BackupPosition, 'anchor' | 'recopy'>
+
+const positionAt = (logStart: number): Position => ({ next: logStart, lastEpoch: NO_EPOCH, logStart, lastCrc: NO_CRC })
 
 export interface FollowedPartitionId {
   readonly topic: string
@@ -32,14 +29,14 @@ export interface FollowedPartitionId {
   readonly partition: number
 }
 
-type StartPosition = Omit<BackupPosition, 'lastCrc'> & Partial<BackupPosition>
+type StartPosition = Omit<Position, 'lastCrc'> & Partial<Position>
 
 /** All times are on the monotonic clock. */
 export class FollowedPartition implements FollowedPartitionId {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
-  #position: BackupPosition
+  #position: Position
   /** True while the backup has nothing of this partition, so records deleted earlier do not count as missed. */
   #isNew: boolean
   /** How many offsets were deleted before they were read. Reported with the next piece. */
@@ -50,12 +47,7 @@ export class FollowedPartition implements FollowedPartitionId {
    * The position to return to if a skip to the log start offset proves wrong. That offset is looked up by topic name, so it may
    * belong to a re-created topic, and a new leader may not have learned it.
    */
-  #before: { readonly position: BackupPosition; readonly missed: number } | undefined
-  /**
-   * A node that restarts from a snapshot of its disk begins the same leader epoch again, so after a reconnect only the last batch shows
-   * that the log continues ours. It is fetched again (`comparing`) once there are new records, because it may be in tiered storage.
-   */
-  #continuity: 'known' | 'unknown' | 'comparing' = 'known'
+  #before: { readonly position: Position; readonly missed: number } | undefined
   /** The high watermark in the last fetch response, or Infinity before the first. */
   #highWatermark = Infinity
   /** Once `offset` is reached, every record acknowledged before `atMs` has been read. */
@@ -100,47 +92,43 @@ export class FollowedPartition implements FollowedPartitionId {
   place(leaderEpoch: number): SessionFetchPosition {
     const { topicId, partition } = this
     const { next, lastEpoch } = this.#position
-    return { topicId, partition, offset: this.#continuity === 'comparing' ? next - 1 : next, lastEpoch, leaderEpoch }
-  }
-
-  /** Called before the first fetch from a leader, and after a failed one. */
-  reconnected(): void {
-    this.#continuity = this.#position.lastCrc === NO_CRC ? 'known' : 'unknown'
-  }
-
-  /** Checks a successful fetch response before `take`. After `fetch-again`, `place` says where. Throws BadBatchError. */
-  checkContinuity({ bytes, logStart }: SessionFetchResult): 'continues' | 'fetch-again' | 'diverges' {
-    const { next, lastCrc } = this.#position
-    const length = completeBatchSizeAt(bytes, 0)
-    if (this.#continuity === 'unknown' && length !== undefined) {
-      this.#continuity = logStart < next ? 'comparing' : 'known'
-      return logStart < next ? 'fetch-again' : 'continues'
-    }
-    if (this.#continuity !== 'comparing') return 'continues'
-    if (length === undefined) return 'fetch-again'
-    this.#scan(bytes.subarray(0, length))
-    this.#continuity = 'known'
-    const isSame = crcAt(bytes, 0) === lastCrc && nextOffsetAt(bytes, 0) === next
-    return isSame || isCompactedAt(bytes, 0) ? 'continues' : 'diverges'
+    return { topicId, partition, offset: next, lastEpoch, leaderEpoch }
   }
 
   /** Processes a successful fetch response. Returns the new data, or undefined if there is none. Throws BadBatchError. */
-  take({ highWatermark, logStart, bytes }: SessionFetchResult, askedMs: number): FetchedRecordRange | undefined {
-    const { next: from } = this.#position
-    if (this.#before !== undefined && logStart < from) {
-      this.#position = this.#before.position
-      this.#missed = this.#before.missed
-      this.#before = undefined
-      return undefined
-    }
+  take(fetched: SessionFetchResult, askedMs: number): FetchedRecordRange | undefined {
+    if (this.undoWrongSkip(fetched.logStart)) return undefined
+    const piece = this.advance(fetched, this.scan(fetched.bytes))
+    this.caughtUp(askedMs)
+    return piece
+  }
+
+  protected get position(): Position {
+    return this.#position
+  }
+
+  /** Returns true if the log start offset of a fetch response disproves the last skip. */
+  protected undoWrongSkip(logStart: number): boolean {
+    const before = this.#before
     this.#before = undefined
-    const { start, length, next, lastEpoch, lastCrc, maxTimestampMs } = this.#scan(bytes)
+    if (before === undefined || logStart >= this.#position.next) return false
+    this.#position = before.position
+    this.#missed = before.missed
+    return true
+  }
+
+  /** Moves past the scanned batches. With `needsPiece`, returns a piece even if nothing is new. */
+  protected advance(
+    { highWatermark, logStart, bytes }: SessionFetchResult,
+    { start, length, next, lastEpoch, lastCrc, maxTimestampMs }: Scanned,
+    needsPiece = false,
+  ): FetchedRecordRange | undefined {
+    const { next: from } = this.#position
     this.#clearFailure()
     const isNews = length > start || this.#hasMoved || logStart !== this.#position.logStart
     this.#position = { next, lastEpoch, logStart, lastCrc }
     this.#highWatermark = highWatermark
-    this.caughtUp(askedMs)
-    if (!isNews) return undefined
+    if (!isNews && !needsPiece) return undefined
     const { topicId, partition } = this
     const piece = { from, to: next, missed: this.#missed, logStart, lastEpoch, lastCrc, maxTimestampMs }
     this.#missed = 0
@@ -152,7 +140,7 @@ export class FollowedPartition implements FollowedPartitionId {
   /** Advances `upToMs`, given that a fetch sent at `askedMs` showed nothing beyond the known high watermark. */
   caughtUp(askedMs: number): void {
     const { next } = this.#position
-    if (this.#highWatermark === Infinity || this.#continuity === 'comparing') return
+    if (this.#highWatermark === Infinity) return
     if (askedMs > -Infinity) this.fetchedMs = askedMs
     if (next >= this.#highWatermark) {
       this.#clearFailure()
@@ -170,9 +158,6 @@ export class FollowedPartition implements FollowedPartitionId {
   /** Handles an out-of-range offset by skipping to `logStart`. Returns false if the log ends before the position, so it has diverged. */
   skipToLogStart(logStart: number): boolean {
     const { next } = this.#position
-    const wasComparing = this.#continuity === 'comparing'
-    this.#continuity = 'known'
-    if (wasComparing && logStart === next) return true
     if (!this.#isNew && logStart <= next) return false
     this.#before ??= { position: this.#position, missed: this.#missed }
     if (!this.#isNew) this.#missed += logStart - next
@@ -181,16 +166,16 @@ export class FollowedPartition implements FollowedPartitionId {
     return true
   }
 
-  /** Restarts at `logStart` after the cluster accepted data loss. The records fetched from now on replace those read before. */
+  /** Restarts at `logStart`. The records fetched from now on replace those read before. */
   restartAt(logStart: number): void {
     this.#position = positionAt(logStart)
-    this.#continuity = 'known'
+    this.#before = undefined
     this.#highWatermark = Infinity
     this.#goal = undefined
     this.#hasMoved = true
   }
 
-  #scan(bytes: Uint8Array): Scanned {
+  protected scan(bytes: Uint8Array): Scanned {
     try {
       return scan(bytes, this.#position)
     } catch (error) {
@@ -215,7 +200,7 @@ interface Scanned extends Pick<BackupPosition, 'next' | 'lastEpoch' | 'lastCrc'>
   readonly maxTimestampMs: number
 }
 
-function scan(bytes: Uint8Array, from: BackupPosition): Scanned {
+function scan(bytes: Uint8Array, from: Position): Scanned {
   let { next, lastEpoch, lastCrc } = from
   let start = 0
   let maxTimestampMs = NO_TIMESTAMP

@@ -12,13 +12,14 @@ export async function listChunkIds(
   store: Pick<ObjectStore, 'list'>,
   folder: string,
   from = 0,
+  untilMs = Infinity,
 ): Promise<ListedChunkId[]> {
   const words: ListedChunkId[] = []
   const after = from === 0 ? '' : `${folder}${listKeyBeforeChunk(from)}`
   for await (const { name, bytes } of listAllObjects(store, folder, after)) {
     const word = parseChunkId(name.slice(folder.length))
     // Filter by number again, because some object stores start the listing earlier than requested.
-    if (word !== undefined && word.number >= from) words.push({ ...word, bytes })
+    if (word !== undefined && word.number >= from && word.timeMs <= untilMs) words.push({ ...word, bytes })
   }
   return words.toSorted((a, b) => (a.word < b.word ? -1 : 1))
 }

@@ -1,62 +1,46 @@
 // A read-only view of a backup as of one point in time: the cluster's state, and where each partition's records are stored.
 
 import { crc32c } from '../base/crc32c.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { GET_BYTES_MAX, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { SecretSealer } from '../security/sealed.ts'
 import { backupBaseIdOf, listBackupBases } from './bases.ts'
-import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './chain.ts'
-import type { OffsetsOfGroup, ChunkRecordRange, ChunkByteRange } from './chunk-index.ts'
+import { allChunks, type NamedChunk, readSection, openChainTail, type ChainTail } from './chain.ts'
+import type { OffsetsOfGroup, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
 import { type OffsetsAge, recordsUpToMsOf, type BackupStaleness, stalenessOf } from './coverage.ts'
 import type { BackupCut } from './cuts/find-cut.ts'
 import { applyOffsetChanges } from './cuts/offsets-replay.ts'
-import type { PartitionSinceCut } from './cuts/since-cut.ts'
 import { type GroupOffsetsToRestore, holdBackOffsets } from './held-back-offsets.ts'
 import { chunkFolder } from './names.ts'
 import { corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
+import { BaseSummary, summaryAt } from './base-summary.ts'
+import {
+  partIn,
+  type PartitionSummary,
+  type StoredLog,
+  storedRangeOf,
+  type StoredRecordRange,
+} from './partition-history.ts'
+import { PartitionMap } from './partition-map.ts'
 
 type StoreReader = Pick<ObjectStore, 'get' | 'list'>
 
 /** How many versions of the metadata a search for deleted topics reads, at one request each. */
 const METADATA_SEARCHED_MAX = 500
 
-/** A contiguous run of record batches in one backup object. */
-export interface StoredRecordRange extends Pick<
-  ChunkRecordRange,
-  'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs' | 'isTransactional'
-> {
-  /** The name of the object. */
-  readonly object: string
+export interface PieceOf<P> {
+  readonly of: P
+  readonly piece: StoredRecordRange
 }
 
-export interface PartitionRecordRanges {
-  readonly topicId: string
-  readonly partition: number
-  readonly logStart: number
-  /** The first offset that is not in the backup. */
-  readonly next: number
-  /**
-   * The stored runs of record batches, in offset order. The first may start below the log start offset. If a run has batches beyond
-   * its `to`, the cluster lost those records, and the next run holds the records that replaced them.
-   */
-  readonly pieces: readonly StoredRecordRange[]
-  /**
-   * One entry for each time the cluster lost records that were already backed up: where the partition ended before the loss. Oldest
-   * first.
-   */
-  readonly beforeLosses: readonly PartitionEndBeforeLoss[]
-}
+/** What a stream of pieces needs to know about a partition. */
+export type WantedLog = StoredLog & Pick<PartitionSummary, 'logStart'>
 
-export interface PartitionEndBeforeLoss {
-  /** The backup as of this time still has the lost records. */
-  readonly atMs: number
-  readonly next: number
-  readonly last: StoredRecordRange | undefined
-}
+/** All views of one chain share its summary. */
+const summaries = new WeakMap<ChainTail, BaseSummary>()
 
 export interface BackupSelector {
   readonly backup: string
@@ -212,9 +196,7 @@ export class PointInTimeBackupView {
 
   /** The ids of the topics that the cluster reported as deleted while this copy was written. Throws ObjectStoreError. */
   async deletedTopics(): Promise<ReadonlySet<string>> {
-    const ids = new Set<string>()
-    for await (const { index } of this.chunks()) for (const id of index.deletedTopics) ids.add(id)
-    return ids
+    return (await this.summary()).deletedTopics
   }
 
   /** Yields the recent metadata versions, newest first, each with the last time at which it was current in a restorable copy. */
@@ -224,8 +206,9 @@ export class PointInTimeBackupView {
     for await (const { index } of this.chunks()) {
       const { metadata: place, writtenMs: lastMs } = index
       if (place !== null && recordsUpToMsOf(index) >= 0) versions.set(place.chunk, { place, lastMs })
+      if (versions.size > METADATA_SEARCHED_MAX) versions.delete(versions.keys().next().value!)
     }
-    const newestFirst = [...versions.values()].toReversed().slice(0, METADATA_SEARCHED_MAX)
+    const newestFirst = [...versions.values()].toReversed()
     for (const { place, lastMs } of newestFirst) {
       yield { state: metadataFromSnapshotParts([await this.readPart(place)]), lastMs }
     }
@@ -255,35 +238,73 @@ export class PointInTimeBackupView {
   }
 
   /** Yields all chunks in write order. */
-  async *chunks(): AsyncGenerator<IndexedChunk & { readonly object: string }> {
-    for await (const chunk of allChunks(this.#store, this.#tail)) {
-      yield { ...chunk, object: this.#nameOf(chunk.word) }
+  chunks(): AsyncGenerator<NamedChunk> {
+    return allChunks(this.#store, this.#tail)
+  }
+
+  get sectionCount(): number {
+    return this.#tail.pages.length + 1
+  }
+
+  /** See `readSection`. */
+  section(number: number): Promise<Iterable<NamedChunk>> {
+    return readSection(this.#store, this.#tail, number)
+  }
+
+  /** The first call scans the index. Throws ObjectStoreError. */
+  async summary(): Promise<BaseSummary> {
+    const known = summaries.get(this.#tail)
+    if (known !== undefined) return known
+    const summary = new BaseSummary()
+    for await (const chunk of this.chunks()) summary.add(chunk)
+    summaries.set(this.#tail, summary)
+    return summary
+  }
+
+  /** Describes the partitions of these topics that have pieces, by `fetchPositionKey`. Throws ObjectStoreError. */
+  async partitions(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionSummary>> {
+    const found = new Map<string, PartitionSummary>()
+    for (const history of (await this.summary()).histories.values()) {
+      if (topicIds !== 'all' && !topicIds.has(history.topicId)) continue
+      if (history.gap !== undefined) throw new ObjectStoreError('corrupt', history.gap)
+      found.set(fetchPositionKey(history), summaryAt(history, this.cut))
     }
+    return found
   }
 
   /**
-   * Returns where the records of each partition of these topics are stored, keyed by `fetchPositionKey`. Unused partitions are
-   * omitted, and so are pieces below the log start offset, unless `withTrimmed` is set.
+   * Yields the pieces that a restore takes of these logs, object by object, in byte order. That is also each log's offset order. A
+   * log's first piece may start below its log start offset. `persist` may retry the requests. Throws ObjectStoreError.
    */
-  async pieces(
-    topicIds: ReadonlySet<string> | 'all',
-    { withTrimmed = false } = {},
-  ): Promise<ReadonlyMap<string, PartitionRecordRanges>> {
-    const found = new Map<string, PieceCollector>()
-    let previousMs = -1
-    for await (const { object, index } of this.chunks()) {
-      for (const { topicId, pieces } of index.topics) {
-        if (topicIds !== 'all' && !topicIds.has(topicId)) continue
-        for (const piece of pieces) {
-          const key = fetchPositionKey({ topicId, partition: piece.partition })
-          getOrInsert(found, key, () => new PieceCollector(topicId, piece.partition)).add(piece, object, previousMs)
-        }
-      }
-      previousMs = index.writtenMs
+  async *restoredPieces<P extends WantedLog>(
+    logs: Iterable<P>,
+    persist = <T>(action: () => Promise<T>): Promise<T> => action(),
+  ): AsyncGenerator<readonly PieceOf<P>[]> {
+    const wanted = new PartitionMap<P>()
+    let lastObject = ''
+    for (const log of logs) {
+      wanted.getOrInsert(log.topicId, log.partition, () => log)
+      if (log.last !== undefined && log.last.object > lastObject) lastObject = log.last.object
     }
-    return new Map(
-      Array.from(found, ([key, gathered]) => [key, gathered.result(withTrimmed, this.cut?.since.get(key))]),
-    )
+    for (let number = 0; lastObject !== '' && number < this.sectionCount; number++) {
+      for (const chunk of await persist(() => this.section(number))) {
+        const found = restoredPiecesIn(chunk, wanted)
+        if (found.length > 0) yield found
+        if (chunk.object === lastObject) return
+      }
+    }
+  }
+
+  /** Adds up the sizes of each log's `restoredPieces`. Throws ObjectStoreError. */
+  async restoredBytes<P extends WantedLog>(
+    logs: Iterable<P>,
+    isCounted: (one: PieceOf<P>) => boolean = () => true,
+  ): Promise<ReadonlyMap<P, number>> {
+    const sums = new Map<P, number>()
+    for await (const pieces of this.restoredPieces(logs)) {
+      for (const { of, piece } of pieces.filter(isCounted)) sums.set(of, (sums.get(of) ?? 0) + piece.bytes)
+    }
+    return sums
   }
 
   #nameOf(word: string): string {
@@ -296,50 +317,20 @@ export class PointInTimeBackupView {
   }
 }
 
-class PieceCollector {
-  readonly #topicId: string
-  readonly #partition: number
-  #pieces: StoredRecordRange[] = []
-  readonly #beforeLosses: PartitionEndBeforeLoss[] = []
-  #logStart = 0
-  #next = 0
-
-  constructor(topicId: string, partition: number) {
-    this.#topicId = topicId
-    this.#partition = partition
-  }
-
-  /** Adds the partition's next offset range. `previousMs` is when the preceding chunk was written. Throws ObjectStoreError. */
-  add(added: ChunkRecordRange, object: string, previousMs: number): void {
-    const { from, to, at, bytes, crc, maxTimestampMs, isTransactional, logStart, missed } = added
-    // Fail on an unexplained offset gap, because a restore would silently fill it with empty batches.
-    if (from > Math.max(this.#next + missed, logStart)) {
-      const gap = `offsets ${this.#next} to ${from - 1} of ${this.#topicId}-${this.#partition}`
-      throw new ObjectStoreError('corrupt', `${object}: ${gap} are missing`)
-    }
-    if (from < this.#next) {
-      this.#beforeLosses.push({ atMs: previousMs, next: this.#next, last: this.#pieces.at(-1) })
-      this.#pieces = this.#pieces
-        .filter((piece) => piece.from < from)
-        .map((piece) => (piece.to > from ? { ...piece, to: from } : piece))
-    }
-    if (bytes > 0) this.#pieces.push({ from, to, at, bytes, crc, maxTimestampMs, isTransactional, object })
-    this.#next = to
-    this.#logStart = logStart
-  }
-
-  result(withTrimmed: boolean, sinceCut: PartitionSinceCut | undefined): PartitionRecordRanges {
-    const logStart =
-      sinceCut === undefined || sinceCut.hasLoss ? this.#logStart : Math.min(this.#logStart, sinceCut.logStart)
-    return {
-      topicId: this.#topicId,
-      partition: this.#partition,
-      logStart,
-      next: this.#next,
-      pieces: this.#pieces.filter(({ to }) => withTrimmed || to > logStart),
-      beforeLosses: this.#beforeLosses,
+export function restoredPiecesIn<P extends WantedLog>(
+  { object, index }: NamedChunk,
+  wanted: PartitionMap<P>,
+): PieceOf<P>[] {
+  const found: PieceOf<P>[] = []
+  for (const { topicId, pieces } of index.topics) {
+    for (const stored of pieces) {
+      const of = wanted.get(topicId, stored.partition)
+      if (of === undefined) continue
+      const piece = partIn(of, storedRangeOf(stored, object))
+      if (piece !== undefined && piece.to > of.logStart) found.push({ of, piece })
     }
   }
+  return found
 }
 
 /** Reads a byte range and verifies its CRC. Throws ObjectStoreError. */

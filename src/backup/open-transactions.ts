@@ -17,11 +17,6 @@ export class OpenTransactions {
     }
   }
 
-  /** Forgets the partition's open transactions, because its earlier batches will not be restored. */
-  forget(partition: string): void {
-    this.#open.delete(partition)
-  }
-
   /** The number of producers with an open transaction in any of these partitions. */
   countIn(partitions: Iterable<string>): number {
     return new Set([...partitions].flatMap((key) => [...(this.#open.get(key) ?? [])])).size

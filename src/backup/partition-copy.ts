@@ -1,6 +1,5 @@
 // One partition in one backup copy, read in order to compare it with another copy. The methods throw ObjectStoreError.
 
-import { binarySearchBoundary } from '../base/binary-search.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import {
@@ -19,7 +18,9 @@ import { isCompactedAt } from '../records/filter.ts'
 import { markerAt } from '../records/markers.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
 import { sha256Base64Url } from '../security/sha256.ts'
-import { readRangeWithCrc, type StoredRecordRange } from './open-backup.ts'
+import { readRangeWithCrc } from './open-backup.ts'
+import type { StoredLog, StoredRecordRange } from './partition-history.ts'
+import type { PieceIndex } from './piece-index.ts'
 
 /** The most keys that one comparison holds in memory. */
 export const COMPARED_KEYS = { max: 500_000 }
@@ -40,17 +41,19 @@ export const isSameBatch = (a: ComparedBatch, b: ComparedBatch): boolean =>
 
 export class PartitionCopy {
   readonly #store: Pick<ObjectStore, 'get'>
-  /** In offset order. */
-  readonly pieces: readonly StoredRecordRange[]
+  readonly #index: PieceIndex
+  readonly #log: StoredLog
   #lastRead: { readonly piece: StoredRecordRange; readonly batches: readonly ComparedBatch[] } | undefined
 
-  constructor(store: Pick<ObjectStore, 'get'>, pieces: readonly StoredRecordRange[]) {
+  constructor(store: Pick<ObjectStore, 'get'>, index: PieceIndex, log: StoredLog) {
     this.#store = store
-    this.pieces = pieces
+    this.#index = index
+    this.#log = log
   }
 
   async batchesOf(piece: StoredRecordRange): Promise<readonly ComparedBatch[]> {
-    if (this.#lastRead?.piece === piece) return this.#lastRead.batches
+    if (this.#lastRead?.piece.object === piece.object && this.#lastRead.piece.at === piece.at)
+      return this.#lastRead.batches
     const bytes = await readRangeWithCrc(this.#store, piece)
     const batches = Array.from(batchPositionsIn(bytes), (at) => ({
       bytes: bytes.subarray(at, at + batchBytesAt(bytes, at)),
@@ -65,26 +68,28 @@ export class PartitionCopy {
   }
 
   /** The batch that holds the offset, or else the next one of the same piece. */
-  async batchAt(offset: number, piece = this.#pieceAt(offset)): Promise<ComparedBatch | undefined> {
+  async batchAt(offset: number, known?: StoredRecordRange): Promise<ComparedBatch | undefined> {
+    const piece = known ?? (await this.#pieceAt(offset))
     return piece && (await this.batchesOf(piece)).find(({ next }) => next > offset)
   }
 
   async *batchesFrom(offset: number): AsyncGenerator<ComparedBatch> {
-    for (const piece of this.pieces) {
-      if (piece.to > offset) yield* (await this.batchesOf(piece)).filter(({ next }) => next > offset)
+    for await (const piece of this.#index.pieces(this.#log, { start: offset })) {
+      yield* (await this.batchesOf(piece)).filter(({ next }) => next > offset)
     }
   }
 
   /** Yields the batches that begin below `end`, newest first. */
   async *batchesBefore(end: number): AsyncGenerator<ComparedBatch> {
-    for (const piece of this.pieces.toReversed()) {
-      if (piece.from < end) yield* (await this.batchesOf(piece)).filter(({ baseOffset }) => baseOffset < end).reverse()
+    for await (const piece of this.#index.pieces(this.#log, { end, isNewestFirst: true })) {
+      yield* (await this.batchesOf(piece)).filter(({ baseOffset }) => baseOffset < end).reverse()
     }
   }
 
-  #pieceAt(offset: number): StoredRecordRange | undefined {
-    const piece = this.pieces[binarySearchBoundary(this.pieces.length, (i) => this.pieces[i]!.to <= offset)]
-    return piece !== undefined && piece.from <= offset ? piece : undefined
+  async #pieceAt(offset: number): Promise<StoredRecordRange | undefined> {
+    const last = this.#lastRead?.piece
+    if (last !== undefined && last.from <= offset && offset < last.to) return last
+    return (await this.#index.pieces(this.#log, { start: offset, end: offset + 1 }).next()).value
   }
 }
 
@@ -109,11 +114,11 @@ const dataRecordsOf = ({ bytes, isFiller }: ComparedBatch): KeyedRecord[] =>
 
 /**
  * Whether compaction explains why `newer` lacks the last records that `old` has from `start` to `end`: each key has the same record or
- * a later one in `newer`, or a later one in `old`. A batch that both have unchanged vouches for those before it.
+ * a later one in `newer`, or a later one in `oldAtItsEnd`. A batch that both have unchanged vouches for those before it.
  */
 export async function isExplainedByCompaction(
   old: PartitionCopy,
-  newer: PartitionCopy,
+  [newer, oldAtItsEnd]: readonly [PartitionCopy, PartitionCopy],
   { start, end }: { readonly start: number; readonly end: number },
 ): Promise<boolean> {
   const seen = new Set<string>()
@@ -136,7 +141,8 @@ export async function isExplainedByCompaction(
     }
     if (seen.size > COMPARED_KEYS.max) return false
   }
-  for (const batches of [newer.batchesFrom(from), old.batchesFrom(end)]) await removeReplacedKeys(unexplained, batches)
+  for (const batches of [newer.batchesFrom(from), oldAtItsEnd.batchesFrom(end)])
+    await removeReplacedKeys(unexplained, batches)
   return unexplained.size === 0
 }
 

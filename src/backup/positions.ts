@@ -1,10 +1,10 @@
 // The backup's position in each partition.
 
 import { getOrInsert } from '../base/get-or-insert.ts'
-import type { ChainTail } from './chain.ts'
+import { type ChainTail, decodeChunks } from './chain.ts'
 import type { ChunkIndex, ChunkRecordRange, BackupIndexPage } from './chunk-index.ts'
 
-export interface BackupPosition {
+export interface BackupPosition extends Pick<ChunkRecordRange, 'anchor' | 'recopy'> {
   /** The first offset that is not in the backup. */
   readonly next: number
   /** The leader epoch of the last batch before `next`, or -1 if there is none or it is unknown. */
@@ -21,12 +21,12 @@ export class BackupPositions {
   /** Returns the positions at the head of a chain. */
   static after(tail: ChainTail | undefined): BackupPositions {
     const positions = new BackupPositions()
-    for (const { topicId, partitions } of tail?.page?.positions ?? []) {
+    for (const { topicId, partitions } of tail?.positions ?? []) {
       for (const { partition, ...position } of partitions) {
         positions.#set(topicId, partition, position)
       }
     }
-    for (const { index } of tail?.chunks ?? []) positions.add(index)
+    for (const { index } of tail === undefined ? [] : decodeChunks(tail.folder, tail.chunks)) positions.add(index)
     return positions
   }
 
@@ -40,8 +40,8 @@ export class BackupPositions {
     }
   }
 
-  addPiece(topicId: string, { partition, to, lastEpoch, logStart, lastCrc }: ChunkRecordRange): void {
-    this.#set(topicId, partition, { next: to, lastEpoch, logStart, lastCrc })
+  addPiece(topicId: string, { partition, to, lastEpoch, logStart, lastCrc, anchor, recopy }: ChunkRecordRange): void {
+    this.#set(topicId, partition, { next: to, lastEpoch, logStart, lastCrc, anchor, recopy })
   }
 
   list(): BackupIndexPage['positions'] {

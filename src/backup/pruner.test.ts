@@ -13,6 +13,7 @@ import { buildMarker } from '../records/markers.ts'
 import { setProducer } from '../records/rewrite.ts'
 import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
+import { RecopyPart } from './chunk-index.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
 import { COMPARED_KEYS } from './partition-copy.ts'
 import { Pruner } from './pruner.ts'
@@ -220,6 +221,23 @@ test('a rollback is found where the old base went on after it without noticing',
   }
 })
 
+test('a recopy neither counts as a loss nor hides a rollback, and an unproven one replaces no base', async () => {
+  const recopied = (log: string, isUnproven = false): FetchedRecordRange => {
+    const batches = Buffer.concat(compacted(log).pieces.map((piece) => piece.batches))
+    return { ...testRecordRange(0, 3), batches, recopyPart: RecopyPart.FIRST, isUnproven }
+  }
+  for (const [log, left] of [
+    ['a=1 - b=2', [1]],
+    ['a=1 - c=1', [0, 1]],
+  ] as const) {
+    const old = compacted('a=1 b=1', { boots: ['first', 'first', 'second'] })
+    const bases = [{ ...old, pieces: [...old.pieces, recopied(log)] }, compacted(log, RESTARTED)]
+    assert.deepEqual((await pruned(bases)).left, left, log)
+  }
+  const { reasons } = await pruned([compacted('a=1'), { pieces: [recopied('a=1 - b=2', true)] }])
+  assert.match(reasons, /deleted keys of orders may return/)
+})
+
 test('a restart counts if the old base recorded it late, or had no boot ids before it', async () => {
   for (const boots of [
     ['first', 'first', 'first', 'second'],
@@ -296,7 +314,7 @@ test('a process notices that its base was deleted', async () => {
 test('offsets missing from a base without explanation count as damage, not as a gap to fill', async () => {
   const store = await storeWith([{ pieces: [testRecordRange(0, 5), testRecordRange(7, 9)] }])
   const backup = await PointInTimeBackupView.open(store, { backup: 'test' })
-  await assert.rejects(backup!.pieces('all'), /offsets 5 to 6 .* are missing/)
+  await assert.rejects(backup!.partitions('all'), /offsets 5 to 6 .* are missing/)
 })
 
 test('a base that does not replace an old one is not verified on its behalf', async () => {

@@ -9,6 +9,7 @@ import { deleteBackupBase, backupBaseIdOf, listBackupBases } from './bases.ts'
 import { openChainTail } from './chain.ts'
 import { isDamagedBackupError } from './object-footer.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
+import { lackingTombstonesText } from './topic-cleanup.ts'
 import { verifyBackup } from './verify.ts'
 
 export interface PrunerOptions {
@@ -113,8 +114,8 @@ export class Pruner {
       objection = { reason: `this copy can't be compared with the newer copies: ${error.message}` }
     }
     if (!this.#problems.has(newer)) {
-      const { problems } = await verifyBackup(this.#reading, backup, {})
-      this.#problems.set(newer, problems[0] ?? null)
+      const { problems, lackingTombstones } = await verifyBackup(this.#reading, backup, {})
+      this.#problems.set(newer, problems[0] ?? lackingTombstones.map(lackingTombstonesText)[0] ?? null)
     }
     const problem = this.#problems.get(newer) ?? null
     return problem === null ? objection : { reason: `the newer copy ${backup.copy} is damaged: ${problem}` }

@@ -38,11 +38,12 @@ export async function readBootHistory(backup: Pick<PointInTimeBackupView, 'chunk
   const changes: BootHistory['changes'][number][] = []
   let first: BootIds | undefined
   let last: BootIds = []
-  let recent: { readonly object: string; readonly writtenMs: number }[] = []
+  const recent: { readonly object: string; readonly writtenMs: number }[] = []
   for await (const { object, index } of backup.chunks()) {
     const isFirstChunk = recent.length === 0
     const { writtenMs } = index
-    recent = [...recent.filter((one) => writtenMs - one.writtenMs <= NOTICED_WITHIN_MS), { object, writtenMs }]
+    recent.push({ object, writtenMs })
+    while (writtenMs - recent[0]!.writtenMs > NOTICED_WITHIN_MS) recent.shift()
     if (index.bootIds.length > 0) {
       // Chunks without boot ids, such as those of an earlier version, count as written before a restart.
       if (!isFirstChunk) changes.push({ objects: recent.map((one) => one.object), before: last, after: index.bootIds })

@@ -1,8 +1,8 @@
 // Reads the record ranges of many partitions from a backup, object by object. Nearby ranges share one request, and memory use is bounded.
 
 import { crc32c } from '../base/crc32c.ts'
-import type { StoredRecordRange } from '../backup/open-backup.ts'
-import { readRange } from '../backup/open-backup.ts'
+import type { StoredRecordRange } from '../backup/partition-history.ts'
+import { type PieceOf, type PointInTimeBackupView, readRange, type WantedLog } from '../backup/open-backup.ts'
 import { corruptBackupError, isDamagedBackupError } from '../backup/object-footer.ts'
 import { Condition } from '../env/condition.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -12,6 +12,8 @@ const READS_AT_ONCE = 8
 /** Reading a gap of this size costs less than another request. */
 const GAP_BYTES_MAX = 128 * 1024
 const RANGE_BYTES_MAX = 16 * 1024 * 1024
+/** The pieces of a quiet partition are smaller than the objects that describe them, so their number needs a limit too. */
+const BUFFERED_PIECES_MAX = 20_000
 
 export interface BackupRecordReaderOptions {
   readonly store: Pick<ObjectStore, 'get'>
@@ -21,15 +23,15 @@ export interface BackupRecordReaderOptions {
   readonly persist: <T>(action: () => Promise<T>) => Promise<T>
 }
 
-interface WantedPiece {
-  readonly piece: StoredRecordRange
-  readonly partition: PartitionRestore
-}
+type WantedPiece = PieceOf<WantedLog & { readonly target: PartitionRestore }>
 
 export class BackupRecordReader {
   readonly #options: BackupRecordReaderOptions
   readonly #changed = new Condition()
   #held = 0
+  /** The buffered pieces of each partition, and their sum. */
+  readonly #buffered = new Map<PartitionRestore, number>()
+  #pieces = 0
   #isClosed = false
 
   constructor(options: BackupRecordReaderOptions) {
@@ -37,8 +39,9 @@ export class BackupRecordReader {
   }
 
   /** Returns `bytes` to the memory budget once that data is no longer buffered. */
-  release(bytes: number): void {
+  release(partition: PartitionRestore, bytes: number): void {
     if (bytes === 0) return
+    this.#count(partition)
     this.#held -= bytes
     this.#changed.wake()
   }
@@ -53,16 +56,21 @@ export class BackupRecordReader {
    * if the range is corrupt. Throws ObjectStoreError.
    */
   async read(
-    partitions: readonly PartitionRestore[],
+    backup: Pick<PointInTimeBackupView, 'restoredPieces'>,
+    partitions: ReadonlyMap<PartitionRestore, WantedLog | undefined>,
     onTaken: (partition: PartitionRestore) => void,
     onDamaged: (partition: PartitionRestore, error: Error) => void,
   ): Promise<void> {
-    const left = new Map(partitions.map((one) => [one, one.missing.length]))
     const end = (partition: PartitionRestore): void => {
       partition.endRead()
       onTaken(partition)
     }
-    for (const [partition, count] of left) if (count === 0) end(partition)
+    const lacking: WantedPiece['of'][] = []
+    for (const [target, log] of partitions) {
+      const logStart = Math.max(target.logStart, target.next)
+      if (log?.last !== undefined && log.last.to > logStart) lacking.push({ ...log, logStart, target })
+      else end(target)
+    }
     const reads: { readonly range: readonly WantedPiece[]; readonly bytes: Promise<Uint8Array> }[] = []
     const give = async (): Promise<void> => {
       const { range, bytes } = reads.shift()!
@@ -71,25 +79,30 @@ export class BackupRecordReader {
         throw error
       })
       const start = range[0]!.piece.at
-      for (const { piece, partition } of range) {
+      // A view would keep the gaps between the pieces in memory, which the budget does not count.
+      const isSparse = !(content instanceof Error) && content.length > bytesOf(range)
+      for (const { piece, of } of range) {
+        const { target: partition, last } = of
         const own = content instanceof Error ? content : checked(content, piece, start)
         if (own instanceof Error) onDamaged(partition, own)
         if (own instanceof Error || partition.isAbandoned) {
-          this.release(piece.bytes)
+          this.release(partition, piece.bytes)
           continue
         }
-        partition.take(piece, own)
-        const count = left.get(partition)! - 1
-        left.set(partition, count)
-        if (count === 0) end(partition)
+        partition.take(piece, isSparse ? new Uint8Array(own) : own)
+        this.#count(partition)
+        if (piece.to >= last!.to) end(partition)
         else onTaken(partition)
       }
     }
-    for (const range of rangesOf(partitions)) {
-      if (range.every(({ partition }) => partition.isAbandoned)) continue
-      const bytes = range.reduce((sum, { piece }) => sum + piece.bytes, 0)
+    for await (const range of rangesOf(backup.restoredPieces(lacking, this.#options.persist))) {
+      if (this.#isClosed) break
+      if (range.every(({ of }) => of.target.isAbandoned)) continue
+      const bytes = bytesOf(range)
       const hasRoom = (): boolean =>
-        this.#isClosed || this.#held === 0 || this.#held + bytes <= this.#options.memoryBytes
+        this.#isClosed ||
+        this.#held === 0 ||
+        (this.#held + bytes <= this.#options.memoryBytes && this.#pieces < BUFFERED_PIECES_MAX)
       while (reads.length > 0 && (reads.length >= READS_AT_ONCE || !hasRoom())) await give()
       await this.#changed.until(hasRoom)
       if (this.#isClosed) break
@@ -100,6 +113,11 @@ export class BackupRecordReader {
       reads.push({ range, bytes: read })
     }
     while (reads.length > 0 && !this.#isClosed) await give()
+  }
+
+  #count(partition: PartitionRestore): void {
+    this.#pieces += partition.buffered - (this.#buffered.get(partition) ?? 0)
+    this.#buffered.set(partition, partition.buffered)
   }
 
   #get(range: readonly WantedPiece[]): Promise<Uint8Array> {
@@ -116,26 +134,18 @@ function checked(content: Uint8Array, piece: StoredRecordRange, start: number): 
   return crc32c(own) === piece.crc ? own : corruptBackupError(piece.object)
 }
 
-/** Groups nearby missing record ranges into single reads, in the backup's write order, which is also each partition's offset order. */
-function* rangesOf(partitions: readonly PartitionRestore[]): Generator<readonly WantedPiece[]> {
-  const wanted = partitions
-    .flatMap((partition) => partition.missing.map((piece) => ({ piece, partition })))
-    .toSorted(({ piece: a }, { piece: b }) => (a.object === b.object ? a.at - b.at : a.object < b.object ? -1 : 1))
-  let range: WantedPiece[] = []
-  for (const one of wanted) {
-    const [first, last] = [range[0]?.piece, range.at(-1)?.piece]
-    const { object, at, bytes } = one.piece
-    const isNear =
-      first !== undefined &&
-      last !== undefined &&
-      first.object === object &&
-      at - last.at - last.bytes <= GAP_BYTES_MAX &&
-      at + bytes - first.at <= RANGE_BYTES_MAX
-    if (!isNear && range.length > 0) {
-      yield range
-      range = []
+const bytesOf = (range: readonly WantedPiece[]): number => range.reduce((sum, { piece }) => sum + piece.bytes, 0)
+
+/** Groups the nearby pieces of each object into single reads. */
+async function* rangesOf(objects: AsyncIterable<readonly WantedPiece[]>): AsyncGenerator<readonly WantedPiece[]> {
+  for await (const pieces of objects) {
+    let start = 0
+    for (let i = 1; i < pieces.length; i++) {
+      const [first, last, { at, bytes }] = [pieces[start]!.piece, pieces[i - 1]!.piece, pieces[i]!.piece]
+      if (at - last.at - last.bytes <= GAP_BYTES_MAX && at + bytes - first.at <= RANGE_BYTES_MAX) continue
+      yield pieces.slice(start, i)
+      start = i
     }
-    range.push(one)
+    yield pieces.slice(start)
   }
-  if (range.length > 0) yield range
 }

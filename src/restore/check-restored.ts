@@ -1,7 +1,7 @@
 // Compares restored topics with the backup, record by record, as a consumer reads them. Nothing may write to them or clean them meanwhile.
 
 import { offsetInRestoredLog } from '../backup/held-back-offsets.ts'
-import { type PartitionRecordRanges, type PointInTimeBackupView, readRange } from '../backup/open-backup.ts'
+import { type PointInTimeBackupView, readRange } from '../backup/open-backup.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { fetchAllGroupOffsets } from '../client/admin/all-offsets.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -13,11 +13,12 @@ import { BadBatchError, recordsOf } from '../records/read.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { CutAborter } from './cut-aborter.ts'
 import { readBackedUpGroupOffsets } from './group-offsets.ts'
+import type { PartitionSummary } from '../backup/partition-history.ts'
 
 export interface RestoreCheckOptions {
   readonly cluster: Cluster
   readonly store: Pick<ObjectStore, 'get'>
-  readonly backup: Pick<PointInTimeBackupView, 'pieces' | 'committedOffsets' | 'cut'>
+  readonly backup: Pick<PointInTimeBackupView, 'partitions' | 'restoredPieces' | 'committedOffsets' | 'cut'>
   /** Called often, so that the caller can interrupt the check. */
   readonly throwIfEnded: () => void
 }
@@ -29,12 +30,12 @@ export interface RestoreCheck {
 
 /** A checksum of the records and markers of one partition. It leaves out the producer ids, which a restore changes. */
 class LogDigest {
-  readonly ranges: PartitionRecordRanges
+  readonly ranges: PartitionSummary
   records = 0
   crc = 0
   problem: string | undefined
 
-  constructor(ranges: PartitionRecordRanges) {
+  constructor(ranges: PartitionSummary) {
     this.ranges = ranges
   }
 
@@ -67,7 +68,7 @@ export async function checkRestored(
 ): Promise<RestoreCheck> {
   const { cluster, backup, throwIfEnded } = options
   const names = new Map(topics.map(({ formerId, name }) => [formerId, name]))
-  const partitions = await backup.pieces(new Set(names.keys()))
+  const partitions = await backup.partitions(new Set(names.keys()))
   const problems: string[] = []
   let records = 0
   for (const wanted of await digestBackup(options, [...partitions.values()])) {
@@ -91,34 +92,34 @@ export async function checkRestored(
 
 /** Reads each object once, because a backup has a piece of every busy partition every few seconds. */
 async function digestBackup(
-  { store, backup: { cut }, throwIfEnded }: RestoreCheckOptions,
-  partitions: readonly PartitionRecordRanges[],
+  { store, backup, throwIfEnded }: RestoreCheckOptions,
+  partitions: readonly PartitionSummary[],
 ): Promise<LogDigest[]> {
-  const digests = partitions.map((ranges) => new LogDigest(ranges))
-  const pieces = digests.flatMap((digest) => {
-    const aborter = cut && new CutAborter(cut.cut)
-    // After a gap, the first batch may begin before its piece, and is restored whole.
-    return digest.ranges.pieces.map((piece, i, all) => ({ ...piece, from: all[i - 1]?.to ?? 0, digest, aborter }))
-  })
-  const byObject = Map.groupBy(pieces, ({ object }) => object)
-  for (const object of [...byObject.keys()].sort()) {
+  const { cut } = backup
+  const logs = partitions.map((one) => ({
+    ...one,
+    digest: new LogDigest(one),
+    aborter: cut && new CutAborter(cut.cut),
+    end: 0,
+  }))
+  for await (const pieces of backup.restoredPieces(logs)) {
     throwIfEnded()
-    const some = byObject.get(object)!
-    const start = some.reduce((min, { at }) => Math.min(min, at), Infinity)
-    const end = some.reduce((max, { at, bytes }) => Math.max(max, at + bytes), 0)
-    const content = await readRange(store, object, { from: start, to: end })
-    for (const { digest, aborter, at, bytes, from, to } of some) {
-      const batches = content.subarray(at - start, at - start + bytes)
-      digest.add(aborter?.rewrite(batches, to) ?? batches, from, to)
+    const [first, last] = [pieces[0]!.piece, pieces.at(-1)!.piece]
+    const content = await readRange(store, first.object, { from: first.at, to: last.at + last.bytes })
+    for (const { of: log, piece } of pieces) {
+      const batches = content.subarray(piece.at - first.at, piece.at - first.at + piece.bytes)
+      // After a gap, the first batch may begin before its piece, and is restored whole.
+      log.digest.add(log.aborter?.rewrite(batches, piece.to) ?? batches, log.end, piece.to)
+      log.end = piece.to
     }
   }
-  return digests
+  return logs.map(({ digest }) => digest)
 }
 
 async function offsetProblems(
   { cluster, backup }: RestoreCheckOptions,
   topics: readonly TopicToRestore[],
-  ranges: ReadonlyMap<string, PartitionRecordRanges>,
+  ranges: ReadonlyMap<string, PartitionSummary>,
 ): Promise<string[]> {
   const ids = new Map(topics.map(({ name, formerId }) => [name, formerId]))
   const groups = new Map((await fetchAllGroupOffsets(cluster)).map((one) => [one.group, one.topics]))

@@ -72,6 +72,7 @@ test('missing records after the cut need a choice, unless they were all in abort
     'a purged repartition topic': [[purged], 1],
     'a partition with plain records too': [[purged, testRecordRange(11, 12, { logStart: 9 })], 'refused'],
     'deleted input': [[testRecordRange(5, 6, { partition: 1, missed: 3, logStart: 5 })], 'refused'],
+    'compaction, which may have removed the only plain records': [[{ ...transaction(5), from: 4 }], 'refused'],
     'a loss': [[transaction(0)], 'refused'],
   } as const
   for (const [name, [ranges, expected]] of Object.entries(cases)) {
@@ -82,18 +83,6 @@ test('missing records after the cut need a choice, unless they were all in abort
     assert.deepEqual([outcome, /records of orders-\d were deleted/.test(text)], [expected, expected !== 1], name)
     assert.equal((await choose(view, { mode: 'cut' })).outcome, 1, name)
   }
-})
-
-test('compaction after the cut is named, because it may have removed the only plain records', async () => {
-  const textAfter = async (range: ReturnType<typeof transaction>): Promise<string> => {
-    const backup = await withCut()
-    backup.take(range)
-    const { outcome, text } = await choose(await backup.write())
-    assert.equal(outcome, 1)
-    return text
-  }
-  assert.match(await textAfter({ ...transaction(3), from: 2 }), /^after the cut, records of orders-0 were compacted/)
-  assert.equal(await textAfter(transaction(3, { missed: 1, logStart: 3 })), '')
 })
 
 test('a resumed restore keeps the cut of its first run', async () => {

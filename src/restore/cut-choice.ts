@@ -96,7 +96,6 @@ export async function chooseCut(
   // The cut does not cover these, but no other choice is plainly better.
   const limits = [
     ...partial,
-    ...compactionWarnings(cut, metadata, topicIds),
     ...(copied.length === 0
       ? []
       : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
@@ -138,16 +137,6 @@ function objectionsTo(
     )
   }
   return objections
-}
-
-/** A partition's first plain records may be the ones that compaction removed, in favour of records that the cut aborts. */
-function compactionWarnings(cut: BackupCut, metadata: Metadata, topicIds: ReadonlySet<string>): string[] {
-  const names = restoredPartitionNames(cut.presumedWhole, metadata, topicIds)
-  if (!cut.hasLaterTransactions || names.length === 0) return []
-  return [
-    `after the cut, records of ${namesOf(names)} were compacted or deleted before the backup read them: ` +
-      'that is harmless if only transactions write there, but other records from after the cut may be missing',
-  ]
 }
 
 const restoredPartitionNames = (

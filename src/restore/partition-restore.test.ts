@@ -33,13 +33,13 @@ function partitionOf(
 ): PartitionRestore {
   const pieces = given.map(({ from, to, batches }) => {
     const bytes = Buffer.concat(batches)
-    const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0, isTransactional: false }
+    const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0 }
     return { piece: { ...place, from, to, bytes: bytes.length }, bytes }
   })
   const end = Math.max(next, given.at(-1)?.to ?? 0)
   const partition = new PartitionRestore(
     { topic: 'orders', partition: 0 },
-    { topicId: 'id', partition: 0, logStart, next: end, pieces: pieces.map(({ piece }) => piece) },
+    { logStart, next: end, isTransactional: false },
     level,
   )
   for (const { piece, bytes } of pieces) partition.take(piece, bytes)

@@ -1,7 +1,7 @@
 // Restores one partition: buffers the record batches read from the backup, and assembles them into writes that start at the log end.
 
 import { assert } from '../base/assert.ts'
-import type { PartitionRecordRanges, StoredRecordRange } from '../backup/open-backup.ts'
+import type { PartitionSummary, StoredRecordRange } from '../backup/partition-history.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import type { Cut } from '../records/cut.ts'
@@ -10,13 +10,13 @@ import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '../records/
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
 import { type AbortedCommits, CutAborter } from './cut-aborter.ts'
 
-type Contents = Omit<PartitionRecordRanges, 'beforeLosses'>
+type Contents = Pick<PartitionSummary, 'logStart' | 'next' | 'isTransactional'>
 
 export class PartitionRestore {
   readonly topic: string
   readonly partition: number
   /** Undefined if the partition never had a record. */
-  readonly #pieces: Contents | undefined
+  readonly #contents: Contents | undefined
   readonly #read: BufferedRecordRange[] = []
   #next = 0
   #isRead = false
@@ -29,7 +29,7 @@ export class PartitionRestore {
   /** `level`: the feature level of the cluster. The transactions beyond `cut` are aborted. */
   constructor(
     of: { readonly topic: string; readonly partition: number },
-    pieces: Contents | undefined,
+    contents: Contents | undefined,
     level: number,
     cut?: Cut,
   ) {
@@ -37,8 +37,8 @@ export class PartitionRestore {
     this.#level = level
     this.topic = of.topic
     this.partition = of.partition
-    this.#pieces = pieces
-    this.#isTransactional = pieces?.pieces.some((piece) => piece.isTransactional) ?? false
+    this.#contents = contents
+    this.#isTransactional = contents?.isTransactional ?? false
   }
 
   /** True if the backup's index marks the partition as transactional, or a transactional batch was read. */
@@ -62,20 +62,20 @@ export class PartitionRestore {
   }
 
   get end(): number {
-    return this.#pieces?.next ?? 0
+    return this.#contents?.next ?? 0
   }
 
   get logStart(): number {
-    return this.#pieces?.logStart ?? 0
+    return this.#contents?.logStart ?? 0
   }
 
   get isFull(): boolean {
     return this.#next >= this.end
   }
 
-  /** The backup's record ranges that are not in the target's log yet, in offset order. */
-  get missing(): readonly StoredRecordRange[] {
-    return (this.#pieces?.pieces ?? []).filter(({ to }) => to > this.#next)
+  /** The number of record ranges that are read, but not in the target's log yet. */
+  get buffered(): number {
+    return this.#read.length
   }
 
   /** Buffers a record range read from the backup. Ranges must arrive in offset order. */
@@ -109,11 +109,8 @@ export class PartitionRestore {
   reached(next: number): number {
     assert(next >= this.#next, () => `${this.topic}-${this.partition} ends before ${this.#next}`)
     this.#next = next
-    let done = 0
-    while (this.#read.length > 0 && this.#read[0]!.piece.to <= next) {
-      done += this.#read.shift()!.bytes.length
-    }
-    return done
+    const left = this.#read.findIndex(({ piece }) => piece.to > next)
+    return this.#read.splice(0, left < 0 ? Infinity : left).reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
   /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */

@@ -4,6 +4,7 @@ import { type AclBinding, PatternType } from '../security/acl-binding.ts'
 import { AclResource } from '../security/acl-operations.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 import { restorePlanWarnings } from './plan-warnings.ts'
+import { EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
 
 test('a renamed topic gets a warning if its Iceberg subject or its ACLs change with the name', async () => {
   const topic = (name: string, mode: string) => ({
@@ -16,7 +17,8 @@ test('a renamed topic gets a warning if its Iceberg subject or its ACLs change w
     configs: { 'chronik.iceberg.mode': mode },
   })
   const warnings = await restorePlanWarnings({
-    backup: { pieces: async () => new Map() },
+    backup: { partitions: async () => new Map(), restoredBytes: async () => new Map(), topicDefaults: undefined },
+    metadata: EMPTY_METADATA,
     acls: [{ resourceType: AclResource.topic, patternType: PatternType.prefixed, resourceName: 'raw-' } as AclBinding],
     topics: [topic('orders', 'schema'), topic('raw-copy', 'raw'), topic('copy', 'schema')],
     effective: { isAssumed: () => false, valueOf: () => '-1' } as unknown as EffectiveConfigs,

@@ -1,17 +1,21 @@
 // Warnings for the operator before a restore creates topics: records that will be missing or expire at once, and missing redundancy.
 
-import type { PointInTimeBackupView, PartitionRecordRanges } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
 import { ICEBERG_MODE_CONFIG } from '../base/config/iceberg-configs.ts'
 import { type AclBinding, aclFilterMatchesPattern, PatternType } from '../security/acl-binding.ts'
 import { AclResource } from '../security/acl-operations.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
+import type { PartitionSummary } from '../backup/partition-history.ts'
+import { topicsLackingTombstones } from '../backup/topic-cleanup.ts'
+import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 
 export type RestorePlanWarning = { readonly topic: string } & (
   | { readonly kind: 'unknown-retention' }
   /** At least `bytes` of the topic are already older than `retention.ms`. */
   | { readonly kind: 'expired'; readonly bytes: number }
+  | { readonly kind: 'lacking-tombstones' }
   | { readonly kind: 'one-replica' }
   | { readonly kind: 'two-replicas' }
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */
@@ -23,7 +27,8 @@ export type RestorePlanWarning = { readonly topic: string } & (
 )
 
 export async function restorePlanWarnings(facts: {
-  readonly backup: Pick<PointInTimeBackupView, 'pieces'>
+  readonly backup: Pick<PointInTimeBackupView, 'partitions' | 'restoredBytes' | 'topicDefaults'>
+  readonly metadata: Pick<MetadataState, 'topicsById'>
   readonly topics: readonly TopicToRestore[]
   /** The ACLs in the backup. */
   readonly acls: readonly AclBinding[]
@@ -32,16 +37,21 @@ export async function restorePlanWarnings(facts: {
   readonly nowMs: number
 }): Promise<readonly RestorePlanWarning[]> {
   const { backup, topics, acls, effective, nodes, nowMs } = facts
-  const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
-  const byTopic = Map.groupBy(pieces.values(), ({ topicId }) => topicId)
+  const stored = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
+  const byTopic = Map.groupBy(stored.values(), ({ topicId }) => topicId)
+  const lacking = new Set(topicsLackingTombstones(backup, facts.metadata, stored.values()))
+  const expiryMs = new Map(topics.map((one) => [one.formerId, nowMs - retentionMsOf(one, effective)]))
+  const expired = await backup.restoredBytes(
+    [...stored.values()].filter(({ topicId }) => expiryMs.get(topicId)! > 0),
+    ({ of, piece }) => piece.maxTimestampMs >= 0 && piece.maxTimestampMs < expiryMs.get(of.topicId)!,
+  )
   const warnings: RestorePlanWarning[] = []
   for (const chosen of topics) {
     const { name: topic } = chosen
     const partitions = byTopic.get(chosen.formerId) ?? []
     if (effective.isAssumed(chosen)) warnings.push({ topic, kind: 'unknown-retention' })
-    const retentionMs = Number(effective.valueOf(chosen, 'retention.ms'))
-    const deletes = parseCleanupPolicies(effective.valueOf(chosen, 'cleanup.policy')).includes('delete')
-    const bytes = deletes && retentionMs >= 0 ? bytesBefore(partitions, nowMs - retentionMs) : 0
+    if (lacking.has(chosen.formerName)) warnings.push({ topic, kind: 'lacking-tombstones' })
+    const bytes = partitions.reduce((sum, one) => sum + (expired.get(one) ?? 0), 0)
     if (bytes > 0) warnings.push({ topic, kind: 'expired', bytes })
     if (chosen.replicationFactor === 1 && nodes > 1) warnings.push({ topic, kind: 'one-replica' })
     if (chosen.replicationFactor === 2) warnings.push({ topic, kind: 'two-replicas' })
@@ -51,11 +61,15 @@ export async function restorePlanWarnings(facts: {
     if (topic !== chosen.formerName && acls.some((acl) => matches(acl, topic) !== matches(acl, chosen.formerName))) {
       warnings.push({ topic, kind: 'renamed-acls', formerName: chosen.formerName })
     }
-    const losses = partitions.flatMap(({ beforeLosses }) => beforeLosses.map(({ atMs }) => atMs))
-    const atMs = losses.reduce((min, one) => Math.min(min, one), Infinity)
-    if (atMs < Infinity) warnings.push({ topic, kind: 'lost-records', atMs })
+    warnings.push(...lossWarnings(topic, partitions))
   }
   return warnings
+}
+
+export function lossWarnings(topic: string, partitions: readonly PartitionSummary[]): RestorePlanWarning[] {
+  const losses = partitions.flatMap(({ beforeLosses }) => beforeLosses.map(({ atMs }) => atMs))
+  const atMs = losses.reduce((min, one) => Math.min(min, one), Infinity)
+  return atMs < Infinity ? [{ topic, kind: 'lost-records', atMs }] : []
 }
 
 const NAMES_SHOWN = 10
@@ -70,9 +84,8 @@ const matches = (acl: AclBinding, resourceName: string): boolean =>
   acl.resourceType === AclResource.topic &&
   aclFilterMatchesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
 
-function bytesBefore(partitions: readonly PartitionRecordRanges[], timeMs: number): number {
-  return partitions
-    .flatMap(({ pieces }) => pieces)
-    .filter(({ maxTimestampMs }) => maxTimestampMs >= 0 && maxTimestampMs < timeMs)
-    .reduce((sum, { bytes }) => sum + bytes, 0)
+function retentionMsOf(topic: TopicToRestore, effective: EffectiveConfigs): number {
+  const retentionMs = Number(effective.valueOf(topic, 'retention.ms'))
+  const deletes = parseCleanupPolicies(effective.valueOf(topic, 'cleanup.policy')).includes('delete')
+  return deletes && retentionMs >= 0 ? retentionMs : Infinity
 }

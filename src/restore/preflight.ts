@@ -55,20 +55,25 @@ export async function findClusterLimitProblems(
 /** Returns the topics that have records in a missing or truncated object. Throws ObjectStoreError. */
 export async function findTopicsWithMissingObjects(
   store: Pick<ObjectStore, 'list'>,
-  backup: Pick<PointInTimeBackupView, 'pieces' | 'chunkFolder'>,
+  backup: Pick<PointInTimeBackupView, 'partitions' | 'restoredPieces' | 'chunkFolder'>,
   topics: readonly TopicToRestore[],
 ): Promise<readonly RestoreFailure[]> {
-  const sizes = new Map<string, number>()
-  for await (const { name, bytes } of listAllObjects(store, backup.chunkFolder)) sizes.set(name, bytes)
-  const partitions = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
-  const byTopic = Map.groupBy(partitions.values(), ({ topicId }) => topicId)
+  const partitions = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
+  const problems = new Map<string, string>()
+  // The listing and the pieces are both in the order of the objects' names.
+  const listing = listAllObjects(store, backup.chunkFolder)
+  let listed = await listing.next()
+  for await (const pieces of backup.restoredPieces(partitions.values())) {
+    const { object } = pieces[0]!.piece
+    while (listed.done !== true && listed.value.name < object) listed = await listing.next()
+    const size = listed.done !== true && listed.value.name === object ? listed.value.bytes : undefined
+    for (const { of, piece } of pieces) {
+      if ((size ?? 0) >= piece.at + piece.bytes || problems.has(of.topicId)) continue
+      problems.set(of.topicId, `${object} ${size === undefined ? 'is missing' : 'is truncated'}`)
+    }
+  }
   return topics.flatMap(({ name, formerId }) => {
-    const lacking = (byTopic.get(formerId) ?? [])
-      .flatMap(({ pieces }) => pieces)
-      .find(({ object, at, bytes }) => (sizes.get(object) ?? 0) < at + bytes)
-    if (lacking === undefined) return []
-    const problem = sizes.has(lacking.object) ? 'is truncated' : 'is missing'
-    const error = new ObjectStoreError('corrupt', `${lacking.object} ${problem}`)
-    return [{ what: `topic ${name}`, error }]
+    const problem = problems.get(formerId)
+    return problem === undefined ? [] : [{ what: `topic ${name}`, error: new ObjectStoreError('corrupt', problem) }]
   })
 }

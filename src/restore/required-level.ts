@@ -29,14 +29,14 @@ export const aclLevelRequirements = (acls: readonly AclBinding[]): FeatureLevelR
 
 /** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
 export async function restoreLevelRequirements(
-  backup: Pick<PointInTimeBackupView, 'pieces' | 'committedOffsets'>,
+  backup: Pick<PointInTimeBackupView, 'partitions' | 'committedOffsets'>,
   topics: readonly TopicToRestore[],
   groupConfigs: number,
 ): Promise<readonly FeatureLevelRequirement[]> {
-  const partitions = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
+  const partitions = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
   const transactional = new Set<string>()
-  for (const { topicId, pieces } of partitions.values()) {
-    if (pieces.some(({ isTransactional }) => isTransactional)) transactional.add(topicId)
+  for (const { topicId, isTransactional } of partitions.values()) {
+    if (isTransactional) transactional.add(topicId)
   }
   const shareGroups = new Set<string>()
   for await (const { group, isShareGroup } of readBackedUpGroupOffsets(backup, topics)) {

@@ -19,6 +19,7 @@ import {
   transactionsLevelRequirement,
   int64TimestampLevelRequirement,
 } from './required-level.ts'
+import type { PartitionSummary } from '../backup/partition-history.ts'
 
 const FINISHED_AT_ONCE = 32
 
@@ -56,9 +57,9 @@ export class TopicSetRestorer {
     this.#reader = new BackupRecordReader(options)
     this.#sender = new RestoreSender({
       cluster: options.cluster,
-      release: (bytes) => {
+      release: (partition, bytes) => {
         options.onBytes(bytes)
-        this.#reader.release(bytes)
+        this.#reader.release(partition, bytes)
       },
       full: (partition) => this.#onPartitionComplete(partition),
       delayed: ({ message }) => options.onDelay(message),
@@ -75,18 +76,20 @@ export class TopicSetRestorer {
   async run(
     topics: readonly TopicToRestore[],
     begun: ReadonlySet<TopicToRestore>,
-    backup: Pick<PointInTimeBackupView, 'pieces' | 'cut'>,
+    backup: Pick<PointInTimeBackupView, 'partitions' | 'restoredPieces' | 'cut'>,
   ): Promise<void> {
-    const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
+    const all = new Map<PartitionRestore, PartitionSummary | undefined>()
+    const stored = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
-        const place = fetchPositionKey({ topicId: formerId, partition })
-        return new PartitionRestore({ topic: name, partition }, pieces.get(place), this.#options.level, backup.cut?.cut)
+        const summary = stored.get(fetchPositionKey({ topicId: formerId, partition }))
+        const restore = new PartitionRestore({ topic: name, partition }, summary, this.#options.level, backup.cut?.cut)
+        all.set(restore, summary)
+        return restore
       })
       this.#topics.set(name, { name, formerId, partitions, left: count })
     }
     for (const { name } of topics) this.#unfinished.add(name)
-    const all = [...this.#topics.values()].flatMap(({ partitions }) => partitions)
     try {
       const { cluster } = this.#options
       await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
@@ -101,6 +104,7 @@ export class TopicSetRestorer {
       )
       this.#reader
         .read(
+          backup,
           all,
           (partition) => this.#send(partition),
           ({ topic }, error) => this.#fail(topic, error),
@@ -162,7 +166,7 @@ export class TopicSetRestorer {
   #fail(name: string | undefined, error: unknown): void {
     if (name === undefined || !isPerItemRestoreError(error)) return this.end(error)
     if (!this.#unfinished.has(name)) return
-    for (const one of this.#topics.get(name)!.partitions) this.#reader.release(one.abandon())
+    for (const one of this.#topics.get(name)!.partitions) this.#reader.release(one, one.abandon())
     this.#options.onFailure({ what: `topic ${name}`, error })
     this.#settle(name)
   }

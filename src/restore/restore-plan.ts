@@ -141,6 +141,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const nowMs = cluster.env.clock.nowMs()
   const warnings = await restorePlanWarnings({
     backup,
+    metadata,
     topics: [...resumed.topics, ...missing],
     acls: [...metadata.accessRules],
     effective,

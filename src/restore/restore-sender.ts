@@ -24,7 +24,7 @@ const LEADERLESS_MS_MAX = 5 * 60_000
 interface RestoreHost {
   readonly cluster: Cluster
   /** Called when another `bytes` of the buffered data are in the log. */
-  release(bytes: number): void
+  release(partition: PartitionRestore, bytes: number): void
   /** Called when the partition's log is complete. */
   full(partition: PartitionRestore): void
   /** Called when a write failed with a retriable error. */
@@ -71,7 +71,7 @@ export class RestoreSender {
 
   /** Call when the partition has more to send, or its log has reached `next`. */
   wake(partition: PartitionRestore, next = partition.next): void {
-    this.#host.release(partition.reached(next))
+    this.#host.release(partition, partition.reached(next))
     if (partition.isFull) this.#host.full(partition)
     else this.#sender.wake(partition)
   }

@@ -14,7 +14,7 @@ export type SuggestCommand = (words: string) => string
 /** Makes the schedules pending again whose copy the backup lacks, and returns notes for the operator. `metadata` is the backup's. */
 export async function finishRestoredSchedules(
   cluster: Cluster,
-  backup: Pick<PointInTimeBackupView, 'pieces'>,
+  backup: Pick<PointInTimeBackupView, 'partitions'>,
   metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
   restored: readonly TopicToRestore[],
   suggest: SuggestCommand = (words) => `"chronik ${words}"`,
@@ -25,14 +25,10 @@ export async function finishRestoredSchedules(
     if (target === '') continue
     const resume = suggest(`topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`)
     notes.push(`${topic} is paused; to deliver its schedules to ${target}, run ${resume}`)
-    notes.push(
-      `${topic}: if the backup ever stopped for longer than the topic's delete.retention.ms, ` +
-        'cancelled and delivered schedules may be pending again; check the overdue ones first',
-    )
     const formerTarget = metadata.topics.get(scheduleTargetOf(metadata.topicsById.get(formerId)!.configs))
     if (formerTarget === undefined) continue
-    const pieces = await backup.pieces(new Set([formerTarget.id]))
-    const ends = new Map(Array.from(pieces.values(), ({ partition, next }) => [partition, next]))
+    const stored = await backup.partitions(new Set([formerTarget.id]))
+    const ends = new Map(Array.from(stored.values(), ({ partition, next }) => [partition, next]))
     const endOf = (topicId: string, partition: number): number | undefined =>
       topicId === formerTarget.id ? (ends.get(partition) ?? 0) : undefined
     const { rescheduled, problems } = await rescheduleMissingCopies(cluster, { topic, partitions }, endOf)

@@ -1,12 +1,7 @@
 // Checks that the records which an earlier run restored are those of this backup. With another `--at` or `--copy` they may not be: if
 // the old cluster deleted records in between, the first batch differs, and if it lost and replaced records, the last one does.
 
-import {
-  type PartitionRecordRanges,
-  type PointInTimeBackupView,
-  readRangeWithCrc,
-  type StoredRecordRange,
-} from '../backup/open-backup.ts'
+import { type PointInTimeBackupView, readRangeWithCrc } from '../backup/open-backup.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { fetchFromLeader } from '../client/consumer/leader-fetch.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
@@ -16,13 +11,15 @@ import type { BackupRecordReaderOptions } from './backup-record-reader.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { forEachPipelined } from './pipelined.ts'
 import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import type { PartitionSummary, StoredRecordRange } from '../backup/partition-history.ts'
+import { PieceIndex } from '../backup/piece-index.ts'
 
 /** Each comparison holds a record range in memory. */
 const COMPARED_AT_ONCE = 8
 
 interface ComparisonOptions extends Pick<BackupRecordReaderOptions, 'store' | 'persist'> {
   readonly cluster: Cluster
-  readonly backup: Pick<PointInTimeBackupView, 'pieces'>
+  readonly backup: Pick<PointInTimeBackupView, 'partitions' | 'sectionCount' | 'section'>
   /** Throws if the restore was interrupted. */
   throwIfEnded(): void
 }
@@ -33,7 +30,7 @@ export async function findUnresumableTopics(
   begun: readonly TopicToRestore[],
 ): Promise<readonly RestoreFailure[]> {
   if (begun.length === 0) return []
-  const stored = await options.backup.pieces(new Set(begun.map(({ formerId }) => formerId)))
+  const stored = await options.backup.partitions(new Set(begun.map(({ formerId }) => formerId)))
   const byTopic = Map.groupBy(stored.values(), ({ topicId }) => topicId)
   const errors = new Map<string, Error>()
   const attempt = async (topic: string, action: () => Promise<void>): Promise<void> => {
@@ -50,9 +47,10 @@ export async function findUnresumableTopics(
   await forEachPipelined(begun, ({ name, formerId }) =>
     attempt(name, async () => void logs.push(await describeLogs(options.cluster, name, byTopic.get(formerId) ?? []))),
   )
+  const index = new PieceIndex(options.backup)
   const compare = (log: RestoredLog): Promise<void> =>
     attempt(log.topic, async () => {
-      if (await isPrefixOfBackup(options, log)) return
+      if (await isPrefixOfBackup(options, index, log)) return
       throw new TopicNotRestored(
         `an earlier run restored other records into partition ${log.stored.partition} than the backup has at this time: ` +
           'resume with the --at and --copy of that run, or delete the topic and run the restore again',
@@ -67,13 +65,13 @@ interface RestoredLog {
   readonly topic: string
   readonly start: number
   readonly end: number
-  readonly stored: PartitionRecordRanges
+  readonly stored: PartitionSummary
 }
 
 async function describeLogs(
   cluster: Cluster,
   topic: string,
-  partitions: readonly PartitionRecordRanges[],
+  partitions: readonly PartitionSummary[],
 ): Promise<RestoredLog[]> {
   if (partitions.length === 0) return []
   const placesAt = (at: 'beginning' | 'end') => partitions.map(({ partition }) => ({ topic, partition, at }))
@@ -84,14 +82,15 @@ async function describeLogs(
 
 async function isPrefixOfBackup(
   options: ComparisonOptions,
+  index: PieceIndex,
   { topic, start, end, stored }: RestoredLog,
 ): Promise<boolean> {
   const { cluster } = options
-  const { partition, logStart, next, pieces } = stored
+  const { partition, logStart, next } = stored
   if (end <= logStart) return true
   if (end > next || start > logStart) return false
-  const restored = pieces.filter(({ from, to }) => from < end && to > logStart)
   for (const which of ['first', 'last'] as const) {
+    const restored = index.pieces(stored, { start: logStart, end, isNewestFirst: which === 'last' })
     const expected = await findBatch(options, restored, { from: logStart, to: end, which })
     if (expected === undefined) break
     const offset = Math.max(logStart, header.baseOffsetAt(expected, 0))
@@ -108,10 +107,10 @@ async function isPrefixOfBackup(
 /** Returns the backup's first or last batch of records in an offset range. Transaction markers all look alike, and do not count. */
 async function findBatch(
   { store, persist }: ComparisonOptions,
-  pieces: readonly StoredRecordRange[],
+  pieces: AsyncIterable<StoredRecordRange>,
   { from, to, which }: { readonly from: number; readonly to: number; readonly which: 'first' | 'last' },
 ): Promise<Uint8Array | undefined> {
-  for (const piece of which === 'first' ? pieces : pieces.toReversed()) {
+  for await (const piece of pieces) {
     const bytes = await persist(() => readRangeWithCrc(store, piece))
     const found = [...header.batchPositionsIn(bytes)]
       .filter((at) => header.nextOffsetAt(bytes, at) > from && header.baseOffsetAt(bytes, at) < Math.min(to, piece.to))

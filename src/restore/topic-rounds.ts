@@ -14,16 +14,10 @@ export interface BackupRecordSizes {
   readonly objects: number
 }
 
-export async function backupRecordSizes(backup: Pick<PointInTimeBackupView, 'chunks'>): Promise<BackupRecordSizes> {
+export async function backupRecordSizes(backup: Pick<PointInTimeBackupView, 'summary'>): Promise<BackupRecordSizes> {
   const byTopic = new Map<string, number>()
-  let objects = 0
-  for await (const { index } of backup.chunks()) {
-    objects += 1
-    for (const { topicId, pieces } of index.topics) {
-      const bytes = pieces.reduce((sum, piece) => sum + piece.bytes, 0)
-      byTopic.set(topicId, (byTopic.get(topicId) ?? 0) + bytes)
-    }
-  }
+  const { histories, chunks: objects } = await backup.summary()
+  for (const { topicId, bytes } of histories.values()) byTopic.set(topicId, (byTopic.get(topicId) ?? 0) + bytes)
   return { byTopic, objects }
 }
 

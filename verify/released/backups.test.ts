@@ -18,7 +18,16 @@ import {
 } from '../../src/backup/testing/written-backup.ts'
 import { ATTRIBUTES_FIELD_POS, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
 import { releasedSources, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_2, RELEASE_0_3 } from '../../harness/released/releases.ts'
+import { RELEASE_0_2, RELEASE_0_3, RELEASE_0_4 } from '../../harness/released/releases.ts'
+import type { piecesOf } from '../../src/backup/testing/pieces.ts'
+import { RecopyPart } from '../../src/backup/chunk-index.ts'
+import { RECOPY } from '../../src/backup/testing/recopied-backup.ts'
+
+interface ReleasedView {
+  open(
+    ...args: Parameters<typeof PointInTimeBackupView.open>
+  ): Promise<(PointInTimeBackupView & { pieces(ids: Set<string>): ReturnType<typeof piecesOf> }) | undefined>
+}
 
 const PARTITIONS = [{ partition: 0, offset: 1, leaderEpoch: 3, metadata: null }]
 const GROUP = { group: 'g', topics: [{ name: 't', partitions: PARTITIONS }] }
@@ -28,7 +37,7 @@ test(
   { skip: whyReleasesMissing() ?? false },
   async () => {
     const file = path.join(releasedSources(RELEASE_0_2), 'backup', 'open-backup.ts')
-    const released = (await import(pathToFileURL(file).href)) as { OpenBackup: typeof PointInTimeBackupView }
+    const released = (await import(pathToFileURL(file).href)) as { OpenBackup: ReleasedView }
     const store = new MemoryStore()
     const open = async () => (await released.OpenBackup.open(store, { backup: 'test' }))!
     const writer = await openWriter(store, { pageChunks: 2 })
@@ -53,7 +62,7 @@ test(
   { skip: whyReleasesMissing() ?? false },
   async () => {
     const file = path.join(releasedSources(RELEASE_0_3), 'backup', 'open-backup.ts')
-    const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: typeof PointInTimeBackupView }
+    const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: ReleasedView }
     const store = new MemoryStore()
     const open = () => released.PointInTimeBackupView.open(store, { backup: 'test' })
     const writer = await openWriter(store, { pageChunks: 2 })
@@ -77,7 +86,7 @@ test(
 
 test('version 0.3.0 ignores cuts, and takes the polled offsets', { skip: whyReleasesMissing() ?? false }, async () => {
   const file = path.join(releasedSources(RELEASE_0_3), 'backup', 'open-backup.ts')
-  const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: typeof PointInTimeBackupView }
+  const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: ReleasedView }
   const written = new CutBackup()
   for (let i = 0; i < 3; i++) {
     written.cut(i)
@@ -89,3 +98,29 @@ test('version 0.3.0 ignores cuts, and takes the polled offsets', { skip: whyRele
   const [ranges] = (await backup.pieces(new Set([TOPIC_ID]))).values()
   assert.deepEqual([group?.topics[0]?.partitions[0]?.offset, ranges?.next, ranges?.pieces.length], [99, 6, 3])
 })
+
+test(
+  'version 0.4.0 restores a recopy within one chunk, and refuses a longer one',
+  { skip: whyReleasesMissing() ?? false },
+  async () => {
+    const file = path.join(releasedSources(RELEASE_0_4), 'backup', 'open-backup.ts')
+    const released = (await import(pathToFileURL(file).href)) as { PointInTimeBackupView: ReleasedView }
+    const store = new MemoryStore()
+    const open = async () => (await released.PointInTimeBackupView.open(store, { backup: 'test' }))!
+    const writer = await openWriter(store, { pageChunks: 2 })
+    await writeChunk(writer, [testRecordRange(0, 2)])
+    await writeChunk(writer, [
+      { ...testRecordRange(0, 3), recopyPart: RecopyPart.FIRST, anchor: { offset: 0, crc: 1 } },
+    ])
+    const [ranges] = (await (await open()).pieces(new Set([TOPIC_ID]))).values()
+    assert.deepEqual(
+      ranges?.pieces.map(({ to }) => to),
+      [3],
+    )
+    await writeChunk(writer, [{ ...testRecordRange(0, 1), recopyPart: RecopyPart.FIRST, recopy: RECOPY }])
+    for (let i = 0; i < 5; i++) {
+      await assert.rejects(open(), /written by a later version of Chronik/)
+      await writeChunk(writer, [])
+    }
+  },
+)

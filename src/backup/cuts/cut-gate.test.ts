@@ -10,6 +10,7 @@ import { CutBackup, offsetsAt } from '../testing/cut-backup.ts'
 import { cutAt, markerBatch, rangeOfBatches, recordBatch } from '../testing/transactions.ts'
 import { testRecordRange, TOPIC_ID } from '../testing/written-backup.ts'
 import { findCut } from './find-cut.ts'
+import { piecesOf } from '../testing/pieces.ts'
 
 const FILLER = fillerBatch(asOffset(0), asOffset(0), asLeaderEpoch(3))
 const INPUT = { topicId: TOPIC_ID, partition: 1 }
@@ -82,7 +83,7 @@ test('a view at the cut has the log start offsets from before it', async () => {
   backup.take(testRecordRange(4, 4, { partition: 1, logStart: 4 }))
   const view = await backup.write()
   const startsOf = async (one: PointInTimeBackupView) =>
-    Array.from((await one.pieces('all')).values(), ({ logStart, pieces }) => [logStart, pieces[0]?.from])
+    Array.from((await piecesOf(one, 'all')).values(), ({ logStart, pieces }) => [logStart, pieces[0]?.from])
   assert.deepEqual(await startsOf(view), [
     [2, 2],
     [4, undefined],

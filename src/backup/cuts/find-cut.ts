@@ -9,6 +9,7 @@ import { BackupPositions } from '../positions.ts'
 import type { OffsetChange } from './offsets-replay.ts'
 import { effectOfPiece, type PartitionSinceCut, SinceCut } from './since-cut.ts'
 import { storedCut } from './stored-cut.ts'
+import { PartitionMap } from '../partition-map.ts'
 
 export interface BackupCut {
   /** The id of the chunk that stores the cut. */
@@ -31,8 +32,6 @@ export interface BackupCut {
   readonly inputTopics: ReadonlySet<string>
   /** The partitions that may lack records which a restore at this cut needs. */
   readonly gaps: readonly PartitionSinceCut[]
-  /** The compacted partitions whose holes are presumed to have held only aborted records, because the backup has no plain one there. */
-  readonly presumedWhole: readonly PartitionSinceCut[]
 }
 
 export interface FoundCut {
@@ -52,6 +51,11 @@ interface Candidate {
   readonly since: SinceCut
 }
 
+interface RecordKinds {
+  isTransactional: boolean
+  mayHavePlain: boolean
+}
+
 type View = Pick<PointInTimeBackupView, 'chunks' | 'readPart' | 'atMs' | 'usesLatestOffsets'>
 
 /**
@@ -62,7 +66,7 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
   const positions = new BackupPositions()
   const transactionalTopics = new Map<string, ChunkByteRange>()
   let expectsCuts = false
-  const kinds = { transactional: new Set<string>(), plain: new Set<string>(), compacted: new Set<string>() }
+  const kinds = new PartitionMap<RecordKinds>()
   let chosen: Candidate | undefined
   for await (const { word: id, index } of backup.chunks()) {
     for (const { topicId, pieces } of index.topics) {
@@ -70,11 +74,13 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
         const effect = chosen && effectOfPiece(topicId, piece, positions.of(topicId, piece.partition))
         if (effect !== undefined) chosen!.since.add(effect)
         positions.addPiece(topicId, piece)
-        const key = fetchPositionKey({ topicId, partition: piece.partition })
-        if (piece.bytes > 0 && !piece.hasOnlyTransactions) kinds.plain.add(key)
-        if (piece.isCompacted) kinds.compacted.add(key)
+        const kind = kinds.getOrInsert(topicId, piece.partition, () => ({
+          isTransactional: false,
+          mayHavePlain: false,
+        }))
+        kind.mayHavePlain ||= piece.isCompacted || (piece.bytes > 0 && !piece.hasOnlyTransactions)
         if (!piece.isTransactional) continue
-        kinds.transactional.add(key)
+        kind.isTransactional = true
         transactionalTopics.set(topicId, { chunk: id, at: piece.at, bytes: piece.bytes, crc: piece.crc })
       }
     }
@@ -98,7 +104,7 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
 async function readCut(
   backup: View,
   { id, stored: { body, ...facts }, offsets, since: later }: Candidate,
-  { transactional, plain, compacted }: Record<'transactional' | 'plain' | 'compacted', ReadonlySet<string>>,
+  kinds: PartitionMap<RecordKinds>,
 ): Promise<BackupCut> {
   const stored = decodeBackupPart(storedCut, await backup.readPart(body), `the cut in chunk ${id}`)
   const since = new SinceCut()
@@ -109,13 +115,12 @@ async function readCut(
     ),
   )
   // The backup had the cut's records before any of these holes. Where only transactions write, they held aborted records.
+  // Compaction voids that argument, because it may have removed the partition's first plain records in favour of aborted ones.
   const isGap = (one: PartitionSinceCut): boolean => {
-    const key = fetchPositionKey(one)
-    if (!transactional.has(key) && !inputs.has(key)) return false
-    return one.hasLoss || (one.hasHole && (plain.has(key) || !transactional.has(key)))
+    const { isTransactional = false, mayHavePlain = false } = kinds.get(one.topicId, one.partition) ?? {}
+    if (!isTransactional && !inputs.has(fetchPositionKey(one))) return false
+    return one.hasLoss || (one.hasHole && (mayHavePlain || !isTransactional))
   }
-  const isPresumedWhole = (one: PartitionSinceCut): boolean =>
-    one.hasHole && !isGap(one) && [transactional, compacted].every((kind) => kind.has(fetchPositionKey(one)))
   const all = [...since.partitions.values()]
   return {
     id,
@@ -128,6 +133,5 @@ async function readCut(
     hasLaterTransactions: all.some(({ hasTransactions }) => hasTransactions),
     inputTopics: new Set(stored.inputs.map(({ topicId }) => topicId)),
     gaps: all.filter(isGap),
-    presumedWhole: all.filter(isPresumedWhole),
   }
 }

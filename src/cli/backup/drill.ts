@@ -17,6 +17,7 @@ import { Chronik } from '../../server/chronik.ts'
 import { bytesText } from '../terminal/amounts.ts'
 import type { BackupCliContext } from './backup-options.ts'
 import { type CutSummary, summarizeCut } from './cut-report.ts'
+import { planWarningLines } from './restore-report.ts'
 
 export interface DrillOptions {
   readonly store: Pick<ObjectStore, 'get' | 'list'>
@@ -141,7 +142,11 @@ async function restoreAndCheck(
     warnings: cutWarningsOf(plan.transactions),
     restoreMs,
     stale: chosen === undefined ? plan.stale : await staleAmong(plan),
-    problems: [...failures.map(({ what, error }) => `${what}: ${error.message}`), ...problems],
+    problems: [
+      ...failures.map(({ what, error }) => `${what}: ${error.message}`),
+      ...problems,
+      ...plan.warnings.filter(({ kind }) => kind === 'lacking-tombstones').flatMap(planWarningLines),
+    ],
   }
 }
 

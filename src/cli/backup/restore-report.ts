@@ -13,6 +13,7 @@ import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { cutLines, otherTopicsLines, summarizeCut } from './cut-report.ts'
 import { staleLines } from './staleness-report.ts'
+import { lackingTombstonesText } from '../../backup/topic-cleanup.ts'
 
 const ABORTED_SHOWN = 1000
 const ACCESS_SHOWN = 1000
@@ -197,7 +198,7 @@ function warningLines({
     ...staleLines(stale),
     ...(holdsOffsetsBack ? [OFFSETS_HELD_BACK] : []),
     ...(groupsAhead.length === 0 ? [] : [offsetsAheadText(groupsAhead)]),
-    ...warnings.flatMap(linesOf),
+    ...warnings.flatMap(planWarningLines),
     ...(unknown.length === 0
       ? []
       : [
@@ -212,7 +213,8 @@ function warningLines({
   return lines.map((line) => `warning: ${line}`)
 }
 
-function linesOf(warning: RestorePlanWarning): string[] {
+export function planWarningLines(warning: RestorePlanWarning): string[] {
+  if (warning.kind === 'lacking-tombstones') return [lackingTombstonesText(warning.topic)]
   if (warning.kind === 'expired') {
     return [
       `at least ${bytesText(warning.bytes)} of ${warning.topic} are past its retention.ms and will be deleted after the restore ` +

@@ -18,6 +18,9 @@ import { type BackupCliContext, loadBackupEncryptionKey, addBackupNameAndKeyOpti
 import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import { cutLines, type CutSummary, summarizeCut } from '../backup/cut-report.ts'
 import { staleLines } from '../backup/staleness-report.ts'
+import { lackingTombstonesText } from '../../backup/topic-cleanup.ts'
+import { lossWarnings } from '../../restore/plan-warnings.ts'
+import { planWarningLines } from '../backup/restore-report.ts'
 
 interface Given extends BackupCopyOptions {
   readonly json?: boolean
@@ -48,12 +51,15 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
               ? `${JSON.stringify({ name: given.name, copy, clusterId, upToMs, recordsUpToMs, stale, cut, cutWarnings, ...verified })}\n`
               : textOf(verified, backup, cut),
           )
-          for (const line of [...staleLines(stale), ...cutWarnings]) here.say(`warning: ${line}`)
+          const losses = verified.problems.length > 0 ? [] : await lossLines(backup)
+          for (const line of [...staleLines(stale), ...cutWarnings, ...losses]) here.say(`warning: ${line}`)
           const { length } = verified.problems
           if (verified.isWrongKey && length === 1) {
             throw new Failure(`copy ${copy} is intact, but --key-file is not the key that it was made with`)
           }
           if (length > 0) throw new DamagedCopy(`copy ${copy} has ${plural(length, 'problem')}`)
+          const lacking = verified.lackingTombstones.map(lackingTombstonesText)
+          if (lacking.length > 0) throw new Failure(lacking.join('\n'))
         }),
       )
     })
@@ -67,6 +73,13 @@ async function assessCut(backup: PointInTimeBackupView) {
   const request = { mode: undefined, topicIds: new Set(metadata.topicsById.keys()), earlierCuts: [] }
   const choice = await chooseCut(backup, metadata, request)
   return { cut: summarizeCut(choice.cut), cutWarnings: [...new Set([...cutWarningsOf(choice), ...choice.refusals])] }
+}
+
+async function lossLines(backup: PointInTimeBackupView): Promise<string[]> {
+  const { topicsById } = await backup.metadata()
+  const partitions = await backup.partitions(new Set(topicsById.keys()))
+  const byName = Map.groupBy(partitions.values(), ({ topicId }) => topicsById.get(topicId)!.name)
+  return [...byName].flatMap(([topic, some]) => lossWarnings(topic, some)).flatMap(planWarningLines)
 }
 
 function textOf(

@@ -20,6 +20,7 @@ import { readRange } from '../../backup/open-backup.ts'
 import { sleepFor } from '../../env/retry.ts'
 import type { Chronik } from '../chronik.ts'
 import type { SimCluster } from './sim-cluster.ts'
+import { piecesOf } from '../../backup/testing/pieces.ts'
 
 interface Acknowledged {
   readonly topic: string
@@ -155,7 +156,7 @@ export async function valuesInBackup(
   const metadata = await backup.metadata()
   const ids = new Set(metadata.topicsById.keys())
   const found = new Map<string, Map<number, string>>()
-  for (const [key, { pieces }] of await backup.pieces(ids)) {
+  for (const [key, { pieces }] of await piecesOf(backup, ids)) {
     const values = new Map<number, string>()
     found.set(key, values)
     for (const { object, at, bytes } of pieces) {

@@ -19,6 +19,7 @@ import { BackedUpCluster, metadataSourceOf, valuesInBackup } from '../../../src/
 import { copyBackupStore } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
+import { piecesOf } from '../../../src/backup/testing/pieces.ts'
 
 const SEEDS = Number(process.env['BACKUP_SEEDS'] ?? 1)
 
@@ -101,7 +102,7 @@ test('records deleted while no backup ran are reported, and user credentials are
   const { missed, problems, users } = await cluster.settle(verifyBackup(world.store, opened!, { sealer }))
   assert.deepEqual([missed, problems, users], [last.offset - copied, [], 1])
   assert.equal((await cluster.settle(opened!.metadata())).users.size, 0)
-  const [partition] = (await cluster.settle(opened!.pieces(new Set([last.topicId])))).values()
+  const [partition] = (await cluster.settle(piecesOf(opened!, new Set([last.topicId])))).values()
   assert.deepEqual([partition?.logStart, partition?.next], [last.offset, last.offset + 2])
 
   // A backup run without secrets must delete previously stored secrets, or a restore would bring back stale passwords and deleted users.

@@ -19,6 +19,7 @@ import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { rewriteResponses } from '../../../src/server/testing/linked.ts'
 import { copyBackupStore, readLog, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { piecesOf } from '../../../src/backup/testing/pieces.ts'
 
 const TOPICS = ['a', 'b', 'c']
 let made: Promise<MemoryStore> | undefined
@@ -59,7 +60,7 @@ async function stillRestoring(cluster: SimCluster, client: Cluster): Promise<str
 async function firstPieceOfA(store: MemoryStore) {
   const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
   const { id } = (await backup.metadata()).topics.get('a')!
-  return [...(await backup.pieces(new Set([id]))).values()][0]!.pieces[0]!
+  return [...(await piecesOf(backup, new Set([id]))).values()][0]!.pieces[0]!
 }
 
 test('damaged records and a refused group fail only their topics, and another run finishes those', async () => {

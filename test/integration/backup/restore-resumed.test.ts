@@ -82,7 +82,7 @@ test('a backup that finds another last batch in the same leader epoch copies the
   const lossesAfterRun = async (client = world.client()) => {
     await cluster.settle(writeBatch(world.client(), A, ['more']))
     await cluster.settle(world.backup({ cluster: client }).once(), 60_000)
-    const [ranges] = (await cluster.settle((await cluster.settle(world.open()))!.pieces('all'))).values()
+    const [ranges] = (await cluster.settle((await cluster.settle(world.open()))!.partitions('all'))).values()
     return [ranges!.next, ranges!.beforeLosses.map(({ next }) => next)]
   }
   assert.deepEqual(await lossesAfterRun(), [3, []])

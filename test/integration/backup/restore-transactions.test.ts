@@ -89,11 +89,9 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
 
   // Rewrite the backup into the form that version 0.2.0 would have written.
   const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
-  const marked = await backup.pieces('all')
-  for (const { pieces } of marked.values()) {
-    for (const piece of pieces) Object.assign(piece, { isTransactional: false })
-  }
-  backup.pieces = () => Promise.resolve(marked)
+  const marked = await backup.partitions('all')
+  for (const one of marked.values()) Object.assign(one, { isTransactional: false })
+  backup.partitions = () => Promise.resolve(marked)
   await assert.rejects(restore(older, store, { topics: ['out'], backup, transactions: 'latest' }), {
     name: 'RestoreIncomplete',
     message: /^topic out: the transactional records .* need feature level 8/,

@@ -84,8 +84,6 @@ test('a restored schedule topic is paused, follows its renamed target, and has i
   assert.deepEqual(schedules, [
     'jobs-scheduled is paused; to deliver its schedules to renamed, ' +
       'run "chronik topic alter jobs-scheduled --reset-config chronik.schedule.paused"',
-    "jobs-scheduled: if the backup ever stopped for longer than the topic's delete.retention.ms, " +
-      'cancelled and delivered schedules may be pending again; check the overdue ones first',
     'jobs-scheduled: 1 delivered schedule is pending again, because the copy was missing',
   ])
   const client = cluster.client()

@@ -49,8 +49,7 @@ export function findRestoreFault(
       fate === 'marker' ? found.value === 'marker' : found.key === textOf(key) && found.value === textOf(value)
     if (!isSame) return `offset ${offset} has another record`
     if (endedAt < trimmedBelow && endedAt >= 0 && !restored.has(endedAt)) continue
-    // If compaction removed the marker before the backup read it, the producer's next marker decides. The manual names that limit.
-    if (fate === 'marker' || (endedAt < end && compactable.has(endedAt) && !restored.has(endedAt))) continue
+    if (fate === 'marker') continue
     const isCommitted = isCommittedInCopy(source, record, { end, cut })
     if (visible.has(offset) === isCommitted) continue
     return `offset ${offset} is ${isCommitted ? 'hidden, although' : 'visible, although no marker in'} the backup commits it`

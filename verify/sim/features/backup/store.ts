@@ -16,6 +16,7 @@ import { formatTopicPartition, type SimTopicPartition } from '../../client/clien
 import { parseBatches } from '../../client/fetch.ts'
 import type { FeatureGroup } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
+import { piecesOf } from '../../../../src/backup/testing/pieces.ts'
 
 export const BACKUP_NAME = 'main'
 /** The backup shares the bucket with tiered storage. */
@@ -73,7 +74,7 @@ export async function readRestoredPoint(world: World, atMs: number | undefined):
   const request = { mode: undefined, topicIds: new Set(metadata.topicsById.keys()), earlierCuts: [] }
   const { cut, warnings, refusals } = await chooseCut(uncut, metadata, request)
   const view = cut === undefined ? uncut : uncut.withCut(cut)
-  const all = await view.pieces('all')
+  const all = await piecesOf(view, 'all')
   const [point, last] = [await pointOf(view), await pointOf(uncut)]
   const partitions = Array.from(
     point.partitions,
@@ -106,7 +107,7 @@ async function openView(world: World, atMs: number | undefined) {
 }
 
 async function pointOf(view: PointInTimeBackupView): Promise<BackupPoint> {
-  const [{ topics }, pieces] = [await view.metadata(), await view.pieces('all')]
+  const [{ topics }, pieces] = [await view.metadata(), await piecesOf(view, 'all')]
   const partitions = [...topics.values()].filter(isTopicIncludedInBackup).flatMap((topic) =>
     topic.partitions.map(({ index: partition }): BackedUpPartition => {
       const { logStart = 0, next = 0 } = pieces.get(fetchPositionKey({ topicId: topic.id, partition })) ?? {}

@@ -1,0 +1,102 @@
+// Records are appended only on proof that the log continues the copy.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { filterBatch } from '../records/filter.ts'
+import { RecopyPart } from './chunk-index.ts'
+import { ContinuousPartition, type Discontinuity, type TopicCleanup } from './continuity.ts'
+import type { BackupPosition } from './positions.ts'
+import { testRecordRange, TOPIC_ID } from './testing/written-backup.ts'
+
+const batch = (from: number, to: number): Uint8Array => testRecordRange(from, to).batches
+const { lastCrc } = testRecordRange(0, 3)
+const COPIED: BackupPosition = {
+  next: 3,
+  lastEpoch: 3,
+  logStart: 0,
+  lastCrc,
+  anchor: { offset: 0, crc: lastCrc },
+  recopy: null,
+}
+
+function follow(position?: BackupPosition, cleanup: Partial<TopicCleanup> = {}) {
+  const reports: Discontinuity[] = []
+  let nowMs = 0
+  const partition = new ContinuousPartition({ topic: 'orders', topicId: TOPIC_ID, partition: 0 }, position, 0, {
+    monotonicMs: () => nowMs,
+    cleanupOf: () => ({ isCompacted: true, isTiered: false, deleteRetentionMs: 1000, ...cleanup }),
+    report: (_, what) => void reports.push(what),
+  })
+  const take = (batches: readonly Uint8Array[], highWatermark: number, { afterMs = 1, logStart = 0 } = {}) => {
+    const response = { place: partition.place(3), errorCode: 0, isOther: false, bytes: Buffer.concat(batches) }
+    return partition.take({ ...response, highWatermark, logStart }, (nowMs += afterMs))
+  }
+  return { partition, reports, take }
+}
+
+test('after a reconnect, only an unchanged anchor continues the copy, and only a proven difference is a loss', () => {
+  const thinned = (whole: Uint8Array): Uint8Array => filterBatch(whole, 0, ({ offset }) => offset > 1).batch!
+  const logs = [
+    [[batch(0, 3), batch(3, 5)], []],
+    [[batch(0, 3), batch(4, 5)], ['compacted']],
+    [[batch(3, 5)], ['compacted']],
+    [[thinned(batch(0, 3))], ['compacted']],
+    [[thinned(batch(0, 5))], ['lost']],
+    [[batch(0, 2), batch(2, 3)], ['lost']],
+  ] as const
+  for (const [batches, expected] of logs) {
+    const { partition, reports, take } = follow(COPIED)
+    take([], 3)
+    assert.deepEqual([partition.place(3).offset, partition.upToMs], [0, 0])
+    assert.equal(take(batches, 5)?.from, expected.length === 0 ? 3 : undefined)
+    assert.deepEqual(reports, expected)
+  }
+})
+
+test('an anchor is not compared if it was deleted, or in an idle tiered partition', () => {
+  const trimmed = follow(COPIED)
+  trimmed.take([batch(3, 5)], 5)
+  trimmed.partition.outOfRange(3)
+  assert.deepEqual([trimmed.take([batch(3, 5)], 5, { logStart: 3 })?.to, trimmed.reports], [5, []])
+  const { partition, take } = follow(COPIED, { isTiered: true })
+  take([], 3)
+  assert.deepEqual([partition.place(3).offset, partition.upToMs], [3, 1])
+})
+
+test('of the partitions that an earlier version copied, only the compacted ones are copied again', () => {
+  for (const isCompacted of [false, true]) {
+    const { reports, take } = follow({ ...COPIED, anchor: null }, { isCompacted })
+    take([], 3)
+    take([batch(0, 3)], 3)
+    assert.deepEqual(reports, isCompacted ? ['compacted'] : [])
+  }
+})
+
+test('a hole is accepted within half of delete.retention.ms, unless a reconnect precedes its replacement', () => {
+  for (const afterMs of [499, 500]) {
+    const { partition, reports, take } = follow()
+    take([batch(0, 3)], 3)
+    assert.equal(take([batch(4, 5)], 6, { afterMs })?.to, afterMs < 500 ? 5 : undefined)
+    partition.reconnected()
+    take([batch(5, 6)], 6)
+    assert.deepEqual(reports, ['compacted'])
+  }
+})
+
+test('a slow recopy is proven by a second one that agrees, and is marked after three that do not', () => {
+  for (const firstOffsets of [
+    [0, 0],
+    [0, 1, 2],
+  ]) {
+    const { partition, take } = follow({ ...COPIED, anchor: null })
+    take([], 9)
+    const ends = firstOffsets.map((offset) => {
+      assert.equal(take([batch(offset, offset + 1)], 9)?.recopyPart, RecopyPart.FIRST)
+      assert.equal(partition.upToMs, 0)
+      const { recopy, isUnproven } = take([batch(8, 9)], 9, { afterMs: 600 })!
+      return recopy ? 'again' : isUnproven
+    })
+    assert.deepEqual(ends, firstOffsets.length === 2 ? ['again', false] : ['again', 'again', true])
+    assert.ok(partition.upToMs > 0)
+  }
+})

@@ -1,0 +1,161 @@
+// Summarizes a partition's pieces, and decides which of them a restore takes (decision 0125). A summary grows with the number of times
+// that the partition was copied again, but not with the number of pieces.
+
+import { type ChunkRecordRange, RecopyPart } from './chunk-index.ts'
+
+/** A contiguous run of record batches in one backup object. Batches beyond its `to` were replaced by later pieces. */
+export interface StoredRecordRange extends Pick<
+  ChunkRecordRange,
+  'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs'
+> {
+  /** The name of the object. */
+  readonly object: string
+}
+
+type Place = Pick<StoredRecordRange, 'object' | 'at'>
+
+/** The pieces from this place up to the next span count only below offset `limit`. */
+interface Span extends Place {
+  readonly limit: number
+}
+
+/** The partition's log as the backup had it at one time. */
+export interface StoredLog {
+  readonly topicId: string
+  readonly partition: number
+  /** The first offset that is not in the backup. */
+  readonly next: number
+  /** The last piece with batches. */
+  readonly last: StoredRecordRange | undefined
+  readonly spans: readonly Span[]
+}
+
+export interface PartitionSummary extends StoredLog {
+  readonly logStart: number
+  readonly isTransactional: boolean
+  /** The log before each time that the cluster lost backed-up records, oldest first. The backup as of `atMs` still has them. */
+  readonly beforeLosses: readonly (StoredLog & { readonly atMs: number })[]
+  /** The longest time that compaction had to remove a tombstone unnoticed. Infinity if the writer gave up, and -1 if there was none. */
+  readonly uncheckedMs: number
+}
+
+export interface ChunkFacts {
+  readonly object: string
+  /** When the preceding chunk was written. */
+  readonly previousMs: number
+  /** How long before this chunk the backup was last up to date, or began. */
+  readonly behindMs: number
+}
+
+const isBefore = (a: Place, b: Place): boolean => (a.object === b.object ? a.at < b.at : a.object < b.object)
+
+export function storedRangeOf(piece: Omit<StoredRecordRange, 'object'>, object: string): StoredRecordRange {
+  const { from, to, at, bytes, crc, maxTimestampMs } = piece
+  return { from, to, at, bytes, crc, maxTimestampMs, object }
+}
+
+/** Returns the part of one of the partition's pieces that belongs to `log`, if there is any. */
+export function partIn({ spans, last }: StoredLog, piece: StoredRecordRange): StoredRecordRange | undefined {
+  if (piece.bytes === 0 || last === undefined || isBefore(last, piece)) return undefined
+  const { limit } = spans.findLast((span) => !isBefore(piece, span))!
+  if (piece.from >= limit) return undefined
+  return piece.to <= limit ? piece : { ...piece, to: limit }
+}
+
+/** What the pieces since one start from the log start offset add up to. */
+class Extent {
+  readonly from: number
+  next: number
+  logStart = 0
+  last: StoredRecordRange | undefined
+  transactionalBelow = 0
+  uncheckedMs = -1
+  uncheckedBelow = 0
+
+  constructor(from: number) {
+    this.from = from
+    this.next = from
+  }
+
+  add(piece: ChunkRecordRange, { object, behindMs }: ChunkFacts): void {
+    const isUnchecked = piece.anchor === null && piece.isCompacted && this.last !== undefined
+    if (piece.isUnproven || isUnchecked) {
+      this.uncheckedMs = Math.max(this.uncheckedMs, piece.isUnproven ? Infinity : behindMs)
+      this.uncheckedBelow = piece.to
+    }
+    if (piece.bytes > 0) this.last = storedRangeOf(piece, object)
+    if (piece.isTransactional) this.transactionalBelow = piece.to
+    this.next = piece.to
+    this.logStart = piece.logStart
+  }
+}
+
+export class PartitionHistory {
+  readonly topicId: string
+  readonly partition: number
+  /** The size of all pieces, including the replaced ones. */
+  bytes = 0
+  /** Describes the first offsets that are missing without an explanation. A restore would fill them with empty batches. */
+  gap: string | undefined
+  #current = new Extent(0)
+  /** The recopy that is not whole yet. */
+  #pending: Extent | undefined
+  #spans: readonly Span[] = [{ object: '', at: 0, limit: Infinity }]
+  readonly #beforeLosses: PartitionSummary['beforeLosses'][number][] = []
+
+  constructor(topicId: string, partition: number) {
+    this.topicId = topicId
+    this.partition = partition
+  }
+
+  get log(): StoredLog {
+    const { next, last } = this.#current
+    return { topicId: this.topicId, partition: this.partition, next, last, spans: this.#spans }
+  }
+
+  /** Pieces must be added in write order. */
+  add(piece: ChunkRecordRange, chunk: ChunkFacts): void {
+    const { from, at, recopyPart } = piece
+    const { object } = chunk
+    const isPlain = recopyPart === RecopyPart.NONE
+    const isLoss = isPlain && (from < this.#current.next || this.#pending !== undefined)
+    const { next } = (recopyPart === RecopyPart.LATER ? this.#pending : undefined) ?? this.#current
+    if (from > Math.max(next + piece.missed, piece.logStart)) {
+      this.gap ??= `${object}: offsets ${next} to ${from - 1} of ${this.topicId}-${this.partition} are missing`
+    }
+    if (isLoss) this.#beforeLosses.push({ ...this.log, atMs: chunk.previousMs })
+    if (isLoss || recopyPart === RecopyPart.FIRST) {
+      this.#pending = new Extent(from)
+      this.#spans = [...this.#spans, { object, at, limit: 0 }]
+    }
+    const extent = this.#pending ?? this.#current
+    extent.add(piece, chunk)
+    this.bytes += piece.bytes
+    if (extent === this.#pending && piece.recopy === null) this.#replaceWith(extent)
+  }
+
+  /** `logStartMax` is the log start offset at the cut. */
+  summary(logStartMax = Infinity): PartitionSummary {
+    const { transactionalBelow, uncheckedBelow, uncheckedMs } = this.#current
+    const logStart = Math.min(this.#current.logStart, logStartMax)
+    return {
+      ...this.log,
+      logStart,
+      isTransactional: transactionalBelow > logStart,
+      beforeLosses: this.#beforeLosses,
+      uncheckedMs: uncheckedBelow > logStart ? uncheckedMs : -1,
+    }
+  }
+
+  #replaceWith(extent: Extent): void {
+    const { from } = extent
+    const { last, transactionalBelow } = this.#current
+    this.#spans = this.#spans
+      .map((span, i, all) => ({ ...span, limit: i === all.length - 1 ? Infinity : Math.min(span.limit, from) }))
+      .filter(({ limit }, i, all) => limit !== all[i - 1]?.limit)
+    if (last !== undefined && last.from < from) extent.last ??= { ...last, to: Math.min(last.to, from) }
+    extent.transactionalBelow ||= Math.min(transactionalBelow, from)
+    this.#current = extent
+    this.#pending = undefined
+  }
+}

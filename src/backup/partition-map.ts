@@ -1,0 +1,20 @@
+// A map by topic id and partition that builds no key, because a scan of a backup looks up millions of pieces.
+
+import { getOrInsert } from '../base/get-or-insert.ts'
+
+export class PartitionMap<T> {
+  readonly #topics = new Map<string, Map<number, T>>()
+
+  get(topicId: string, partition: number): T | undefined {
+    return this.#topics.get(topicId)?.get(partition)
+  }
+
+  getOrInsert(topicId: string, partition: number, create: () => T): T {
+    const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, T>())
+    return getOrInsert(partitions, partition, create)
+  }
+
+  *values(): Generator<T> {
+    for (const partitions of this.#topics.values()) yield* partitions.values()
+  }
+}
