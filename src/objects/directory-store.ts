@@ -4,7 +4,7 @@
 import { assert } from '../base/assert.ts'
 import { type Disk, DiskError, type DiskFile } from '../env/disk.ts'
 import type { Clock, Env, Random } from '../env/env.ts'
-import { listDirectory } from './directory-list.ts'
+import { DirectoryLister } from './directory-list.ts'
 import { checkObjectName } from './checked-name.ts'
 import {
   type ByteRange,
@@ -38,6 +38,7 @@ export class DirectoryStore implements ObjectStore {
   readonly #clock: Clock
   readonly #random: Random
   readonly #pageObjects: number
+  readonly #lister: DirectoryLister
   #sweepAtMs = -Infinity
   /** How far the clock of the file server is ahead of ours, as of the last sweep; 0 while they agree. */
   #aheadMs = 0
@@ -53,6 +54,7 @@ export class DirectoryStore implements ObjectStore {
     this.#disk = env.disk
     this.#clock = env.clock
     this.#random = env.random
+    this.#lister = new DirectoryLister(env.disk)
     this.#pageObjects = options.pageObjects ?? LIST_PAGE_OBJECTS_MAX
   }
 
@@ -120,7 +122,7 @@ export class DirectoryStore implements ObjectStore {
   list(prefix: string, after = ''): Promise<ObjectList> {
     return this.#withStoreErrors('list objects', async () => {
       await this.#checkRoot()
-      const { objects, more } = await listDirectory(this.#disk, {
+      const { objects, more } = await this.#lister.list({
         root: this.#root,
         prefix,
         after,
