@@ -74,6 +74,7 @@ export class BackupFollower {
       ...options,
       job: 'backup',
       limits: LIMITS,
+      reportsReconnects: true,
       take: (partition, fetched, askedMs) => {
         const { upToMs } = partition
         const piece = partition.take(fetched, askedMs)

@@ -9,6 +9,7 @@ import {
 } from '../client/consumer/fetch-session.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, ConnectionPoolKey } from '../client/cluster.ts'
+import type { BrokerConnection } from '../client/connection.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
 import { requestListOffsets, EARLIEST_OFFSET_TIMESTAMP, LATEST_OFFSET_TIMESTAMP } from '../client/partition-offsets.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
@@ -52,6 +53,8 @@ export interface BrokerPartitionFetcherOptions<P extends FetchablePartition> {
   readonly job: 'backup' | 'link' | 'Iceberg writer'
   readonly limits: Parameters<FetchSession['fetch']>[1]
   readonly cluster: Cluster
+  /** If true, partitions are also handed back when the connection was replaced between two fetches: the node may have restarted. */
+  readonly reportsReconnects?: boolean
   readonly quietLog: QuietLog
   /** `failed` is called with UnreadablePartition when every fetch of a partition has failed for this long. Fetching continues. */
   readonly fetchTimeoutMs: number
@@ -93,6 +96,7 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
   readonly #dropped = new Map<string, P>()
   #lane: ConnectionPoolKey
   #session: FetchSession
+  #connection: BrokerConnection | undefined
   /**
    * True if a partition was just reset to its log start offset. The next fetch then returns at once, before retention moves that
    * offset again.
@@ -166,6 +170,7 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
     const { cluster } = this.#host
     cluster.closeLane(this.#lane)
     this.#lane = cluster.openLane()
+    this.#connection = undefined
     this.#session = new FetchSession(cluster, { node: this.#node, lane: this.#lane })
     this.#handBack([...this.#led.values()])
   }
@@ -193,6 +198,10 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
       const unsure = [...this.#led.values()].filter(({ isSure }) => !isSure)
       for (const led of (await this.#listOffsets(unsure, LATEST_OFFSET_TIMESTAMP, unlessMoved)).keys())
         led.isSure = true
+      if (this.#host.reportsReconnects === true && !this.#isClosed) {
+        const connection = await unlessMoved(this.#host.cluster.connectionTo(this.#node, this.#lane))
+        if (connection !== (this.#connection ??= connection)) return this.#reconnect()
+      }
       const outOfRange = await this.#fetch(unlessMoved)
       this.#resetOutOfRange(await this.#listOffsets(outOfRange, EARLIEST_OFFSET_TIMESTAMP, unlessMoved))
     } finally {

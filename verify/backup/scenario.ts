@@ -70,20 +70,29 @@ class Scenario {
     const rollBack = await this.#source.snapshot()
     await this.#source.writeSome()
     await this.#backUpOnce()
+    const stop = this.#chance.chance(0.3) ? await this.#startAndFreeze() : undefined
     await rollBack()
     this.#backedUp = undefined
     this.#wasRolledBack = true
     this.#count('rollbacks')
     await (this.#chance.chance(0.3) ? this.#source.writeSome() : this.#source.churn())
+    if (stop === undefined) return
+    this.#host.resume()
+    await this.#interrupt(stop, [])
+  }
+
+  async #startAndFreeze(): Promise<() => Promise<void>> {
+    const stop = this.#startContinuous()
+    await this.#source.cluster.pass(8000)
+    this.#host.pause()
+    await this.#source.cluster.pass(1500)
+    return stop
   }
 
   /** Compaction overtakes a running backup. */
   async #freeze(): Promise<void> {
     const source = this.#source
-    const stop = this.#startContinuous()
-    await source.cluster.pass(8000)
-    this.#host.pause()
-    await source.cluster.pass(1500)
+    const stop = await this.#startAndFreeze()
     const plainKey = await source.writePlainAndReplace()
     await source.churn()
     this.#host.resume()
@@ -123,7 +132,10 @@ class Scenario {
     const target = this.#target
     const { problems, lackingTombstones } = await verifyBackup(this.#store, await this.#open(), {})
     assert.deepEqual(problems, [], 'the backup is damaged')
-    if (lackingTombstones.length > 0) return void this.#count('failed verifications')
+    if (lackingTombstones.length > 0) {
+      this.#count('failed verifications')
+      return undefined
+    }
     const name = `restored-${++this.#restores}`
     const run = await newRestoreRun(target, this.#store, { topics: [TOPIC], renames: new Map([[TOPIC, name]]) })
     const plan = await target.settle(run.plan(), SETTLE_MS)

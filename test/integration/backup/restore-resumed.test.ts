@@ -2,6 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { BackupFollower } from '../../../src/backup/backup-follower.ts'
+import { ContinuousPartition } from '../../../src/backup/continuity.ts'
+import { BackupPositions } from '../../../src/backup/positions.ts'
 import type { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
 import { describeConfig } from '../../../src/client/admin/configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
@@ -112,4 +115,32 @@ test('a plan warns of two replicas, unless the cluster will raise them to three'
       !raises,
     )
   }
+})
+
+test('a backup compares its last batch if the connection was replaced while it waited for the store', async (t) => {
+  const { cluster } = (await backedUp('a')).world
+  const env = cluster.simulation.host('follower').boot()
+  const client = cluster.client(env)
+  const [compared, lanes] = [t.mock.method(ContinuousPartition.prototype, 'compare'), t.mock.method(client, 'openLane')]
+  const uploaded = Promise.withResolvers<void>()
+  let isFull = false
+  const follower = new BackupFollower({
+    cluster: client,
+    log: env.log,
+    fetchTimeoutMs: Infinity,
+    cleanupOf: () => ({ isCompacted: false, isTiered: false, deleteRetentionMs: undefined }),
+    room: () => (isFull ? uploaded.promise : Promise.resolve()),
+    take: () => void (isFull = true),
+    failed: assert.ifError,
+  })
+  await cluster.settle(client.refresh(['a']))
+  follower.follow([{ name: 'a', id: client.topic('a')!.topicId, partitions: 1 }], new BackupPositions(), -Infinity)
+  await cluster.until('the first fetch', () => isFull)
+  const connection = await cluster.settle(
+    client.connectionTo(client.leaderOf('a', 0)!.node, lanes.mock.calls[0]!.result),
+  )
+  connection.close()
+  await cluster.pass(100)
+  uploaded.resolve()
+  await cluster.until('the comparison', () => compared.mock.callCount() === 1)
 })
