@@ -9,6 +9,7 @@ import { type ContinuityHost, ContinuousPartition, type Discontinuity } from './
 import type { FollowedPartitionId } from './followed-partition.ts'
 import { type BrokerPartitionFetcherOptions, UnreadablePartition } from './node-reader.ts'
 import type { BackupPositions } from './positions.ts'
+import { UNPROVEN_REMEDY } from './topic-cleanup.ts'
 
 /**
  * A broker with thousands of partitions scans all of them on every fetch, so the backup fetches about once a second, and more often
@@ -31,9 +32,7 @@ const MESSAGES: Record<Discontinuity, string> = {
     'the cluster lost records that are in the backup; copying the partition again. To recover the ' +
     'lost records, run "chronik restore --at" with a time before the loss',
   compacted: 'compaction has overtaken the backup; copying the partition again',
-  unproven:
-    'compaction keeps overtaking the backup, so deleted keys may return in a restore; ' +
-    "raise the topic's delete.retention.ms, and start a new copy with --new-base",
+  unproven: 'compaction keeps overtaking the backup, so deleted keys may return in a restore; ' + UNPROVEN_REMEDY,
 }
 
 interface FollowedTopic {
@@ -66,6 +65,7 @@ export class BackupFollower {
   constructor(options: BackupFollowerOptions) {
     this.#host = {
       cleanupOf: options.cleanupOf,
+      nowMs: () => this.#clock.nowMs(),
       monotonicMs: () => this.#clock.monotonicMs(),
       report: (partition, what) => options.log[what === 'compacted' ? 'info' : 'warn'](MESSAGES[what], { partition }),
     }

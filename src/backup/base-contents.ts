@@ -9,7 +9,7 @@ import type { PointInTimeBackupView } from './open-backup.ts'
 import { isExplainedByCompaction, isSameBatch, PartitionCopy } from './partition-copy.ts'
 import { type BootHistory, type BootIds, keptRunning, readBootHistory } from './restarts.ts'
 import { BaseSummary } from './base-summary.ts'
-import type { PartitionSummary, StoredLog, StoredRecordRange } from './partition-history.ts'
+import { isBefore, type PartitionSummary, type StoredLog, type StoredRecordRange } from './partition-history.ts'
 import { PieceIndex } from './piece-index.ts'
 
 type StoreReader = Pick<ObjectStore, 'get'>
@@ -194,8 +194,9 @@ export class BackupBaseContents {
     // The leader epoch proves nothing here: a node that restarts from a snapshot begins the same epoch again.
     if (later.logStart >= last.to) return (await newer.#isOverSize(later)) ? 'continued' : 'unknown'
     const range = { start: Math.max(own.logStart, later.logStart), end: last.to }
-    const successors = [fresh, new PartitionCopy(this.#store, indexes.old, own)] as const
-    return mayCompact && (await isExplainedByCompaction(old, successors, range)) ? 'continued' : 'unknown'
+    // A tombstone that has expired is only in the pieces that a recopy replaced.
+    const successors = [own, ...own.beforeRecopies.filter((log) => log.last !== undefined && !isBefore(log.last, last))]
+    return mayCompact && (await isExplainedByCompaction(old, fresh, successors, range)) ? 'continued' : 'unknown'
   }
 
   #mayCompact(partition: PartitionSummary): boolean {

@@ -7,6 +7,7 @@ import { RecopyPart } from './chunk-index.ts'
 import { ContinuousPartition, type Discontinuity, type TopicCleanup } from './continuity.ts'
 import type { BackupPosition } from './positions.ts'
 import { testRecordRange, TOPIC_ID } from './testing/written-backup.ts'
+import { lackingTombstonesText } from './topic-cleanup.ts'
 
 const batch = (from: number, to: number): Uint8Array => testRecordRange(from, to).batches
 const { lastCrc } = testRecordRange(0, 3)
@@ -18,11 +19,14 @@ const COPIED: BackupPosition = {
   anchor: { offset: 0, crc: lastCrc },
   recopy: null,
 }
+const UNCOMPARABLE: BackupPosition = { ...COPIED, anchor: null, lastCrc: 0 }
 
 function follow(position?: BackupPosition, cleanup: Partial<TopicCleanup> = {}) {
   const reports: Discontinuity[] = []
   let nowMs = 0
+  let suspendedMs = 0
   const partition = new ContinuousPartition({ topic: 'orders', topicId: TOPIC_ID, partition: 0 }, position, 0, {
+    nowMs: () => nowMs + suspendedMs,
     monotonicMs: () => nowMs,
     cleanupOf: () => ({ isCompacted: true, isTiered: false, deleteRetentionMs: 1000, ...cleanup }),
     report: (_, what) => void reports.push(what),
@@ -31,7 +35,7 @@ function follow(position?: BackupPosition, cleanup: Partial<TopicCleanup> = {}) 
     const response = { place: partition.place(3), errorCode: 0, isOther: false, bytes: Buffer.concat(batches) }
     return partition.take({ ...response, highWatermark, logStart }, (nowMs += afterMs))
   }
-  return { partition, reports, take }
+  return { partition, reports, take, suspend: (ms: number) => void (suspendedMs += ms) }
 }
 
 test('after a reconnect, only an unchanged anchor continues the copy, and only a proven difference is a loss', () => {
@@ -88,7 +92,7 @@ test('a slow recopy is proven by a second one that agrees, and is marked after t
     [0, 0],
     [0, 1, 2],
   ]) {
-    const { partition, take } = follow({ ...COPIED, anchor: null })
+    const { partition, take } = follow(UNCOMPARABLE)
     take([], 9)
     const ends = firstOffsets.map((offset) => {
       assert.equal(take([batch(offset, offset + 1)], 9)?.recopyPart, RecopyPart.FIRST)
@@ -99,4 +103,53 @@ test('a slow recopy is proven by a second one that agrees, and is marked after t
     assert.deepEqual(ends, firstOffsets.length === 2 ? ['again', false] : ['again', 'again', true])
     assert.ok(partition.upToMs > 0)
   }
+})
+
+test('the last batch that version 0.4.0 copied proves a loss in a compacted partition', () => {
+  const { reports, take } = follow({ ...COPIED, anchor: null })
+  take([batch(3, 4)], 4)
+  take([batch(2, 3), batch(3, 4)], 4)
+  assert.deepEqual(reports, ['lost'])
+})
+
+test('a recopy that ends below the replaced records is a loss, whether or not it is proven', () => {
+  for (const afterMs of [1, 600]) {
+    const { reports, take } = follow({ ...UNCOMPARABLE, next: 9 })
+    take([], 9)
+    take([batch(0, 2)], 9)
+    take([batch(3, 4)], 4, { afterMs })
+    assert.deepEqual(reports, ['compacted', 'lost'])
+  }
+})
+
+test('two recopies that agree prove nothing if a rollback may have followed the holes', () => {
+  const { partition, take } = follow(UNCOMPARABLE)
+  take([], 9)
+  for (const attempt of [1, 2]) {
+    take([batch(0, 1), batch(2, 3)], 9)
+    partition.reconnected()
+    take([batch(3, 9)], 9)
+    assert.equal(take([batch(2, 3), batch(3, 9)], 9)?.recopy?.attempt, attempt)
+  }
+})
+
+test('after a suspend of the host, a hole is accepted only once a later fetch has caught up', () => {
+  for (const fetches of [0, 1, 2]) {
+    const { reports, take, suspend } = follow()
+    take([batch(0, 3)], 3)
+    suspend(5000)
+    for (let i = 0; i < fetches; i++) take([], 3)
+    take([batch(4, 5)], 5)
+    assert.deepEqual(reports, fetches < 2 ? ['compacted'] : [])
+  }
+})
+
+test('an unknown delete.retention.ms can leave a fast recopy unproven, so the message names the ACL', () => {
+  const { reports, take } = follow(undefined, { deleteRetentionMs: undefined })
+  for (const offset of [0, 1, 2, 3]) {
+    take([batch(offset, offset + 1)], 9)
+    take([batch(8, 9)], 9)
+  }
+  assert.equal(reports.at(-1), 'unproven')
+  assert.match(lackingTombstonesText('orders'), /DescribeConfigs ACL/)
 })

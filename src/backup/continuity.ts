@@ -8,6 +8,7 @@
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { SessionFetchPosition, SessionFetchResult } from '../client/consumer/fetch-session.ts'
+import type { Clock } from '../env/env.ts'
 import { baseOffsetAt, batchPositionsIn, crcAt, nextOffsetAt, recordCountAt } from '../records/batch-header.ts'
 import { isCompactedAt } from '../records/filter.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
@@ -19,6 +20,8 @@ import type { BackupPosition } from './positions.ts'
 const ATTEMPTS_MAX = 3
 /** Half of `delete.retention.ms` is a margin for clock steps and deposed leaders. */
 const TRUSTED_SHARE = 0.5
+/** If the wall clock gains more than this on the monotonic clock, the host may have been suspended. */
+const CLOCK_GAIN_MS_MAX = 1000
 const NO_ANCHOR: Anchor = { offset: -1, crc: 0 }
 
 export interface TopicCleanup {
@@ -31,8 +34,7 @@ export interface TopicCleanup {
 /** `lost`: the log provably differs. `compacted`: there is no proof either way. `unproven`: the last recopy has given none either. */
 export type Discontinuity = 'lost' | 'compacted' | 'unproven'
 
-export interface ContinuityHost {
-  monotonicMs(): number
+export interface ContinuityHost extends Clock {
   cleanupOf(topicId: string): TopicCleanup
   report(partition: string, what: Discontinuity): void
 }
@@ -51,9 +53,11 @@ export class ContinuousPartition extends FollowedPartition {
   #wholeAt: number | undefined
   /** When this connection began to read from the log start offset. */
   #startedMs = -Infinity
-  /** Up to this value, `upToMs` comes from another process's clock or describes replaced records. */
+  /** Up to this value, `upToMs` comes from another process's clock, precedes a suspend, or describes replaced records. */
   #inheritedMs: number
   #retentionMsMin = Infinity
+  /** The least lead of the wall clock over the monotonic clock since the last suspend. */
+  #clockLeadMs: number
 
   constructor(of: FollowedPartitionId, position: BackupPosition | undefined, sinceMs: number, host: ContinuityHost) {
     super(of, position, sinceMs)
@@ -61,6 +65,7 @@ export class ContinuousPartition extends FollowedPartition {
     this.#anchor = position === undefined ? NO_ANCHOR : position.anchor
     this.#recopy = position?.recopy ?? null
     this.#inheritedMs = sinceMs
+    this.#clockLeadMs = host.nowMs() - host.monotonicMs()
     this.reconnected()
   }
 
@@ -79,7 +84,11 @@ export class ContinuousPartition extends FollowedPartition {
   reconnected(): void {
     this.#link = 'unknown'
     this.#anchor = this.#anchorToResumeAt
-    this.#isSuspect ||= (this.#recopy?.digestAtHole ?? 0) !== 0
+    if (this.#recopy !== null && this.#recopy.digestAtHole !== 0) {
+      // A rollback may have undone the holes read so far, even if the previous attempt had them too.
+      this.#isSuspect = true
+      this.#recopy = { ...this.#recopy, previousDigest: 0 }
+    }
     this.#wholeAt = undefined
     // Another replica may have removed tombstones long ago.
     this.#startedMs = -Infinity
@@ -106,6 +115,7 @@ export class ContinuousPartition extends FollowedPartition {
     if (isFresh) this.#beginAtLogStart()
     const verdict = this.#checkHistory(batches, logStart)
     if (verdict !== 'continues') return verdict === 'fetch-again' ? undefined : this.startOver(logStart, verdict)
+    this.#noticeSuspend()
     const keepsTombstones = this.keepsTombstones()
     if (this.#readHeaders(batches.subarray(scanned.start), fetched)) {
       if (!isFresh && !keepsTombstones) {
@@ -152,7 +162,7 @@ export class ContinuousPartition extends FollowedPartition {
     const progress = { attempt, replacedEnd, digest: 0, digestAtHole: 0, previousDigest: digestAtHole }
     this.#recopy = why === 'lost' ? null : progress
     this.#startsRecopy = why !== 'lost'
-    this.#inheritedMs = this.upToMs
+    this.#inheritedMs = Math.max(this.#inheritedMs, this.upToMs)
     this.restartAt(logStart)
     this.#beginAtLogStart()
     this.#host.report(this.name, why)
@@ -165,6 +175,17 @@ export class ContinuousPartition extends FollowedPartition {
   /** A rollback may leave the anchor, and lose the records that replaced the holes before it. */
   get #anchorToResumeAt(): Anchor | null {
     return this.#recopy === null && !this.#isWhole ? NO_ANCHOR : this.#anchor
+  }
+
+  /** The monotonic clock stops while the host is suspended, so earlier times prove nothing, including that of a fetch in flight. */
+  #noticeSuspend(): void {
+    const monotonicMs = this.#host.monotonicMs()
+    const leadMs = this.#host.nowMs() - monotonicMs
+    this.#clockLeadMs = Math.min(this.#clockLeadMs, leadMs)
+    if (leadMs - this.#clockLeadMs <= CLOCK_GAIN_MS_MAX) return
+    this.#clockLeadMs = leadMs
+    this.#inheritedMs = Math.max(this.upToMs, monotonicMs)
+    this.#startedMs = -Infinity
   }
 
   #beginAtLogStart(): void {
@@ -185,18 +206,21 @@ export class ContinuousPartition extends FollowedPartition {
       this.#link = 'connected'
       return 'continues'
     }
-    // Earlier versions may have missed tombstones.
-    const anchor = (this.#anchor ??= isCompacted ? NO_ANCHOR : { offset: next - 1, crc: lastCrc })
+    // Earlier versions may have missed tombstones, so their last batch can prove only a loss.
+    const needsRecopy = this.#anchor === null && isCompacted
+    const anchor = this.#anchor ?? (lastCrc === 0 ? NO_ANCHOR : { offset: next - 1, crc: lastCrc })
+    if (!needsRecopy) this.#anchor = anchor
     if (anchor.offset < 0) return 'compacted'
     if (this.#link === 'unknown') {
       // Until there is something to append, avoid a read from tiered storage, and a fetch that may find no record.
-      if (batches.length === 0 && (isTiered || anchor.offset < logStart)) return 'continues'
+      if (!needsRecopy && batches.length === 0 && (isTiered || anchor.offset < logStart)) return 'continues'
       this.#link = { comparingAt: Math.max(anchor.offset, logStart) }
       return 'fetch-again'
     }
     if (batches.length === 0) return 'fetch-again'
     this.#link = 'connected'
-    return this.compare(batches, anchor)
+    const verdict = this.compare(batches, anchor)
+    return needsRecopy && verdict === 'continues' ? 'compacted' : verdict
   }
 
   /** Updates the anchor and the digests. Returns whether the new batches have a hole. */
@@ -232,13 +256,16 @@ export class ContinuousPartition extends FollowedPartition {
     if (!this.#isWhole) return { ...part, recopy }
     // If two attempts agree, the replica had each record after it had all holes, so none of those hides its tombstone.
     const isProven = !this.#isSuspect || recopy.digestAtHole === recopy.previousDigest
+    // Compaction never lowers the high watermark.
+    const isLoss = piece.to < recopy.replacedEnd
     if (isProven || recopy.attempt === ATTEMPTS_MAX) {
       this.#recopy = null
+      if (isLoss) this.#host.report(this.name, 'lost')
       if (!isProven) this.#host.report(this.name, 'unproven')
       return { ...part, isUnproven: !isProven }
     }
     this.#recopy = { ...recopy, attempt: recopy.attempt + 1 }
-    this.startOver(piece.logStart, 'compacted')
+    this.startOver(piece.logStart, isLoss ? 'lost' : 'compacted')
     return { ...part, recopy }
   }
 }

@@ -51,6 +51,11 @@ export class PartitionCopy {
     this.#log = log
   }
 
+  /** The same partition of the same copy at another time. */
+  asOf(log: StoredLog): PartitionCopy {
+    return new PartitionCopy(this.#store, this.#index, log)
+  }
+
   async batchesOf(piece: StoredRecordRange): Promise<readonly ComparedBatch[]> {
     if (this.#lastRead?.piece.object === piece.object && this.#lastRead.piece.at === piece.at)
       return this.#lastRead.batches
@@ -114,11 +119,13 @@ const dataRecordsOf = ({ bytes, isFiller }: ComparedBatch): KeyedRecord[] =>
 
 /**
  * Whether compaction explains why `newer` lacks the last records that `old` has from `start` to `end`: each key has the same record or
- * a later one in `newer`, or a later one in `oldAtItsEnd`. A batch that both have unchanged vouches for those before it.
+ * a later one in `newer`, or a later one in `successors`, which are later states of `old`. A batch that both have unchanged vouches
+ * for those before it.
  */
 export async function isExplainedByCompaction(
   old: PartitionCopy,
-  [newer, oldAtItsEnd]: readonly [PartitionCopy, PartitionCopy],
+  newer: PartitionCopy,
+  successors: readonly StoredLog[],
   { start, end }: { readonly start: number; readonly end: number },
 ): Promise<boolean> {
   const seen = new Set<string>()
@@ -141,8 +148,10 @@ export async function isExplainedByCompaction(
     }
     if (seen.size > COMPARED_KEYS.max) return false
   }
-  for (const batches of [newer.batchesFrom(from), oldAtItsEnd.batchesFrom(end)])
-    await removeReplacedKeys(unexplained, batches)
+  await removeReplacedKeys(unexplained, newer.batchesFrom(from))
+  for (const log of successors) {
+    if (unexplained.size > 0) await removeReplacedKeys(unexplained, old.asOf(log).batchesFrom(end))
+  }
   return unexplained.size === 0
 }
 

@@ -35,6 +35,10 @@ export interface PartitionSummary extends StoredLog {
   readonly isTransactional: boolean
   /** The log before each time that the cluster lost backed-up records, oldest first. The backup as of `atMs` still has them. */
   readonly beforeLosses: readonly (StoredLog & { readonly atMs: number })[]
+  /** The pieces that each whole recopy replaced, back to the previous recopy or loss. */
+  readonly beforeRecopies: readonly StoredLog[]
+  /** True if version 0.4.0 or earlier copied some of the records. */
+  readonly lacksAnchors: boolean
   /** The longest time that compaction had to remove a tombstone unnoticed. Infinity if the writer gave up, and -1 if there was none. */
   readonly uncheckedMs: number
 }
@@ -47,7 +51,9 @@ export interface ChunkFacts {
   readonly behindMs: number
 }
 
-const isBefore = (a: Place, b: Place): boolean => (a.object === b.object ? a.at < b.at : a.object < b.object)
+const ORIGIN: Place = { object: '', at: 0 }
+
+export const isBefore = (a: Place, b: Place): boolean => (a.object === b.object ? a.at < b.at : a.object < b.object)
 
 export function storedRangeOf(piece: Omit<StoredRecordRange, 'object'>, object: string): StoredRecordRange {
   const { from, to, at, bytes, crc, maxTimestampMs } = piece
@@ -65,14 +71,17 @@ export function partIn({ spans, last }: StoredLog, piece: StoredRecordRange): St
 /** What the pieces since one start from the log start offset add up to. */
 class Extent {
   readonly from: number
+  readonly start: Place
   next: number
   logStart = 0
   last: StoredRecordRange | undefined
   transactionalBelow = 0
   uncheckedMs = -1
   uncheckedBelow = 0
+  unanchoredBelow = 0
 
-  constructor(from: number) {
+  constructor(from: number, start: Place) {
+    this.start = start
     this.from = from
     this.next = from
   }
@@ -83,6 +92,7 @@ class Extent {
       this.uncheckedMs = Math.max(this.uncheckedMs, piece.isUnproven ? Infinity : behindMs)
       this.uncheckedBelow = piece.to
     }
+    if (piece.anchor === null) this.unanchoredBelow = piece.to
     if (piece.bytes > 0) this.last = storedRangeOf(piece, object)
     if (piece.isTransactional) this.transactionalBelow = piece.to
     this.next = piece.to
@@ -97,11 +107,12 @@ export class PartitionHistory {
   bytes = 0
   /** Describes the first offsets that are missing without an explanation. A restore would fill them with empty batches. */
   gap: string | undefined
-  #current = new Extent(0)
+  #current = new Extent(0, ORIGIN)
   /** The recopy that is not whole yet. */
   #pending: Extent | undefined
-  #spans: readonly Span[] = [{ object: '', at: 0, limit: Infinity }]
+  #spans: readonly Span[] = [{ ...ORIGIN, limit: Infinity }]
   readonly #beforeLosses: PartitionSummary['beforeLosses'][number][] = []
+  readonly #beforeRecopies: StoredLog[] = []
 
   constructor(topicId: string, partition: number) {
     this.topicId = topicId
@@ -123,15 +134,23 @@ export class PartitionHistory {
     if (from > Math.max(next + piece.missed, piece.logStart)) {
       this.gap ??= `${object}: offsets ${next} to ${from - 1} of ${this.topicId}-${this.partition} are missing`
     }
-    if (isLoss) this.#beforeLosses.push({ ...this.log, atMs: chunk.previousMs })
     if (isLoss || recopyPart === RecopyPart.FIRST) {
-      this.#pending = new Extent(from)
+      this.#pending = new Extent(from, { object, at })
       this.#spans = [...this.#spans, { object, at, limit: 0 }]
     }
     const extent = this.#pending ?? this.#current
     extent.add(piece, chunk)
     this.bytes += piece.bytes
-    if (extent === this.#pending && piece.recopy === null) this.#replaceWith(extent)
+    if (extent !== this.#pending || piece.recopy !== null) return
+    if (isLoss || extent.next < this.#current.next) this.#beforeLosses.push({ ...this.log, atMs: chunk.previousMs })
+    else {
+      const spans = [
+        { ...ORIGIN, limit: 0 },
+        { ...this.#current.start, limit: Infinity },
+      ]
+      this.#beforeRecopies.push({ ...this.log, spans })
+    }
+    this.#replaceWith(extent)
   }
 
   /** `logStartMax` is the log start offset at the cut. */
@@ -143,6 +162,8 @@ export class PartitionHistory {
       logStart,
       isTransactional: transactionalBelow > logStart,
       beforeLosses: this.#beforeLosses,
+      beforeRecopies: this.#beforeRecopies,
+      lacksAnchors: this.#current.unanchoredBelow > logStart,
       uncheckedMs: uncheckedBelow > logStart ? uncheckedMs : -1,
     }
   }

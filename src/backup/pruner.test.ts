@@ -221,11 +221,30 @@ test('a rollback is found where the old base went on after it without noticing',
   }
 })
 
-test('a recopy neither counts as a loss nor hides a rollback, and an unproven one replaces no base', async () => {
-  const recopied = (log: string, isUnproven = false): FetchedRecordRange => {
-    const batches = Buffer.concat(compacted(log).pieces.map((piece) => piece.batches))
-    return { ...testRecordRange(0, 3), batches, recopyPart: RecopyPart.FIRST, isUnproven }
+function recopied(log: string, isUnproven = false): FetchedRecordRange {
+  const batches = Buffer.concat(compacted(log).pieces.map((piece) => piece.batches))
+  return { ...testRecordRange(0, log.split(' ').length), batches, recopyPart: RecopyPart.FIRST, isUnproven }
+}
+
+test('a recopy that ends below the replaced records keeps its base', async () => {
+  const old = compacted('a=1 b=1')
+  const { reasons } = await pruned([{ ...old, pieces: [...old.pieces, recopied('a=1')] }, compacted('a=1 - b=8')])
+  assert.match(reasons, /below offset 2 that the cluster lost/)
+})
+
+test('a tombstone explains a missing key even after a recopy has replaced it', async () => {
+  for (const [log, recopies, left] of [
+    ['a=1 b=1 b c=1', [], [1]],
+    ['a=1 b=1', ['a=1 - b c=1'], [1]],
+    ['a=1 b=1 d c=1', [], [0, 1]],
+  ] as const) {
+    const old = compacted(log, { boots: ['first', 'first', 'second'] })
+    const pieces = [...old.pieces, ...[...recopies, 'a=1 - - c=1'].map((one) => recopied(one))]
+    assert.deepEqual((await pruned([{ ...old, pieces }, compacted('a=1 - - c=1', RESTARTED)])).left, left, log)
   }
+})
+
+test('a recopy neither counts as a loss nor hides a rollback, and an unproven one replaces no base', async () => {
   for (const [log, left] of [
     ['a=1 - b=2', [1]],
     ['a=1 - c=1', [0, 1]],

@@ -35,6 +35,10 @@ export function topicsLackingTombstones(
   return [...names]
 }
 
+/** Without the ACL, the backup does not know the brokers' `delete.retention.ms`, and trusts no hole. */
+export const UNPROVEN_REMEDY =
+  "start a new copy (--new-base) whose user has the DescribeConfigs ACL on the cluster, and raise the topic's " +
+  'delete.retention.ms if reading the topic takes over half of it'
+
 export const lackingTombstonesText = (topic: string): string =>
-  `deleted keys of ${topic} may return in a restore, because compaction overtook the backup: ` +
-  'a new copy (--new-base) that reads the topic within half of its delete.retention.ms avoids that'
+  `deleted keys of ${topic} may return in a restore, because compaction overtook the backup: ` + UNPROVEN_REMEDY

@@ -25,6 +25,13 @@ export async function finishRestoredSchedules(
     if (target === '') continue
     const resume = suggest(`topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`)
     notes.push(`${topic} is paused; to deliver its schedules to ${target}, run ${resume}`)
+    const copied = await backup.partitions(new Set([formerId]))
+    if ([...copied.values()].some(({ lacksAnchors }) => lacksAnchors)) {
+      notes.push(
+        `${topic}: if the backup ever stopped for longer than the topic's delete.retention.ms, ` +
+          'cancelled and delivered schedules may be pending again; check the overdue ones first',
+      )
+    }
     const formerTarget = metadata.topics.get(scheduleTargetOf(metadata.topicsById.get(formerId)!.configs))
     if (formerTarget === undefined) continue
     const stored = await backup.partitions(new Set([formerTarget.id]))

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RecopyPart } from '../backup/chunk-index.ts'
+import { CutBackup } from '../backup/testing/cut-backup.ts'
+import { testRecordRange, TOPIC_ID } from '../backup/testing/written-backup.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { finishRestoredSchedules } from './restored-schedules.ts'
+
+test('schedules that an earlier version copied get a warning until they are copied again', async () => {
+  const topic = {
+    name: 'orders',
+    formerName: 'orders',
+    formerId: TOPIC_ID,
+    formerReplicationFactor: 1,
+    partitions: 1,
+    replicationFactor: 1,
+    configs: { [SCHEDULE_TARGET_CONFIG]: 'jobs' },
+  }
+  const backup = new CutBackup()
+  const anchor = { offset: 0, crc: 1 }
+  for (const [piece, warns] of [
+    [testRecordRange(0, 2), true],
+    [{ ...testRecordRange(2, 3), anchor }, true],
+    [{ ...testRecordRange(0, 3), anchor, recopyPart: RecopyPart.FIRST }, false],
+  ] as const) {
+    backup.take(piece)
+    const view = await backup.write()
+    const notes = await finishRestoredSchedules({} as Cluster, view, await view.metadata(), [topic])
+    assert.equal(notes.join().includes('check the overdue ones'), warns)
+  }
+})
