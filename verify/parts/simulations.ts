@@ -41,8 +41,8 @@ const PROFILES: readonly Profile[] = [
     name: 'short-simulation',
     what: 'the same clusters in many short runs',
     mode: 'short',
-    seeds: { gate: 32, soak: 2000 },
-    budgetSeconds: 90,
+    seeds: { gate: 16, soak: 2000 },
+    budgetSeconds: 45,
     fixed: [],
   },
   {
@@ -169,7 +169,22 @@ const PROFILES: readonly Profile[] = [
 /** The soak splits a search into commands of at most this many seeds, so that an interrupted run repeats little. */
 const COMMAND_SEEDS_MAX = 500
 
-export function simulationParts(seed: number): Part[] {
+export const simulationParts = (seed: number): Part[] => [...profileParts(seed), backupPart(seed)]
+
+function backupPart(seed: number): Part {
+  const search = (count: number): Command => node(`verify/backup/main.ts --seed ${seed} --seeds ${count}`)
+  const bugs = node('verify/backup/main.ts --bugs')
+  return {
+    name: 'backup-simulation',
+    what: 'backups under compaction, pauses and rollbacks in the simulation: each restore has the live keys of its source',
+    gate: [slot(15, search(10)), slot(30, bugs)],
+    soak: [search(300), bugs],
+    sample: [],
+    isCpuBound: true,
+  }
+}
+
+function profileParts(seed: number): Part[] {
   return PROFILES.map(({ name, what, mode = name, seeds, budgetSeconds, fixed, sample = [] }) => {
     const search = (from: number, count: number): Command => sim(`--mode ${mode} --from ${from} --seeds ${count}`)
     const soak: Command[] = []
