@@ -9,7 +9,7 @@ import type { PointInTimeBackupView } from './open-backup.ts'
 import { isExplainedByCompaction, isSameBatch, PartitionCopy } from './partition-copy.ts'
 import { type BootHistory, type BootIds, keptRunning, readBootHistory } from './restarts.ts'
 import { BaseSummary } from './base-summary.ts'
-import { isBefore, type PartitionSummary, type StoredLog, type StoredRecordRange } from './partition-history.ts'
+import { isBefore, type PartitionSummary, type BackedUpLog, type StoredRecordRange } from './partition-history.ts'
 import { PieceIndex } from './piece-index.ts'
 
 type StoreReader = Pick<ObjectStore, 'get'>
@@ -24,7 +24,7 @@ export interface Objection {
 }
 
 /** A place up to which the newer base must have the same log. */
-interface PartitionEnd extends StoredLog {
+interface PartitionEnd extends BackedUpLog {
   /** `lost`: the backup saw the cluster lose these records. `possible`: the replicas restarted afterwards. */
   readonly rollback: 'lost' | 'possible' | 'impossible'
 }
@@ -153,7 +153,7 @@ export class BackupBaseContents {
   }
 
   #mayHaveRolledBack(
-    { topicId, partition }: StoredLog,
+    { topicId, partition }: BackedUpLog,
     newer: BackupBaseContents,
     { before, after }: Record<'before' | 'after', BootIds>,
   ): boolean {

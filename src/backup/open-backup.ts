@@ -20,7 +20,7 @@ import { BaseSummary, summaryAt } from './base-summary.ts'
 import {
   partIn,
   type PartitionSummary,
-  type StoredLog,
+  type BackedUpLog,
   storedRangeOf,
   type StoredRecordRange,
 } from './partition-history.ts'
@@ -37,10 +37,14 @@ export interface PieceOf<P> {
 }
 
 /** What a stream of pieces needs to know about a partition. */
-export type WantedLog = StoredLog & Pick<PartitionSummary, 'logStart'>
+export type WantedLog = BackedUpLog & Pick<PartitionSummary, 'logStart'>
 
-/** All views of one chain share its summary. */
-const summaries = new WeakMap<ChainTail, BaseSummary>()
+interface ViewOptions {
+  readonly usesLatestOffsets?: boolean
+  readonly cut?: BackupCut
+  /** All views of one chain share its summary. */
+  readonly shared?: { summary?: BaseSummary }
+}
 
 export interface BackupSelector {
   readonly backup: string
@@ -52,19 +56,17 @@ export interface BackupSelector {
 export class PointInTimeBackupView {
   readonly #store: StoreReader
   readonly #tail: ChainTail
+  readonly #shared: { summary?: BaseSummary }
   readonly usesLatestOffsets: boolean
   /** If set, the view has the cut's group offsets and log start offsets, and a restore aborts the transactions beyond it. */
   readonly cut: BackupCut | undefined
 
-  constructor(
-    store: StoreReader,
-    tail: ChainTail,
-    { usesLatestOffsets = false, cut }: { readonly usesLatestOffsets?: boolean; readonly cut?: BackupCut } = {},
-  ) {
+  constructor(store: StoreReader, tail: ChainTail, { usesLatestOffsets = false, cut, shared = {} }: ViewOptions = {}) {
     this.usesLatestOffsets = usesLatestOffsets
     this.cut = cut
     this.#store = store
     this.#tail = tail
+    this.#shared = shared
   }
 
   /**
@@ -88,11 +90,15 @@ export class PointInTimeBackupView {
 
   /** The same view with the latest group offsets, which may be ahead of the output in a stale partition. */
   withLatestOffsets(): PointInTimeBackupView {
-    return new PointInTimeBackupView(this.#store, this.#tail, { usesLatestOffsets: true })
+    return new PointInTimeBackupView(this.#store, this.#tail, { usesLatestOffsets: true, shared: this.#shared })
   }
 
   withCut(cut: BackupCut): PointInTimeBackupView {
-    return new PointInTimeBackupView(this.#store, this.#tail, { usesLatestOffsets: this.usesLatestOffsets, cut })
+    return new PointInTimeBackupView(this.#store, this.#tail, {
+      usesLatestOffsets: this.usesLatestOffsets,
+      cut,
+      shared: this.#shared,
+    })
   }
 
   /** The id of the opened base. */
@@ -253,11 +259,11 @@ export class PointInTimeBackupView {
 
   /** The first call scans the index. Throws ObjectStoreError. */
   async summary(): Promise<BaseSummary> {
-    const known = summaries.get(this.#tail)
+    const known = this.#shared.summary
     if (known !== undefined) return known
     const summary = new BaseSummary()
     for await (const chunk of this.chunks()) summary.add(chunk)
-    summaries.set(this.#tail, summary)
+    this.#shared.summary = summary
     return summary
   }
 

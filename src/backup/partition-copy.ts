@@ -19,7 +19,7 @@ import { markerAt } from '../records/markers.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
 import { sha256Base64Url } from '../security/sha256.ts'
 import { readRangeWithCrc } from './open-backup.ts'
-import type { StoredLog, StoredRecordRange } from './partition-history.ts'
+import type { BackedUpLog, StoredRecordRange } from './partition-history.ts'
 import type { PieceIndex } from './piece-index.ts'
 
 /** The most keys that one comparison holds in memory. */
@@ -42,17 +42,17 @@ export const isSameBatch = (a: ComparedBatch, b: ComparedBatch): boolean =>
 export class PartitionCopy {
   readonly #store: Pick<ObjectStore, 'get'>
   readonly #index: PieceIndex
-  readonly #log: StoredLog
+  readonly #log: BackedUpLog
   #lastRead: { readonly piece: StoredRecordRange; readonly batches: readonly ComparedBatch[] } | undefined
 
-  constructor(store: Pick<ObjectStore, 'get'>, index: PieceIndex, log: StoredLog) {
+  constructor(store: Pick<ObjectStore, 'get'>, index: PieceIndex, log: BackedUpLog) {
     this.#store = store
     this.#index = index
     this.#log = log
   }
 
   /** The same partition of the same copy at another time. */
-  asOf(log: StoredLog): PartitionCopy {
+  asOf(log: BackedUpLog): PartitionCopy {
     return new PartitionCopy(this.#store, this.#index, log)
   }
 
@@ -125,7 +125,7 @@ const dataRecordsOf = ({ bytes, isFiller }: ComparedBatch): KeyedRecord[] =>
 export async function isExplainedByCompaction(
   old: PartitionCopy,
   newer: PartitionCopy,
-  successors: readonly StoredLog[],
+  successors: readonly BackedUpLog[],
   { start, end }: { readonly start: number; readonly end: number },
 ): Promise<boolean> {
   const seen = new Set<string>()

@@ -20,7 +20,7 @@ interface Span extends Place {
 }
 
 /** The partition's log as the backup had it at one time. */
-export interface StoredLog {
+export interface BackedUpLog {
   readonly topicId: string
   readonly partition: number
   /** The first offset that is not in the backup. */
@@ -30,13 +30,13 @@ export interface StoredLog {
   readonly spans: readonly Span[]
 }
 
-export interface PartitionSummary extends StoredLog {
+export interface PartitionSummary extends BackedUpLog {
   readonly logStart: number
   readonly isTransactional: boolean
   /** The log before each time that the cluster lost backed-up records, oldest first. The backup as of `atMs` still has them. */
-  readonly beforeLosses: readonly (StoredLog & { readonly atMs: number })[]
+  readonly beforeLosses: readonly (BackedUpLog & { readonly atMs: number })[]
   /** The pieces that each whole recopy replaced, back to the previous recopy or loss. */
-  readonly beforeRecopies: readonly StoredLog[]
+  readonly beforeRecopies: readonly BackedUpLog[]
   /** True if version 0.4.0 or earlier copied some of the records. */
   readonly lacksAnchors: boolean
   /** The longest time that compaction had to remove a tombstone unnoticed. Infinity if the writer gave up, and -1 if there was none. */
@@ -61,7 +61,7 @@ export function storedRangeOf(piece: Omit<StoredRecordRange, 'object'>, object: 
 }
 
 /** Returns the part of one of the partition's pieces that belongs to `log`, if there is any. */
-export function partIn({ spans, last }: StoredLog, piece: StoredRecordRange): StoredRecordRange | undefined {
+export function partIn({ spans, last }: BackedUpLog, piece: StoredRecordRange): StoredRecordRange | undefined {
   if (piece.bytes === 0 || last === undefined || isBefore(last, piece)) return undefined
   const { limit } = spans.findLast((span) => !isBefore(piece, span))!
   if (piece.from >= limit) return undefined
@@ -112,14 +112,14 @@ export class PartitionHistory {
   #pending: Extent | undefined
   #spans: readonly Span[] = [{ ...ORIGIN, limit: Infinity }]
   readonly #beforeLosses: PartitionSummary['beforeLosses'][number][] = []
-  readonly #beforeRecopies: StoredLog[] = []
+  readonly #beforeRecopies: BackedUpLog[] = []
 
   constructor(topicId: string, partition: number) {
     this.topicId = topicId
     this.partition = partition
   }
 
-  get log(): StoredLog {
+  get log(): BackedUpLog {
     const { next, last } = this.#current
     return { topicId: this.topicId, partition: this.partition, next, last, spans: this.#spans }
   }

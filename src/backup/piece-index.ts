@@ -2,7 +2,7 @@
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { PointInTimeBackupView } from './open-backup.ts'
-import { partIn, type StoredLog, type StoredRecordRange } from './partition-history.ts'
+import { partIn, type BackedUpLog, type StoredRecordRange } from './partition-history.ts'
 import { PartitionMap } from './partition-map.ts'
 
 /** The cache holds at most this many pieces, and one more section. */
@@ -34,7 +34,7 @@ export class PieceIndex {
 
   /** Yields the log's pieces that overlap the offsets from `start` up to `end`. */
   async *pieces(
-    log: StoredLog,
+    log: BackedUpLog,
     { start = 0, end = Infinity, isNewestFirst = false },
   ): AsyncGenerator<StoredRecordRange, undefined> {
     const overlapping = (rows: Rows, fields: number): number[][] => {

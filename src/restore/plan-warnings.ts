@@ -61,12 +61,12 @@ export async function restorePlanWarnings(facts: {
     if (topic !== chosen.formerName && acls.some((acl) => matches(acl, topic) !== matches(acl, chosen.formerName))) {
       warnings.push({ topic, kind: 'renamed-acls', formerName: chosen.formerName })
     }
-    warnings.push(...lossWarnings(topic, partitions))
+    warnings.push(...rollbackWarnings(topic, partitions))
   }
   return warnings
 }
 
-export function lossWarnings(topic: string, partitions: readonly PartitionSummary[]): RestorePlanWarning[] {
+export function rollbackWarnings(topic: string, partitions: readonly PartitionSummary[]): RestorePlanWarning[] {
   const losses = partitions.flatMap(({ beforeLosses }) => beforeLosses.map(({ atMs }) => atMs))
   const atMs = losses.reduce((min, one) => Math.min(min, one), Infinity)
   return atMs < Infinity ? [{ topic, kind: 'lost-records', atMs }] : []

@@ -19,7 +19,7 @@ import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import { cutLines, type CutSummary, summarizeCut } from '../backup/cut-report.ts'
 import { staleLines } from '../backup/staleness-report.ts'
 import { lackingTombstonesText } from '../../backup/topic-cleanup.ts'
-import { lossWarnings } from '../../restore/plan-warnings.ts'
+import { rollbackWarnings } from '../../restore/plan-warnings.ts'
 import { planWarningLines } from '../backup/restore-report.ts'
 
 interface Given extends BackupCopyOptions {
@@ -79,7 +79,7 @@ async function lossLines(backup: PointInTimeBackupView): Promise<string[]> {
   const { topicsById } = await backup.metadata()
   const partitions = await backup.partitions(new Set(topicsById.keys()))
   const byName = Map.groupBy(partitions.values(), ({ topicId }) => topicsById.get(topicId)!.name)
-  return [...byName].flatMap(([topic, some]) => lossWarnings(topic, some)).flatMap(planWarningLines)
+  return [...byName].flatMap(([topic, some]) => rollbackWarnings(topic, some)).flatMap(planWarningLines)
 }
 
 function textOf(

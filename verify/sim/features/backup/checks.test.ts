@@ -67,8 +67,8 @@ test('a restored topic may lack only what compaction was allowed to remove', () 
   assert.deepEqual(sourceLog().compactableBefore(55), new Set([2, 3]), 'the newer record is not committed yet')
 })
 
-test('an aborted record of a compacted topic may be visible only if the backup missed its marker', () => {
-  assert.equal(faultOf({ end: 6, visible: [0, 2, 4], without: [3], isCompacted: true }), undefined)
+test('an aborted record of a compacted topic must not be visible, even if the backup missed its marker', () => {
+  assert.match(faultOf({ end: 6, visible: [0, 2, 4], without: [3], isCompacted: true })!, /offset 2 is visible/)
   assert.match(faultOf({ end: 6, visible: [0, 2, 4], isCompacted: true })!, /offset 2 is visible/)
 })
 
