@@ -45,6 +45,10 @@ export const BUGS: readonly BackupBug[] = [
   {
     name: 'cut-ignores-compaction',
     symptom: /plain record/,
-    plant: () => replaceMethod(SinceCut.prototype, 'add', (_self, add, [effect]) => add({ ...effect, hasHole: false })),
+    // To a cut, the recopy that follows a hole is a loss.
+    plant: () =>
+      replaceMethod(SinceCut.prototype, 'add', (_self, add, [effect]) =>
+        add({ ...effect, hasHole: false, hasLoss: false }),
+      ),
   },
 ]

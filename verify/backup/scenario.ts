@@ -38,6 +38,8 @@ class Scenario {
   #backedUp: LiveKeys | undefined
   #wasRolledBack = false
   #restores = 0
+  /** The Fetch responses that were shortened, each of which leaves the backup in the middle of the log. */
+  #shortened = 0
 
   constructor(source: Source, world: BackedUpCluster, target: SimCluster, count: (what: string) => void) {
     this.#source = source
@@ -45,7 +47,7 @@ class Scenario {
     this.#target = target
     this.#count = count
     this.#chance = source.cluster.simulation.chance.split('backup scenario')
-    this.#batchesPerFetch = this.#chance.pick([4, 10, Infinity, Infinity])
+    this.#batchesPerFetch = this.#chance.pick([2, 4, 10, Infinity])
   }
 
   async run(): Promise<void> {
@@ -101,7 +103,11 @@ class Scenario {
 
   /** An interrupted run keeps the unchanged keys. If it reached the log end, it also has a value for each of `plainKeys`. */
   async #interrupt(stop: () => Promise<void>, plainKeys: readonly string[]): Promise<void> {
-    await this.#source.cluster.pass(this.#chance.between(1000, 7000))
+    const { simulation } = this.#source.cluster
+    // A recopy is brief, so a random time would rarely fall within one.
+    const stopAt = this.#shortened + this.#chance.pick([1, 2, 3, Infinity])
+    const untilMs = simulation.nowMs + this.#chance.between(1000, 7000)
+    await simulation.run({ untilMs, until: () => this.#shortened >= stopAt })
     await stop()
     const restored = await this.#restore().catch((error: unknown) => {
       if (!(error instanceof RestoreRefused && error.message.includes('choose: --transactions'))) throw error
@@ -163,7 +169,9 @@ class Scenario {
     rewriteResponses(cluster, fetch, (response) => {
       for (const one of response.responses.flatMap(({ partitions }) => partitions)) {
         const end = one.records === null ? undefined : [...batchPositionsIn(one.records)][this.#batchesPerFetch]
-        if (end !== undefined) Object.assign(one, { records: one.records!.subarray(0, end) })
+        if (end === undefined) continue
+        Object.assign(one, { records: one.records!.subarray(0, end) })
+        this.#shortened++
       }
       return response
     })
