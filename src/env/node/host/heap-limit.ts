@@ -27,9 +27,18 @@ export function ensureHeapLimit(configuredBytes: number): void {
   if (own === undefined && !isLimitedByHeap(usedBytes, heapBytes)) return
   // A process manager would lose its IPC channel.
   if (process.execve === undefined || process.platform === 'win32' || process.connected) return
+  if (!canExecuteItself()) return
   flushCompileCache()
   const args = [process.execPath, wanted, ...others, ...process.argv.slice(1)]
   process.execve(process.execPath, args, { ...process.env, [OWN_FLAG_VARIABLE]: wanted })
+}
+
+/** A failed `execve` aborts the process, as under an emulator that the kernel does not know. The probe takes a few milliseconds. */
+function canExecuteItself(): boolean {
+  if ('permission' in process && !process.permission.has('child')) return false
+  const { spawnSync } = process.getBuiltinModule('node:child_process')
+  const { status, stdout } = spawnSync(process.execPath, ['--version'], { encoding: 'utf8' })
+  return status === 0 && stdout.trim() === process.version
 }
 
 /** The flag would override the `resourceLimits` of new worker threads. Resetting it does not affect the main thread's heap. */
