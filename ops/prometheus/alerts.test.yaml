@@ -336,6 +336,20 @@ tests:
           - { labels: '{alertname="ChronikScrubFoundDamage", instance="found-ill"}', value: 1 }
           - { labels: '{alertname="ChronikScrubOverdue", instance="overdue-ill"}', value: 1 }
 
+  - name: compaction
+    interval: 1m
+    input_series:
+      - { series: 'chronik_compaction_delay_seconds{job="chronik", instance="a"}', values: 0+60x40 0+60x40 }
+      - { series: 'chronik_compaction_delay_seconds{job="chronik", instance="delayed-ill"}', values: 0+60x80 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 55m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - { labels: '{alertname="ChronikCompactionDelayed", instance="delayed-ill"}', value: 1 }
+
   - name: consumer lag
     interval: 1m
     input_series:

@@ -211,6 +211,7 @@ export class Broker {
     if (options.metrics === undefined) return
     declareConnectionMetrics(options.metrics, this.#listeners)
     declarePartitionMetrics(options.metrics, this)
+    this.#housekeeping.compactionBacklog.declareMetrics(options.metrics)
   }
 
   #closeConnections(): void {

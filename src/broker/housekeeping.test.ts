@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Metrics } from '../base/metrics/registry.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { Housekeeping } from './housekeeping.ts'
 
 const HOUR_MS = 3_600_000
 
-function rig({ writesSnapshots = false } = {}) {
+function rig({ writesSnapshots = false, dueBytes = 1 } = {}) {
   const time = new FakeClock()
   const done: string[] = []
   let compacts: (pause: () => Promise<void>, name: string) => Promise<undefined> = async () => undefined
@@ -19,6 +20,7 @@ function rig({ writesSnapshots = false } = {}) {
     },
     freeDiskSpace: () => Promise.resolve(void done.push(`room ${name}`)),
     isCompacted: name !== 'kept whole',
+    compactionDueBytes: () => Promise.resolve(dueBytes),
     heldMs: name === 'b' ? 0 : undefined,
     compact: (pause: () => Promise<void>) => {
       done.push(`compact ${name}`)
@@ -34,10 +36,11 @@ function rig({ writesSnapshots = false } = {}) {
     'producer.id.expiration.ms': 77,
   }
   const host = { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false }
+  const all = [partition('a'), partition('kept whole'), partition('b')]
   const housekeeping = new Housekeeping({
     env: { clock: time, timers: time.timers, log },
     config,
-    partitions: { all: () => [partition('a'), partition('kept whole'), partition('b')] },
+    partitions: { all: () => all },
     host,
   })
   housekeeping.start()
@@ -64,7 +67,8 @@ test('each task runs at its interval', async () => {
   assert.equal(count(done, 'compact b'), HOUR_MS / 15_000)
   assert.equal(count(done, 'compact kept whole'), 0)
   assert.equal(count(done, 'snapshot b'), HOUR_MS / 30_000)
-  assert.equal(count(done, 'expire a 77'), HOUR_MS / 600_000)
+  assert.equal(count(done, 'expire kept whole 77'), HOUR_MS / 600_000)
+  assert.equal(done[done.indexOf('compact a') - 1], 'expire a 77')
   assert.equal(count(done, 'retention b'), 1)
   housekeeping.close()
   const before = done.length
@@ -91,7 +95,7 @@ test('a changed interval takes effect at once', async () => {
   config['log.cleaner.backoff.ms'] = HOUR_MS
   housekeeping.configsChanged()
   await time.advance(600_000)
-  assert.equal(count(done, 'expire a 78'), 1)
+  assert.equal(count(done, 'expire kept whole 78'), 1)
   housekeeping.close()
   assert.equal(time.timerCount, 0)
 })
@@ -113,6 +117,34 @@ test('logs are compacted one after the other, with pauses, and never twice at on
   assert.equal(count(done, 'compact a'), 1)
   await time.advance(200)
   assert.equal(count(done, 'compact a'), 2)
+})
+
+test('a larger backlog is compacted with fewer pauses', async () => {
+  const { time, housekeeping, compactWith } = rig({ dueBytes: 160 * 1024 * 1024 })
+  const pausedMs: number[] = []
+  compactWith(async (pause) => {
+    const startMs = time.monotonicMs()
+    for (let i = 0; i < 40; i++) await pause()
+    pausedMs.push(time.monotonicMs() - startMs)
+  })
+  await time.advance(16_000)
+  assert.deepEqual(pausedMs, [20, 20])
+  housekeeping.close()
+})
+
+test('a log that fails to be compacted stays in the backlog, and its delay grows', async () => {
+  const { time, housekeeping, compactWith } = rig({ dueBytes: 7 })
+  const metrics = new Metrics()
+  housekeeping.compactionBacklog.declareMetrics(metrics)
+  const read = () =>
+    ['backlog_bytes', 'delay_seconds', 'failures_total'].map((name) => metrics.sum(`chronik_compaction_${name}`))
+  compactWith(async (_, name) => (name === 'a' ? undefined : assert.fail('no luck')))
+  await time.advance(50_000)
+  assert.deepEqual(read(), [7, 35, 3])
+  compactWith(async () => undefined)
+  await time.advance(15_000)
+  assert.deepEqual(read(), [0, 0, 3])
+  housekeeping.close()
 })
 
 test('a failure is logged, blocks no other work, and is retried', async () => {
@@ -186,6 +218,7 @@ test('slow or failing retention on one partition does not block the others', asy
     isCompacted: false,
     heldMs: undefined,
     compact: () => Promise.resolve(undefined),
+    compactionDueBytes: () => Promise.resolve(0),
     producers: { expire() {} },
     checkpoint: () => false,
   })
@@ -223,6 +256,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
     isCompacted: false,
     heldMs: undefined,
     compact: () => Promise.resolve(undefined),
+    compactionDueBytes: () => Promise.resolve(0),
     producers: { expire: () => {} },
     checkpoint: () => false,
   }

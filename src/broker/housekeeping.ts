@@ -4,9 +4,10 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
-import { filterInTurns } from '../env/turns.ts'
+import { filterInTurns, nextTurn } from '../env/turns.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
+import { CompactionBacklog } from './compaction-backlog.ts'
 
 /** Kafka's `producer.id.expiration.check.interval.ms`. */
 const PRODUCER_CHECK_MS = 600_000
@@ -18,8 +19,6 @@ const SNAPSHOT_CHECK_MS = 30_000
 const DISK_FULL_CHECK_MS = 10_000
 /** The lower bound for `log.cleaner.backoff.ms`. */
 const COMPACTION_CHECK_MS_MIN = 10
-/** Compaction pauses after each chunk that it reads, because it shares the event loop with requests and heartbeats. */
-const COMPACTION_PAUSE_MS = 5
 /** The pause after an idle partition's snapshot. A topic's partitions go idle together, and their fsyncs would delay commits. */
 const SNAPSHOT_PAUSE_MS = 20
 /**
@@ -33,7 +32,7 @@ const PARTITIONS_PER_TURN = 200
 /** The parts of a partition that housekeeping uses. */
 type MaintainedPartition = Pick<
   Partition,
-  'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'freeDiskSpace' | 'heldMs'
+  'applyRetention' | 'checkpoint' | 'compact' | 'compactionDueBytes' | 'isCompacted' | 'freeDiskSpace' | 'heldMs'
 > & { readonly producers: Pick<Partition['producers'], 'expire'> }
 
 interface HousekeepingServices {
@@ -56,8 +55,9 @@ interface PeriodicTask {
 }
 
 export class Housekeeping {
+  readonly compactionBacklog: CompactionBacklog<MaintainedPartition>
   readonly #services: HousekeepingServices
-  readonly #keyBytesMax: number | undefined
+  readonly #compactionBytesMax: number | undefined
   readonly #chores: readonly PeriodicTask[]
   readonly #timers = new Set<Timer>()
   /** Partitions whose retention is in progress. */
@@ -65,10 +65,11 @@ export class Housekeeping {
   readonly #freeingSpace = new Set<MaintainedPartition>()
   #closed = false
 
-  /** `keyBytesMax` limits the memory of a compaction. */
-  constructor(services: HousekeepingServices, keyBytesMax?: number) {
-    this.#keyBytesMax = keyBytesMax
+  /** `compactionBytesMax` limits the memory of a compaction. */
+  constructor(services: HousekeepingServices, compactionBytesMax?: number) {
+    this.#compactionBytesMax = compactionBytesMax
     this.#services = services
+    this.compactionBacklog = new CompactionBacklog(services.env.clock)
     const chore = (intervalMs: () => number, run: () => Promise<void>): PeriodicTask => ({
       intervalMs,
       run,
@@ -197,19 +198,34 @@ export class Housekeeping {
   /** Compacts one log at a time. A failure does not stop the others. */
   async #compact(): Promise<void> {
     const failures: unknown[] = []
-    const compact = async (partition: MaintainedPartition): Promise<void> => {
-      try {
-        await partition.compact(() => this.#pause(COMPACTION_PAUSE_MS), this.#keyBytesMax)
-      } catch (error) {
-        failures.push(error)
-      }
+    const backlog = this.compactionBacklog
+    const fail = (error: unknown): void => {
+      failures.push(error)
+      backlog.onFailure()
     }
-    await this.#visit((partition) => (partition.isCompacted ? compact(partition) : undefined))
+    const due = new Map<MaintainedPartition, number>()
+    const measure = async (partition: MaintainedPartition): Promise<void> => {
+      const bytes = await partition.compactionDueBytes()
+      if (bytes > 0) due.set(partition, bytes)
+    }
+    await this.#visit((partition) => (partition.isCompacted ? measure(partition).catch(fail) : undefined))
+    backlog.begin(due)
+    // Compaction shares the event loop with requests and heartbeats.
+    const pause = (): Promise<void> => this.#pause(backlog.nextPauseMs())
+    for (const partition of due.keys()) {
+      if (this.#closed) return
+      // The next pass may be far off, so this one should know of every producer that has expired.
+      partition.producers.expire(this.#services.config['producer.id.expiration.ms'])
+      await partition
+        .compact(pause, this.#compactionBytesMax)
+        .then((result) => backlog.onResult(partition, result), fail)
+    }
     if (failures.length > 0) throw failures[0]
   }
 
   async #pause(ms: number): Promise<void> {
-    await sleepFor(this.#services.env.timers, ms)
+    const { timers } = this.#services.env
+    await (ms === 0 ? nextTurn(timers) : sleepFor(timers, ms))
     if (this.#closed) throw new Error('the broker was closed')
   }
 

@@ -20,6 +20,7 @@ import { readBarrierErrorCode, commitErrorCode } from './errors.ts'
 import { readForFetch, type PartitionFetchResult, type FetchRequest } from './fetch.ts'
 import type { CompactionResult } from './compaction/compaction.ts'
 import { Compactor } from './compaction/compactor.ts'
+import { compactorStateOf } from './compaction/replica-state.ts'
 import { checkLeader } from './leader-check.ts'
 import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
@@ -174,20 +175,8 @@ export class Partition implements LogObserver {
   }
 
   #newCompactor(): Compactor {
-    const { log, stable, producers, formatLevel, schedules } = this
-    const index = this.#abortedIndex
-    return new Compactor(log, { clock: this.#clock, log: this.#logger }, formatLevel, {
-      get cleanableEnd() {
-        const end = stable.lastStableOffset
-        // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
-        return end === undefined
-          ? end
-          : asOffset(Math.min(end, index.firstOpenOffset ?? end, schedules?.appliedTo ?? end))
-      },
-      abortedIn: (from, to) => stable.abortedIn(from, to),
-      isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
-      onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
-    })
+    const env = { clock: this.#clock, log: this.#logger }
+    return new Compactor(this.log, env, this.formatLevel, compactorStateOf(this, this.#abortedIndex))
   }
 
   /** See `ReadCommittedView.lastStableOffset`. Listeners are woken when it becomes known. */
@@ -388,12 +377,20 @@ export class Partition implements LogObserver {
   }
 
   /** Compacts this replica's sealed segments, if the topic is compacted and enough of them is dirty. */
-  async compact(pause: () => Promise<void>, keyBytesMax?: number): Promise<CompactionResult | undefined> {
+  async compact(pause: () => Promise<void>, memoryBytesMax?: number): Promise<CompactionResult | undefined> {
+    const allow = (due: Offset): Offset => this.#allowedByTable('compaction', due)
+    return (await this.#readyCompactor())?.run(this.config, pause, () => this.isCompacted, allow, memoryBytesMax)
+  }
+
+  /** See `Compactor.dueBytes`. */
+  async compactionDueBytes(): Promise<number> {
+    return (await this.#readyCompactor())?.dueBytes(this.config, (due) => this.#allowedByTable('compaction', due)) ?? 0
+  }
+
+  async #readyCompactor(): Promise<Compactor | undefined> {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
-    const allow = (due: Offset): Offset => this.#allowedByTable('compaction', due)
-    this.#compactor ??= this.#newCompactor()
-    return this.#compactor.run(this.config, pause, () => this.isCompacted, allow, keyBytesMax)
+    return (this.#compactor ??= this.#newCompactor())
   }
 
   /** Call periodically, so that a restart has little to replay even after a kill. Returns true if it began to write a file. */

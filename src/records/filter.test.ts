@@ -49,12 +49,12 @@ test('any subset of records that is kept is unchanged', () => {
         const kept = all.filter((_, i) => chosen[i]?.[1])
         const seen: unknown[] = []
         const result = filterBatch(buffer, before, (one) => {
-          seen.push([one.offset, one.timestampMs, plain(one.key), one.hasValue])
+          seen.push([one.offset, one.timestampMs, one.hasValue])
           return chosen[one.offset - 500]?.[1] === true
         })
         assert.deepEqual(
           seen,
-          all.map((one) => [one.offset, one.timestampMs, plain(one.key), one.value !== null]),
+          all.map((one) => [one.offset, one.timestampMs, one.value !== null]),
         )
         assert.deepEqual([result.records, result.kept], [all.length, kept.length])
         if (kept.length === 0) {

@@ -16,7 +16,6 @@ export interface CompactionCandidateRecord {
   readonly offset: Offset
   /** Milliseconds since 1970. In a LogAppendTime batch, it is the broker's append time. */
   readonly timestampMs: number
-  readonly key: Uint8Array | null
   /** False for a tombstone. */
   readonly hasValue: boolean
 }
@@ -60,47 +59,86 @@ export function filterBatch(
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
   const appendTimeMs = appendTimeAt(bytes, at)
-  const kept: Uint8Array[] = []
+  const output = new KeptRecords(cursor.bytes)
+  let kept = 0
   let records = 0
   let tombstones = 0
   let maxTimestampMs: number = header.NO_TIMESTAMP
   for (let from = cursor.at, delta = -1; cursor.next(); from = cursor.at, records++) {
     const timestampMs = appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at)
-    const key = cursor.keyBytes < 0 ? null : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
     delta = clampRecordOffsetDelta(cursor, records, delta, bytes, at)
     const offset = asOffset(baseOffset + delta)
     const hasValue = cursor.valueBytes >= 0
-    if (!keep({ offset, timestampMs, key, hasValue })) continue
-    const record = cursor.bytes.subarray(from, cursor.at)
+    if (!keep({ offset, timestampMs, hasValue })) continue
+    kept += 1
     // Rewrite an invalid offset delta. The correction depends on the record's index in the batch, which changes when other records
     // are removed.
-    kept.push(delta === cursor.offsetDelta ? record : withOffsetDelta(record, delta))
+    if (delta === cursor.offsetDelta) output.addRange(from, cursor.at)
+    else output.add(withOffsetDelta(cursor.bytes.subarray(from, cursor.at), delta))
     if (!hasValue) tombstones += 1
     maxTimestampMs = Math.max(maxTimestampMs, timestampMs)
   }
-  if (cursor.fault !== undefined || records !== header.recordCountAt(bytes, at)) {
-    throw new BadBatchError(
-      `batch at offset ${baseOffset}: ${cursor.fault ?? `it has ${records} records, but declares another count`}`,
-    )
-  }
+  checkAllRecordsRead(cursor, records, bytes, at)
   const horizonMs = tombstones > 0 && deleteHorizonAt(bytes, at) === undefined ? deleteHorizonMs : undefined
-  if (kept.length === records && horizonMs === undefined)
+  if (kept === records && horizonMs === undefined)
     return { batch: records === 0 ? undefined : whole, records, kept: records, tombstones }
-  if (kept.length === 0) return { batch: undefined, records, kept: 0, tombstones }
+  if (kept === 0) return { batch: undefined, records, kept: 0, tombstones }
   const head = headOf(bytes, at)
-  header.putInt32(head, header.RECORD_COUNT_FIELD_POS, kept.length)
+  header.putInt32(head, header.RECORD_COUNT_FIELD_POS, kept)
   if (appendTimeMs === undefined) header.putInt64(head, header.MAX_TIMESTAMP_FIELD_POS, maxTimestampMs)
-  const stored = horizonMs === undefined ? kept : rebased(head, kept, horizonMs)
+  const stored = horizonMs === undefined ? output.join() : rebased(head, output.join(), horizonMs)
   const codec = codecOf(header.codecIdAt(bytes, at)) ?? 'none'
-  const batch = assembleBatchWithCrc(head, compress(codec, Buffer.concat(stored)))
-  return { batch, records, kept: kept.length, tombstones }
+  const batch = assembleBatchWithCrc(head, compress(codec, stored))
+  return { batch, records, kept, tombstones }
+}
+
+/** Collects records, with one view for each run of adjacent ones, because a view costs more than parsing a record. */
+class KeptRecords {
+  readonly #buffer: ArrayBufferLike
+  readonly #byteOffset: number
+  readonly #pieces: Uint8Array[] = []
+  #from = 0
+  #to = 0
+
+  constructor(source: Uint8Array) {
+    this.#buffer = source.buffer
+    this.#byteOffset = source.byteOffset
+  }
+
+  addRange(from: number, to: number): void {
+    if (from !== this.#to) this.#startRun(from)
+    this.#to = to
+  }
+
+  add(record: Uint8Array): void {
+    this.#startRun(0)
+    this.#pieces.push(record)
+  }
+
+  join(): Uint8Array {
+    this.#startRun(0)
+    return Buffer.concat(this.#pieces)
+  }
+
+  #startRun(at: number): void {
+    const length = this.#to - this.#from
+    if (length > 0) this.#pieces.push(new Uint8Array(this.#buffer, this.#byteOffset + this.#from, length))
+    this.#from = this.#to = at
+  }
+}
+
+/** Throws BadBatchError unless the cursor has ended without a fault, after as many records as the batch at `at` declares. */
+export function checkAllRecordsRead(cursor: RecordCursor, records: number, bytes: Uint8Array, at: number): void {
+  if (cursor.fault === undefined && records === header.recordCountAt(bytes, at)) return
+  const fault = cursor.fault ?? `it has ${records} records, but declares another count`
+  throw new BadBatchError(`batch at offset ${header.baseOffsetAt(bytes, at)}: ${fault}`)
 }
 
 /** Returns a copy of the transaction marker at `at` with a delete horizon. */
 export function markerWithDeleteHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
   const head = headOf(bytes, at)
   const record = bytes.subarray(at + head.length, at + header.batchBytesAt(bytes, at))
-  return assembleBatchWithCrc(head, Buffer.concat(rebased(head, [record], horizonMs)))
+  return assembleBatchWithCrc(head, rebased(head, record, horizonMs))
 }
 
 /** Copies the batch header. This avoids `slice`, which returns a view instead of a copy for a Buffer. */
@@ -109,17 +147,17 @@ function headOf(bytes: Uint8Array, at: number): Uint8Array {
 }
 
 /** Replaces the base timestamp in `head` with the delete horizon, and returns the records with their timestamp deltas adjusted to match. */
-function rebased(head: Uint8Array, records: readonly Uint8Array[], horizonMs: number): Uint8Array[] {
-  const moved = records.map((record) => {
-    const cursor = new RecordCursor(record, 0, record.length, 'lenient')
-    cursor.next()
+function rebased(head: Uint8Array, records: Uint8Array, horizonMs: number): Uint8Array {
+  const moved: Uint8Array[] = []
+  const cursor = new RecordCursor(records, 0, records.length, 'lenient')
+  for (let from = 0; cursor.next(); from = cursor.at) {
     const delta = exactTimestamp(cursor, head, 0) - BigInt(horizonMs)
-    return withTimestampDelta(record, BigInt.asIntN(64, delta))
-  })
+    moved.push(withTimestampDelta(records.subarray(from, cursor.at), BigInt.asIntN(64, delta)))
+  }
   header.putInt64(head, header.BASE_TIMESTAMP_FIELD_POS, horizonMs)
   const attributes = header.attributesAt(head, 0) | header.DELETE_HORIZON_BIT
   header.putInt16(head, header.ATTRIBUTES_FIELD_POS, attributes)
-  return moved
+  return Buffer.concat(moved)
 }
 
 /** The position of a record's timestamp delta. The layout is length, attributes, timestamp delta, offset delta, and the rest. */

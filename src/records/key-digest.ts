@@ -7,19 +7,17 @@ export const KEY_DIGEST_WORDS = 4
 const EXACT_BYTES_MAX = 15
 /** Marks a hashed key in the digest's last byte, which otherwise holds the key's length. */
 const HASHED = 0xff
-const HASH = Buffer.alloc(KEY_DIGEST_WORDS * 4)
 
-/** Writes the key's digest into the first `KEY_DIGEST_WORDS` of `words`. */
-export function digestKey(key: Uint8Array, words: Int32Array): void {
-  const isExact = key.length <= EXACT_BYTES_MAX
-  // A string is much cheaper than a buffer with memory of its own.
-  if (!isExact) HASH.write(hash('sha256', key, 'binary'), 'binary')
-  const source = isExact ? key : HASH
-  const last = isExact ? key.length : HASHED
-  for (let word = 0; word < KEY_DIGEST_WORDS; word++) {
-    const at = word * 4
-    // A read beyond the key's end yields undefined, which the bit operations turn into 0.
-    const high = word === KEY_DIGEST_WORDS - 1 ? last : source[at + 3]!
-    words[word] = source[at]! | (source[at + 1]! << 8) | (source[at + 2]! << 16) | (high << 24)
+/** Writes the digest of the key `bytes[at, at + length)` into the first `KEY_DIGEST_WORDS` of `words`. */
+export function digestKey(bytes: Uint8Array, words: Int32Array, at = 0, length = bytes.length): void {
+  words[0] = words[1] = words[2] = 0
+  if (length <= EXACT_BYTES_MAX) {
+    words[3] = length << 24
+    for (let i = 0; i < length; i++) words[i >> 2]! |= bytes[at + i]! << (8 * (i & 3))
+    return
   }
+  // A string is much cheaper than a buffer with memory of its own.
+  const digest = hash('sha256', new Uint8Array(bytes.buffer, bytes.byteOffset + at, length), 'binary')
+  words[3] = HASHED << 24
+  for (let i = 0; i < EXACT_BYTES_MAX; i++) words[i >> 2]! |= digest.charCodeAt(i) << (8 * (i & 3))
 }

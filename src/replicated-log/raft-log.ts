@@ -95,6 +95,10 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#group.stored.snapshots
   }
 
+  get cleanerFiles(): ReplicatedLog['cleanerFiles'] {
+    return this.#group.stored.cleanerFiles
+  }
+
   get txnIndex(): TxnIndexStore {
     return this.#group.stored.txnIndex
   }

@@ -12,6 +12,7 @@ import type { LearnerProgress } from '../replication/catch-up/learner-progress.t
 import type { TransferOutcome } from '../replication/leader/leader-transfers.ts'
 import type { QuorumDescription } from '../replication/leader/quorum.ts'
 import type {
+  CleanerFiles,
   ReadRequest,
   SegmentInfo,
   SegmentRange,
@@ -125,6 +126,7 @@ export interface ReplicatedLog {
   roll(): void
   readonly snapshots: LogSnapshotStore
   readonly txnIndex: TxnIndexStore
+  readonly cleanerFiles: CleanerFiles
   /**
    * Reports that this replica has no readable snapshot for the records below its local start. The replica then requests the leader's
    * snapshot, and does not lead until `onSnapshot` (law R5). Returns false if there is no other replica.

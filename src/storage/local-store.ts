@@ -27,6 +27,7 @@ import type { StoreEnv, StoreOptions } from './options.ts'
 import type { OpenedDirectory } from './recovery/recovery.ts'
 import type { ReconciledFiles } from './recovery/match-files.ts'
 import { SegmentRepairs } from './recovery/repair.ts'
+import { CleanerCheckpoints } from './segments/cleaner-checkpoints.ts'
 import { CompactionRewrites } from './segments/rewrites.ts'
 import { SegmentReader } from './segments/segment-reader.ts'
 import { SegmentRollScheduler } from './segments/segment-rolls.ts'
@@ -86,6 +87,7 @@ export class LocalStore implements Store {
   readonly #rolls: SegmentRollScheduler
   readonly #repairs: SegmentRepairs
   readonly #rewrites: CompactionRewrites
+  readonly #cleaned: CleanerCheckpoints
   readonly #host: LogStoreCallbacks
   readonly #logs = new Map<LogId, Log>()
   /** The current replica tombstones, including changes that are not journaled yet and so are missing from `#state`. */
@@ -121,6 +123,7 @@ export class LocalStore implements Store {
     this.#segments = new SegmentWriter(disk, this.#files, this.#logsDirectory)
     this.#cache = new TailCache(host, options.tailCacheBytes, options.bufferScale)
     this.#rewrites = new CompactionRewrites(disk, (bytes) => this.#space.admitRewrite(bytes, 'compaction'))
+    this.#cleaned = new CleanerCheckpoints(env, options.directory, (incarnation) => this.#state.logs.has(incarnation))
     this.#repairs = new SegmentRepairs({
       disk,
       ensureDirectory: (path) => this.#segments.ensureDirectory(path),
@@ -193,6 +196,11 @@ export class LocalStore implements Store {
       level: () => this.level,
       repair: (log, batches, summary) => this.#repairs.repair(log, batches, summary),
       damageChanged: (log) => this.#repairs.changed(log),
+      cleanerFiles: (log) => ({
+        loadCheckpoint: () => this.#cleaned.load(log.state),
+        saveCheckpoint: (checkpoint) => this.#cleaned.save(log.state, checkpoint),
+        openScratch: () => this.#rewrites.openScratch(log),
+      }),
       rewrite: (log, range) => this.#rewrites.begin(log, range),
     }
   }
@@ -373,6 +381,7 @@ export class LocalStore implements Store {
     await this.#files.close()
     await this.#slots.close()
     // Finish these writes before unlocking, or they could race with the next process that opens the directory.
+    await this.#cleaned.close()
     await this.#identity.idle()
     await this.levelAge.idle()
     await this.#lock.release()

@@ -274,6 +274,30 @@ export interface StoredLog {
   /** Snapshots of state derived from the log, opaque to storage. See `LogSnapshotStore`. */
   readonly snapshots: LogSnapshotStore
   readonly txnIndex: TxnIndexStore
+  readonly cleanerFiles: CleanerFiles
+}
+
+/** What compaction keeps on disk for one log, apart from its segments. */
+export interface CleanerFiles {
+  /** Resolves to undefined if there is none, or if the segments below it have changed since it was saved. */
+  loadCheckpoint(): Promise<CleanerCheckpoint | undefined>
+  /** Queues a background write, which a crash or a full disk may lose. */
+  saveCheckpoint(checkpoint: CleanerCheckpoint): Promise<void>
+  openScratch(): Promise<ScratchFile>
+}
+
+export interface CleanerCheckpoint {
+  readonly cleanedTo: Offset
+  /** When the tombstones below `cleanedTo` become removable, or Infinity. */
+  readonly deleteHorizonMs: number
+}
+
+/** A temporary file. Its calls fail like those of `SegmentRewriter`. The caller must verify what it reads. */
+export interface ScratchFile {
+  write(chunks: readonly Uint8Array[], position: number): Promise<void>
+  read(into: Uint8Array, position: number): Promise<void>
+  /** Deletes the file. Must be called at least once. */
+  abandon(): Promise<void>
 }
 
 /** The files of a log's aborted-transaction index, which can be rebuilt from the log. A full or failing disk rejects no write. */

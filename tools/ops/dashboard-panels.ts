@@ -227,6 +227,10 @@ const disk: Row = {
       expr: `chronik_disk_free_bytes{${at}} / chronik_disk_size_bytes`,
       legend: '{{instance}} {{shard}}',
     }),
+    chart('Compaction backlog', 'bytes', 'The logs that are due for compaction.', {
+      expr: `chronik_compaction_backlog_bytes{${at}}`,
+      legend: '{{instance}} {{shard}}',
+    }),
     chart('Topic size', 'bytes', 'The total of all replicas on the selected nodes.', {
       expr: `sum by (topic) (chronik_partition_bytes{${at}, topic=~"$topic"})`,
       legend: '{{topic}}',

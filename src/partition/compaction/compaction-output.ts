@@ -20,36 +20,31 @@ export interface CompactedBatch {
   readonly tombstonesRemovedBelow: Offset
   /** When the retained tombstones may be removed, or `NO_DELETE_HORIZON`. */
   readonly deleteHorizonMs: number
-  /** True if this pass added the delete horizon to the batch. */
-  readonly saysMore: boolean
+  /** False if the segment need not be rewritten for this batch. */
+  readonly isChanged: boolean
 }
 
 /** Buffers the retained batches and the fillers between them, and writes them in chunks. */
 export class CompactionOutput {
   readonly #write: (bytes: Uint8Array) => Promise<void>
-  #pieces: Uint8Array[] = []
+  #buffer = Buffer.alloc(0)
   #pending = 0
   /** The current run of removed offsets, for which no filler has been written yet. */
   #run: { readonly from: Offset; to: Offset; epoch: LeaderEpoch } | undefined
   #next: Offset
-  records = 0
-  kept = 0
   bytes = 0
   tombstonesRemovedBelow = asOffset(0)
-  deleteHorizonMs = NO_DELETE_HORIZON
-  saysMore = false
 
   constructor(from: Offset, write: (bytes: Uint8Array) => Promise<void>) {
     this.#next = from
     this.#write = write
   }
 
-  async add(batch: CompactedBatch): Promise<void> {
+  /** Copies the batch's bytes. */
+  add(batch: CompactedBatch): void {
     // Batches below the log start are not read, so cover their offsets with a filler.
     if (batch.base > this.#next) this.#skip(this.#next, asOffset(batch.base - 1), batch.epoch)
     this.#next = asOffset(batch.last + 1)
-    this.records += batch.records
-    this.kept += batch.kept
     if (batch.tombstonesRemovedBelow > this.tombstonesRemovedBelow) {
       this.tombstonesRemovedBelow = batch.tombstonesRemovedBelow
     }
@@ -58,9 +53,10 @@ export class CompactionOutput {
       return
     }
     this.#endRun()
-    this.saysMore ||= batch.saysMore
-    this.deleteHorizonMs = Math.max(this.deleteHorizonMs, batch.deleteHorizonMs)
     this.#push(batch.bytes)
+  }
+
+  async writeIfFull(): Promise<void> {
     if (this.#pending >= WRITE_BYTES) await this.#writePending()
   }
 
@@ -90,15 +86,16 @@ export class CompactionOutput {
   }
 
   #push(bytes: Uint8Array): void {
-    this.#pieces.push(bytes)
+    const end = this.#pending + bytes.length
+    if (end > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], end + Math.min(end, WRITE_BYTES))
+    this.#buffer.set(bytes, this.#pending)
     this.#pending += bytes.length
     this.bytes += bytes.length
   }
 
   async #writePending(): Promise<void> {
     if (this.#pending === 0) return
-    const bytes = Buffer.concat(this.#pieces)
-    this.#pieces = []
+    const bytes = this.#buffer.subarray(0, this.#pending)
     this.#pending = 0
     await this.#write(bytes)
   }

@@ -7,8 +7,8 @@ import fc from 'fast-check'
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
-import type { StoredLog } from '../../storage/store.ts'
-import { KeyOffsetMap } from './key-offsets.ts'
+import type { ScratchFile, StoredLog } from '../../storage/store.ts'
+import type { CompactionOptions } from './pass.ts'
 import {
   append,
   COMPACTION_NOW,
@@ -16,13 +16,7 @@ import {
   sealSegments,
   paddedRecordValue,
 } from '../testing/compactable.ts'
-import {
-  compactOnce,
-  compactionVerdictOf,
-  groupSegments,
-  type CompactionOptions,
-  type CompactionResult,
-} from './compaction.ts'
+import { compactOnce, groupSegments, type CompactionResult } from './compaction.ts'
 
 const NOW = COMPACTION_NOW
 
@@ -197,7 +191,7 @@ test('a filler stays within one epoch, and a single one covers everything below 
   ])
 })
 
-test('with little memory, compaction takes more passes and gives the same result', async () => {
+test('with little memory and disk space, compaction takes more passes and gives the same result', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 60; i++) {
@@ -208,7 +202,11 @@ test('with little memory, compaction takes more passes and gives the same result
   let dirtyFrom: Offset | undefined
   let calls = 0
   for (;;) {
-    const result = await compact(machine, log, { keyBytesMax: 100, ...(dirtyFrom === undefined ? {} : { dirtyFrom }) })
+    const result = await compact(machine, log, {
+      memoryBytesMax: 100,
+      isDiskShort: true,
+      ...(dirtyFrom === undefined ? {} : { dirtyFrom }),
+    })
     assert.ok(result.kind === 'compacted')
     calls++
     assert.deepEqual(latest(await contents(machine, log)), wanted)
@@ -266,7 +264,7 @@ test('a power cut at any step leaves each key its newest value, and no other', a
     machine.host.onDiskStep = () => {
       if (taken++ === step) machine.host.powerCut('mix')
     }
-    const options = { upTo: log.end.offset, now: NOW, deleteRetentionMs: 1, segmentBytes: 2000 }
+    const options = { upTo: log.end.offset, now: NOW, deleteRetentionMs: 1, segmentBytes: 2000, memoryBytesMax: 400 }
     void compactOnce(log, options).then(() => (through = true))
     await machine.simulation.run({
       until: () => through || !machine.host.alive,
@@ -275,6 +273,7 @@ test('a power cut at any step leaves each key its newest value, and no other', a
     machine.host.onDiskStep = undefined
     machine.host.powerCut('mix')
     const again = await machine.open()
+    assert.ok(!machine.host.files.files().some(({ path }) => path.endsWith('.swap')))
     assert.deepEqual(latest(await contents(machine, again)), wanted, `step ${step}`)
     assert.equal((await compact(machine, again, { deleteRetentionMs: 1 })).kind, 'compacted')
     assert.deepEqual(latest(await contents(machine, again)), wanted)
@@ -291,13 +290,18 @@ test('any history compacts to its latest values', async () => {
     fc.asyncProperty(
       fc.array(fc.array(entry, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 25 }),
       fc.constantFrom('none' as const, 'lz4' as const),
-      async (batches, codec) => {
+      fc.constantFrom(1, 1e6),
+      fc.nat(60),
+      async (batches, codec, memoryBytesMax, cleanTo) => {
         const machine = new CompactionTestMachine()
         const log = await machine.open()
         for (const entries of batches) append(log, entries, { codec })
         await sealSegments(machine, log)
         const before = await contents(machine, log)
-        await compact(machine, log)
+        // Even a false belief in what is clean must lose no value, and revive none.
+        await compact(machine, log, { memoryBytesMax, dirtyFrom: asOffset(cleanTo) })
+        assert.deepEqual(latest(await contents(machine, log)), latest(before))
+        await compact(machine, log, { memoryBytesMax })
         const after = await contents(machine, log)
         assert.deepEqual(latest(after), latest(before))
         const keys = after.map(({ key }) => key)
@@ -310,24 +314,55 @@ test('any history compacts to its latest values', async () => {
   )
 })
 
-test('the rules for retaining a record', () => {
-  const offsets = new KeyOffsetMap()
-  offsets.set(Buffer.from('k'), asOffset(5))
-  const newest = { offsets, lastOfProducer: new Map(), upTo: asOffset(10) }
-  const fate = (offset: number, key: string | null, hasValue: boolean, timestampMs = 0): string =>
-    compactionVerdictOf(
-      { offset: asOffset(offset), key: key === null ? null : Buffer.from(key), hasValue, timestampMs },
-      newest,
-      { upTo: asOffset(9), before: 100 },
+test('a tombstone takes its older values with it, although they were believed to be clean', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  append(log, [{ key: 'gone', value: 'old' }])
+  append(log, [{ key: 'gone', value: null, timestampMs: 1 }])
+  await sealSegments(machine, log)
+  await compact(machine, log, { dirtyFrom: asOffset(2) })
+  assert.deepEqual(
+    (await contents(machine, log)).map(({ key }) => key),
+    ['last', 'active'],
+  )
+})
+
+test('one pass reads a log twice however many keys it has, and writes only the segments that change', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  for (let i = 0; i < 30; i++)
+    append(
+      log,
+      Array.from({ length: 40 }, (_, j) => ({ key: `${i} ${j}`, value: 'v' })),
     )
-  assert.equal(fate(4, 'k', true), 'outlived')
-  assert.equal(fate(4, 'k', false), 'outlived')
-  assert.equal(fate(5, 'k', true), 'stays')
-  assert.equal(fate(5, 'k', false, 99), 'expired')
-  assert.equal(fate(5, 'k', false, 100), 'stays')
-  assert.equal(fate(3, 'other', false), 'stays')
-  assert.equal(fate(3, null, true), 'outlived')
-  assert.equal(fate(10, null, true), 'stays')
+  await sealSegments(machine, log)
+  const first = await compact(machine, log, { memoryBytesMax: 4_000 })
+  assert.ok(first.kind === 'compacted' && first.io.writtenBytes > 0)
+  assert.deepEqual([first.cleanedTo, first.io.readBytes], [first.sealedTo, 2 * first.bytesBefore])
+  append(log, [{ key: '7 7', value: 'x'.repeat(700) }])
+  append(log, [{ key: 'newest', value: 'v' }])
+  await machine.settle()
+  const second = await compact(machine, log, { memoryBytesMax: 4_000, dirtyFrom: first.cleanedTo })
+  assert.ok(second.kind === 'compacted')
+  assert.deepEqual([second.records - second.kept, second.io.writtenBytes], [1, log.segments()[7]!.bytes])
+})
+
+test('a corrupt scratch file ends the pass before it removes anything', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  for (let i = 0; i < 30; i++) append(log, [{ key: `k${i % 15}`, value: paddedRecordValue(i) }])
+  await sealSegments(machine, log)
+  const before = await contents(machine, log)
+  const { cleanerFiles } = log
+  const openScratch = async (): Promise<ScratchFile> => {
+    const file = await cleanerFiles.openScratch()
+    return { ...file, read: (into, at) => file.read(into, at).then(() => void (into[into.length - 4]! ^= 1)) }
+  }
+  Object.defineProperty(log, 'cleanerFiles', { value: { ...cleanerFiles, openScratch } })
+  const result = await compact(machine, log, { memoryBytesMax: 1 })
+  assert.match(result.kind === 'interrupted' ? result.why : '', /scratch file/)
+  assert.deepEqual(await contents(machine, log), before)
+  assert.ok(!machine.host.files.files().some(({ path }) => path.endsWith('.swap')))
 })
 
 test('adjacent segments are merged as long as they fit in one', () => {
@@ -337,6 +372,13 @@ test('adjacent segments are merged as long as they fit in one', () => {
     bytes,
     maxTimestampMs: 0,
   })
+  const sizes = (...bytes: number[]) =>
+    groupSegments(
+      bytes.map((one, i) => segment(i, i + 1, one)),
+      1e9,
+    ).map(({ length }) => length)
+  assert.deepEqual(sizes(9e6, 2e6, 1e3, 10), [1, 1, 2])
+  assert.deepEqual(sizes(9e6, 5e6, 4e6), [3])
   const far = 0x8000_0100
   const segments = [
     segment(0, 10, 60),

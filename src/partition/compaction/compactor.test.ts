@@ -1,4 +1,4 @@
-// When a replica is compacted: the dirty ratio, resuming after memory ran out, and retaining tombstones that another replica needs.
+// When a replica is compacted: the dirty ratio, its saved progress, and retaining tombstones that another replica needs.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,8 +6,8 @@ import { asLocalLogStartOffset, asOffset, type Offset } from '../../base/brand.t
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { dataRecordsIn } from '../../records/read.ts'
-import type { StoredLog } from '../../storage/store.ts'
-import type { CompactionResult } from './compaction.ts'
+import { type CleanerFiles, type StoredLog, StoreError } from '../../storage/store.ts'
+import { compactOnce, type CompactionResult } from './compaction.ts'
 import { Compactor } from './compactor.ts'
 import {
   append,
@@ -28,7 +28,7 @@ const CONFIG = {
 interface Rig {
   readonly machine: CompactionTestMachine
   readonly log: StoredLog
-  readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset }
+  readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset; cleanerFiles: CleanerFiles }
   readonly compactor: Compactor
   readonly clock: FakeClock
   /** The feature level. */
@@ -36,18 +36,19 @@ interface Rig {
   run(changed?: Partial<typeof CONFIG>): Promise<CompactionResult | undefined>
 }
 
-async function rig(): Promise<Rig> {
-  const machine = new CompactionTestMachine()
+async function rig(machine = new CompactionTestMachine()): Promise<Rig> {
   const log = await machine.open()
   const replica = {
-    highWatermark: asOffset(0),
+    highWatermark: log.end.offset,
+    cleanerFiles: log.cleanerFiles,
+    txnIndex: log.txnIndex,
     released: asOffset(0),
     tombstonesKeptFrom: asOffset(1_000_000),
     get logStart() {
       return log.logStart
     },
     get localStart() {
-      return asLocalLogStartOffset(replica.released)
+      return asLocalLogStartOffset(Math.max(replica.released, log.localStart))
     },
     segments: () => log.segments(),
     read: log.read.bind(log),
@@ -62,6 +63,8 @@ async function rig(): Promise<Rig> {
     },
     abortedIn: () => [],
     isRemembered: () => false,
+    sequencesNeededFrom: () => asOffset(0),
+    ensureSnapshotCovers: () => Promise.resolve(true),
     onCompacted: () => {},
   })
   const run = (changed: Partial<typeof CONFIG> = {}) =>
@@ -74,6 +77,78 @@ async function write({ machine, log, replica }: Rig, count: number): Promise<voi
   await sealSegments(machine, log)
   replica.highWatermark = log.end.offset
 }
+
+/** Cuts the power once the checkpoint is written. */
+async function restart({ machine }: Rig): Promise<Rig> {
+  await machine.simulation.run({ untilMs: machine.simulation.nowMs + 1_000 })
+  machine.host.powerCut('lose')
+  return rig(machine)
+}
+
+test('a restart leaves a clean log alone until its tombstones are due, also after retention', async () => {
+  let world = await rig()
+  world.level.inForce = 2
+  await write(world, 9)
+  append(world.log, [{ key: 'gone', value: null }])
+  await write(world, 9)
+  await world.run()
+  world = await restart(world)
+  assert.equal(await world.run(), undefined)
+  world.log.advanceLogStart(world.log.segments()[0]!.endOffset)
+  await world.machine.settle()
+  await world.run()
+  world = await restart(world)
+  assert.equal(await world.run(), undefined)
+  world.clock.stall(CONFIG['delete.retention.ms'] + 1)
+  await world.run()
+  assert.equal(world.log.tombstonesRemovedBelow, 12)
+})
+
+test('a checkpoint does not count for segments that changed without it, as under an older version', async () => {
+  const changes: ((world: Rig) => unknown)[] = [
+    ({ log }) => log.truncate({ epoch: log.end.epoch, offset: log.segments()[0]!.endOffset }),
+    ({ log }) => log.install({ logStart: asOffset(0), epochs: [...log.epochs.entries] }),
+    ({ log, machine }) =>
+      machine.do(compactOnce(log, { upTo: log.end.offset, now: 0, deleteRetentionMs: 0, segmentBytes: 1e6 })),
+  ]
+  for (const change of changes) {
+    const world = await rig()
+    await write(world, 12)
+    await world.run()
+    assert.ok(await world.log.cleanerFiles.loadCheckpoint())
+    await change(world)
+    await write(world, 12)
+    const { machine, log } = await restart(world)
+    assert.equal(await machine.do(log.cleanerFiles.loadCheckpoint()), undefined)
+  }
+})
+
+test('a repair makes the log dirty, and ends a running pass', async () => {
+  const world = await rig()
+  await write(world, 12)
+  const repair = () => world.log.txnIndex.discard()
+  assert.equal((await world.machine.do(world.compactor.run(CONFIG, repair)))?.kind, 'interrupted')
+  await world.run()
+  await repair()
+  assert.equal((await world.run())?.kind, 'compacted')
+})
+
+test('a disk without room for scratch files is compacted in several passes', async () => {
+  const world = await rig()
+  const { machine, log, replica, compactor } = world
+  replica.cleanerFiles.openScratch = () => Promise.reject(new StoreError('storage-full', 'the disk is full'))
+  for (let i = 0; i < 30; i++)
+    append(
+      log,
+      Array.from({ length: 40 }, (_, j) => ({ key: `${i % 20} ${j}`, value: 'v' })),
+    )
+  await write(world, 0)
+  const run = () => machine.do(compactor.run(CONFIG, () => Promise.resolve(), undefined, undefined, 20_000))
+  assert.equal((await run())?.kind, 'interrupted')
+  const kept: number[] = []
+  for (let result = await run(); result?.kind === 'compacted'; result = await run()) kept.push(result.kept)
+  assert.deepEqual([kept.length > 1, kept.at(-1)], [true, 801])
+})
 
 test('nothing is replaced once compaction is no longer wanted', async () => {
   const world = await rig()

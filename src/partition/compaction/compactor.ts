@@ -3,25 +3,40 @@
 // so it has to rebuild its log (law R10). Tombstones that a follower has yet to receive are therefore retained for now.
 
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
-import { asOffset, type Offset } from '../../base/brand.ts'
+import { asOffset, type LocalLogStartOffset, type Offset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import type { Env } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
-import { compactOnce, type CompactableLog, type CompactionResult } from './compaction.ts'
+import { bytesOfSegments, compactOnce, type CompactionResult } from './compaction.ts'
+import type { CompactableLog } from './pass.ts'
+import type { CompactionProducerState } from './producer-sequences.ts'
 import type { CompactionTransactionState } from '../transactions/cleaner.ts'
 
 /** The parts of a replica that the compactor uses. */
-type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'tombstonesKeptFrom'>
+type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'tombstonesKeptFrom' | 'txnIndex'>
 
-/** The transaction state that the compactor uses. */
-export interface CompactorTransactions extends CompactionTransactionState {
+/** The transaction and producer state that the compactor uses. */
+export interface CompactorTransactions extends CompactionTransactionState, CompactionProducerState {
   /** Compaction stops here, at or below the last stable offset. Undefined if that is not known yet. */
   readonly cleanableEnd: Offset | undefined
   /** Reports that the only abort markers left below `end` are those at the offsets `abortsKept`. */
   onCompacted(end: Offset, abortsKept: readonly Offset[]): void
 }
 
+type CompactorConfig = Pick<
+  TopicConfigs,
+  | 'delete.retention.ms'
+  | 'max.compaction.lag.ms'
+  | 'min.cleanable.dirty.ratio'
+  | 'min.compaction.lag.ms'
+  | 'segment.bytes'
+>
+
+/** Smaller logs may be compacted several times a minute, so their passes are logged at debug level. */
+const NOTABLE_BYTES_MIN = 4 * 1024 * 1024
+/** A single interruption is routine. */
+const INTERRUPTIONS_TO_WARN = 10
 /** The interval for checking again whether tombstones retained for another replica may be removed. */
 const TOMBSTONE_RECHECK_MS = 10 * 60_000
 
@@ -30,14 +45,19 @@ export class Compactor {
   readonly #env: Pick<Env, 'clock' | 'log'>
   readonly #formatLevel: () => number
   readonly #transactions: CompactorTransactions
-  /** This process has compacted the sealed segments below this offset. */
+  /** The log is compacted below this offset. It decides how much work a pass does, but no removal relies on it. */
   #cleanedTo = asOffset(0)
-  /** Set if the last run ran out of memory for keys. The next run scans from this offset. */
-  #resumeFrom: Offset | undefined
+  /** True from a pass that had no room for its scratch files, until smaller passes have worked off the dirty part. */
+  #isDiskShort = false
   /** Wall-clock time at which the tombstones retained by the last run become removable. */
   #deleteHorizonMs = Infinity
-  /** Counts the truncations that may have changed already compacted data, so that a running pass can detect one. */
+  /** Counts the truncations, installs and repairs that may have changed already compacted data, so that a running pass can detect one. */
   #resets = 0
+  #interruptionsInARow = 0
+  /** The aborted index's generation, which changes whenever removed records may have come back from another replica. */
+  #generation: number
+  /** The local start offset when the checkpoint was last loaded or saved. Undefined before it is loaded. */
+  #checkpointStart: LocalLogStartOffset | undefined
 
   /** `formatLevel` returns the feature level whose formats may be written to the log's directory. */
   constructor(
@@ -48,15 +68,20 @@ export class Compactor {
   ) {
     this.#transactions = transactions
     this.#log = log
+    this.#generation = log.txnIndex.generation
     this.#env = env
     this.#formatLevel = formatLevel
   }
 
   onTruncated(offset: Offset): void {
     if (offset >= this.#cleanedTo && offset >= this.#log.highWatermark) return
-    this.#cleanedTo = asOffset(0)
-    this.#resumeFrom = undefined
-    this.#resets++
+    this.#reset()
+  }
+
+  /** The size of the segments that `run` would compact now, or 0 if it is not due. */
+  async dueBytes(config: CompactorConfig, allow: (due: Offset) => Offset): Promise<number> {
+    await this.#refreshProgress()
+    return bytesOfSegments(this.#dueSegments(config, allow))
   }
 
   /**
@@ -65,60 +90,110 @@ export class Compactor {
    * once `isWanted` returns false. `allow` may lower the end of the segments that are ready to be compacted.
    */
   async run(
-    config: Pick<
-      TopicConfigs,
-      | 'delete.retention.ms'
-      | 'max.compaction.lag.ms'
-      | 'min.cleanable.dirty.ratio'
-      | 'min.compaction.lag.ms'
-      | 'segment.bytes'
-    >,
+    config: CompactorConfig,
     pause: () => Promise<void>,
     isWanted: () => boolean = () => true,
     allow: (due: Offset) => Offset = (due) => due,
-    keyBytesMax?: number,
+    memoryBytesMax?: number,
   ): Promise<CompactionResult | undefined> {
-    const log = this.#log
+    await this.#refreshProgress()
+    const isUnchanged = this.#watchResets()
+    const upTo = this.#dueSegments(config, allow).at(-1)?.endOffset
+    if (upTo === undefined) return undefined
     const now = this.#env.clock.nowMs()
-    const segments = log.segments()
-    const { cleanableEnd } = this.#transactions
-    if (cleanableEnd === undefined) return undefined
-    const youngFrom = this.#firstUncleanableOffset(segments, now, config['min.compaction.lag.ms'])
-    const upTo = sealedEndBelow(segments, allow(sealedEndBelow(segments, Math.min(cleanableEnd, youngFrom))))
-    // A key scan can't resume beyond the end of its pass.
-    if (upTo < (this.#resumeFrom ?? 0)) return undefined
-    const dueSince = now - config['max.compaction.lag.ms']
-    const ratioMin = config['min.cleanable.dirty.ratio']
-    const isDue = now > this.#deleteHorizonMs || this.#isDue(segments, upTo, ratioMin, dueSince)
-    if (!isDue) return undefined
-    const resets = this.#resets
-    const result = await compactOnce(log, {
+    const result = await compactOnce(this.#log, {
       upTo,
       now,
       deleteRetentionMs: config['delete.retention.ms'],
       deleteHorizons: this.#formatLevel() >= FeatureLevel.DELETE_HORIZONS,
       segmentBytes: config['segment.bytes'],
-      ...(this.#resumeFrom === undefined ? {} : { dirtyFrom: this.#resumeFrom }),
-      tombstonesUpTo: this.#tombstonesUpTo(),
-      lastOffset: asOffset(Math.max(0, log.highWatermark - 1)),
+      dirtyFrom: this.#cleanedTo,
+      // The keys of removable tombstones could need scratch space too.
+      tombstonesUpTo: this.#isDiskShort ? asOffset(0) : this.#tombstonesUpTo(),
+      lastOffset: asOffset(Math.max(0, this.#log.highWatermark - 1)),
       transactions: this.#transactions,
+      producers: this.#transactions,
       pause,
-      keyBytesMax,
-      isCurrent: () => this.#resets === resets && isWanted(),
+      memoryBytesMax,
+      isDiskShort: this.#isDiskShort,
+      isCurrent: () => isUnchanged() && isWanted(),
     })
-    if (this.#resets !== resets) return result
-    if (result.kind === 'compacted') {
-      const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, abortsKept = [], ...totals } = result
-      this.#transactions.onCompacted(cleanedTo, abortsKept)
-      // If the horizon has already passed, the tombstones were retained for another replica, so check again after an interval.
-      this.#deleteHorizonMs = deleteHorizonMs >= now ? deleteHorizonMs : now + TOMBSTONE_RECHECK_MS
-      this.#resumeFrom = cleanedTo < sealedTo ? cleanedTo : undefined
-      if (this.#resumeFrom === undefined) this.#cleanedTo = sealedTo
-      this.#env.log.info('a log was compacted', { upTo: cleanedTo, ...totals })
+    if (result.kind === 'compacted' && isUnchanged()) {
+      await this.#onCompacted(result, now)
     } else if (result.kind === 'interrupted') {
-      this.#env.log.debug('a compaction was interrupted', { why: result.why })
+      this.#isDiskShort ||= result.lacksScratchSpace === true
+      const level = ++this.#interruptionsInARow === INTERRUPTIONS_TO_WARN ? 'warn' : 'debug'
+      this.#env.log[level]('a compaction was interrupted', { why: result.why })
     }
     return result
+  }
+
+  #onCompacted(result: Extract<CompactionResult, { kind: 'compacted' }>, startedMs: number): Promise<void> {
+    const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, abortsKept = [], io, ...totals } = result
+    this.#transactions.onCompacted(cleanedTo, abortsKept)
+    const recheckMs = startedMs + TOMBSTONE_RECHECK_MS
+    // A pass that ended within the clean part has not seen all the tombstones that were waiting.
+    const unseenMs = cleanedTo < this.#cleanedTo ? Math.max(this.#deleteHorizonMs, recheckMs) : Infinity
+    // If the horizon has already passed, the tombstones were retained for another replica, so check again after an interval.
+    this.#deleteHorizonMs = Math.min(unseenMs, deleteHorizonMs >= startedMs ? deleteHorizonMs : recheckMs)
+    this.#cleanedTo = asOffset(Math.max(this.#cleanedTo, cleanedTo))
+    this.#isDiskShort = cleanedTo < sealedTo
+    this.#interruptionsInARow = 0
+    const level = totals.bytesBefore < NOTABLE_BYTES_MIN ? 'debug' : 'info'
+    this.#env.log[level]('a log was compacted', { upTo: cleanedTo, ...totals, ...io })
+    return this.#saveCheckpoint()
+  }
+
+  #reset(): void {
+    this.#cleanedTo = asOffset(0)
+    this.#generation = this.#log.txnIndex.generation
+    this.#resets++
+  }
+
+  /** Returns a function that tells whether the committed data is still what it is now, apart from compaction and retention. */
+  #watchResets(): () => boolean {
+    const resets = (): number => {
+      if (this.#generation !== this.#log.txnIndex.generation) this.#reset()
+      return this.#resets
+    }
+    const before = resets()
+    return () => resets() === before
+  }
+
+  async #refreshProgress(): Promise<void> {
+    const isUnchanged = this.#watchResets()
+    if (this.#checkpointStart === undefined) {
+      this.#checkpointStart = this.#log.localStart
+      const saved = await this.#log.cleanerFiles.loadCheckpoint()
+      if (saved === undefined || !isUnchanged()) return
+      this.#cleanedTo = saved.cleanedTo
+      this.#deleteHorizonMs = saved.deleteHorizonMs
+    } else if (this.#checkpointStart !== this.#log.localStart && this.#cleanedTo > this.#log.localStart) {
+      // Retention has deleted segments that the checkpoint refers to.
+      await this.#saveCheckpoint()
+    }
+  }
+
+  #saveCheckpoint(): Promise<void> {
+    this.#checkpointStart = this.#log.localStart
+    return this.#log.cleanerFiles.saveCheckpoint({ cleanedTo: this.#cleanedTo, deleteHorizonMs: this.#deleteHorizonMs })
+  }
+
+  /** The segments to compact now, or none. */
+  #dueSegments(config: CompactorConfig, allow: (due: Offset) => Offset): readonly SegmentInfo[] {
+    const { cleanableEnd } = this.#transactions
+    if (cleanableEnd === undefined) return []
+    const now = this.#env.clock.nowMs()
+    const segments = this.#log.segments()
+    const youngFrom = this.#firstUncleanableOffset(segments, now, config['min.compaction.lag.ms'])
+    const upTo = allow(sealedEndBelow(segments, Math.min(cleanableEnd, youngFrom)))
+    const ready = segments.slice(0, -1).filter(({ endOffset }) => endOffset <= upTo)
+    if (now > this.#deleteHorizonMs && this.#tombstonesUpTo() > this.#log.localStart) return ready
+    const dirty = ready.filter(({ endOffset }) => endOffset > this.#cleanedTo)
+    const dueSinceMs = now - config['max.compaction.lag.ms']
+    const isOverdue = dirty.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && firstTimestampMs < dueSinceMs)
+    const isDirtyEnough = bytesOfSegments(dirty) >= bytesOfSegments(ready) * config['min.cleanable.dirty.ratio']
+    return dirty.length > 0 && (isOverdue || isDirtyEnough || this.#isDiskShort) ? ready : []
   }
 
   /** Retains all tombstones while older records are in tiered storage, which may still hold the values that they delete. */
@@ -133,22 +208,6 @@ export class Compactor {
     if (lagMsMin === 0) return Infinity
     const young = segments.find(({ maxTimestampMs }) => maxTimestampMs > now - lagMsMin)
     return young?.baseOffset ?? Infinity
-  }
-
-  #isDue(segments: readonly SegmentInfo[], upTo: Offset, ratioMin: number, dueSinceMs: number): boolean {
-    if (this.#resumeFrom !== undefined) return true
-    let bytes = 0
-    let dirty = 0
-    let overdue = false
-    for (const segment of segments.slice(0, -1)) {
-      if (segment.endOffset > upTo) break
-      bytes += segment.bytes
-      if (segment.endOffset <= this.#cleanedTo) continue
-      dirty += segment.bytes
-      const { firstTimestampMs = -1 } = segment
-      overdue ||= firstTimestampMs >= 0 && firstTimestampMs < dueSinceMs
-    }
-    return dirty > 0 && (overdue || dirty >= bytes * ratioMin)
   }
 }
 

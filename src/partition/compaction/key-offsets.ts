@@ -1,104 +1,153 @@
-// Compaction's map from key to offset, at about 32 bytes per key. It is split into many small hash tables, because growing a table
-// rehashes it within one event loop turn.
+// Finds the records whose key has a later record, within a memory limit and in linear time (a hybrid hash join). A hash table holds
+// the newest offset of as many keys as fit. Further keys go to buckets by their hash, and the buckets pass through the table one at a
+// time afterwards. The order in which records are added does not matter.
 
-import { asOffset, type Offset } from '../../base/brand.ts'
-import { KEY_DIGEST_WORDS, digestKey } from '../../records/key-digest.ts'
+import { digestKey, KEY_DIGEST_WORDS } from '../../records/key-digest.ts'
+import { SpillList, type SpillLists } from './spill-lists.ts'
 
-const TABLES = 256
-const SLOTS_MIN = 8
-/** The maximum load factor. */
+/** An entry is a key's digest and the two halves of an offset. */
+const ENTRY_WORDS = KEY_DIGEST_WORDS + 2
+const SLOT_BYTES = ENTRY_WORDS * 4 + 1
+const SLOTS_MIN = 4
 const LOAD_FACTOR_MAX = 0.75
-/** The memory per key at the maximum load factor. */
-const KEY_BYTES = 32
+const BUCKETS = 64
+/** The work between two calls of `pause`, which takes under a millisecond. */
+const STEP_WORDS = 8_192 * ENTRY_WORDS
+const TWO_32 = 2 ** 32
 
-/** A hash table with open addressing and linear probing. */
-class Table {
-  #words = new Int32Array(SLOTS_MIN * KEY_DIGEST_WORDS)
-  /** The offset plus one; 0 marks a free slot. */
-  #offsets = new Float64Array(SLOTS_MIN)
-  #size = 0
+export class KeyOffsets {
+  readonly #slotsMax: number
+  readonly #lists: SpillLists
+  readonly #onSuperseded: (offset: number) => void
+  readonly #entry = new Int32Array(ENTRY_WORDS)
+  /** For each slot, 0 if it is free, or else some bits of its hash. They keep linear probing within the CPU's cache. */
+  #tags = new Uint8Array(0)
+  #entries = new Int32Array(0)
+  #slots = 0
+  #room = 0
+  /** Differs for each filling of the table, so that a bucket's keys spread again. */
+  #seed = 0
+  /** Empty until the table has overflowed. */
+  #buckets: SpillList[] = []
 
-  get(words: Int32Array): number {
-    return this.#offsets[this.#slotOf(words)]! - 1
+  /** `expectedKeys` only sizes the table. `onSuperseded` is called again for a record that was added twice. */
+  constructor(options: {
+    readonly bytesMax: number
+    readonly expectedKeys: number
+    readonly lists: SpillLists
+    readonly onSuperseded: (offset: number) => void
+  }) {
+    this.#slotsMax = Math.floor(options.bytesMax / SLOT_BYTES)
+    this.#lists = options.lists
+    this.#onSuperseded = options.onSuperseded
+    this.#clear(options.expectedKeys)
   }
 
-  /** Returns true if the key is new. */
-  set(words: Int32Array, offset: number): boolean {
-    const slot = this.#slotOf(words)
-    const isNew = this.#offsets[slot] === 0
-    this.#offsets[slot] = offset + 1
-    if (!isNew) return false
-    this.#words.set(words, slot * KEY_DIGEST_WORDS)
-    this.#size += 1
-    if (this.#size > this.#offsets.length * LOAD_FACTOR_MAX) this.#grow()
+  /** The number of further keys that fit into the table. */
+  get room(): number {
+    return this.#room
+  }
+
+  /**
+   * Adds the record whose key is `bytes[at, at + length)`. With `onlyIfKnown`, it may leave out a record whose key has not been added
+   * before, and then returns false.
+   */
+  add(bytes: Uint8Array, at: number, length: number, offset: number, onlyIfKnown: boolean): boolean {
+    const entry = this.#entry
+    digestKey(bytes, entry, at, length)
+    entry[KEY_DIGEST_WORDS] = Math.floor(offset / TWO_32)
+    entry[KEY_DIGEST_WORDS + 1] = offset
+    return this.#addEntry(entry, 0, onlyIfKnown)
+  }
+
+  /** Reports the superseded records among those that overflowed. Call it once, after the last `add`. `pause` must spill full lists. */
+  async finish(pause: () => Promise<void>): Promise<void> {
+    const waiting = this.#buckets
+    let words = 0
+    for (let bucket = waiting.pop(); bucket !== undefined; bucket = waiting.pop()) {
+      if (bucket.length <= ENTRY_WORDS) continue
+      this.#clear(bucket.length / ENTRY_WORDS)
+      for await (const block of this.#lists.drain(bucket)) {
+        for (let at = 0; at < block.length; at += STEP_WORDS) {
+          words += this.#addEntries(block.subarray(at, at + STEP_WORDS))
+          if (words < STEP_WORDS) continue
+          words = 0
+          await pause()
+        }
+      }
+      waiting.push(...this.#buckets)
+    }
+  }
+
+  #clear(expectedKeys: number): void {
+    const slots = Math.max(SLOTS_MIN, Math.min(this.#slotsMax, Math.ceil(2 * expectedKeys)))
+    if (slots > this.#tags.length) {
+      this.#tags = new Uint8Array(slots)
+      this.#entries = new Int32Array(slots * ENTRY_WORDS)
+    } else {
+      this.#tags.fill(0, 0, slots)
+    }
+    this.#slots = slots
+    this.#room = Math.floor(slots * LOAD_FACTOR_MAX)
+    this.#seed++
+    this.#buckets = []
+  }
+
+  #addEntries(words: Int32Array): number {
+    for (let at = 0; at < words.length; at += ENTRY_WORDS) this.#addEntry(words, at, false)
+    return words.length
+  }
+
+  #addEntry(words: Int32Array, at: number, onlyIfKnown: boolean): boolean {
+    const tags = this.#tags
+    const entries = this.#entries
+    const slots = this.#slots
+    const hash = hashAt(words, at, this.#seed)
+    const tag = (hash & 0x7f) | 0x80
+    let slot = Math.floor(((hash >>> 0) / TWO_32) * slots) | 0
+    for (; tags[slot] !== 0; slot = slot + 1 === slots ? 0 : slot + 1) {
+      if (tags[slot] !== tag || !isSameKey(words, at, entries, slot * ENTRY_WORDS)) continue
+      const offset = offsetAt(words, at)
+      const known = offsetAt(entries, slot * ENTRY_WORDS)
+      if (offset > known) copyEntry(words, at, entries, slot * ENTRY_WORDS)
+      if (offset !== known) this.#onSuperseded(Math.min(offset, known))
+      return true
+    }
+    if (onlyIfKnown && this.#buckets.length === 0) return false
+    if (this.#room > 0) {
+      this.#room--
+      tags[slot] = tag
+      copyEntry(words, at, entries, slot * ENTRY_WORDS)
+      return true
+    }
+    while (this.#buckets.length < BUCKETS) this.#buckets.push(new SpillList())
+    const bucket = this.#buckets[hash & (BUCKETS - 1)]!
+    const to = this.#lists.reserve(bucket, ENTRY_WORDS)
+    copyEntry(words, at, bucket.words, to)
     return true
   }
-
-  #slotOf(words: Int32Array): number {
-    const mask = this.#offsets.length - 1
-    const [a, b, c, d] = words as unknown as readonly [number, number, number, number]
-    for (let slot = mix(a, b, c, d) & mask; ; slot = (slot + 1) & mask) {
-      if (this.#offsets[slot] === 0) return slot
-      const at = slot * KEY_DIGEST_WORDS
-      const known = this.#words
-      if (known[at] === a && known[at + 1] === b && known[at + 2] === c && known[at + 3] === d) {
-        return slot
-      }
-    }
-  }
-
-  #grow(): void {
-    const [words, offsets] = [this.#words, this.#offsets]
-    this.#words = new Int32Array(words.length * 2)
-    this.#offsets = new Float64Array(offsets.length * 2)
-    for (const [i, offset] of offsets.entries()) {
-      if (offset === 0) continue
-      const key = words.subarray(i * KEY_DIGEST_WORDS, (i + 1) * KEY_DIGEST_WORDS)
-      const slot = this.#slotOf(key)
-      this.#words.set(key, slot * KEY_DIGEST_WORDS)
-      this.#offsets[slot] = offset
-    }
-  }
 }
 
-export class KeyOffsetMap {
-  /** Each is allocated on first use, because most compactions see few keys. */
-  readonly #tables = Array.from<Table | undefined>({ length: TABLES })
-  readonly #digest = new Int32Array(KEY_DIGEST_WORDS)
-  #size = 0
-
-  get size(): number {
-    return this.#size
-  }
-
-  /** The approximate memory use. */
-  get bytes(): number {
-    return this.#size * KEY_BYTES
-  }
-
-  get(key: Uint8Array): Offset | undefined {
-    const offset = this.#tableOf(key).get(this.#digest)
-    return offset < 0 ? undefined : asOffset(offset)
-  }
-
-  set(key: Uint8Array, offset: Offset): void {
-    if (this.#tableOf(key).set(this.#digest, offset)) this.#size += 1
-  }
-
-  /** Returns the key's table, and leaves the key's digest in `#digest`. */
-  #tableOf(key: Uint8Array): Table {
-    digestKey(key, this.#digest)
-    const [a, b, c, d] = this.#digest as unknown as readonly [number, number, number, number]
-    // Use the high bits, because the low bits choose the slot.
-    return (this.#tables[mix(a, b, c, d) >>> 24] ??= new Table())
-  }
+function offsetAt(words: Int32Array, at: number): number {
+  return words[at + KEY_DIGEST_WORDS]! * TWO_32 + (words[at + KEY_DIGEST_WORDS + 1]! >>> 0)
 }
 
-/** Mixes the digest words, because short keys are stored unhashed and share most of their bits. */
-function mix(a: number, b: number, c: number, d: number): number {
-  let mixed = Math.imul(a, 0x85eb_ca6b) ^ b
-  mixed = Math.imul(mixed ^ (mixed >>> 15), 0xc2b2_ae35) ^ c
-  mixed = Math.imul(mixed ^ (mixed >>> 13), 0x27d4_eb2f) ^ d
-  mixed = Math.imul(mixed ^ (mixed >>> 16), 0x1656_67b1)
-  return mixed ^ (mixed >>> 15)
+function isSameKey(a: Int32Array, aAt: number, b: Int32Array, bAt: number): boolean {
+  for (let i = 0; i < KEY_DIGEST_WORDS; i++) if (a[aAt + i] !== b[bAt + i]) return false
+  return true
+}
+
+function copyEntry(source: Int32Array, from: number, target: Int32Array, to: number): void {
+  for (let i = 0; i < ENTRY_WORDS; i++) target[to + i] = source[from + i]!
+}
+
+/** Mixes the digest's words, because short keys are stored unhashed and share most of their bits. */
+function hashAt(words: Int32Array, at: number, seed: number): number {
+  let mixed = Math.imul(seed, 0x9e37_79b1)
+  for (let i = 0; i < KEY_DIGEST_WORDS; i++) {
+    mixed = Math.imul(mixed ^ words[at + i]!, 0x85eb_ca6b)
+    mixed = Math.imul(mixed ^ (mixed >>> 15), 0xc2b2_ae35)
+    mixed ^= mixed >>> 16
+  }
+  return mixed
 }

@@ -24,6 +24,7 @@ import {
   recordCountAt,
   incrementSequence,
 } from '../../records/batch-header.ts'
+import { isFillerAt } from '../../records/filler.ts'
 import { markerAt } from '../../records/markers.ts'
 import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
 import { EvictedProducers } from './evicted-producers.ts'
@@ -63,6 +64,8 @@ export class ProducerState {
   /** Expired producers, oldest first, each with its last batch. */
   readonly #expired = new SparseMap<number, ProducerEntry>()
   #forgottenBelow = 0
+  /** The end of the last filler observed. It may stand for later batches of producers that have expired. */
+  #fillersEnd = 0
 
   get size(): number {
     return this.#entries.size + this.packed.size
@@ -90,6 +93,7 @@ export class ProducerState {
   *snapshotEntries(): Iterable<ProducerEntry> {
     yield* this.#entries.values()
     for (const [producerId, entry] of this.#expired) {
+      if ((entry.batches[0]?.lastOffset ?? 0) < this.#fillersEnd) continue
       if (this.get(producerId) === undefined && !this.evicted.mayInclude(producerId)) yield entry
     }
   }
@@ -112,6 +116,17 @@ export class ProducerState {
     if (entry === undefined) return this.evicted.mayInclude(producerId)
     if (entry.marker?.offset === baseOffset) return true
     return entry.batches.some((batch) => batch.baseOffset === baseOffset)
+  }
+
+  /**
+   * The offset from which a rebuild of the producer's entry may need its batches, or undefined if the producer has expired. It is 0
+   * unless the entry is known, complete and committed: a truncation would make earlier batches the last again.
+   */
+  sequencesNeededFrom(producerId: number, committedTo: Offset): Offset | undefined {
+    if (this.evicted.mayInclude(producerId)) return asOffset(0)
+    const batches = this.get(producerId)?.batches
+    if (batches === undefined) return undefined
+    return (batches.at(-1)?.lastOffset ?? Infinity) < committedTo ? batches[0]!.baseOffset : asOffset(0)
   }
 
   /**
@@ -164,6 +179,8 @@ export class ProducerState {
     const isTransactional = isTransactionalAt(bytes, at)
     if (!isTransactional && recordCountAt(bytes, at) > 0) {
       this.ledger.addRecords(nextOffsetAt(bytes, at))
+    } else if (isFillerAt(bytes, at)) {
+      this.#fillersEnd = Math.max(this.#fillersEnd, nextOffsetAt(bytes, at))
     }
     // Skip batches without a producer id, and ids above 2^53. Those occur only in restored or linked batches, because Produce rejects them.
     if (producerId < 0 || producerId > Number.MAX_SAFE_INTEGER) return

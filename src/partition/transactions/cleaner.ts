@@ -50,7 +50,7 @@ export class TransactionCleaner {
 
   /** Call for each marker during the key scan. The last marker is never removed, so that consumers can advance to the log end. */
   noteMarker(offset: Offset): void {
-    this.#lastMarkerOffset = offset
+    this.#lastMarkerOffset = Math.max(this.#lastMarkerOffset, offset)
   }
 
   /** Call for each transactional data batch while segments are rewritten. */

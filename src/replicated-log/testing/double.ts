@@ -208,6 +208,10 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.snapshots
   }
 
+  get cleanerFiles(): MemoryLog['cleanerFiles'] {
+    return this.#log.cleanerFiles
+  }
+
   get txnIndex(): MemoryLog['txnIndex'] {
     return this.#log.txnIndex
   }

@@ -4,7 +4,7 @@ import type { Offset } from '../../base/brand.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
 import type { Log } from './log.ts'
 import type { AppendOrigin } from '../directory/space.ts'
-import type { LogPriority, SegmentRange, SegmentRewriter } from '../store.ts'
+import type { CleanerFiles, LogPriority, SegmentRange, SegmentRewriter } from '../store.ts'
 
 export interface LogStoreCallbacks {
   /** Signals that the log has changes to journal. */
@@ -19,5 +19,6 @@ export interface LogStoreCallbacks {
   repair(log: Log, batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset>
   /** Signals that a damaged range may be gone, so that its unfinished repair is abandoned. */
   damageChanged(log: Log): void
+  cleanerFiles(log: Log): CleanerFiles
   rewrite(log: Log, range: SegmentRange): Promise<SegmentRewriter | undefined>
 }

@@ -29,6 +29,7 @@ import { priorityOfAppend } from '../directory/space.ts'
 import type { LogTail } from '../cache/log-tail.ts'
 import type {
   AppendOptions,
+  CleanerFiles,
   DamagedRange,
   LogPriority,
   StoredHardState,
@@ -294,6 +295,10 @@ export class Log implements StoredLog {
 
   get tombstonesRemovedBelow(): Offset {
     return this.state.tombstonesRemovedBelow
+  }
+
+  get cleanerFiles(): CleanerFiles {
+    return this.#host.cleanerFiles(this)
   }
 
   async rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined> {

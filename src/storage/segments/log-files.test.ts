@@ -66,6 +66,7 @@ async function oneSegment(world: StoreTestMachine) {
       level: () => FeatureLevel.FIRST,
       repair: async () => asOffset(0),
       damageChanged() {},
+      cleanerFiles: () => assert.fail('nothing is compacted'),
       rewrite: async () => undefined,
     },
     path,

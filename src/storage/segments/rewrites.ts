@@ -8,13 +8,14 @@ import { DiskError, type Disk } from '../../env/disk.ts'
 import { leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
 import type { Log } from '../log/log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
+import { openScratchFile } from './scratch-file.ts'
 import { SegmentRewrite } from './segment-rewrite.ts'
-import { StoreError, type SegmentRange, type SegmentRewriter } from '../store.ts'
+import { StoreError, type ScratchFile, type SegmentRange, type SegmentRewriter } from '../store.ts'
 
 export class CompactionRewrites {
   readonly #disk: Disk
   readonly #admit: (bytes: number) => void
-  readonly #open = new Set<Rewriter>()
+  readonly #open = new Set<Rewriter | ScratchFile>()
   #closed = false
 
   /** `admit` throws StoreError `storage-full` if there is no space for that many more bytes. */
@@ -41,6 +42,18 @@ export class CompactionRewrites {
       return undefined
     }
     return rewriter
+  }
+
+  async openScratch(log: Log): Promise<ScratchFile> {
+    log.lifecycle.checkOpen()
+    const file: ScratchFile = await openScratchFile(this.#disk, log, {
+      admit: this.#admit,
+      ended: () => this.#open.delete(file),
+      guard: (body) => withStoreErrors(log, body),
+    })
+    this.#open.add(file)
+    if (this.#closed) await file.abandon()
+    return file
   }
 
   async close(): Promise<void> {

@@ -17,6 +17,7 @@ import {
   type LogInstallState,
   type ReadRequest,
   type SegmentInfo,
+  type CleanerFiles,
   type LogSnapshotStore,
   type LogReadResult,
   StoreError,
@@ -31,6 +32,12 @@ interface Batch {
 export class MemoryLog {
   readonly epochs = new EpochTable()
   readonly txnIndex = new MemoryTxnIndex()
+  /** This log is never compacted. */
+  readonly cleanerFiles: CleanerFiles = {
+    loadCheckpoint: () => Promise.resolve(undefined),
+    saveCheckpoint: () => Promise.resolve(),
+    openScratch: () => Promise.reject(new StoreError('storage-full', 'a log in memory has no disk')),
+  }
   logStart = asOffset(0)
   end: Position = { epoch: asLeaderEpoch(-1), offset: asOffset(0) }
   #batches: Batch[] = []

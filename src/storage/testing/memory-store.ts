@@ -178,6 +178,10 @@ export class MemoryStoredLog implements StoredLog {
     return this.#log.bytes
   }
 
+  get cleanerFiles(): MemoryLog['cleanerFiles'] {
+    return this.#log.cleanerFiles
+  }
+
   get txnIndex(): MemoryLog['txnIndex'] {
     return this.#log.txnIndex
   }

@@ -227,6 +227,16 @@ groups:
             decaying unnoticed.
           runbook: docs/operations/alerts.md#chronikscruboverdue
 
+      - alert: ChronikCompactionDelayed
+        expr: max without (shard) (chronik_compaction_delay_seconds) > 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: a log has been due for compaction for over an hour"
+          description: >-
+            Compaction fails or can't keep up, so compacted topics grow and deleted values stay readable.
+          runbook: docs/operations/alerts.md#chronikcompactiondelayed
+
       - alert: ChronikSuspectReplicas
         expr: sum without (shard) (chronik_suspect_replicas) > 0
         for: 10m

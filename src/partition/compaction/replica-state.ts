@@ -1,0 +1,35 @@
+// The compactor's view of a replica's transactions and producers.
+
+import { asOffset } from '../../base/brand.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import type { PartitionSchedules } from '../produce.ts'
+import type { ProducerTracker } from '../producers/producer-tracker.ts'
+import type { AbortedTxnIndex } from '../transactions/aborted-index.ts'
+import type { ReadCommittedView } from '../transactions/read-committed-view.ts'
+import type { CompactorTransactions } from './compactor.ts'
+
+interface Replica {
+  readonly log: Pick<ReplicatedLog, 'highWatermark'>
+  readonly stable: ReadCommittedView
+  readonly producers: ProducerTracker
+  readonly schedules: PartitionSchedules | undefined
+}
+
+export function compactorStateOf(replica: Replica, index: AbortedTxnIndex): CompactorTransactions {
+  const { log, stable, producers, schedules } = replica
+  return {
+    get cleanableEnd() {
+      const end = stable.lastStableOffset
+      // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
+      return end === undefined
+        ? end
+        : asOffset(Math.min(end, index.firstOpenOffset ?? end, schedules?.appliedTo ?? end))
+    },
+    abortedIn: (from, to) => stable.abortedIn(from, to),
+    isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
+    sequencesNeededFrom: (producerId) =>
+      producers.isLoaded ? producers.state.sequencesNeededFrom(producerId, log.highWatermark) : asOffset(0),
+    ensureSnapshotCovers: async (offset) => (await producers.ensureSnapshotCovers(offset)) && producers.isLoaded,
+    onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
+  }
+}
