@@ -113,6 +113,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(15, sim('--mode scrub --bugs')), slot(15, node('--test verify/storage/scrub-processes.ts'))],
   },
   {
+    name: 'compaction',
+    what: 'compaction with little memory, expiring producers, repairs and power cuts in the simulation',
+    seeds: { gate: 6, soak: 300 },
+    budgetSeconds: 10,
+    fixed: [slot(10, sim('--mode compaction --bugs'))],
+  },
+  {
     name: 'link',
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
     seeds: { gate: 32, soak: 500 },

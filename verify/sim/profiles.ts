@@ -3,6 +3,7 @@
 import { Prng } from '../../src/env/sim/prng.ts'
 import { shuffled } from './faults/cluster-faults.ts'
 import { backup } from './features/backup/feature.ts'
+import { compaction } from './features/compaction/feature.ts'
 import { consumers } from './features/consumers/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { link } from './features/link/feature.ts'
@@ -45,6 +46,7 @@ export const FEATURES: readonly Feature[] = [
   tiering,
   shards,
   scrub,
+  compaction,
   sick,
   scale,
 ]
@@ -122,6 +124,7 @@ export const PROFILES = {
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },
   scrub: { faults: 'own', features: [scrub] },
+  compaction: { faults: 'own', features: [compaction] },
   iceberg: { faults: 'own', features: [iceberg] },
   'iceberg-takeover': { faults: 'own', features: [icebergTakeover] },
   sick: { faults: 'short', features: [sick] },

@@ -39,6 +39,8 @@ export const problemMeanings = {
   'out-of-order': 'An idempotent producer got an out-of-order error for batches that were in order.',
   'newest-lost': 'Compaction lost the newest record of a key.',
   'deleted-key-back': 'A deleted key reappeared after compaction.',
+  'not-compacted': 'A superseded record, an expired tombstone or an expired producer outlasted compaction.',
+  'compacted-again': 'A restart made a node compact a clean log.',
   'aborted-read': 'A `read_committed` consumer received a record of an aborted transaction.',
   'unstable-read':
     'A `read_committed` consumer received a record, or a last stable offset, beyond an open transaction.',

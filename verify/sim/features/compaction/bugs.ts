@@ -1,0 +1,52 @@
+// Planted bugs in compaction, its saved progress, and its rules for producers.
+
+import { asOffset } from '../../../../src/base/brand.ts'
+import { KeyOffsets } from '../../../../src/partition/compaction/key-offsets.ts'
+import { KeyScan } from '../../../../src/partition/compaction/key-scan.ts'
+import { ProducerSequences } from '../../../../src/partition/compaction/producer-sequences.ts'
+import { ProducerState } from '../../../../src/partition/producers/producer-state.ts'
+import { TxnIndexFiles } from '../../../../src/storage/indexes/txnindex-files.ts'
+import { CleanerCheckpoints } from '../../../../src/storage/segments/cleaner-checkpoints.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replaceGetter, replaceMethod } from '../../world/replace.ts'
+
+export const COMPACTION_BUGS: readonly Bug[] = [
+  {
+    name: 'compaction-skips-spilled-keys',
+    what: 'compaction ignores the keys that did not fit into memory',
+    plant: () => replaceMethod(KeyOffsets.prototype, 'finish', () => Promise.resolve()),
+  },
+  {
+    name: 'compaction-starts-over',
+    what: 'compaction does not save its progress',
+    plant: () => replaceMethod(CleanerCheckpoints.prototype, 'save', () => Promise.resolve()),
+  },
+  {
+    name: 'repair-stays-clean',
+    what: 'the records that a repair brings back count as compacted',
+    plant: () => replaceGetter(TxnIndexFiles.prototype, 'generation', () => 0),
+  },
+  {
+    name: 'tombstone-trusts-checkpoint',
+    what: 'R10: a tombstone is removed without a search for older values in the clean part',
+    plant: () =>
+      replaceMethod(KeyScan.prototype, 'scan', (_self, original, [phase, start, end]) =>
+        original(phase, start, phase === 'recheck' ? start : end),
+      ),
+  },
+  {
+    name: 'compaction-keeps-every-producer',
+    what: 'compaction keeps the batches of expired producers',
+    plant: () => replaceMethod(ProducerState.prototype, 'sequencesNeededFrom', () => asOffset(0)),
+  },
+  {
+    name: 'compaction-forgets-live-producer',
+    what: 'R12: compaction removes the last batch of a producer that has not expired',
+    plant: () => replaceMethod(ProducerState.prototype, 'sequencesNeededFrom', () => undefined),
+  },
+  {
+    name: 'compaction-leaves-old-sequence',
+    what: 'R12: compaction removes the last batch of an expired producer, but keeps an earlier one',
+    plant: () => replaceMethod(ProducerSequences.prototype, 'noteRetained', () => {}),
+  },
+]
