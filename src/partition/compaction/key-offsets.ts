@@ -7,23 +7,26 @@ import { SpillList, type SpillLists } from './spill-lists.ts'
 
 /** An entry is a key's digest and the two halves of an offset. */
 const ENTRY_WORDS = KEY_DIGEST_WORDS + 2
-const SLOT_BYTES = ENTRY_WORDS * 4 + 1
-const SLOTS_MIN = 4
-const LOAD_FACTOR_MAX = 0.75
+const SLOTS_PER_KEY = 2
+const KEY_BYTES = (ENTRY_WORDS + SLOTS_PER_KEY) * 4
+const INDEX_BITS = 24
+const INDEX_MASK = 2 ** INDEX_BITS - 1
+const KEYS_MIN = 3
 const BUCKETS = 64
 /** The work between two calls of `pause`, which takes under a millisecond. */
 const STEP_WORDS = 8_192 * ENTRY_WORDS
 const TWO_32 = 2 ** 32
 
 export class KeyOffsets {
-  readonly #slotsMax: number
+  readonly #keysMax: number
   readonly #lists: SpillLists
   readonly #onSuperseded: (offset: number) => void
   readonly #entry = new Int32Array(ENTRY_WORDS)
-  /** For each slot, 0 if it is free, or else some bits of its hash. They keep linear probing within the CPU's cache. */
-  #tags = new Uint8Array(0)
+  /** 0 for a free slot, or else an entry's index plus one, below some bits of its hash. Probing then rarely touches an entry. */
+  #slots = new Int32Array(0)
+  #slotCount = 0
+  /** Filled from the end, so `#room` is also the index of the newest entry. */
   #entries = new Int32Array(0)
-  #slots = 0
   #room = 0
   /** Differs for each filling of the table, so that a bucket's keys spread again. */
   #seed = 0
@@ -37,7 +40,7 @@ export class KeyOffsets {
     readonly lists: SpillLists
     readonly onSuperseded: (offset: number) => void
   }) {
-    this.#slotsMax = Math.floor(options.bytesMax / SLOT_BYTES)
+    this.#keysMax = Math.min(INDEX_MASK, Math.floor(options.bytesMax / KEY_BYTES))
     this.#lists = options.lists
     this.#onSuperseded = options.onSuperseded
     this.#clear(options.expectedKeys)
@@ -80,15 +83,14 @@ export class KeyOffsets {
   }
 
   #clear(expectedKeys: number): void {
-    const slots = Math.max(SLOTS_MIN, Math.min(this.#slotsMax, Math.ceil(2 * expectedKeys)))
-    if (slots > this.#tags.length) {
-      this.#tags = new Uint8Array(slots)
-      this.#entries = new Int32Array(slots * ENTRY_WORDS)
+    this.#room = Math.max(KEYS_MIN, Math.min(this.#keysMax, Math.ceil(expectedKeys)))
+    this.#slotCount = this.#room * SLOTS_PER_KEY
+    if (this.#slotCount > this.#slots.length) {
+      this.#slots = new Int32Array(this.#slotCount)
+      this.#entries = new Int32Array(this.#room * ENTRY_WORDS)
     } else {
-      this.#tags.fill(0, 0, slots)
+      this.#slots.fill(0, 0, this.#slotCount)
     }
-    this.#slots = slots
-    this.#room = Math.floor(slots * LOAD_FACTOR_MAX)
     this.#seed++
     this.#buckets = []
   }
@@ -99,25 +101,25 @@ export class KeyOffsets {
   }
 
   #addEntry(words: Int32Array, at: number, onlyIfKnown: boolean): boolean {
-    const tags = this.#tags
+    const slotCount = this.#slotCount
     const entries = this.#entries
     const slots = this.#slots
     const hash = hashAt(words, at, this.#seed)
-    const tag = (hash & 0x7f) | 0x80
-    let slot = Math.floor(((hash >>> 0) / TWO_32) * slots) | 0
-    for (; tags[slot] !== 0; slot = slot + 1 === slots ? 0 : slot + 1) {
-      if (tags[slot] !== tag || !isSameKey(words, at, entries, slot * ENTRY_WORDS)) continue
+    const tag = hash << INDEX_BITS
+    let slot = Math.floor(((hash >>> 0) / TWO_32) * slotCount) | 0
+    for (; slots[slot] !== 0; slot = slot + 1 === slotCount ? 0 : slot + 1) {
+      const knownAt = ((slots[slot]! & INDEX_MASK) - 1) * ENTRY_WORDS
+      if ((slots[slot]! & ~INDEX_MASK) !== tag || !isSameKey(words, at, entries, knownAt)) continue
       const offset = offsetAt(words, at)
-      const known = offsetAt(entries, slot * ENTRY_WORDS)
-      if (offset > known) copyEntry(words, at, entries, slot * ENTRY_WORDS)
+      const known = offsetAt(entries, knownAt)
+      if (offset > known) copyEntry(words, at, entries, knownAt)
       if (offset !== known) this.#onSuperseded(Math.min(offset, known))
       return true
     }
     if (onlyIfKnown && this.#buckets.length === 0) return false
     if (this.#room > 0) {
-      this.#room--
-      tags[slot] = tag
-      copyEntry(words, at, entries, slot * ENTRY_WORDS)
+      slots[slot] = tag | this.#room--
+      copyEntry(words, at, entries, this.#room * ENTRY_WORDS)
       return true
     }
     while (this.#buckets.length < BUCKETS) this.#buckets.push(new SpillList())
