@@ -473,6 +473,8 @@ tests:
   - name: client state
     interval: 1m
     input_series:
+      - { series: 'chronik_state_fill_ratio{job="chronik", instance="a", state="offsets"}', values: 0.69x20 }
+      - { series: 'chronik_state_fill_ratio{job="chronik", instance="state-ill", state="offsets"}', values: 0.71x20 }
       - { series: 'chronik_groups_refused_total{job="chronik", instance="a"}', values: 5x20 }
       - { series: 'chronik_groups_refused_total{job="chronik", instance="groups-ill"}', values: 5+1x20 }
       - { series: 'chronik_producer_ids_throttled_total{job="chronik", instance="a"}', values: 5x20 }
@@ -483,6 +485,7 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
         exp_samples:
+          - { labels: '{alertname="ChronikStateNearLimit", instance="state-ill"}', value: 1 }
           - { labels: '{alertname="ChronikGroupsRefused", instance="groups-ill"}', value: 1 }
           - { labels: '{alertname="ChronikProducerStateFull", instance="evicting-ill"}', value: 1 }
 

@@ -1,5 +1,5 @@
 // A node's memory budget (`chronik.memory.bytes`), divided into named shares. The owner of a share keeps within `bytesOf`, and reports
-// its use through `track` (decision 0091).
+// its use through `track` (decision 0091). Some shares lend each other what they do not use, and keep within `limitOf` (decision 0127).
 
 const MIB = 1024 * 1024
 
@@ -57,11 +57,13 @@ interface ShareRule {
   /** The size beyond which more memory brings no gain. */
   readonly bytesMax?: number
   readonly isOnHeap?: true
+  /** Set if the share lends memory that it does not use. One that `borrows` does both. */
+  readonly pool?: 'lends' | 'borrows'
 }
 
 const RULES = {
   /** Open client connections. */
-  connections: { percent: 8, isOnHeap: true },
+  connections: { percent: 8, isOnHeap: true, pool: 'lends' },
   /** What connections have read before `requests` admits it. */
   socketInput: { percent: 5 },
   /** Requests that are arriving or in flight. */
@@ -84,17 +86,26 @@ const RULES = {
   /** The bodies of HTTP requests and responses. */
   http: { percent: 4, bytesMax: 256 * MIB },
   /** The state of idempotent and transactional producers, over all replicas. */
-  producerState: { percent: 13, isOnHeap: true },
+  producerState: { percent: 13, isOnHeap: true, pool: 'lends' },
   /** The members of groups, with their subscriptions and assignments. */
   groupMembers: { percent: 3, isOnHeap: true },
-  /** Committed offsets and share state. */
-  groupState: { percent: 8, isOnHeap: true },
+  /** Committed offsets. */
+  groupState: { percent: 6, isOnHeap: true, pool: 'borrows' },
+  /** The share coordinator's share partitions. */
+  shareState: { percent: 1, isOnHeap: true, pool: 'borrows' },
+  /** The schema registry. */
+  schemas: { percent: 1, isOnHeap: true, pool: 'borrows' },
   /** The transaction coordinator's transactional ids. */
-  transactionState: { percent: 3, isOnHeap: true },
+  transactionState: { percent: 3, isOnHeap: true, pool: 'borrows' },
 } as const satisfies Record<string, ShareRule>
 
-/** The part of `groupState` for committed offsets. The rest is for share partitions. */
-export const OFFSETS_FRACTION_OF_GROUP_STATE = 0.75
+const POOL: ReadonlyMap<MemoryShare, ShareRule['pool']> = new Map(
+  Object.entries<ShareRule>(RULES).flatMap(([share, { pool }]) =>
+    pool ? [[share as MemoryShare, pool] as const] : [],
+  ),
+)
+/** A loan can't be recalled, so a lender keeps a part of its share, and room for its use to grow. */
+const LENDER_KEEPS = { fractionOfShare: 1 / 2, timesUse: 2 }
 
 export type MemoryShare = keyof typeof RULES | 'runtime'
 export type MemoryShares = Readonly<Record<MemoryShare, number>>
@@ -117,6 +128,7 @@ export class MemoryBudget {
   readonly bytes: number
   readonly shares: MemoryShares
   readonly #users = new Map<MemoryShare, (() => number)[]>()
+  readonly #isFixed = new Map<MemoryShare, () => boolean>()
 
   /** `shares` may add up to more than `bytes`, because explicit settings override the division. */
   constructor(bytes: number, shares: MemoryShares = divideMemory(bytes)) {
@@ -128,13 +140,49 @@ export class MemoryBudget {
     return this.shares[share]
   }
 
-  /** Adds a user of the share, for metrics. `usedBytes` is called at each scrape, for the life of the node. */
+  /**
+   * How large the share may grow now: its size, plus what it can borrow, or minus what it has lent. While each share grows only
+   * within this limit, the shares together stay within the sum of their sizes.
+   */
+  limitOf(share: MemoryShare): number {
+    const size = this.shares[share]
+    if (!this.#isPooled(share)) return size
+    let unused = 0
+    let lendable = 0
+    for (const [other, role] of POOL) {
+      if (other === share || !this.#isPooled(other)) continue
+      const otherSize = this.shares[other]
+      // A share that only lends exceeds its size by rules of its own, and not at the expense of the others.
+      // Nor do schemas: a registry may predate its share, and must not lower the limits of running applications.
+      const used = Math.min(this.#usedBytes(other), role === 'lends' || other === 'schemas' ? otherSize : Infinity)
+      const taken = Math.max(used, otherSize * LENDER_KEEPS.fractionOfShare)
+      unused += otherSize - taken
+      lendable += otherSize - Math.max(taken, Math.min(otherSize, used * LENDER_KEEPS.timesUse))
+    }
+    if (unused < 0) return Math.floor(Math.max(size + unused, size * LENDER_KEEPS.fractionOfShare))
+    return POOL.get(share) === 'borrows' ? Math.floor(size + Math.max(0, lendable)) : size
+  }
+
+  /** The share neither lends nor borrows while `isFixed` returns true, because a config sets its limit. */
+  fixWhile(share: MemoryShare, isFixed: () => boolean): void {
+    this.#isFixed.set(share, isFixed)
+  }
+
+  #isPooled(share: MemoryShare): boolean {
+    return POOL.has(share) && this.#isFixed.get(share)?.() !== true
+  }
+
+  #usedBytes(share: MemoryShare): number {
+    return this.#users.get(share)?.reduce((sum, used) => sum + used(), 0) ?? 0
+  }
+
+  /** Adds a user of the share. `usedBytes` is called at each scrape and by `limitOf`, for the life of the node. */
   track(share: MemoryShare, usedBytes: () => number): void {
     this.#users.set(share, [...(this.#users.get(share) ?? []), usedBytes])
   }
 
   /** The bytes in use, for each share that has a user. */
   usage(): ReadonlyMap<MemoryShare, number> {
-    return new Map([...this.#users].map(([share, users]) => [share, users.reduce((sum, used) => sum + used(), 0)]))
+    return new Map(Array.from(this.#users.keys(), (share) => [share, this.#usedBytes(share)]))
   }
 }

@@ -15,6 +15,7 @@ import { QuietLog } from '../env/quiet-log.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
 import type { NodeHealthView } from '../health/verdict.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
+import type { ProducerMemory } from '../partition/producers/producer-memory.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { PlainLogin } from '../security/sasl/plain.ts'
@@ -106,6 +107,7 @@ const LOG_INTERVAL_MS = 1_000
 
 export class Broker {
   readonly partitions: Partitions
+  readonly producerMemory: ProducerMemory
   readonly share: ShareManager
   readonly registry: RegistryService
   /** Partition leadership as this node sees it. */
@@ -130,6 +132,7 @@ export class Broker {
     const config = controller.brokerConfigs()
     const nodeId: NodeId = asNodeId(options.nodeId)
     const { producerMemory, producerIdThrottle } = openProducerMemory(options)
+    this.producerMemory = producerMemory
     this.partitions = new Partitions({ ...options, nodeId, metadata: controller, producerMemory })
     this.cluster = new ClusterView({ nodeId, metadata: controller, host, clock: env.clock, health: options.health })
     this.#services = openServices(options, { partitions: this.partitions, cluster: this.cluster, producerIdThrottle })

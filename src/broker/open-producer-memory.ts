@@ -49,6 +49,7 @@ export function openProducerMemory(options: {
     },
   })
   memory.track('producerState', () => producerMemory.bytes)
+  memory.fixWhile('producerState', () => controller.brokerConfigs()['chronik.producer.state.bytes'] !== -1)
   const producerIdThrottle = new ProducerIdThrottle({
     env,
     pressure: () => producerMemory.pressure(),

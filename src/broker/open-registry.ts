@@ -1,6 +1,7 @@
 // Connects the schema registry to this node's metadata, partitions and RPCs.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import { findInternalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
@@ -8,11 +9,13 @@ import { activeFeatureLevelOf, logIdOf } from '../controller/metadata/metadata-i
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
 import type { RegistryNodeServices } from '../schema-registry/cluster.ts'
 import { RegistryService } from '../schema-registry/registry-service.ts'
+import { openBudgetedLimit } from './budgeted-limit.ts'
 import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'authorizer'> & {
   readonly calls?: RpcTransport | undefined
+  readonly memory: MemoryBudget
   readonly metrics?: Metrics | undefined
 }
 
@@ -21,7 +24,8 @@ export function openSchemaRegistryService(parts: Parts): RegistryService {
   const { env, controller, partitions, authorizer, calls, metrics = new Metrics() } = parts
   const configs = () => controller.brokerConfigs()
   const cluster = registryCluster(parts)
-  const service = new RegistryService({ env, cluster, configs, authorizer, calls }, metrics)
+  const bytesMax = openBudgetedLimit(parts, 'schemas', (): number => service.bytes)
+  const service = new RegistryService({ env, cluster, configs, bytesMax, authorizer, calls }, metrics)
   partitions.host(SCHEMAS_TOPIC, service)
   return service
 }

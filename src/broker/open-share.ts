@@ -1,5 +1,6 @@
 // Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
 
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { CommandResult } from '../controller/commands.ts'
 import { findInternalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
@@ -14,6 +15,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { SHARE_PAUSE_RPC } from '../share/fetch/pause-rpc.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus, type ShareTopic } from '../share/ports.ts'
 import { ShareManager } from '../share/share.ts'
+import { openBudgetedLimit } from './budgeted-limit.ts'
 import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
@@ -22,6 +24,7 @@ export interface CreateShareManagerOptions
   extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
   readonly calls?: ShareCluster['calls']
   readonly buildOf?: ShareCluster['buildOf'] | undefined
+  readonly memory: MemoryBudget
   readonly metrics?: Metrics | undefined
 }
 
@@ -32,6 +35,7 @@ export function createShareManager(options: CreateShareManagerOptions): ShareMan
     env,
     metrics,
     cluster: shareCluster(options),
+    partitionsMax: openBudgetedLimit(options, 'shareState', (): number => share.coordinator.storedCount),
     longPoll: (delayMs, callback) => {
       const deadline = longPolls.after(delayMs, callback)
       return () => longPolls.cancel(deadline)

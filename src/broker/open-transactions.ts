@@ -2,6 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
@@ -20,12 +21,14 @@ import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { LocalTransactionalPartition, TransactionCluster } from '../transactions/transaction-cluster.ts'
 import { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
+import { openBudgetedLimit } from './budgeted-limit.ts'
 import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
   readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   readonly calls?: RpcTransport | undefined
+  readonly memory: MemoryBudget
   readonly metrics?: Metrics | undefined
 }
 
@@ -34,7 +37,8 @@ export function openTransactionCoordinator(parts: Parts): TransactionCoordinator
   const { env, controller, partitions, calls, metrics = new Metrics() } = parts
   const configs = () => controller.brokerConfigs()
   const cluster = transactionCluster(parts)
-  const coordinator = new TransactionCoordinator({ env, configs, cluster, calls, metrics })
+  const idsMax = openBudgetedLimit(parts, 'transactionState', (): number => coordinator.weight)
+  const coordinator = new TransactionCoordinator({ env, configs, idsMax, cluster, calls, metrics })
   partitions.host(TRANSACTIONS_TOPIC, coordinator)
   return coordinator
 }

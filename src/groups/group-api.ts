@@ -132,8 +132,8 @@ export interface GroupCoordinatorOptions {
   /** Returns the current broker configs. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
-  /** The memory for committed offsets. Absent: no limit. */
-  readonly offsetsBytesMax?: number | undefined
+  /** Returns the current memory limit for committed offsets. Absent: no limit. */
+  readonly offsetsBytesMax?: (() => number) | undefined
   /** The memory for group members. Absent: no limit. */
   readonly membersBytesMax?: number | undefined
   /**

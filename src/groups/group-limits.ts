@@ -50,15 +50,28 @@ export class GroupLimits {
     return this.#refusedCount
   }
 
+  /** Each size as a part of the size at which refusals begin. */
+  fills(): { readonly groups: number; readonly offsets: number; readonly members: number } {
+    const { configs, membersBytesMax = Infinity } = this.#options
+    return {
+      groups: this.#usage.groupCount() / configs()['chronik.groups.max'],
+      offsets: this.#usage.offsetsBytes() / (this.#offsetsBytesMax() * NEW_GROUPS_FILL),
+      members: this.members.bytes / (membersBytesMax * NEW_MEMBERS_FILL.ofLargeGroup),
+    }
+  }
+
+  #offsetsBytesMax(): number {
+    return this.#options.offsetsBytesMax?.() ?? Infinity
+  }
+
   mayAddGroup(): boolean {
-    const { configs, offsetsBytesMax = Infinity } = this.#options
-    const max = configs()['chronik.groups.max']
+    const max = this.#options.configs()['chronik.groups.max']
     if (this.#usage.groupCount() >= max) {
       this.#log.refused('a consumer group', 'chronik.groups.max', max)
       this.#refusedCount++
       return false
     }
-    const bytesMax = Math.ceil(offsetsBytesMax * NEW_GROUPS_FILL)
+    const bytesMax = Math.ceil(this.#offsetsBytesMax() * NEW_GROUPS_FILL)
     return this.#fits('a consumer group', 'committed offsets', this.#usage.offsetsBytes(), bytesMax)
   }
 
@@ -81,7 +94,7 @@ export class GroupLimits {
 
   /** Returns the check for the offsets of one commit, which must be appended in the same event loop turn. */
   offsetAdmission(offsets: GroupOffsetStore, group: string, isTransactional: boolean): OffsetAdmission {
-    const { offsetsBytesMax = Infinity } = this.#options
+    let offsetsBytesMax: number | undefined
     let usedBytes: number | undefined
     return (topic, partition, metadata, offset) => {
       // The codec has clamped it. Kafka accepts any offset, so a refusal could stop an application that works there.
@@ -93,6 +106,7 @@ export class GroupLimits {
       const isContended =
         isTransactional && offsets.transactionCount(group, topic, partition) >= TRANSACTIONS_PER_OFFSET
       if (known !== undefined && !isLonger && !isContended) return ErrorCode.NONE
+      offsetsBytesMax ??= this.#offsetsBytesMax()
       usedBytes ??= this.#usage.offsetsBytes()
       if (!this.#fits('a new or larger committed offset', 'committed offsets', usedBytes, offsetsBytesMax)) {
         return known !== undefined && isLonger ? ErrorCode.OFFSET_METADATA_TOO_LARGE : ErrorCode.POLICY_VIOLATION

@@ -32,6 +32,8 @@ export interface RegistryOptions {
   readonly env: Env
   readonly cluster: RegistryNodeServices
   readonly configs: () => BrokerConfigs
+  /** `chronik.schema.registry.bytes.max`, or less if the memory budget lowers it. */
+  readonly bytesMax: () => number
   readonly authorizer: Authorizer
   /** The RPC transport to other nodes. Absent in a single-node cluster. */
   readonly calls?: RpcTransport | undefined

@@ -25,7 +25,8 @@ import { contextOfSubject, canIdLookupSkipOtherContexts } from './subjects.ts'
 const RETRY: RegistryReply = { kind: 'retry' }
 
 const LIMITED: Readonly<Record<RegistryLimit, string>> = {
-  'chronik.schema.registry.bytes.max': 'bytes; delete unused schemas permanently',
+  'chronik.schema.registry.bytes.max':
+    'bytes; delete unused schemas permanently, or raise that config or chronik.memory.bytes',
   'chronik.schema.registry.versions.max': 'versions of a subject; delete old versions permanently',
   'chronik.schema.registry.contexts.max': 'contexts',
 }
@@ -118,14 +119,15 @@ export class RegistryExecutor {
       access,
       formats: this.#formats,
       configs: this.#options.configs(),
+      bytesMax: this.#options.bytesMax,
       comparableDigests: this.#comparableDigests,
     }
   }
 
   #changeContext(table: RegistryTable, floors: MinimumSchemaIds, call: RegistryCall): RegistryChangeContext {
-    const { env, configs } = this.#options
+    const { env, configs, bytesMax } = this.#options
     const checkLimit = (config: RegistryLimit, amount: number): void => {
-      const max = configs()[config]
+      const max = config === 'chronik.schema.registry.bytes.max' ? bytesMax() : configs()[config]
       if (amount <= max) return
       this.#bounds.refused('a change of the schema registry', config, max)
       throw new RegistryError(

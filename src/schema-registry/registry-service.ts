@@ -65,6 +65,16 @@ export class RegistryService {
     this.#loaded?.registry.setReplica(undefined)
   }
 
+  /** The size of this node's replica, or 0 if it has none. */
+  get bytes(): number {
+    return this.#loaded?.registry.counts?.bytes ?? 0
+  }
+
+  /** The size as a part of its limit. */
+  get fill(): number {
+    return this.bytes / this.#options.bytesMax()
+  }
+
   /** Undefined until `load` has resolved. */
   get loaded(): LoadedRegistry | undefined {
     return this.#loaded

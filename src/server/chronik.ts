@@ -29,6 +29,7 @@ import { CleanupStack } from './cleanup-stack.ts'
 import type { EmbeddedNodeHost } from './embedded/node-host.ts'
 import { loadNodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
+import { startCoordinatorUpkeep } from './coordinator-upkeep.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { resolveInterNodeEncryption } from './cluster-options.ts'
 import { openFoundingGuard } from './members/founding-guard.ts'
@@ -374,6 +375,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const scaling = openReassignmentServices({ ...shared, dataDir, node, log, closing })
   await broker.open()
   known.broker.resolve(broker)
+  startCoordinatorUpkeep({ ...member, groups, broker, closing })
   const cleaner = objects?.serve(broker)
   const bound = withAdvertisedAddresses(listeners, await broker.bind())
   await registerNode(controller, env, {

@@ -23,7 +23,7 @@ test('the default budget is three quarters of the machine, split between its sha
 })
 
 test('a machine with 4 GiB and more lowers no default size, and a small budget does', () => {
-  assert.deepEqual([...plan(4096).configs.keys()], ['chronik.transactional.ids.max', 'chronik.share.partitions.max'])
+  assert.deepEqual([...plan(4096).configs.keys()], [])
   const { configs, memory, warnings } = plan(8192, { 'chronik.memory.bytes': 256 })
   assert.ok(memory.bytesOf('tailCache') < 16 * MIB)
   assert.equal(configs.get('chronik.tail.cache.bytes'), String(memory.bytesOf('tailCache')))
@@ -44,13 +44,6 @@ test('a budget below the minimum is an error if it is explicit, and a warning if
   const { memory, warnings } = plan(200)
   assert.equal(memory.bytes, 256 * MIB)
   assert.match(warnings, /exceeds the memory of the container/)
-})
-
-test('the budget lowers the default number of transactional ids, but not an explicit one', () => {
-  const name = 'chronik.transactional.ids.max'
-  const { configs, memory } = plan(8192, { 'chronik.memory.bytes': 512 })
-  assert.equal(configs.get(name), String(Math.floor(memory.bytesOf('transactionState') / 500)))
-  assert.equal(plan(8192, { 'chronik.memory.bytes': 512, [name]: 1 }).configs.get(name), String(MIB))
 })
 
 test('the share for producer state grows with the budget, unless it is set', () => {

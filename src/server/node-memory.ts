@@ -10,7 +10,6 @@ import {
   MEMORY_BUDGET_BYTES_MIN,
   MemoryBudget,
   type MemoryShare,
-  OFFSETS_FRACTION_OF_GROUP_STATE,
   replicasMaxOf,
 } from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
@@ -26,12 +25,6 @@ const CONFIG_OF_SHARE = {
   shareReads: 'chronik.share.read.cache.bytes',
   producerState: 'chronik.producer.state.bytes',
 } as const satisfies Partial<Record<MemoryShare, keyof typeof brokerConfigs>>
-
-/** The configs that limit a number of items, with the share that holds them and the part of it that one item takes. */
-const COUNT_CONFIGS = [
-  { name: 'chronik.transactional.ids.max', share: 'transactionState', bytes: 500 },
-  { name: 'chronik.share.partitions.max', share: 'groupState', bytes: 400 / (1 - OFFSETS_FRACTION_OF_GROUP_STATE) },
-] as const
 
 export interface NodeMemory {
   readonly memory: MemoryBudget
@@ -56,10 +49,6 @@ export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | '
     if (given.has(name) && config[name] > shares[share]) raised.push(name)
     shares[share] = given.has(name) ? config[name] : Math.max(shares[share], brokerConfigs[name].min ?? 0)
     if (shares[share] !== config[name]) configs.set(name, String(shares[share]))
-  }
-  for (const { name, share, bytes: bytesEach } of COUNT_CONFIGS) {
-    const max = Math.floor(shares[share] / bytesEach)
-    if (!given.has(name) && max < config[name]) configs.set(name, String(max))
   }
   const totalBytes = Object.values(shares).reduce((sum, share) => sum + share)
   if (raised.length > 0 && totalBytes > bytes) {

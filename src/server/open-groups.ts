@@ -1,6 +1,6 @@
 // Creates a node's group coordinator, within its shares of the memory budget.
 
-import { type MemoryBudget, OFFSETS_FRACTION_OF_GROUP_STATE } from '../base/memory-budget.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import { createCoordinatorMetadataView } from '../broker/group-metadata.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
@@ -33,7 +33,7 @@ export function openGroups(
     configs: () => controller.brokerConfigs(),
     metadata: createCoordinatorMetadataView(controller, host),
     shareState,
-    offsetsBytesMax: Math.floor(memory.bytesOf('groupState') * OFFSETS_FRACTION_OF_GROUP_STATE),
+    offsetsBytesMax: () => memory.limitOf('groupState'),
     membersBytesMax: memory.bytesOf('groupMembers'),
   })
   memory.track('groupState', () => groups.offsetsBytes)

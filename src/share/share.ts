@@ -23,13 +23,14 @@ import {
   type ShareStartAndIsolation,
   shareStartAndIsolationOf,
 } from './share-metrics.ts'
-import { ShareCoordinator } from './state/share-coordinator.ts'
+import { ShareCoordinator, type SharePartitionLimit } from './state/share-coordinator.ts'
 import { ShareStateAdmin } from './state/state-admin.ts'
 import { ShareStateClient } from './state/state-client.ts'
 
 export interface ShareOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly cluster: ShareCluster
+  readonly partitionsMax: SharePartitionLimit
   readonly longPoll: LongPollTimer
   readonly metrics: Metrics | undefined
 }
@@ -48,9 +49,9 @@ export class ShareManager {
   readonly #cache: ShareReadCache
   readonly #partitions: SharePartitions
 
-  constructor({ env, cluster, longPoll, metrics }: ShareOptions) {
+  constructor({ env, cluster, partitionsMax, longPoll, metrics }: ShareOptions) {
     this.#cluster = cluster
-    this.coordinator = new ShareCoordinator(env, cluster, (ids) => this.#leaders.resumeDeadLetters(ids))
+    this.coordinator = new ShareCoordinator(env, cluster, partitionsMax, (ids) => this.#leaders.resumeDeadLetters(ids))
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
     this.state = new ShareStateAdmin(cluster, this.#client)
     this.#leaders = new ShareLeaderRpc(cluster, () => this.#partitions)

@@ -39,6 +39,8 @@ import type { AddPartitionsCommand, EndTxnCommand, InitProducerIdCommand, Produc
 export interface TransactionCoordinatorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly configs: () => BrokerConfigs
+  /** `chronik.transactional.ids.max`, or less if the memory budget lowers it. */
+  readonly idsMax: () => number
   readonly cluster: TransactionCluster
   readonly calls: BatchedRpcsOptions['calls']
   readonly metrics: Metrics
@@ -75,7 +77,8 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
       bounds,
       seldomLog: new SeldomLog(env),
       markers: new MarkerSender({ env, cluster, rpcs, retries }),
-      totalWeight: () => [...this.#router.all()].reduce((sum, { weight }) => sum + weight, 0),
+      totalWeight: () => this.weight,
+      idsMax: options.idsMax,
       nextProducerId: () => cluster.nextProducerId(),
     }
     this.#router = new CoordinatorRouter({
@@ -113,6 +116,16 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     this.#holds.close()
     this.#retries.close()
     this.#rpcs.close()
+  }
+
+  /** The weighted number of transactional ids in all replicas on this node. */
+  get weight(): number {
+    return [...this.#router.all()].reduce((sum, { weight }) => sum + weight, 0)
+  }
+
+  /** The ids as a part of their limit. */
+  get fill(): number {
+    return this.weight / this.#options.idsMax()
   }
 
   /** Starts following a partition of `__transaction_state` that now has a replica on this node. */

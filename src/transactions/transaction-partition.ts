@@ -45,8 +45,9 @@ export interface TransactionPartitionOptions {
   readonly metrics: TransactionMetrics
   readonly bounds: BoundLog
   readonly seldomLog: SeldomLog
-  /** The weighted number of transactional ids on this node, which is limited by `chronik.transactional.ids.max`. */
+  /** The weighted number of transactional ids on this node, which is limited by `idsMax`. */
   readonly totalWeight: () => number
+  readonly idsMax: () => number
   readonly nextProducerId: () => Promise<number | undefined>
 }
 
@@ -151,11 +152,10 @@ export class TransactionPartition {
   }
 
   init(id: string, request: InitProducerIdCommand): Promise<TransitionResult> {
-    const { configs, totalWeight, bounds, metrics } = this.#options
+    const { idsMax, totalWeight, bounds, metrics } = this.#options
     return this.#queue.submit(id, (current, context) => {
-      const max = configs()['chronik.transactional.ids.max']
-      if (current === undefined && totalWeight() + transactionalIdWeight(id) > max) {
-        bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, { transactionalId: id })
+      if (current === undefined && totalWeight() + transactionalIdWeight(id) > idsMax()) {
+        bounds.refused('a transactional id', 'chronik.transactional.ids.max', idsMax(), { transactionalId: id })
         return responseOnlyTransition(ErrorCode.POLICY_VIOLATION)
       }
       const transition = decideInitProducerId(current, request, context)

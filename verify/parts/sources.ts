@@ -57,8 +57,8 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'exhaustive',
       what: 'every case of the tests that `npm test` only samples',
-      gate: [slot(150, ...EXHAUSTIVE)],
-      soak: EXHAUSTIVE,
+      gate: [slot(150, ...EXHAUSTIVE, node('verify/age/coordinators.ts --days 30'))],
+      soak: [...EXHAUSTIVE, node('verify/age/coordinators.ts')],
       sample: [],
     },
     {

@@ -1,6 +1,6 @@
 // The metrics of the memory budget and its shares.
 
-import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { MemoryBudget, MemoryShare } from '../../base/memory-budget.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 
 export function declareMemoryMetrics(metrics: Metrics, memory: MemoryBudget, replicasMax: number | undefined): void {
@@ -21,8 +21,10 @@ export function declareMemoryMetrics(metrics: Metrics, memory: MemoryBudget, rep
     metrics.readEach('gauge', { name, help, labels: ['share'] }, () =>
       [...read()].map(([share, value]) => ({ labels: [share], value })),
     )
-  byShare('chronik_memory_limit_bytes', 'The size of each share of the memory budget', () =>
-    Object.entries(memory.shares),
+  byShare(
+    'chronik_memory_limit_bytes',
+    'The size of each share of the memory budget, with what it can borrow and without what it has lent',
+    () => Object.keys(memory.shares).map((share) => [share, memory.limitOf(share as MemoryShare)]),
   )
   byShare('chronik_memory_used_bytes', 'The accounted use of each share of the memory budget', () => memory.usage())
 }

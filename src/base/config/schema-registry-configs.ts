@@ -30,7 +30,7 @@ export const schemaRegistryConfigs = {
     min: 1,
     documentation:
       'The maximum size of the schema registry, which each of its replicas keeps in memory. A version counts as its text plus ' +
-      'about 800 bytes.',
+      'about 800 bytes. Unless this config is set, the memory budget may lower the limit.',
   }),
   'chronik.schema.registry.schema.bytes.max': intConfig({
     default: MIB,

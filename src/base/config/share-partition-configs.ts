@@ -33,7 +33,7 @@ export const sharePartitionConfigs = {
     min: 1,
     documentation:
       'The maximum number of share partitions whose state this node coordinates. A partition counts once for each share group ' +
-      'that reads it. A small chronik.memory.bytes lowers the default.',
+      'that reads it. Unless this config is set, the memory budget may lower the limit.',
   }),
   'chronik.share.read.cache.bytes': intConfig({
     default: 64 * 1024 * 1024,

@@ -44,7 +44,7 @@ export const transactionConfigs = {
     dynamic: 'cluster-wide',
     documentation:
       'The maximum number of transactional ids in the replicas of __transaction_state on this node, which keeps them in ' +
-      'memory. An id counts once for every 256 characters, rounded up. A small chronik.memory.bytes lowers the default.',
+      'memory. An id counts once for every 256 characters, rounded up. Unless this config is set, the memory budget may lower the limit.',
   }),
   'chronik.transaction.partitions.max': intConfig({
     default: 10_000,

@@ -75,7 +75,7 @@ export class ClientMemory {
 
   /** False if a new connection must replace an idle one. */
   get fitsConnection(): boolean {
-    if (this.#connectionBytes < this.#budget.bytesOf('connections')) return true
+    if (this.#connectionBytes < this.#budget.limitOf('connections')) return true
     return this.#host.memoryBytes() < this.#budget.bytes * RESIDENT_FRACTION_MAX
   }
 

@@ -85,7 +85,7 @@ export class GroupRig {
       },
       configs: () => configs,
       shareState: options.shareState,
-      offsetsBytesMax: options.offsetsBytesMax,
+      offsetsBytesMax: () => options.offsetsBytesMax ?? Infinity,
       membersBytesMax: options.membersBytesMax,
       metadata: {
         ...this.#metadata(),

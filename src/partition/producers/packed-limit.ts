@@ -22,6 +22,7 @@ export interface ProducerMemoryUser {
 
 export interface PackedLimitOptions {
   readonly clock: Clock
+  /** Read at each use, because it may change. */
   readonly bytesMax: number
   readonly idleMsMin: number
   readonly bytes: () => number

@@ -188,3 +188,14 @@ test('below the feature level nothing is evicted', () => {
   for (let id = 0; id < 1_000; id++) replicate(batch(id))
   assert.deepEqual([partition.producers.state.size, memory.pressure()], [1_000, 1])
 })
+
+test('a share that has lent memory admits fewer producers, but never shrinks below those that it has', () => {
+  const whole = createPartitionFixture({ memory: SMALL })
+  const count = fill(whole.partition, 0)
+  const lender = createPartitionFixture({ memory: SMALL })
+  lender.memory.resize(SMALL.bytesMax / 2)
+  assert.ok(fill(lender.partition, 0) < 0.6 * count)
+  const { bytes } = whole.memory
+  whole.memory.resize(SMALL.bytesMax / 2)
+  assert.deepEqual([whole.memory.pressure(), whole.memory.bytes], [1, bytes])
+})

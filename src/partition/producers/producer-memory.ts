@@ -60,12 +60,14 @@ export class ProducerMemory {
   readonly #counted = new Map<ProducerMemoryUser, { unpacked: number; packedBytes: number }>()
   /** The users with unpacked entries, in the order in which they pack next. */
   readonly #packingOrder = new Set<ProducerMemoryUser>()
+  #bytesMax: number
   #unpacked = 0
   #packedBytes = 0
 
   constructor(options: ProducerMemoryOptions) {
     const { bytesMax, partitionBytesMax = PARTITION_BYTES_MAX } = options
     this.#options = options
+    this.#bytesMax = bytesMax
     this.#partitionBytesMax = partitionBytesMax
     this.missingBatchSlots = { free: Math.max(MISSING_BATCHES_MIN, Math.floor(bytesMax / BYTES_PER_MISSING_BATCH)) }
     this.abortedIndexes = {
@@ -73,7 +75,7 @@ export class ProducerMemory {
       bytesMax: Math.max(ABORTED_INDEXES.bytesMin, bytesMax * ABORTED_INDEXES.fraction),
     }
     this.#limit = this.#newLimit(
-      bytesMax,
+      () => this.#bytesMax,
       () => this.#packedBytes,
       () => this.#counted.keys(),
     )
@@ -81,6 +83,12 @@ export class ProducerMemory {
 
   get bytes(): number {
     return this.#unpacked * UNPACKED_ENTRY_BYTES + this.#packedBytes
+  }
+
+  /** Follows the share as it lends memory. The limit never falls so far that the present state would cause throttling or evictions. */
+  resize(bytesMax: number): void {
+    const neededBytes = this.bytes / packedBytesMaxOf(FILL.pressure)
+    this.#bytesMax = Math.max(bytesMax, Math.min(this.#bytesMax, neededBytes))
   }
 
   /** 0 while new producers need no throttling, and 1 when the share is nearly full of producers that must be kept. */
@@ -112,7 +120,7 @@ export class ProducerMemory {
   update(user: ProducerMemoryUser): void {
     if (!this.#count(user)) return
     while (user.state.unpackedCount > unpackedMaxOf(this.#partitionBytesMax)) this.#pack(user)
-    while (this.#unpacked > unpackedMaxOf(this.#options.bytesMax)) this.#pack(this.#packingOrder.values().next().value!)
+    while (this.#unpacked > unpackedMaxOf(this.#bytesMax)) this.#pack(this.#packingOrder.values().next().value!)
     this.#limit.enforce()
   }
 
@@ -150,7 +158,7 @@ export class ProducerMemory {
     const { packed } = user.state
     if (!this.#partitionLimits.has(user) && packed.bytes > packedBytesMaxOf(this.#partitionBytesMax) / 2) {
       const limit = this.#newLimit(
-        this.#partitionBytesMax,
+        () => this.#partitionBytesMax,
         () => packed.bytes,
         () => [user],
       )
@@ -159,12 +167,14 @@ export class ProducerMemory {
     return this.#partitionLimits.get(user)
   }
 
-  #newLimit(bytesMax: number, bytes: () => number, users: () => Iterable<ProducerMemoryUser>): PackedLimit {
+  #newLimit(bytesMax: () => number, bytes: () => number, users: () => Iterable<ProducerMemoryUser>): PackedLimit {
     const { clock, idleMsMin, onForgotten } = this.#options
     return new PackedLimit({
       clock,
       idleMsMin,
-      bytesMax: packedBytesMaxOf(bytesMax),
+      get bytesMax() {
+        return packedBytesMaxOf(bytesMax())
+      },
       bytes,
       users,
       onForgotten: (user, kind, entries) => {

@@ -15,6 +15,8 @@ export interface RegistryQueryContext {
   readonly access: RegistryAuthorizer
   readonly formats: SchemaFormats
   readonly configs: BrokerConfigs
+  /** `chronik.schema.registry.bytes.max`, or less if the memory budget lowers it. */
+  readonly bytesMax: () => number
   /** Caches digests for lookups. A version's text and references never change, so each is parsed only once. */
   readonly comparableDigests: WeakMap<SchemaContent, string>
 }

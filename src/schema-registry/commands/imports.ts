@@ -9,7 +9,7 @@ import type { RegistryChangeContext, RegistryDecision, RegistryQueryContext } fr
 
 /** Judges each version and config as if the command's scope were in IMPORT mode. */
 export function dryRunSchemaImport(
-  { table, access, configs }: RegistryQueryContext,
+  { table, access, configs, bytesMax }: RegistryQueryContext,
   command: RegistryCommand<'checkImport'>,
 ): RegistryResult<'checkImport'> {
   const modeOf = (scope: string) =>
@@ -47,7 +47,7 @@ export function dryRunSchemaImport(
     limits: {
       schemaBytes: configs['chronik.schema.registry.schema.bytes.max'],
       versions: configs['chronik.schema.registry.versions.max'],
-      freeBytes: configs['chronik.schema.registry.bytes.max'] - table.counts.bytes,
+      freeBytes: bytesMax() - table.counts.bytes,
       freeContexts: configs['chronik.schema.registry.contexts.max'] - contexts.length,
     },
   }

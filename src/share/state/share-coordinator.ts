@@ -11,10 +11,14 @@ import type { StoredShareState } from './state-table.ts'
 /** The limit of states plus state batches per RPC response, because a message may have at most a million array elements. */
 const RESPONSE_WEIGHT_MAX = 100_000
 
+/** Returns how many share partitions a node may coordinate while it stores `followedCount` others as a follower. */
+export type SharePartitionLimit = (followedCount: number) => number
+
 export class ShareCoordinator {
   readonly #env: ShareStatePartitionOptions['env']
   readonly #cluster: ShareCluster
   readonly #onDeadLettersOwed: ShareStatePartitionOptions['onDeadLettersOwed']
+  readonly #partitionsMax: SharePartitionLimit
   readonly #bounds: BoundLog
   readonly #partitions = new Map<number, ShareStatePartition>()
   #closed = false
@@ -22,10 +26,12 @@ export class ShareCoordinator {
   constructor(
     env: ShareStatePartitionOptions['env'],
     cluster: ShareCluster,
+    partitionsMax: SharePartitionLimit,
     onDeadLettersOwed: ShareStatePartitionOptions['onDeadLettersOwed'],
   ) {
     this.#env = env
     this.#cluster = cluster
+    this.#partitionsMax = partitionsMax
     this.#onDeadLettersOwed = onDeadLettersOwed
     this.#bounds = new BoundLog(env)
     SHARE_STATE_RPC.serve(cluster.calls, async ({ commands }) => ({
@@ -78,10 +84,24 @@ export class ShareCoordinator {
     return results
   }
 
+  /** The number of share partitions in all replicas on this node. */
+  get storedCount(): number {
+    return [...this.#partitions.values()].reduce((sum, { storedCount }) => sum + storedCount, 0)
+  }
+
+  /** The coordinated share partitions as a part of their limit. */
+  get fill(): number {
+    const { count, max } = this.#usage()
+    return count / max
+  }
+
+  #usage(): { readonly count: number; readonly max: number } {
+    const count = [...this.#partitions.values()].reduce((sum, { size }) => sum + size, 0)
+    return { count, max: this.#partitionsMax(this.storedCount - count) }
+  }
+
   #isBelowPartitionLimit(): boolean {
-    const max = this.#cluster.brokerConfigs()['chronik.share.partitions.max']
-    let count = 0
-    for (const statePartition of this.#partitions.values()) count += statePartition.size
+    const { count, max } = this.#usage()
     if (count >= max) this.#bounds.refused('a share partition', 'chronik.share.partitions.max', max)
     return count < max
   }

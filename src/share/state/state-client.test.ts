@@ -38,7 +38,12 @@ function remoteCoordinator() {
     stateTopic: () => ({ topicId, partitionCount: 1 }),
   } as unknown as ShareCluster
   const env = { clock: time.clock, timers: time.timers, host: time.host, log }
-  const coordinator = new ShareCoordinator(env, cluster, () => undefined)
+  const coordinator = new ShareCoordinator(
+    env,
+    cluster,
+    () => Infinity,
+    () => undefined,
+  )
   const client = new ShareStateClient(env, cluster, coordinator)
   const read = (groupId: string, partition = 0) =>
     client.send(newStateCommand(StateCommandKind.READ, { groupId, topicId, partition }))

@@ -73,6 +73,11 @@ export class ShareStatePartition {
     return this.#latest?.size ?? 0
   }
 
+  /** The number of share partitions in this replica, whether or not it leads. */
+  get storedCount(): number {
+    return (this.#latest ?? this.#committed).size
+  }
+
   /** The committed states, if this node coordinates them. */
   coordinated(): Iterable<StoredShareState> {
     return this.#latest === undefined ? [] : this.#committed.all()

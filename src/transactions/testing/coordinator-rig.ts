@@ -90,7 +90,8 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   }
   const env = { ...time, log: FakeLogger.failingAt('error') }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configTexts)) })
-  const coordinator = new TransactionCoordinator({ env, cluster, metrics, configs: () => configs, calls })
+  const idsMax = () => configs['chronik.transactional.ids.max']
+  const coordinator = new TransactionCoordinator({ env, idsMax, cluster, metrics, configs: () => configs, calls })
   coordinator.addPartition(0, log)
   coordinator.start()
   await time.settle()

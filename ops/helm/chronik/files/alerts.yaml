@@ -451,6 +451,15 @@ groups:
           description: More clients are trying to connect than max.connections or max.connections.per.ip allows.
           runbook: docs/operations/alerts.md#chronikconnectionsrefused
 
+      - alert: ChronikStateNearLimit
+        expr: max by (job, instance, state) (chronik_state_fill_ratio) > 0.7
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.state }} are at {{ $value | humanizePercentage }} of their limit"
+          description: At the limit, the node refuses new ones, which is a fatal error for most clients.
+          runbook: docs/operations/alerts.md#chronikstatenearlimit
+
       - alert: ChronikGroupsRefused
         expr: sum by (job, instance) (increase(chronik_groups_refused_total[15m])) > 0
         labels: { severity: warning }

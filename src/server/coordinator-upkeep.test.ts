@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { MEMORY_BUDGET_BYTES_MIN } from '../base/memory-budget.ts'
+import { CoordinatorLoad } from './testing/coordinator-load.ts'
+import { RegistryClient } from './testing/registry-client.ts'
+import { SimCluster } from './testing/sim-cluster.ts'
+
+/** An id with this prefix counts 100 times. The share of the smallest budget holds 50 of them, and 293 with its loans. */
+const LONG_ID = 'i'.repeat(25_500)
+
+async function smallNode(config: Readonly<Record<string, string>> = {}) {
+  const lines: string[] = []
+  const cluster = await SimCluster.start({
+    nodes: 1,
+    config: { 'chronik.memory.bytes': String(MEMORY_BUDGET_BYTES_MIN), ...config },
+    log: (line) => void lines.push(line),
+  })
+  const warnings = (): string => lines.filter((line) => line.includes('near its limit')).join()
+  return { cluster, load: await CoordinatorLoad.open(cluster), warnings }
+}
+
+test('transactional ids borrow memory, draw a warning before they are refused, and leave room for other state', async () => {
+  const { cluster, load, warnings } = await smallNode()
+  assert.equal(await load.initIds(`${LONG_ID}a`, 220), 'NONE')
+  await cluster.pass(10_000)
+  assert.match(warnings(), /transactionalIds/)
+  assert.equal(cluster.node(1).metrics.sum('chronik_state_fill_ratio').toFixed(2), '0.75')
+  assert.equal(await load.initIds(`${LONG_ID}b`, 120), 'NONE,POLICY_VIOLATION')
+  assert.equal(await load.commit('group', 10), 'NONE')
+  const registry = new RegistryClient(cluster)
+  const schema = JSON.stringify({ type: 'record', name: 'R', doc: 'd'.repeat(300_000), fields: [] })
+  await registry.register('a', { schema })
+  const refused = await cluster.settle(registry.begin('POST /subjects/b/versions', { schema }))
+  assert.match(String(refused.json['message']), /chronik\.memory\.bytes/)
+})
+
+test('an explicit limit holds beyond the budget, and offsets still borrow', async () => {
+  const { load } = await smallNode({ 'chronik.transactional.ids.max': '1000000' })
+  assert.equal(await load.initIds(LONG_ID, 340), 'NONE')
+  assert.equal(await load.commit('group', 160, 0, 'm'.repeat(4_000)), 'NONE')
+})

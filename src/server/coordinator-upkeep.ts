@@ -1,0 +1,69 @@
+// The periodic work that keeps the coordinators' state within its limits, and warns before they are reached (decision 0127).
+
+import type { MemoryBudget } from '../base/memory-budget.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { Env } from '../env/env.ts'
+import { QuietLog } from '../env/quiet-log.ts'
+import { RetryLoop } from '../env/retry.ts'
+import type { GroupCoordinator } from '../groups/group-coordinator.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
+
+const INTERVAL_MS = 10_000
+/** As in the alert ChronikStateNearLimit. */
+const WARNING_FILL = 0.7
+const WARNING_INTERVAL_MS = 3_600_000
+
+interface Coordinators {
+  readonly groups: GroupCoordinator
+  readonly broker: Broker
+}
+
+interface UpkeepParts extends Coordinators {
+  readonly env: Env
+  readonly memory: MemoryBudget
+  readonly metrics: Metrics
+  readonly closing: CleanupStack
+}
+
+/** For each kind of state, its size as a part of the size at which refusals begin. */
+function fillsOf({ groups, broker }: Coordinators): [state: string, fill: number][] {
+  return Object.entries({
+    ...groups.limits.fills(),
+    transactionalIds: broker.transactions.fill,
+    sharePartitions: broker.share.coordinator.fill,
+    schemas: broker.registry.fill,
+  })
+}
+
+export function startCoordinatorUpkeep(parts: UpkeepParts): void {
+  const { env, metrics, closing } = parts
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_state_fill_ratio',
+      help:
+        'How full each kind of coordinator state is, where 1 means that new entries are refused: ' +
+        'groups, offsets, members, transactionalIds, sharePartitions or schemas',
+      labels: ['state'],
+    },
+    () => fillsOf(parts).map(([state, value]) => ({ labels: [state], value })),
+  )
+  const stop = new AbortController()
+  closing.add('coordinator upkeep', () => stop.abort())
+  runUpkeep(parts, stop.signal).catch((error: unknown) => env.host.fatal("the coordinators' upkeep failed", error))
+}
+
+async function runUpkeep(parts: UpkeepParts, signal: AbortSignal): Promise<void> {
+  const { env, memory, broker } = parts
+  const warnings = new QuietLog({ ...env, intervalMs: WARNING_INTERVAL_MS })
+  const loop = new RetryLoop(env, { delay: INTERVAL_MS, signal })
+  while (await loop.again()) {
+    broker.producerMemory.resize(memory.limitOf('producerState'))
+    for (const [state, fill] of fillsOf(parts)) {
+      if (fill <= WARNING_FILL) continue
+      const message = 'coordinator state is near its limit; see ChronikStateNearLimit in docs/operations/alerts.md'
+      warnings.write('warn', state, message, { state, percent: Math.round(fill * 100) })
+    }
+  }
+}
