@@ -33,7 +33,7 @@ const PARTITIONS_PER_TURN = 200
 type MaintainedPartition = Pick<
   Partition,
   'applyRetention' | 'checkpoint' | 'compact' | 'compactionDueBytes' | 'isCompacted' | 'freeDiskSpace' | 'heldMs'
-> & { readonly producers: Pick<Partition['producers'], 'expire'> }
+> & { readonly producers: Pick<Partition['producers'], 'expire'>; readonly earlyRoll?: Partition['earlyRoll'] }
 
 interface HousekeepingServices {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
@@ -212,7 +212,9 @@ export class Housekeeping {
     backlog.begin(due)
     // Compaction shares the event loop with requests and heartbeats.
     const pause = (): Promise<void> => this.#pause(backlog.nextPauseMs())
-    for (const partition of due.keys()) {
+    // The coordinators' logs go first, because their length decides how long a restart takes.
+    const rank = ({ earlyRoll }: MaintainedPartition): number => (earlyRoll === undefined ? 1 : 0)
+    for (const partition of [...due.keys()].toSorted((a, b) => rank(a) - rank(b))) {
       if (this.#closed) return
       // The next pass may be far off, so this one should know of every producer that has expired.
       partition.producers.expire(this.#services.config['producer.id.expiration.ms'])

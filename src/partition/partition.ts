@@ -25,6 +25,7 @@ import { checkLeader } from './leader-check.ts'
 import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
 import { PartitionLogger } from './partition-logger.ts'
+import type { EarlyRoll } from './retention/early-roll.ts'
 import { SegmentRetention } from './retention/segment-retention.ts'
 import { appendProducedBatch, type PartitionSchedules, type ProduceRequest, type ProduceResult } from './produce.ts'
 import type { ProducerMemory } from './producers/producer-memory.ts'
@@ -81,6 +82,7 @@ export class Partition implements LogObserver {
   config: TopicConfigs
   /** Set on the partitions of a schedule topic, before they are used. */
   schedules: PartitionSchedules | undefined
+  earlyRoll: EarlyRoll | undefined
   readonly producers: ProducerTracker
   readonly stable: ReadCommittedView
   readonly formatLevel: () => number
@@ -219,10 +221,12 @@ export class Partition implements LogObserver {
   }
 
   fetch(request: FetchRequest): PartitionFetchResult | Promise<PartitionFetchResult> {
+    this.earlyRoll?.noteRead()
     return readForFetch(this, request)
   }
 
   listOffset(request: ListOffsetRequest): Promise<ListOffsetResult> {
+    this.earlyRoll?.noteRead()
     return listOffset(this, request)
   }
 

@@ -375,7 +375,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const scaling = openReassignmentServices({ ...shared, dataDir, node, log, closing })
   await broker.open()
   known.broker.resolve(broker)
-  startCoordinatorUpkeep({ ...member, groups, broker, closing })
+  startCoordinatorUpkeep({ ...member, controller, groups, broker, closing })
   const cleaner = objects?.serve(broker)
   const bound = withAdvertisedAddresses(listeners, await broker.bind())
   await registerNode(controller, env, {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MEMORY_BUDGET_BYTES_MIN } from '../base/memory-budget.ts'
+import { APIS } from '../protocol/apis.ts'
+import { readRecordBatches } from '../replicated-log/record-batches.ts'
 import { CoordinatorLoad } from './testing/coordinator-load.ts'
 import { RegistryClient } from './testing/registry-client.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
@@ -38,4 +40,38 @@ test('an explicit limit holds beyond the budget, and offsets still borrow', asyn
   const { load } = await smallNode({ 'chronik.transactional.ids.max': '1000000' })
   assert.equal(await load.initIds(LONG_ID, 340), 'NONE')
   assert.equal(await load.commit('group', 160, 0, 'm'.repeat(4_000)), 'NONE')
+})
+
+const ONE_PARTITION = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' }
+
+async function countRecords(cluster: SimCluster, topic: string): Promise<number> {
+  const client = await cluster.connect(1)
+  for (let count = 0, fetchOffset = 0; ;) {
+    const topics = [{ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }] }]
+    const { responses } = await cluster.settle(client.send(APIS.Fetch, 11, { maxWaitMs: 0, minBytes: 0, topics }))
+    const batches = readRecordBatches(responses[0]!.partitions[0]!.records ?? new Uint8Array())
+    if (batches.length === 0) return count
+    for (const { records } of batches) count += records.length
+    fetchOffset = batches.at(-1)!.next
+  }
+}
+
+test("the coordinators' logs shrink to the live state, but only after a backup has had time to read them", async () => {
+  const { cluster, load } = await smallNode(ONE_PARTITION)
+  const counts = async () => [
+    await countRecords(cluster, '__consumer_offsets'),
+    await countRecords(cluster, '__transaction_state'),
+  ]
+  for (const before of [0, 1]) {
+    for (let offset = 0; offset < 10; offset++) {
+      await load.commit('group', 20, offset)
+      await load.initIds(LONG_ID, 1)
+    }
+    await cluster.pass(29_000)
+    await counts()
+    await cluster.pass(570_000)
+    assert.equal((await counts())[0], 200 * (before + 10))
+    await cluster.pass(30_000)
+    assert.deepEqual(await counts(), [200, 1])
+  }
 })

@@ -1,12 +1,16 @@
-// The periodic work that keeps the coordinators' state within its limits, and warns before they are reached (decision 0127).
+// The periodic work that keeps the coordinators' state within its limits (decision 0127), and their logs short (decision 0128).
 
 import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
+import { internalTopicsIn, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { RetryLoop } from '../env/retry.ts'
 import type { GroupCoordinator } from '../groups/group-coordinator.ts'
+import { EarlyRoll } from '../partition/retention/early-roll.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 
 const INTERVAL_MS = 10_000
@@ -21,6 +25,7 @@ interface Coordinators {
 
 interface UpkeepParts extends Coordinators {
   readonly env: Env
+  readonly controller: MetadataView
   readonly memory: MemoryBudget
   readonly metrics: Metrics
   readonly closing: CleanupStack
@@ -59,11 +64,26 @@ async function runUpkeep(parts: UpkeepParts, signal: AbortSignal): Promise<void>
   const warnings = new QuietLog({ ...env, intervalMs: WARNING_INTERVAL_MS })
   const loop = new RetryLoop(env, { delay: INTERVAL_MS, signal })
   while (await loop.again()) {
+    rollGrownLogs(parts)
     broker.producerMemory.resize(memory.limitOf('producerState'))
     for (const [state, fill] of fillsOf(parts)) {
       if (fill <= WARNING_FILL) continue
       const message = 'coordinator state is near its limit; see ChronikStateNearLimit in docs/operations/alerts.md'
       warnings.write('warn', state, message, { state, percent: Math.round(fill * 100) })
+    }
+  }
+}
+
+function rollGrownLogs({ env, controller, broker }: UpkeepParts): void {
+  // Cuts read the offsets topic only in a cluster with transactions.
+  const hasTransactions = controller.image.topics.has(TRANSACTIONS_TOPIC)
+  for (const { id, name } of internalTopicsIn(controller.image)) {
+    // A backup copies this topic's records, and would report compacted ones as lost.
+    if (name === SCHEMAS_TOPIC) continue
+    for (const partition of broker.partitions.ofTopic(id) ?? []) {
+      if (partition === undefined || !partition.isCompacted) continue
+      partition.earlyRoll ??= new EarlyRoll(partition.log, env.clock)
+      partition.earlyRoll.rollIfDue(name === OFFSETS_TOPIC && hasTransactions)
     }
   }
 }

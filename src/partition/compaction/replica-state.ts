@@ -4,12 +4,14 @@ import { asOffset } from '../../base/brand.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { PartitionSchedules } from '../produce.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
+import type { EarlyRoll } from '../retention/early-roll.ts'
 import type { AbortedTxnIndex } from '../transactions/aborted-index.ts'
 import type { ReadCommittedView } from '../transactions/read-committed-view.ts'
 import type { CompactorTransactions } from './compactor.ts'
 
 interface Replica {
   readonly log: Pick<ReplicatedLog, 'highWatermark'>
+  readonly earlyRoll: EarlyRoll | undefined
   readonly stable: ReadCommittedView
   readonly producers: ProducerTracker
   readonly schedules: PartitionSchedules | undefined
@@ -23,7 +25,14 @@ export function compactorStateOf(replica: Replica, index: AbortedTxnIndex): Comp
       // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
       return end === undefined
         ? end
-        : asOffset(Math.min(end, index.firstOpenOffset ?? end, schedules?.appliedTo ?? end))
+        : asOffset(
+            Math.min(
+              end,
+              index.firstOpenOffset ?? end,
+              schedules?.appliedTo ?? end,
+              replica.earlyRoll?.heldFrom ?? end,
+            ),
+          )
     },
     abortedIn: (from, to) => stable.abortedIn(from, to),
     isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),

@@ -128,3 +128,22 @@ test('offsets reused after an accepted data loss do not count as finished', asyn
   await run(READ, { leaderEpoch: 2_000_002, eraStarts: eras(0, 4, 7) })
   assert.equal(await startOffset(), 8)
 })
+
+test('a long log is pruned before the interval ends, once its snapshots are committed', async () => {
+  const { run, log, time, shard: statePartition } = await statePartitionRig()
+  await run(INITIALIZE, { stateEpoch: 1, partition: 1, startOffset: 77 })
+  await run(INITIALIZE, { stateEpoch: 1 })
+  await run(READ, { leaderEpoch: 1 })
+  for (let startOffset = 1; startOffset <= 1_000; startOffset++)
+    await run(WRITE, { stateEpoch: 1, leaderEpoch: 1, startOffset })
+  log.autoCommit = false
+  await time.advance(20_000)
+  assert.equal(log.logStart, 0)
+  log.autoCommit = true
+  log.commit()
+  await time.advance(20_000)
+  assert.equal(log.highWatermark - log.logStart, 2)
+  statePartition.close()
+  const next = await statePartitionRig(log)
+  assert.deepEqual([await next.startOffset(0), await next.startOffset(1)], [1_000, 77])
+})

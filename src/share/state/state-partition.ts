@@ -29,6 +29,10 @@ export interface ShareStatePartitionOptions {
 /** The limit of records plus state batches in one record batch. */
 const BATCH_WEIGHT_MAX = 10_000
 const REMINDER_INTERVAL_MS = 10_000
+/** A log with this many records, and this many for each share partition, is pruned before its interval ends (decision 0128). */
+const LONG_LOG = { records: 1_000, recordsPerPartition: 4 }
+/** Limits the rate of early pruning, and lets followers read the records first. */
+const EARLY_PRUNE_DELAY_MS = 10_000
 
 export class ShareStatePartition {
   readonly #options: ShareStatePartitionOptions
@@ -41,6 +45,7 @@ export class ShareStatePartition {
   /** The share partitions in `#committed` that have archiving records, by `sharePartitionKey`. */
   readonly #withPendingDeadLetters = new Map<string, SharePartitionId>()
   #isReminderSet = false
+  #isPruningEarly = false
 
   constructor(options: ShareStatePartitionOptions) {
     this.#options = options
@@ -129,6 +134,7 @@ export class ShareStatePartition {
     const stored = applyShareStateRecord(this.#committed.get(id), record, offset)
     this.#committed.set(id, stored)
     this.#appliedTo = offset + 1
+    this.#pruneEarlyIfLong()
     const batches = stored?.state.stateBatches ?? []
     if (batches.some(({ deliveryState }) => deliveryState === DeliveryState.ARCHIVING)) {
       this.#withPendingDeadLetters.set(sharePartitionKey(id), id)
@@ -151,6 +157,8 @@ export class ShareStatePartition {
   #serve(): void {
     const { cluster } = this.#options
     this.#latest = this.#committed.copy()
+    this.#isPruningEarly = false
+    this.#pruneEarlyIfLong()
     this.#isReminderSet = false
     this.#setReminder()
     this.#partition.every(
@@ -192,13 +200,38 @@ export class ShareStatePartition {
     return settled
   }
 
+  #pruneEarlyIfLong(): void {
+    if (this.#isPruningEarly || this.#latest === undefined) return
+    const recordsMax = Math.max(LONG_LOG.records, LONG_LOG.recordsPerPartition * this.#committed.size)
+    if (this.#appliedTo - this.#options.log.logStart < recordsMax) return
+    this.#isPruningEarly = true
+    this.#partition.after(EARLY_PRUNE_DELAY_MS, () => {
+      const end = this.#appliedTo
+      void this.#snapshotColdPartitions(0)
+      this.#partition.after(EARLY_PRUNE_DELAY_MS, () => void this.#finishEarlyPrune(end))
+    })
+  }
+
+  async #finishEarlyPrune(end: number): Promise<void> {
+    const epoch = this.#partition.serving
+    await this.#pruneBelow(end)
+    if (this.#partition.serving !== epoch) return
+    this.#isPruningEarly = false
+    this.#pruneEarlyIfLong()
+  }
+
   /** Prunes the log. If a step fails, more of the log is kept until the next round. */
   async #prune(): Promise<void> {
     await this.removeDeletedTopics()
-    await this.#snapshotColdPartitions()
+    const configs = this.#options.cluster.brokerConfigs()
+    await this.#snapshotColdPartitions(configs['share.coordinator.cold.partition.snapshot.interval.ms'])
+    await this.#pruneBelow(Infinity)
+  }
+
+  async #pruneBelow(end: number): Promise<void> {
     const { log } = this.#options
     if (this.#latest === undefined) return
-    const offset = this.#oldestNeededOffset()
+    const offset = Math.min(end, this.#oldestNeededOffset())
     if (offset <= log.logStart) return
     assert(offset <= log.highWatermark, 'only a committed snapshot replaces earlier records')
     await log.advanceLogStart(asOffset(offset))
@@ -218,11 +251,10 @@ export class ShareStatePartition {
    * Writes new snapshots of rarely updated share partitions so that the log can be pruned. Does nothing unless most of the log is
    * obsolete, so an idle coordinator writes nothing.
    */
-  #snapshotColdPartitions(): Promise<ErrorCode> | undefined {
-    const { env, cluster } = this.#options
+  #snapshotColdPartitions(ageMs: number): Promise<ErrorCode> | undefined {
+    const { env } = this.#options
     if (this.#appliedTo - this.#oldestNeededOffset() <= 2 * this.#committed.size) return undefined
     const nowMs = env.clock.nowMs()
-    const ageMs = cluster.brokerConfigs()['share.coordinator.cold.partition.snapshot.interval.ms']
     return this.#write([...(this.#latest?.all() ?? [])], (_tip, { id, state }) =>
       Math.abs(nowMs - state.writeTimestamp) >= ageMs ? nextShareSnapshotRecord(id, state, nowMs) : undefined,
     )
