@@ -117,6 +117,10 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     }
   }
 
+  get isLoading(): boolean {
+    return [...this.#router.all()].some(({ isLoading }) => isLoading)
+  }
+
   close(): void {
     this.#router.close()
   }

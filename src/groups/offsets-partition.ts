@@ -79,6 +79,10 @@ export class OffsetsPartition {
     this.#partition.start()
   }
 
+  get isLoading(): boolean {
+    return this.#partition.isLoading
+  }
+
   close(): void {
     this.#partition.close()
     this.#stored.memory.setParent(undefined)

@@ -194,3 +194,18 @@ test('entries that exceed one batch are refused as a whole, or split if the call
     ['a', 'b'],
   )
 })
+
+test('a follower is loading until it has replayed its log, unless it finds no leader', async () => {
+  const log = new ReplicatedLogDouble()
+  log.autoCommit = false
+  log.append(buildBatch(Array.from({ length: 1_000 }, () => ({ key: null, value: Buffer.from('a'), timestampMs: 1 }))))
+  log.loseLeadership()
+  const { shard: coordinator, time } = shardOver(log)
+  const seen = [coordinator.isLoading]
+  await time.advance(30_000)
+  seen.push(coordinator.isLoading)
+  log.commit()
+  seen.push(coordinator.isLoading)
+  await time.settle()
+  assert.deepEqual([...seen, coordinator.isLoading], [true, false, true, false])
+})

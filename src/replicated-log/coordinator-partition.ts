@@ -90,11 +90,16 @@ interface PendingWrite {
 const BATCH_BYTES_MAX = 16 * 1024 * 1024
 /** The most entries in one background batch, so that it does not delay client writes. */
 const BACKGROUND_BATCH_ENTRIES_MAX = 1000
+/** A replay of fewer offsets ends before a client would notice. */
+const LOADING_OFFSETS_MIN = 1_000
+/** A replica learns its commit offset from a leader. One that has none after this time is waiting for other nodes, and not loading. */
+const LEADER_WAIT_MS = 30_000
 
 export class CoordinatorPartition<Entry> {
   readonly #options: CoordinatorPartitionOptions<Entry>
   readonly #applied: LogApplier<Replayed<Entry>>
   readonly #deadlines: CommitDeadlines
+  readonly #openedMs: number
   readonly #timers = new Set<Timer>()
   /** The last pending write per key, and for the whole partition. Earlier writes need no tracking, because writes commit in order. */
   readonly #lastWrites = new Map<string, PendingWrite>()
@@ -103,6 +108,7 @@ export class CoordinatorPartition<Entry> {
   constructor(options: CoordinatorPartitionOptions<Entry>) {
     const { env, log, state } = options
     this.#options = options
+    this.#openedMs = env.clock.monotonicMs()
     this.#deadlines = new CommitDeadlines(env.clock, env.timers)
     this.#applied = new LogApplier<Replayed<Entry>>({
       log,
@@ -142,6 +148,13 @@ export class CoordinatorPartition<Entry> {
   /** The epoch in which this node serves as coordinator, or undefined if it does not. */
   get serving(): LogApplier<Entry>['serving'] {
     return this.#applied.serving
+  }
+
+  /** True while this replica, whatever its role, replays the log that it had at startup. */
+  get isLoading(): boolean {
+    const { env, log } = this.#options
+    if (this.#applied.startupBacklog < LOADING_OFFSETS_MIN) return false
+    return this.#applied.appliedTo < log.highWatermark || env.clock.monotonicMs() - this.#openedMs < LEADER_WAIT_MS
   }
 
   /** NONE while this node serves as coordinator, otherwise the error code for clients. */

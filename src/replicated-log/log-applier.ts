@@ -84,6 +84,7 @@ export class LogApplier<Entry> {
   #generation = 0
   /** The log's `tombstonesRemovedBelow` at startup or at the last reset. */
   #tombstonesRemovedBelow: Offset
+  #replayEnd: number
   #proposing = false
   #closed = false
 
@@ -95,8 +96,10 @@ export class LogApplier<Entry> {
     this.#snapshots = this.#newSnapshots()
     this.#appliedTo = this.#snapshots === undefined ? log.logStart : asOffset(0)
     this.#tombstonesRemovedBelow = log.tombstonesRemovedBelow
+    this.#replayEnd = log.logEnd.offset
     this.#stopObserving = log.observe({
       onTruncated: (to) => {
+        this.#replayEnd = Math.min(this.#replayEnd, to.offset)
         if (to.offset < this.#appliedTo) this.#resetState()
       },
       onCommitted: () => this.#advance(),
@@ -133,6 +136,11 @@ export class LogApplier<Entry> {
   /** All records below this offset are applied. */
   get appliedTo(): Offset {
     return this.#appliedTo
+  }
+
+  /** How many offsets that the log had at startup are not applied yet. 0 after damage, whose repair may take any time. */
+  get startupBacklog(): number {
+    return Math.max(0, this.#replayEnd - this.#appliedTo)
   }
 
   /** The epoch in which this node serves as leader, or undefined if it does not. */
@@ -333,6 +341,7 @@ export class LogApplier<Entry> {
         error.code === 'corrupt' &&
         (!this.log.isSoleVoter || error instanceof UnreadableError)
       ) {
+        this.#replayEnd = 0
         await sleepFor(this.#timers, DAMAGE_RETRY_MS)
         // Check for a snapshot again. If the leader has already deleted the damaged range, only its snapshot can replace that range.
         this.#snapshotChecked = false

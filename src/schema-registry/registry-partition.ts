@@ -67,6 +67,10 @@ export class RegistryPartition {
     this.#partition.start()
   }
 
+  get isLoading(): boolean {
+    return this.#partition.isLoading
+  }
+
   close(): void {
     this.#partition.close()
   }

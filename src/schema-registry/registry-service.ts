@@ -107,6 +107,10 @@ export class RegistryService {
     return (await this.load()).codecs.decode(schema, payloads)
   }
 
+  get isLoading(): boolean {
+    return this.#loaded?.registry.isLoading ?? (this.#log?.bytes ?? 0) > 0
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     this.#log = undefined

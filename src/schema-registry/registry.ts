@@ -59,6 +59,10 @@ export class SchemaRegistry {
     return this.#partition?.table.counts
   }
 
+  get isLoading(): boolean {
+    return this.#partition?.isLoading === true
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     this.setReplica(undefined)

@@ -29,7 +29,7 @@ import { CleanupStack } from './cleanup-stack.ts'
 import type { EmbeddedNodeHost } from './embedded/node-host.ts'
 import { loadNodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
-import { startCoordinatorUpkeep } from './coordinator-upkeep.ts'
+import { startCoordinatorUpkeep, unlessLoading } from './coordinator-upkeep.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { resolveInterNodeEncryption } from './cluster-options.ts'
 import { openFoundingGuard } from './members/founding-guard.ts'
@@ -403,7 +403,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = StartupCatchUpTracker.watch(held)
-  http.serve(served, (when) => readiness(controller, health, once, when))
+  http.serve(served, (when) => unlessLoading(readiness(controller, health, once, when), { groups, broker }))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
   closing.add('readiness', () => http.leave())

@@ -75,3 +75,12 @@ test("the coordinators' logs shrink to the live state, but only after a backup h
     assert.deepEqual(await counts(), [200, 1])
   }
 })
+
+test('a restarted node is not ready before its groups are loaded', async () => {
+  const { cluster, load } = await smallNode(ONE_PARTITION)
+  for (let offset = 0; offset < 25; offset++) await load.commit('group', 32, offset, 'm'.repeat(2_000))
+  await cluster.stop(1)
+  await cluster.boot(1)
+  assert.deepEqual(cluster.node(1).readiness(), { ready: false, reason: 'it is loading its groups' })
+  await cluster.until('it is ready', () => cluster.node(1).readiness().ready)
+})

@@ -1,5 +1,6 @@
 // The periodic work that keeps the coordinators' state within its limits (decision 0127), and their logs short (decision 0128).
 
+import type { Readiness } from '../admin/cluster-admin.ts'
 import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -39,6 +40,18 @@ function fillsOf({ groups, broker }: Coordinators): [state: string, fill: number
     sharePartitions: broker.share.coordinator.fill,
     schemas: broker.registry.fill,
   })
+}
+
+/** A node that is otherwise ready is not while a coordinator replays its log. */
+export function unlessLoading(readiness: Readiness, { groups, broker }: Coordinators): Readiness {
+  const coordinators = {
+    groups,
+    transactions: broker.transactions,
+    'share groups': broker.share.coordinator,
+    schemas: broker.registry,
+  }
+  const [name] = Object.entries(coordinators).find(([, { isLoading }]) => isLoading) ?? []
+  return readiness.ready && name !== undefined ? { ready: false, reason: `it is loading its ${name}` } : readiness
 }
 
 export function startCoordinatorUpkeep(parts: UpkeepParts): void {

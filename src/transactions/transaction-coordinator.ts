@@ -109,6 +109,10 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     this.#orphans.start()
   }
 
+  get isLoading(): boolean {
+    return [...this.#router.all()].some(({ isLoading }) => isLoading)
+  }
+
   close(): void {
     this.#orphans.close()
     this.#router.close()

@@ -105,6 +105,10 @@ export class TransactionPartition {
     this.#partition.start()
   }
 
+  get isLoading(): boolean {
+    return this.#partition.isLoading
+  }
+
   close(): void {
     this.#partition.close()
   }

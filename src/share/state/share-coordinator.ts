@@ -63,6 +63,10 @@ export class ShareCoordinator {
     for (const statePartition of this.#partitions.values()) void statePartition.removeDeletedTopics()
   }
 
+  get isLoading(): boolean {
+    return [...this.#partitions.values()].some(({ isLoading }) => isLoading)
+  }
+
   close(): void {
     this.#closed = true
     for (const index of [...this.#partitions.keys()]) this.removePartition(index)

@@ -69,6 +69,10 @@ export class ShareStatePartition {
     this.#partition.start()
   }
 
+  get isLoading(): boolean {
+    return this.#partition.isLoading
+  }
+
   close(): void {
     this.#partition.close()
   }
