@@ -80,9 +80,17 @@ export const FeatureLevel = {
   CUTS: 20,
   /** Topics may have the configs of scheduled delivery (law R14). */
   SCHEDULES: 21,
+  /** `__transaction_state` may hold the guard that fences transactional ids that have expired early (law R12). */
+  EARLY_EXPIRY: 22,
+  /** ACLs may name a group of users. Activating this level deactivates the Allow ACLs for groups that are already stored. */
+  USER_GROUPS: 22,
+  /** A topic may be a queue; share state holds waiting retries, and the locks that a leader hands over. */
+  QUEUES: 22,
+  /** Schedules may repeat, and jobs may be deduplicated. */
+  REPEATING_JOBS: 22,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SCHEDULES }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.QUEUES }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'
