@@ -118,6 +118,12 @@ const FAILURES = [
   'pause partition lone-replica refusals',
   'journal-damage full-disks securing',
 ]
+/** Each half has scenarios of every kind. The seed's lowest bit chooses the half, so its other bits must choose the clients. */
+const FAILURE_HALVES = [0, 1].map((half) =>
+  FAILURES.flatMap((names) => names.split(' '))
+    .filter((_, i) => i % 2 === half)
+    .join(' '),
+)
 /** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = ['upgrade', 'upgrade-from-0.3-rc', 'upgrade-from-0.2', 'upgrade-from-0.1']
@@ -132,7 +138,7 @@ function failuresPart(seed: number): Part {
     what: 'real processes killed, paused, cut off and upgraded under real clients',
     gate: [
       slot(25, kill(5)),
-      slot(560, oneClient(FAILURES.join(' '))),
+      slot(320, ...FAILURE_HALVES.map((names) => scenarios('failures', names, `--rotate ${Math.floor(seed / 2)}`))),
       slot(45, idempotence(`--repeat 5 --rotate ${seed}`), consumers(`--faults 5 --seed ${seed}`)),
       slot(35, consumers('--bugs --faults 3')),
       slot(270, ...UPGRADES.map(oneClient), LOADED_UPGRADE),
@@ -162,9 +168,7 @@ function chaosPart(seed: number): Part {
     name: 'chaos',
     what: '`chronik chaos` finds no loss, and finds every planted bug',
     gate: [
-      slot(75, seeded('mixed --minutes 1')),
-      slot(15, seeded('disk-full')),
-      slot(30, seeded('disaster')),
+      slot(75, ...['mixed --minutes 1', 'disk-full', 'disaster'].map(seeded)),
       slot(30, seeded('exactly-once')),
       slot(400, task('chaos-bugs')),
       slot(115, ...sickNode),

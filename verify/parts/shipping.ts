@@ -1,6 +1,6 @@
 // The parts of `npm run verify` that check what ships: the package, the Helm chart, the image and the systemd unit.
 
-import { type Command, node, type Part, scenarios, shares, slot, task, whole } from '../runner/part.ts'
+import { type Command, node, type Part, scenarios, shares, slot, task } from '../runner/part.ts'
 
 const HELM = node('test/helm/run.ts')
 
@@ -20,6 +20,9 @@ const KUBERNETES = [
   'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
   'drain machine-lost disk-lost cut-off',
 ]
+/** Two scenarios take as long as the systemd suite, with which they alternate in the gate. */
+const KUBERNETES_PAIRS = KUBERNETES.join(' ').match(/\S+( \S+)?/g)!
+const SYSTEMD: Command = ['bash', 'test/systemd/run']
 
 const kubernetes = (names: string): Command => scenarios('kubernetes', names)
 
@@ -38,7 +41,7 @@ export const shippingParts = (): Part[] => [
   {
     name: 'helm',
     what: 'the Helm chart renders valid manifests',
-    gate: [slot(130, ...shares(HELM, 5))],
+    gate: [slot(70, ...shares(HELM, 10))],
     soak: [HELM],
     sample: [[...HELM, '--share', '1/16']],
   },
@@ -50,16 +53,10 @@ export const shippingParts = (): Part[] => [
     sample: [],
   },
   {
-    name: 'kubernetes',
-    what: 'the Helm chart on a real Kubernetes: rollouts, scaling, shards, a link, drained and lost machines (Linux, root)',
-    gate: [slot(300, ...KUBERNETES.flatMap((names) => names.split(' ')).map(kubernetes))],
-    soak: KUBERNETES.map(kubernetes),
-    sample: [],
-  },
-  {
-    name: 'systemd',
-    what: 'the systemd unit in an emulated machine (Debian, root)',
-    ...whole(590, ['bash', 'test/systemd/run']),
+    name: 'deployment',
+    what: 'the systemd unit in an emulated machine; the Helm chart on a real Kubernetes: rollouts, scaling, lost machines (Debian, root)',
+    gate: [slot(600, ...KUBERNETES_PAIRS.flatMap((pair) => [SYSTEMD, kubernetes(pair)]))],
+    soak: [...KUBERNETES.map(kubernetes), SYSTEMD],
     sample: [],
   },
 ]
