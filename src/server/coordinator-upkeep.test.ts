@@ -57,7 +57,7 @@ async function countRecords(cluster: SimCluster, topic: string): Promise<number>
 }
 
 test("the coordinators' logs shrink to the live state, but only after a backup has had time to read them", async () => {
-  const { cluster, load } = await smallNode(ONE_PARTITION)
+  const { cluster, load } = await smallNode({ ...ONE_PARTITION, 'connections.max.idle.ms': '3600000' })
   const counts = async () => [
     await countRecords(cluster, '__consumer_offsets'),
     await countRecords(cluster, '__transaction_state'),

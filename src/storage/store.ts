@@ -283,7 +283,7 @@ export interface CleanerFiles {
   loadCheckpoint(): Promise<CleanerCheckpoint | undefined>
   /** Queues a background write, which a crash or a full disk may lose. */
   saveCheckpoint(checkpoint: CleanerCheckpoint): Promise<void>
-  openScratch(): Promise<ScratchFile>
+  openScratch(): Promise<CleanerScratchFile>
 }
 
 export interface CleanerCheckpoint {
@@ -293,7 +293,7 @@ export interface CleanerCheckpoint {
 }
 
 /** A temporary file. Its calls fail like those of `SegmentRewriter`. The caller must verify what it reads. */
-export interface ScratchFile {
+export interface CleanerScratchFile {
   write(chunks: readonly Uint8Array[], position: number): Promise<void>
   read(into: Uint8Array, position: number): Promise<void>
   /** Deletes the file. Must be called at least once. */

@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
-import type { ScratchFile, StoredLog } from '../../storage/store.ts'
+import type { CleanerScratchFile, StoredLog } from '../../storage/store.ts'
 import type { CompactionOptions } from './pass.ts'
 import {
   append,
@@ -354,7 +354,7 @@ test('a corrupt scratch file ends the pass before it removes anything', async ()
   await sealSegments(machine, log)
   const before = await contents(machine, log)
   const { cleanerFiles } = log
-  const openScratch = async (): Promise<ScratchFile> => {
+  const openScratch = async (): Promise<CleanerScratchFile> => {
     const file = await cleanerFiles.openScratch()
     return { ...file, read: (into, at) => file.read(into, at).then(() => void (into[into.length - 4]! ^= 1)) }
   }

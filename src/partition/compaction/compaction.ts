@@ -11,6 +11,7 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { FILLER_BATCH_OFFSET_SPAN_MAX } from '../../records/filler.ts'
 import { type SegmentInfo, type SegmentRange, type SegmentRewriter, StoreError } from '../../storage/store.ts'
+import { bytesOfSegments } from '../retention/retention.ts'
 import { compactBatch, unchanged } from './batch-rules.ts'
 import { CompactionOutput, NO_DELETE_HORIZON } from './compaction-output.ts'
 import { KeyScan } from './key-scan.ts'
@@ -105,9 +106,6 @@ async function scanAndRewrite(pass: Pass, sealed: readonly SegmentInfo[], totals
     await pass.close()
   }
 }
-
-export const bytesOfSegments = (segments: readonly SegmentInfo[]): number =>
-  segments.reduce((sum, { bytes }) => sum + bytes, 0)
 
 /** Groups adjacent segments that fit into one (Kafka's `groupSegmentsBySize`). */
 export function groupSegments(segments: readonly SegmentInfo[], bytesMax: number): (readonly SegmentInfo[])[] {

@@ -2,7 +2,7 @@
 // the position, size and CRC of its list's previous block, so a list of any length takes constant memory.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { type ScratchFile, StoreError } from '../../storage/store.ts'
+import { type CleanerScratchFile, StoreError } from '../../storage/store.ts'
 
 const LINK_WORDS = 4
 const WORDS_MIN = 16
@@ -28,13 +28,13 @@ export class SpillList {
 
 export class SpillLists {
   readonly #bytesMax: number
-  readonly #open: () => Promise<ScratchFile>
+  readonly #open: () => Promise<CleanerScratchFile>
   readonly #inMemory = new Set<SpillList>()
   #bytes = 0
-  #file: ScratchFile | undefined
+  #file: CleanerScratchFile | undefined
   spilledBytes = 0
 
-  constructor(bytesMax: number, open: () => Promise<ScratchFile>) {
+  constructor(bytesMax: number, open: () => Promise<CleanerScratchFile>) {
     this.#bytesMax = bytesMax
     this.#open = open
   }

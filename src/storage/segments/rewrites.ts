@@ -10,12 +10,12 @@ import type { Log } from '../log/log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
 import { openScratchFile } from './scratch-file.ts'
 import { SegmentRewrite } from './segment-rewrite.ts'
-import { StoreError, type ScratchFile, type SegmentRange, type SegmentRewriter } from '../store.ts'
+import { StoreError, type CleanerScratchFile, type SegmentRange, type SegmentRewriter } from '../store.ts'
 
 export class CompactionRewrites {
   readonly #disk: Disk
   readonly #admit: (bytes: number) => void
-  readonly #open = new Set<Rewriter | ScratchFile>()
+  readonly #open = new Set<Rewriter | CleanerScratchFile>()
   #closed = false
 
   /** `admit` throws StoreError `storage-full` if there is no space for that many more bytes. */
@@ -44,9 +44,9 @@ export class CompactionRewrites {
     return rewriter
   }
 
-  async openScratch(log: Log): Promise<ScratchFile> {
+  async openScratch(log: Log): Promise<CleanerScratchFile> {
     log.lifecycle.checkOpen()
-    const file: ScratchFile = await openScratchFile(this.#disk, log, {
+    const file: CleanerScratchFile = await openScratchFile(this.#disk, log, {
       admit: this.#admit,
       ended: () => this.#open.delete(file),
       guard: (body) => withStoreErrors(log, body),

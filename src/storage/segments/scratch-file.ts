@@ -6,7 +6,7 @@ import type { Disk } from '../../env/disk.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { openTruncated, unlinkIfExists } from '../files.ts'
 import type { Log } from '../log/log.ts'
-import { type ScratchFile, StoreError } from '../store.ts'
+import { type CleanerScratchFile, StoreError } from '../store.ts'
 import { swapFile } from './segment-files.ts'
 
 const NO_SEGMENT = asOffset(Number.MAX_SAFE_INTEGER)
@@ -22,7 +22,7 @@ export async function openScratchFile(
   disk: Disk,
   log: Log,
   { admit, ended, guard }: ScratchHooks,
-): Promise<ScratchFile> {
+): Promise<CleanerScratchFile> {
   const path = swapFile(log.path, NO_SEGMENT, log.files.nextRevision({ revision: 0 }))
   const file = await guard(() => openTruncated(disk, path))
   const calls = new Limiter(1)
