@@ -34,6 +34,7 @@ import { restoredTableRecords } from './iceberg/successor-tables.ts'
 import { whyTopicConfigIsImmutable } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
+import { queueConfigProblem } from './queue-rules.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { scheduleConfigProblem } from './schedule-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
@@ -254,6 +255,7 @@ function resourceOf(
         restoreConfigProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
         scheduleConfigProblem(state, topic, topic.configs, after) ??
+        queueConfigProblem(state, topic, after, broker) ??
         icebergConfigProblem(state, { ...topic, before: topic.configs, after }, broker) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
       record: (name, value) => ({ type: 'topicConfig', topicId: topic.id, name, value }),

@@ -15,6 +15,7 @@ import { activeFeatureLevelOf, METADATA_TOPIC } from './metadata/metadata-image.
 import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { checkAssignments, machineCount, oddQuorumSize, type Placement, type PlacementNode } from './placement.ts'
+import { queueConfigProblem } from './queue-rules.ts'
 import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
@@ -168,6 +169,7 @@ function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchC
     restoreConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
     schemaValidationProblem(state, after) ??
     scheduleConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
+    queueConfigProblem(state, { name: topic.name, isInternal }, after, context.broker) ??
     icebergConfigProblem(state, asked, context.broker)
   if (ruleError !== undefined) return refused(topic, commandError('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)

@@ -46,13 +46,14 @@ const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 export function deadLetterNameProblem(
   changed: readonly (readonly [name: string, text: string])[],
   broker: BrokerConfigs,
+  config = DEAD_LETTER_TOPIC,
 ): string | undefined {
-  const topic = changed.find(([name]) => name === DEAD_LETTER_TOPIC)?.[1].trim() ?? ''
+  const topic = changed.find(([name]) => name === config)?.[1].trim() ?? ''
   if (topic === '') return undefined
-  if (topic.startsWith('__')) return `${DEAD_LETTER_TOPIC} must not start with '__'`
+  if (topic.startsWith('__')) return `${config} must not start with '__'`
   const problem = topicNameProblem(topic)
-  if (problem !== undefined) return `${DEAD_LETTER_TOPIC}: ${problem}`
+  if (problem !== undefined) return `${config}: ${problem}`
   const prefix = broker['errors.deadletterqueue.topic.name.prefix']
   if (topic.startsWith(prefix)) return undefined
-  return `${DEAD_LETTER_TOPIC} must start with '${prefix}', the value of the broker config ${DEAD_LETTER_TOPIC}.prefix`
+  return `${config} must start with '${prefix}', the value of the broker config ${DEAD_LETTER_TOPIC}.prefix`
 }

@@ -14,6 +14,7 @@ import {
   stringConfig,
 } from './definition.ts'
 import { icebergTopicConfigs } from './iceberg-configs.ts'
+import { queueTopicConfigs } from './queue-configs.ts'
 import { throttledReplicasConfig } from './reassignment-configs.ts'
 import { scheduleTopicConfigs } from './schedule-configs.ts'
 import { schemaValidationConfigs } from './schema-registry-configs.ts'
@@ -272,6 +273,7 @@ export const topicConfigs = {
   ...schemaValidationConfigs,
   ...icebergTopicConfigs,
   ...scheduleTopicConfigs,
+  ...queueTopicConfigs,
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:

@@ -2,6 +2,7 @@
 
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
+import { QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
@@ -63,11 +64,12 @@ export function alterConfigsAuthorizationError(
 const ICEBERG_NEEDS_READ = 'Setting chronik.iceberg.mode to raw or schema needs the Read ACL on the topic.'
 const SCHEDULE_NEEDS =
   'Setting chronik.schedule.target.topic needs the Read ACL on the topic, and the Write ACL on the target.'
+const DEAD_LETTERS_NEED = `Setting ${QUEUE_DEAD_LETTER_TOPIC_CONFIG} needs the Read ACL on the queue, and the Write ACL on that topic.`
 
 /**
  * Returns the message for a missing ACL, if the configs make the topic's records go elsewhere: into an Iceberg table, where Chronik's
- * ACLs do not reach, or into the target of a schedule topic. An unchanged value needs the ACLs too, because this node's metadata may
- * be stale.
+ * ACLs do not reach, the target of a schedule topic, or a dead-letter topic. An unchanged value needs the ACLs too, because this
+ * node's metadata may be stale.
  */
 export function missingAclForConfigs(
   authorizer: Authorizer,
@@ -78,8 +80,10 @@ export function missingAclForConfigs(
   const may = (operation: AclOperation, name: string): boolean =>
     authorizer.allows(requester, operation, AclResource.topic, name)
   if (configs.some(enablesIceberg) && !may(AclOperation.read, topic)) return ICEBERG_NEEDS_READ
-  const isAllowed = scheduleTargetsIn(configs).every(
-    (target) => may(AclOperation.read, topic) && may(AclOperation.write, target),
+  const mayCopyTo = (target: string): boolean => may(AclOperation.read, topic) && may(AclOperation.write, target)
+  const deadLetterTopics = configs.flatMap(
+    ({ name, value }) => (name === QUEUE_DEAD_LETTER_TOPIC_CONFIG && value?.trim()) || [],
   )
-  return isAllowed ? undefined : SCHEDULE_NEEDS
+  if (!deadLetterTopics.every(mayCopyTo)) return DEAD_LETTERS_NEED
+  return scheduleTargetsIn(configs).every(mayCopyTo) ? undefined : SCHEDULE_NEEDS
 }

@@ -22,6 +22,12 @@ const responsePartition = struct([
   field('archived', int64Clamped, { tag: 10_003, default: -1 }),
   // The reason why dead letters cannot currently be written, or null.
   field('deadLetterError', nullable(string), { tag: 10_004, default: null }),
+  // `share.auto.offset.reset` made the group skip the records below this offset.
+  field('skippedBelow', int64Clamped, { tag: 10_005, default: 0 }),
+  // The records that wait for a retry.
+  field('retrying', int64Clamped, { tag: 10_006, default: -1 }),
+  // Where the group's dead letters of this topic go, if anywhere.
+  field('deadLetterTopic', string, { tag: 10_007, default: '' }),
 ])
 
 const responseTopic = struct([

@@ -29,6 +29,10 @@ export const acknowledgementBatch = struct([
   field('firstOffset', int64Clamped),
   field('lastOffset', int64Clamped),
   field('acknowledgeTypes', numberList(int8)),
+  // Chronik's own: why the released or rejected records failed. It becomes the message of their dead letters.
+  field('error', string, { tag: 10_000, default: '' }),
+  // Chronik's own: the released records are available again at once, and this delivery is not counted.
+  field('isUnattempted', bool, { tag: 10_001, default: false }),
 ])
 
 export const shareCurrentLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])

@@ -35,6 +35,8 @@ const acquiredRecords = struct([
   field('firstOffset', int64Clamped),
   field('lastOffset', int64Clamped),
   field('deliveryCount', int16),
+  // Chronik's own, if the request has `keepsLocks`: a release at this delivery count, or a higher one, is final.
+  field('attempts', int16, { tag: 10_000, default: 0 }),
 ])
 
 const partitionData = struct([
@@ -70,6 +72,11 @@ export const shareFetch = defineApi({
     field('forgottenTopicsData', array(forgottenTopic)),
     // Chronik's own: the fetch need not wait for its acknowledgements. A later ShareAcknowledge asks for their outcome.
     field('mayDeferAcknowledgements', bool, { tag: 10_000, default: false }),
+    // Chronik's own: the consumer takes its renewals and acknowledgements to a partition's next leader.
+    field('keepsLocks', bool, { tag: 10_001, default: false }),
+    // Chronik's own: the retry options of the acquired records that have no such header (`queue-terms.ts`).
+    field('attempts', int16, { tag: 10_002, default: 0 }),
+    field('backoff', string, { tag: 10_003, default: '' }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
@@ -78,5 +85,7 @@ export const shareFetch = defineApi({
     field('acquisitionLockTimeoutMs', int32),
     field('responses', array(topicResponse)),
     field('nodeEndpoints', array(nodeEndpoint)),
+    // Chronik's own, if the request has `keepsLocks`: the cluster hands locks over, and applies retry options.
+    field('keepsLocks', bool, { tag: 10_000, default: false }),
   ]),
 })

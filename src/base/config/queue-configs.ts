@@ -1,0 +1,89 @@
+// The configs of a topic that is a queue, and the group configs that follow from them (decision 0132).
+
+import { defaultDeadLetterTopic, JOB_ATTEMPTS_MAX, JOB_BACKOFF_MS_MAX } from '../queue-terms.ts'
+import { booleanConfig, type ConfigValues, intConfig, longConfig, stringConfig } from './definition.ts'
+import type { GroupConfigs } from './group-configs.ts'
+
+export const queueTopicConfigs = {
+  'chronik.queue.enable': booleanConfig({
+    default: false,
+    documentation:
+      'Whether the topic is a job queue. Unless their own configs say otherwise, its share groups start at the first record, ' +
+      'skip aborted transactions, retry with a back-off, and write dead letters. Retention deletes only the records that ' +
+      'every share group has finished.',
+  }),
+  'chronik.queue.attempts': intConfig({
+    default: 5,
+    min: 1,
+    max: JOB_ATTEMPTS_MAX,
+    documentation: 'A job of this queue that is released on this delivery, or a later one, becomes a dead letter.',
+  }),
+  'chronik.queue.backoff.ms': longConfig({
+    default: 500,
+    min: 0,
+    max: JOB_BACKOFF_MS_MAX,
+    documentation:
+      'How long a job of this queue waits before its second attempt. The wait doubles with each further one.',
+  }),
+  'chronik.queue.backoff.max.ms': longConfig({
+    default: 60_000,
+    min: 0,
+    max: JOB_BACKOFF_MS_MAX,
+    documentation: 'The wait at which the back-off of this queue stops doubling. It never shortens the first wait.',
+  }),
+  'chronik.queue.dead.letter.topic': stringConfig({
+    default: '',
+    documentation:
+      "The dead-letter topic of this queue, by default errors.deadletterqueue.topic.name.prefix followed by the queue's name. " +
+      'The broker creates it at the first dead letter. Setting it needs the Read ACL on the queue, and Write on that topic.',
+  }),
+}
+
+export interface QueueSettings {
+  readonly attempts: number
+  readonly backoffMs: number
+  readonly backoffMaxMs: number
+  readonly deadLetterTopic: string
+}
+
+/** A share group's configs in one topic. */
+export interface ShareConfigs extends GroupConfigs {
+  /** Undefined unless the topic is a queue. */
+  readonly queue: QueueSettings | undefined
+  /** The queue's attempts. Undefined if `share.delivery.count.limit` applies instead. */
+  readonly attempts: number | undefined
+}
+
+/** Returns undefined unless the topic is a queue. */
+export function queueSettingsOf(
+  topic: string,
+  configs: ConfigValues<typeof queueTopicConfigs>,
+  deadLetterPrefix: string,
+): QueueSettings | undefined {
+  if (!configs['chronik.queue.enable']) return undefined
+  return {
+    attempts: configs['chronik.queue.attempts'],
+    backoffMs: configs['chronik.queue.backoff.ms'],
+    backoffMaxMs: Math.max(configs['chronik.queue.backoff.ms'], configs['chronik.queue.backoff.max.ms']),
+    deadLetterTopic: configs['chronik.queue.dead.letter.topic'] || defaultDeadLetterTopic(topic, deadLetterPrefix),
+  }
+}
+
+/** A queue replaces the defaults of the configs that the group has not set. */
+export function shareConfigsOf(
+  group: GroupConfigs,
+  isSet: (name: string) => boolean,
+  queue: QueueSettings | undefined,
+): ShareConfigs {
+  if (queue === undefined) return { ...group, queue, attempts: undefined }
+  const defaults: Partial<GroupConfigs> = {
+    'share.auto.offset.reset': 'earliest',
+    'share.isolation.level': 'read_committed',
+    'chronik.share.retry.backoff.ms': queue.backoffMs,
+    'chronik.share.retry.backoff.max.ms': queue.backoffMaxMs,
+    'errors.deadletterqueue.topic.name': queue.deadLetterTopic,
+    'errors.deadletterqueue.copy.record.enable': true,
+  }
+  const derived = Object.fromEntries(Object.entries(defaults).filter(([name]) => !isSet(name)))
+  return { ...group, ...derived, queue, attempts: isSet('share.delivery.count.limit') ? undefined : queue.attempts }
+}

@@ -1,0 +1,60 @@
+// The names, limits and header syntax of queues, which brokers and clients share (docs/guides/queues.md).
+
+import { derivedTopicName } from './derived-topic-name.ts'
+
+export const QUEUE_CONFIG = 'chronik.queue.enable'
+export const QUEUE_DEAD_LETTER_TOPIC_CONFIG = 'chronik.queue.dead.letter.topic'
+
+/** On a job: how often it may fail. */
+export const ATTEMPTS_HEADER = 'chronik-attempts'
+/** On a job: how long it waits after a failure. */
+export const BACKOFF_HEADER = 'chronik-backoff'
+
+export const JOB_ATTEMPTS_MAX = 1000
+/** The longest wait for one retry. An exponential back-off stops growing here. */
+export const JOB_BACKOFF_MS_MAX = 30 * 24 * 60 * 60 * 1000
+/** The broker cuts a longer error. */
+export const JOB_ERROR_BYTES_MAX = 1024
+
+export interface JobBackoff {
+  /** An exponential back-off doubles with each failure. */
+  readonly type: 'fixed' | 'exponential'
+  readonly delayMs: number
+  /** From 0 to 1: up to this part of each wait is left out at random. */
+  readonly jitter: number
+}
+
+const BACKOFF = /^(fixed|exponential):(\d{1,10})(?::([01](?:\.\d{1,20})?))?$/
+
+/** Returns undefined unless the text is a valid value of `ATTEMPTS_HEADER`. */
+export function parseAttempts(text: string): number | undefined {
+  return /^[1-9]\d{0,3}$/.test(text) && Number(text) <= JOB_ATTEMPTS_MAX ? Number(text) : undefined
+}
+
+/** Returns undefined unless the text is a valid value of `BACKOFF_HEADER`. */
+export function parseBackoff(text: string): JobBackoff | undefined {
+  const [, type, delay, part = 0] = BACKOFF.exec(text) ?? []
+  const [delayMs, jitter] = [Number(delay), Number(part)]
+  if (type === undefined || delayMs > JOB_BACKOFF_MS_MAX || jitter > 1) return undefined
+  return { type: type as JobBackoff['type'], delayMs, jitter }
+}
+
+export function formatBackoff({ type, delayMs, jitter }: JobBackoff): string {
+  return `${type}:${delayMs}${jitter === 0 ? '' : `:${Number(jitter.toFixed(6))}`}`
+}
+
+/** Returns why the header's value is invalid. Undefined if it is valid, or if the header is not a retry option. */
+export function retryHeaderProblem(name: string, text: string): string | undefined {
+  if (name === ATTEMPTS_HEADER && parseAttempts(text) === undefined) {
+    return `${name} must be a whole number from 1 to ${JOB_ATTEMPTS_MAX}, as text`
+  }
+  if (name !== BACKOFF_HEADER || parseBackoff(text) !== undefined) return undefined
+  return (
+    `${name} must be fixed:MS or exponential:MS with at most ${JOB_BACKOFF_MS_MAX} ms (30 days), ` +
+    'and may end in a jitter from 0 to 1, as in exponential:1000:0.5'
+  )
+}
+
+/** `prefix` is the brokers' `errors.deadletterqueue.topic.name.prefix`. */
+export const defaultDeadLetterTopic = (queue: string, prefix = ''): string =>
+  derivedTopicName((prefix || 'dlq.') + queue, '')

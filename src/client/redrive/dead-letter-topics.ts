@@ -1,0 +1,25 @@
+// Finds where a share group's dead letters go.
+
+import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
+import { describeConfig } from '../admin/configs.ts'
+import { throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import { Coordinator } from '../coordinator.ts'
+
+/** Returns the group's own dead-letter topic, or else those of its queues. They may not exist yet. Throws KafkaError, RequestError. */
+export async function deadLetterTopicsOf(cluster: Cluster, groupId: string): Promise<string[]> {
+  const configs = await describeConfig(cluster, { type: 'group', name: groupId })
+  const own = configs.find(({ name }) => name === 'errors.deadletterqueue.topic.name')?.value ?? ''
+  if (own !== '') return [own]
+  return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
+    if (!connection.isChronik) return []
+    const { groups } = await connection.request(describeShareGroupOffsets, () => ({
+      groups: [{ groupId, topics: null }],
+    }))
+    const names = groups.flatMap(({ errorCode, errorMessage, topics }) => {
+      throwIfError(errorCode, `offsets of share group ${groupId}`, errorMessage)
+      return topics.flatMap(({ partitions }) => partitions[0]?.deadLetterTopic || [])
+    })
+    return [...new Set(names)]
+  })
+}
