@@ -114,6 +114,7 @@ export class Broker {
   readonly cluster: ClusterView
   /** Verifies passwords one at a time, whichever interface they arrive on. */
   readonly passwords: PasswordVerifier
+  readonly logins: ListenerSaslRegistry
   readonly transactions: TransactionCoordinator
   readonly #services: Services
   readonly #listeners: readonly ClientListener[]
@@ -122,7 +123,6 @@ export class Broker {
   readonly #housekeeping: Housekeeping
   #stopListening: (() => void) | undefined
   readonly #balance: LeaderBalancer
-  readonly #logins: ListenerSaslRegistry
   readonly #revocations: RevokedSessionCloser
   readonly #memory: ClientMemory
   readonly #throttling: Throttling
@@ -185,7 +185,7 @@ export class Broker {
         coalesceMsMax: config['chronik.produce.coalesce.ms'],
       },
     }
-    this.#logins = new ListenerSaslRegistry(env, controller)
+    this.logins = new ListenerSaslRegistry(env, controller)
     const users = () => controller.image
     this.passwords = new PasswordVerifier(env, users)
     const logins = {
@@ -197,7 +197,7 @@ export class Broker {
     }
     this.#listeners = options.listeners.map(({ name, bind, securityProtocol, encryption, plainUsers }) => {
       const asked = protocolUsesSasl(securityProtocol)
-        ? { beginLogin: createLoginFactory({ ...logins, ...this.#logins.add(name), plainUsers }, dispatcher) }
+        ? { beginLogin: createLoginFactory({ ...logins, ...this.logins.add(name), plainUsers }, dispatcher) }
         : {}
       const own = { name, bind, encryption, ...this.#throttling.forClients }
       return new ClientListener({ ...shared, ...asked, ...own })
@@ -241,7 +241,7 @@ export class Broker {
     // Quotas may have changed since the constructor ran.
     this.#throttling.changed()
     this.#balance.start()
-    this.#logins.start()
+    this.logins.start()
   }
 
   /**
@@ -305,7 +305,7 @@ export class Broker {
     this.#memory.responses.close()
     this.#throttling.close()
     this.#balance.close()
-    this.#logins.close()
+    this.logins.close()
     this.#revocations.close()
     this.#stopListening?.()
     this.share.close()
