@@ -50,7 +50,7 @@ import { declareDiskMetrics, declareProcessMetrics, monitorStalls } from '../adm
 import { declareMemoryMetrics } from '../admin/metrics/memory-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMover } from '../admin/leader-moves.ts'
-import { openInternalConnector } from './internal-connector.ts'
+import { type InternalConnector, openInternalConnector } from './internal-connector.ts'
 import { dropOrphanedReplicas } from '../controller/orphans.ts'
 import { SuspectReplicaMonitor } from '../broker/suspects.ts'
 import { logClusterEvents } from '../admin/watch/cluster-event-logger.ts'
@@ -59,6 +59,7 @@ import { StartupCatchUpTracker } from './initial-sync-watch.ts'
 import { openObjectStorage } from './open-object-storage.ts'
 import { whenIcebergWriterNeeded } from './iceberg-demand.ts'
 import { fitToFileLimit } from './file-limits.ts'
+import type { Cluster } from '../client/cluster.ts'
 import { makeFirstUser } from './first-user.ts'
 import { createInitialTopics } from './initial-topics.ts'
 import { withDnsWaitOnListen } from './host-name-wait.ts'
@@ -91,6 +92,8 @@ interface Parts {
   readonly leaving: ControlledShutdown | undefined
   readonly warnOfStop: () => void
   readonly closing: CleanupStack
+  readonly env: Env
+  readonly own: InternalConnector
 }
 
 /** How long a stopping node spends transferring leaderships. Partitions that it still leads afterwards hold an election. */
@@ -127,6 +130,8 @@ export class Chronik {
   readonly scrub: Pick<ClusterScrub, 'ask'>
   /** @internal Receives and acknowledges as the HTTP API does, without its ACLs and quotas. For the simulation. */
   readonly queues: OpenHttpQueues
+  /** @internal Opens a Kafka client that has this node's permissions. The caller must close it. */
+  readonly openOwnClient: (clientId: string) => Promise<Cluster>
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
   /** Whether the node can serve clients, as reported by `/readyz`. */
@@ -155,6 +160,7 @@ export class Chronik {
     this.losses = parts.losses
     this.scrub = parts.scrub
     this.queues = parts.queues
+    this.openOwnClient = async (id) => new (await import('./node-client.ts')).NodeClient(parts).open(id)
     this.tiers = parts.tiers
     this.metrics = parts.metrics
     this.readiness = (when) => embedded?.whyNotReady() ?? parts.readiness(when)
@@ -411,7 +417,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })
   const warnOfStop = logTwoReplicaWarnings(held)
   const removed = replication.removed.then(() => stopServingAsRemoved(member, closing))
-  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, scrub, leaving, warnOfStop, closing, removed }
+  return { ...served, ...http.shown, tiers: cleaner, leaving, warnOfStop, closing, removed }
 }
 
 /** Closes everything except the HTTP port, on which `/readyz` reports the removal. */
