@@ -1,8 +1,12 @@
 // The login state of the console. Users have different permissions, so the page reloads when the user changes.
 
+import { CONTINUE_LOGIN_PARAMETER } from '../../src/admin/api-path.ts'
 import { Observable } from '../live/observable.ts'
 import { ApiError, type Api } from './client.ts'
 import type { ConsoleSession } from './types.ts'
+
+/** Set by a logout, so that the provider's own session doesn't let the next person in as the same user. */
+const LOGGED_OUT_KEY = 'chronik.loggedOut'
 
 export class Login {
   /** The current session. Undefined until the node has reported it. */
@@ -20,6 +24,7 @@ export class Login {
     try {
       const who = await this.#api.get('/session', {}, AbortSignal.timeout(2000))
       this.who.set(who)
+      if (who.by === 'session') localStorage.removeItem(LOGGED_OUT_KEY)
       this.#shown ??= who.principal ?? undefined
       this.#api.locked.set(who.principal === null)
     } catch (error) {
@@ -39,8 +44,18 @@ export class Login {
     else await this.loadSession()
   }
 
+  /** Leaves the page for the identity provider, which sends the browser back to the same view. Throws `ApiError`. */
+  async logInWithProvider(): Promise<void> {
+    this.#api.forgetToken()
+    const reauthenticate = localStorage.getItem(LOGGED_OUT_KEY) !== null
+    const { url } = await this.#api.send('POST', '/session/oidc', { returnTo: `/${location.hash}`, reauthenticate })
+    location.assign(url)
+  }
+
   async logOut(): Promise<void> {
+    this.#api.forgetToken()
     await this.#api.send('DELETE', '/session', {})
+    localStorage.setItem(LOGGED_OUT_KEY, '1')
     location.reload()
   }
 
@@ -48,6 +63,13 @@ export class Login {
     this.#api.useToken(token)
     await this.loadSession()
   }
+}
+
+/** Whether the user chose single sign-on at another address of the console, and was sent here. Removes that mark from the URL. */
+export function takeContinuedLogin(): boolean {
+  if (!new URLSearchParams(location.search).has(CONTINUE_LOGIN_PARAMETER)) return false
+  history.replaceState(null, '', `${location.pathname}${location.hash}`)
+  return true
 }
 
 /** The display name of the user: `User:alice` is shown as `alice`. */

@@ -11,9 +11,16 @@ const INSTEAD_OF = 'instead-of'
 export async function failOverToOtherNode(cluster: ClusterStatus | undefined): Promise<void> {
   if (cluster === undefined) return
   const found = await firstToAnswer(otherNodeAddresses(cluster))
-  if (found === undefined) return
+  if (found === undefined || (await isBalancedToReadyNode(cluster))) return
   const query = new URLSearchParams({ [INSTEAD_OF]: String(cluster.nodeId) })
   location.replace(`${location.protocol}//${found}/?${query.toString()}${location.hash}`)
+}
+
+/** Behind a load balancer the page stays, because its session cookie would not follow it to a node's own address. */
+async function isBalancedToReadyNode({ nodes }: ClusterStatus): Promise<boolean> {
+  if (nodes.some(({ http }) => http === location.host)) return false
+  const probes = nodes.map(() => fetch('/readyz', { cache: 'no-store', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }))
+  return (await Promise.allSettled(probes)).some((probe) => probe.status === 'fulfilled' && probe.value.ok)
 }
 
 async function firstToAnswer(addresses: readonly string[]): Promise<string | undefined> {

@@ -62,7 +62,7 @@ function AclFields({ form, setForm }: { readonly form: AclForm; readonly setForm
   )
   return (
     <div class="columns">
-      <Field label="Principal" help="User:alice, or User:* for every user.">
+      <Field label="Principal" help="User:alice, Group:finance, or User:* for every user.">
         {textInput('principal')}
       </Field>
       <Field label="Host" help="The client's IP address, a subnet such as 10.0.0.0/8, or * for any.">

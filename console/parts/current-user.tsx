@@ -1,7 +1,7 @@
 // Shows the current user at the bottom of the sidebar. Renders nothing if the node offers no login.
 
 import { useState } from 'preact/hooks'
-import { userDisplayName } from '../api/login.ts'
+import { takeContinuedLogin, userDisplayName } from '../api/login.ts'
 import { useApp } from '../live/app.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { LoginDialog } from './login-dialog.tsx'
@@ -10,13 +10,14 @@ export function CurrentUser() {
   const { api, login } = useApp()
   const who = useObservable(login.who)
   const locked = useObservable(api.locked)
-  const [asked, setAsked] = useState(false)
-  if (locked) return <LoginDialog />
+  const [continues] = useState(() => takeContinuedLogin() && who?.by === 'nothing')
+  const [asked, setAsked] = useState(continues)
+  if (locked) return <LoginDialog continues={continues} />
   if (who === undefined || (who.by === 'nothing' && who.ways.length === 0)) return null
   return (
     <p class="who">
-      <span title={who.principal ?? ''}>{userDisplayName(who)}</span>
-      {who.by === 'session' && (
+      <span title={[who.principal, ...(who.groups ?? [])].join('\n')}>{userDisplayName(who)}</span>
+      {(who.by === 'session' || (who.by === 'oauth' && api.hasToken)) && (
         <button type="button" class="quiet" onClick={() => void login.logOut()}>
           Log out
         </button>
@@ -26,7 +27,7 @@ export function CurrentUser() {
           Log in
         </button>
       )}
-      {asked && <LoginDialog onClose={() => setAsked(false)} />}
+      {asked && <LoginDialog continues={continues} onClose={() => setAsked(false)} />}
     </p>
   )
 }

@@ -1,4 +1,4 @@
-// The login dialog: user name and password, or a token if the node requires one. Scripts cannot read the session cookie, and the
+// The login dialog: single sign-on, user name and password, or a token. Scripts cannot read the session cookie, and the
 // token is stored for this tab only.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -9,11 +9,30 @@ import { Field } from './dialog.tsx'
 
 const NOT_TAKEN = 'Authentication failed. Check what you entered.'
 
-/** Without `onClose`, the dialog cannot be dismissed until the user logs in. */
-export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
+/** The ways to log in, the preferred one first. */
+const LABELS = {
+  oidc: { choose: 'Use single sign-on', submit: 'Log in with single sign-on' },
+  password: { choose: 'Use a password', submit: 'Log in' },
+  token: { choose: 'Use the token', submit: 'Continue' },
+  oauth: { choose: 'Use an access token', submit: 'Continue' },
+} as const
+type Way = keyof typeof LABELS
+
+const SECRET_HELP = {
+  password: 'You stay logged in until your session expires, or until you log out.',
+  token: 'The token is in the file named by http.token.file on the node. This tab keeps it until you close it.',
+  oauth: 'An access token of your identity provider. This tab keeps it until you close it.',
+} as const
+
+/** Pasting an access token is offered only where the console can't get one itself. */
+const offeredWays = (ways: readonly Way[]): Way[] =>
+  (Object.keys(LABELS) as Way[]).filter((way) => ways.includes(way) && !(way === 'oauth' && ways.includes('oidc')))
+
+/** Without `onClose`, the dialog cannot be dismissed until the user logs in. With `continues`, single sign-on begins at once. */
+export function LoginDialog({ onClose, continues }: { readonly onClose?: () => void; readonly continues: boolean }) {
   const { api, login } = useApp()
-  const ways = useObservable(login.who)?.ways ?? ['token']
-  const [chosen, setWay] = useState<(typeof ways)[number]>()
+  const ways = offeredWays(useObservable(login.who)?.ways ?? ['token'])
+  const [chosen, setWay] = useState<Way>()
   const way = chosen ?? ways[0]
   const [user, setUser] = useState('')
   const [secret, setSecret] = useState('')
@@ -24,21 +43,23 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
     dialog.current?.showModal()
     // Reload the session, because the node may not have reported its login methods when the page loaded.
     void login.loadSession()
+    if (continues && way === 'oidc') void submit()
   }, [])
   const submit = async (): Promise<void> => {
     setBusy(true)
     try {
-      if (way === 'token') await login.useToken(secret.trim())
-      else await login.logIn(user, secret)
+      if (way === 'oidc') return await login.logInWithProvider()
+      await (way === 'password' ? login.logIn(user, secret) : login.useToken(secret.trim()))
       if (api.locked.value) setProblem(NOT_TAKEN)
       else onClose?.()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       setProblem(`${error.message.charAt(0).toUpperCase()}${error.message.slice(1)}.`)
+    } finally {
+      setBusy(false)
     }
-    setBusy(false)
   }
-  const other = ways.find((one) => one !== way)
+  const others = ways.filter((one) => one !== way)
   return (
     <dialog
       ref={dialog}
@@ -72,21 +93,22 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
             />
           </Field>
         )}
-        {way !== undefined && <Secret isToken={way === 'token'} value={secret} set={setSecret} key={way} />}
+        {way === 'oidc' && <p>Your identity provider confirms who you are, and sends you back to this page.</p>}
+        {way !== undefined && way !== 'oidc' && <Secret way={way} value={secret} set={setSecret} key={way} />}
         <footer>
-          {other !== undefined && (
-            <button type="button" onClick={() => setWay(other)}>
-              {other === 'token' ? 'Use the token' : 'Use a password'}
+          {others.map((other) => (
+            <button key={other} type="button" onClick={() => setWay(other)}>
+              {LABELS[other].choose}
             </button>
-          )}
+          ))}
           {onClose !== undefined && (
             <button type="button" onClick={onClose}>
               Cancel
             </button>
           )}
           {way !== undefined && (
-            <button type="submit" class="primary" disabled={busy}>
-              {way === 'token' ? 'Continue' : 'Log in'}
+            <button type="submit" class="primary" disabled={busy} autofocus={way === 'oidc'}>
+              {LABELS[way].submit}
             </button>
           )}
         </footer>
@@ -95,15 +117,17 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   )
 }
 
-function Secret(props: { readonly isToken: boolean; readonly value: string; readonly set: (value: string) => void }) {
-  const help = props.isToken
-    ? 'The token is in the file named by http.token.file on the node. This tab keeps it until you close it.'
-    : 'You stay logged in to this node for several hours, or until you log out.'
+function Secret(props: {
+  readonly way: keyof typeof SECRET_HELP
+  readonly value: string
+  readonly set: (value: string) => void
+}) {
+  const isToken = props.way !== 'password'
   return (
-    <Field label={props.isToken ? 'Token' : 'Password'} help={help}>
+    <Field label={isToken ? 'Token' : 'Password'} help={SECRET_HELP[props.way]}>
       <input
         type="password"
-        autocomplete={props.isToken ? 'off' : 'current-password'}
+        autocomplete={isToken ? 'off' : 'current-password'}
         required
         value={props.value}
         onInput={(event) => props.set(event.currentTarget.value)}

@@ -4,6 +4,10 @@ export const API_PATH = '/api/v1'
 export const CLUSTER_PATH = `${API_PATH}/cluster`
 /** This path also responds to callers that have not logged in. */
 export const SESSION_PATH = `${API_PATH}/session`
+/** Begins a login through OpenID Connect, so it needs no credentials either. */
+export const OIDC_LOGIN_PATH = `${SESSION_PATH}/oidc`
+/** A query parameter with which the console begins that login at once. */
+export const CONTINUE_LOGIN_PARAMETER = 'sso'
 /** Reports the node's fingerprint to any caller, so that a client can check an address before it sends credentials there. */
 export const IDENTITY_PATH = '/identity'
 /** The base path of the schema registry. */

@@ -1,5 +1,6 @@
 // The entry point for all HTTP requests. It listens from startup, and serves health checks before the node has joined its cluster.
 
+import { OIDC_CALLBACK_PATH } from '../base/config/http-login-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
 import {
   type AnswerHttp,
@@ -31,6 +32,7 @@ import {
   CONSOLE_HEADER,
   ICEBERG_CATALOG_PATH,
   IDENTITY_PATH,
+  OIDC_LOGIN_PATH,
   REGISTRY_PATH,
   SESSION_PATH,
 } from './api-path.ts'
@@ -45,7 +47,7 @@ import { asCatalogResponse } from './iceberg/catalog-entry.ts'
 import type { ServeCatalog } from './iceberg/catalog-http.ts'
 import { METRICS_PATH } from './metrics-page.ts'
 import { serveRegistryRequest, asRegistryResponse, REGISTRY_BODY_RULES } from './registry-http.ts'
-import { httpsConsoleUrl, type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
+import { httpsConsoleUrl, type RequestGuardOptions, checkCallbackGuard, checkRequestGuard } from './request-guard.ts'
 
 export interface HttpApiOptions {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
@@ -148,7 +150,7 @@ async function answerCatalog(request: HttpRequest, api: HttpApiOptions): Promise
       callers,
       authorizer,
       quotas: api.quotas?.(),
-      authenticate: async () => requesterOf(request, await authenticateCaller(request, api)),
+      authenticate: async (shown) => requesterOf(request, await authenticateCaller(shown, api)),
       requesterOf: (principal) => requesterOf(request, { principal }),
     })
   } catch (error) {
@@ -170,15 +172,16 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   if (api.httpsOnly === true && request.encrypted !== true) return redirectToHttps(request)
   const { path } = request
   if (path === METRICS_PATH) return answerMetrics(request, api)
+  if (path === OIDC_CALLBACK_PATH && request.method === 'GET') return answerOidcCallback(request, api)
   if (path !== IDENTITY_PATH && !path.startsWith(`${API_PATH}/`)) {
     return (api.files && serveConsoleFile(request, await api.files(), api.nodes?.())) ?? notFound
   }
   const refusal = checkRequestGuard(request, api.guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
-  if (path === IDENTITY_PATH) return identityResponse(api.fingerprint?.())
+  if (path === IDENTITY_PATH) return identityResponse(api)
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
-  const caller = await authenticateCaller(request, api, path === SESSION_PATH)
+  const caller = await authenticateCaller(request, api, LOGIN_PATHS.includes(path))
   const here = api.here()
   if (here === undefined) {
     const readiness = api.readiness()
@@ -197,15 +200,25 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   })
 }
 
-function identityResponse(fingerprint: string | undefined): HttpResponse {
-  if (fingerprint === undefined) throw new ApiError('NOT_READY', 'the node is starting')
-  return { status: 200, contentType: 'application/json', body: JSON.stringify({ fingerprint }) }
+function answerOidcCallback(request: HttpRequest, { guard, callers }: HttpApiOptions): Promise<HttpResponse> {
+  const refusal = checkCallbackGuard(request, guard)
+  if (refusal !== undefined) throw new ApiError(refusal.code, refusal.message)
+  return callers.consoleLogin().finish(request)
 }
 
+function identityResponse(api: HttpApiOptions): HttpResponse {
+  const fingerprint = api.fingerprint?.()
+  const { sso } = api.callers
+  if (fingerprint === undefined)
+    throw new ApiError('NOT_READY', 'the node is starting', sso && { more: { oauth: true } })
+  return { status: 200, contentType: 'application/json', body: JSON.stringify({ fingerprint, oauth: sso?.describe() }) }
+}
+
+const LOGIN_PATHS: readonly string[] = [SESSION_PATH, OIDC_LOGIN_PATH]
 const STATUS_PATH = `${API_PATH}/cluster`
 /** What an operator needs in order to recover a cluster that has lost its majority. */
 const RECOVERY_PATHS: ReadonlySet<string> = new Set([
-  SESSION_PATH,
+  ...LOGIN_PATHS,
   STATUS_PATH,
   `${STATUS_PATH}/losses`,
   `${STATUS_PATH}/accept-loss`,
@@ -216,7 +229,7 @@ function stalenessFor(path: string, api: HttpApiOptions): Staleness | undefined 
   const staleness = api.staleness?.()
   if (staleness?.isLeaderless === true && RECOVERY_PATHS.has(path)) return undefined
   // The status names the cause, and without ACLs it takes no authorization.
-  return api.authorizer === ALLOWS_ALL && (path === STATUS_PATH || path === SESSION_PATH) ? undefined : staleness
+  return api.authorizer === ALLOWS_ALL && (path === STATUS_PATH || LOGIN_PATHS.includes(path)) ? undefined : staleness
 }
 
 function refuseIfStale(staleness: Staleness | undefined): void {
@@ -235,7 +248,7 @@ async function authenticateCaller(
     if (caller.principal !== undefined || isOptional) return caller
     throw new ApiError('UNAUTHORIZED', `authentication is required: ${authenticationHint(api.callers)}`)
   } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 401) throw error
+    if (!(error instanceof ApiError) || error.status !== 401 || 'www-authenticate' in error.headers) throw error
     throw unauthorized(request, api, error.message)
   }
 }
@@ -244,8 +257,9 @@ function authenticationHint({ ways }: HttpAuthenticator): string {
   const words = {
     token: 'send the token of http.token.file as Authorization: Bearer TOKEN',
     password: 'send the name and the password of a user as Authorization: Basic',
+    oauth: 'send an access token of the identity provider as Authorization: Bearer TOKEN',
   }
-  const known = ways.map((way) => words[way])
+  const known = ways.flatMap((way) => (way === 'oidc' ? [] : words[way]))
   return known.length === 0 ? 'present a client certificate' : known.join(', or ')
 }
 

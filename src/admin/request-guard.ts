@@ -9,6 +9,8 @@ export interface RequestGuardOptions {
   readonly access: 'loopback' | 'all'
   /** This node's host names, in lower case. localhost and IP addresses are always accepted. */
   readonly names: ReadonlySet<string>
+  /** The console's address in `http.oidc.redirect.url`. Its host name and its origin count as this node's. */
+  readonly publicUrl?: URL | undefined
   /** Whether the node's certificate is valid for a host name. Such a name is accepted too. */
   readonly isCertified?: (name: string) => boolean
   /** Accepts any host name if the request has no Origin header. Browsers send Origin with every state-changing request. */
@@ -34,7 +36,11 @@ export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptio
   if (host === undefined || name === undefined) {
     return { status: 400, code: 'BAD_REQUEST', message: 'the Host header is missing or invalid' }
   }
-  const isOwnName = name === 'localhost' || guard.names.has(name) || guard.isCertified?.(name) === true
+  const isOwnName =
+    name === 'localhost' ||
+    guard.names.has(name) ||
+    name === guard.publicUrl?.hostname ||
+    guard.isCertified?.(name) === true
   const { origin } = headers
   const takesAnyName = guard.anyName === true && origin === undefined
   if (!isAddress(name) && !isOwnName && !takesAnyName) {
@@ -44,7 +50,7 @@ export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptio
   }
   // A plain HTTP request may have an HTTPS origin if a proxy terminates TLS, but the reverse is not valid.
   const isOwn = origin === `https://${host}` || (!encrypted && origin === `http://${host}`)
-  if (origin !== undefined && !isOwn) return forbidden(OTHER_SITE)
+  if (origin !== undefined && !isOwn && origin !== guard.publicUrl?.origin) return forbidden(OTHER_SITE)
   const site = headers['sec-fetch-site']
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return forbidden(OTHER_SITE)
   // Other cross-site methods need a CORS preflight, which is never granted.
@@ -52,6 +58,11 @@ export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptio
   const type = headers['content-type'] ?? ''
   if ((guard.mediaTypes ?? /^application\/json(\s*;|$)/i).test(type)) return undefined
   return { status: 415, code: 'UNSUPPORTED_MEDIA_TYPE', message: 'send JSON, with content-type: application/json' }
+}
+
+/** The identity provider's site sends the browser to the callback, so the login's `state` takes the place of the cross-site checks. */
+export function checkCallbackGuard(request: HttpRequest, guard: RequestGuardOptions): GuardRejection | undefined {
+  return checkRequestGuard({ ...request, headers: { host: request.headers['host'] } }, guard)
 }
 
 const OTHER_SITE = 'cross-site requests are not allowed'

@@ -82,5 +82,5 @@ function applicationOf({ principal, clientHost, clientId }: Client): string {
   const name = (clientId ?? '')
     .slice(0, CLIENT_ID_CHARS_MAX)
     .replaceAll(/[\da-f-]+/gi, (run) => (/\d/.test(run) ? '' : run))
-  return JSON.stringify([principal, clientHost, name])
+  return JSON.stringify([principal.type, principal.name, clientHost, name])
 }

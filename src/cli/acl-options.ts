@@ -68,6 +68,9 @@ export function checkNewAcls(acls: readonly AclBinding[], say: (text: string) =>
     if (principal.startsWith(principalOf('User:'))) {
       warnings.add(`the principal is ${principal}; give a user name without User:`)
     }
+    if (/^(User|Group):Group:/.test(principal)) {
+      warnings.add(`the principal is ${principal}; give a group's name with --user-group, and without Group:`)
+    }
     if (name.includes(ACL_WILDCARD) && (name !== ACL_WILDCARD || patternType === PatternType.prefixed)) {
       warnings.add(`* in ${name} is not a wildcard; use --prefix with a name without *`)
     }

@@ -9,7 +9,8 @@ import {
   aclLengthProblem,
   aclBindingProblem,
 } from '../security/acl-binding.ts'
-import { isSubnetAcl, SUBNET_LEVEL_NEEDED, subnetProblem } from '../security/subnet-acls.ts'
+import { subnetProblem } from '../security/subnet-acls.ts'
+import { aclLevelProblem } from '../security/user-group-acls.ts'
 import {
   type CommandContext,
   type CommandHost,
@@ -127,9 +128,8 @@ function decide(
   const response = rules.map((rule) => {
     const problem = isThere ? (aclBindingProblem(rule) ?? aclLengthProblem(rule) ?? subnetProblem(rule)) : undefined
     if (problem !== undefined) return commandError('INVALID_REQUEST', `${problem}.`)
-    if (isThere && isSubnetAcl(rule) && activeFeatureLevelOf(state) < FeatureLevel.SUBNET_ACLS) {
-      return commandError('UNSUPPORTED_VERSION', `${SUBNET_LEVEL_NEEDED}.`)
-    }
+    const unsupported = isThere ? aclLevelProblem(rule, activeFeatureLevelOf(state)) : undefined
+    if (unsupported !== undefined) return commandError('UNSUPPORTED_VERSION', `${unsupported}.`)
     if (after.has(rule) !== isThere) {
       if (isThere && after.size >= max) {
         bounds.refused('an ACL', 'chronik.acls.max', max)

@@ -77,6 +77,8 @@ export interface HttpResponse {
    */
   readonly body: string | Uint8Array | AsyncIterable<string>
   readonly headers?: Readonly<Record<string, string>>
+  /** The values of the Set-Cookie headers. */
+  readonly cookies?: readonly string[]
 }
 
 /** A response with a short text body. */

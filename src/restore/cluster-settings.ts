@@ -162,7 +162,7 @@ async function restoreAcls(cluster: Cluster, settings: Settings, { leftOut, remo
     for (const acl of deactivated) {
       leftOut.push(
         `the effect of the ACL "${formatAclBinding(acl)}", which matched no client and is restored as inactive ` +
-          '(docs/operations/acls.md#subnets)',
+          '(docs/operations/acls.md#inactive-acls)',
       )
     }
     return rules.length

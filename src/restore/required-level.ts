@@ -5,6 +5,7 @@ import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { AclBinding } from '../security/acl-binding.ts'
 import { isSubnetAcl } from '../security/subnet-acls.ts'
+import { isUserGroupAcl } from '../security/user-group-acls.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { readBackedUpGroupOffsets } from './group-offsets.ts'
 
@@ -24,8 +25,10 @@ export const int64TimestampLevelRequirement = (topic: string): FeatureLevelRequi
   what: `the timestamps beyond ±2^53 of topic ${topic}`,
 })
 
-export const aclLevelRequirements = (acls: readonly AclBinding[]): FeatureLevelRequirement[] =>
-  acls.some(isSubnetAcl) ? [{ level: FeatureLevel.SUBNET_ACLS, what: 'ACLs for subnets' }] : []
+export const aclLevelRequirements = (acls: readonly AclBinding[]): FeatureLevelRequirement[] => [
+  ...(acls.some(isSubnetAcl) ? [{ level: FeatureLevel.SUBNET_ACLS, what: 'ACLs for subnets' }] : []),
+  ...(acls.some(isUserGroupAcl) ? [{ level: FeatureLevel.USER_GROUPS, what: 'ACLs for user groups' }] : []),
+]
 
 /** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
 export async function restoreLevelRequirements(

@@ -5,16 +5,19 @@ import { activeFeatureLevelOf } from '../controller/metadata/metadata-image.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import type { AclBinding } from '../security/acl-binding.ts'
 import { inactiveAclOf, isCopiedAsInactive } from '../security/subnet-acls.ts'
+import { isUserGroupAllow } from '../security/user-group-acls.ts'
 
 export interface RestoredAcls {
   readonly acls: readonly AclBinding[]
-  /** The backup's ACLs for subnets that matched no client, and are inactive in `acls`. */
+  /** The backup's ACLs for subnets and user groups that matched no client, and are inactive in `acls`. */
   readonly deactivated: readonly AclBinding[]
 }
 
 export function restoredAclsOf(metadata: Pick<MetadataState, 'accessRules' | 'features'>): RestoredAcls {
   const enforcedSubnets = activeFeatureLevelOf(metadata) >= FeatureLevel.SUBNET_ACLS
-  const staysInactive = (acl: AclBinding): boolean => isCopiedAsInactive(acl, enforcedSubnets)
+  const enforcedGroups = activeFeatureLevelOf(metadata) >= FeatureLevel.USER_GROUPS
+  const staysInactive = (acl: AclBinding): boolean =>
+    isCopiedAsInactive(acl, enforcedSubnets) || (isUserGroupAllow(acl) && !enforcedGroups)
   const all = [...metadata.accessRules]
   return {
     acls: all.map((acl) => (staysInactive(acl) ? inactiveAclOf(acl) : acl)),

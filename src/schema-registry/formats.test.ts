@@ -98,6 +98,11 @@ test('the records and RPCs of level 15 keep their encoding', () => {
   ])
 })
 
+test('the RPC of level 22 carries the groups of its requester', () => {
+  const asker = { ...requester, principal: { ...requester.principal, groups: ['finance'] } }
+  assertAsStored(22, [], [{ ...call({ kind: 'byId', id: 1, scope: '' }), asker }])
+})
+
 test('a table replayed from a compacted log still knows its highest id, and its size shrinks back', () => {
   const table = new RegistryTable()
   for (const record of RECORDS.filter(({ keytype }) => keytype !== 'SCHEMA')) table.apply(record)

@@ -10,7 +10,13 @@ import { REGISTRY_COMMANDS, type RegistryCommand } from './commands/commands.ts'
 const { number, object, optional, string } = json
 
 const requester = object({
-  principal: object({ type: string, name: string, isByToken: optional(json.oneOf(true)) }),
+  // A principal has groups only from feature level USER_GROUPS on, because an earlier leader would ignore their Denies.
+  principal: object({
+    type: string,
+    name: string,
+    isByToken: optional(json.oneOf(true)),
+    groups: optional(json.array(string)),
+  }),
   clientHost: string,
   listener: string,
   via: optional(string),

@@ -1,11 +1,11 @@
 // Authorizes requests by the cluster's ACLs, like Kafka's StandardAuthorizer. Superusers may do everything. For other principals, a
-// Deny ACL takes precedence over an Allow ACL.
+// Deny ACL takes precedence over an Allow ACL, whether it names the user or one of the user's groups.
 
 import { isLinkStagingTopic } from '../base/link-status.ts'
 import type { AclIndex, AclPrincipalAndHost } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
 import { AclDecision } from './operation-sets.ts'
-import { isNodePrincipal, principalText } from './principal.ts'
+import { isNodePrincipal, principalText, USER_GROUP_PREFIX } from './principal.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './acl-operations.ts'
 import { normalizeAclHost } from './acl-host.ts'
 import { type IpAddress, parseIpAddress } from './subnet.ts'
@@ -15,6 +15,8 @@ export interface AclAuthorizerOptions {
   readonly rules: () => AclIndex | undefined
   /** Whether an Allow ACL for a subnet counts, which depends on the feature level. By default it does not. */
   readonly allowsSubnets?: () => boolean
+  /** Whether the feature level supports groups. Until it does, a user with groups is denied. By default it does not. */
+  readonly supportsGroups?: () => boolean
   /** The superusers, in the format of `principalText`. */
   readonly superusers: ReadonlySet<string>
   /** `allow.everyone.if.no.acl.found`: whether everyone may access a resource that has no ACL. */
@@ -28,7 +30,25 @@ export interface AuthorizationDenial {
   readonly resource: AclResource
   /** The resource name, or null if the check was for any resource of the type. */
   readonly name: string | null
+  /** The `Group:` principal whose Deny ACL caused the denial, if any. */
+  readonly group?: string | undefined
 }
+
+/** Those of a user's groups that can affect a decision, as principals. */
+interface RelevantGroups {
+  readonly superuser: string | undefined
+  /** Undefined if no ACL names any of them. */
+  readonly inAcls: readonly string[] | undefined
+}
+
+interface Verdict {
+  readonly isAllowed: boolean
+  /** The `Group:` principal that decided, if any. */
+  readonly group: string | undefined
+}
+
+const ALLOWED: Verdict = { isAllowed: true, group: undefined }
+const DENIED: Verdict = { isAllowed: false, group: undefined }
 
 /** A dummy resource name, which `allowsAny` uses to evaluate wildcard ACLs and `allow.everyone.if.no.acl.found`. */
 const ANY_NAME = 'hardcode'
@@ -38,31 +58,23 @@ export class AclAuthorizer implements Authorizer {
   readonly #options: AclAuthorizerOptions
   /** The last parsed host, because one request may need thousands of decisions. */
   #parsed: { readonly host: string; readonly address: IpAddress | undefined } | undefined
+  /** Valid for `rules`. A user may have hundreds of groups, of which ACLs name a few. */
+  #groupCache: { readonly rules: AclIndex | undefined; readonly of: WeakMap<object, RelevantGroups> } | undefined
 
   constructor(options: AclAuthorizerOptions) {
     this.#options = options
     this.quiet = {
-      allows: (requester, operation, resource, name) =>
-        this.#decides(requester, (rules, ruled) => this.#allowed(rules, ruled, operation, resource, name)),
-      allowsAny: (requester, operation, resource) =>
-        this.#decides(
-          requester,
-          (rules, ruled) =>
-            this.#allowed(rules, ruled, operation, resource, ANY_NAME) || rules.allowsAny(ruled, operation, resource),
-        ),
+      allows: (requester, operation, resource, name) => this.#decide(requester, operation, resource, name, false),
+      allowsAny: (requester, operation, resource) => this.#decide(requester, operation, resource, null, false),
     }
   }
 
   allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean {
-    if (this.quiet.allows(requester, operation, resource, name)) return true
-    this.#options.onRefused({ requester, operation, resource, name })
-    return false
+    return this.#decide(requester, operation, resource, name, true)
   }
 
   allowsAny(requester: Requester, operation: AclOperation, resource: AclResource): boolean {
-    if (this.quiet.allowsAny(requester, operation, resource)) return true
-    this.#options.onRefused({ requester, operation, resource, name: null })
-    return false
+    return this.#decide(requester, operation, resource, null, true)
   }
 
   readonly #addressOf = (host: string): IpAddress | undefined => {
@@ -70,31 +82,68 @@ export class AclAuthorizer implements Authorizer {
     return this.#parsed.address
   }
 
-  #decides(requester: Requester, byRules: (rules: AclIndex, ruled: AclPrincipalAndHost) => boolean): boolean {
-    const { rules, superusers, allowsSubnets } = this.#options
-    if (isNodePrincipal(requester.principal)) return true
-    const principal = principalText(requester.principal)
-    if (superusers.has(principal)) return true
-    const known = rules()
-    const host = normalizeAclHost(requester.clientHost)
-    return (
-      known !== undefined &&
-      byRules(known, { principal, host, allowsSubnets: allowsSubnets?.() === true, addressOf: this.#addressOf })
-    )
-  }
-
-  #allowed(
-    rules: AclIndex,
-    ruled: AclPrincipalAndHost,
+  #decide(
+    requester: Requester,
     operation: AclOperation,
     resource: AclResource,
-    name: string,
+    name: string | null,
+    logsDenial: boolean,
   ): boolean {
-    // A staging topic holds other topics' records, and a failover writes them back. So only those who may run a link have access.
-    if (resource === AclResource.topic && isLinkStagingTopic(name))
-      return this.#allowed(rules, ruled, AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)
-    const ruling = rules.decide(ruled, operation, resource, name)
-    if (ruling !== AclDecision.none) return ruling === AclDecision.allowed
-    return this.#options.allowsUnruled && !rules.hasAclsFor(resource, name)
+    const { isAllowed, group } = this.#verdict(requester, operation, resource, name)
+    if (isAllowed && group !== undefined) noteAllowingGroup(requester, operation, group)
+    if (!isAllowed && logsDenial) this.#options.onRefused({ requester, operation, resource, name, group })
+    return isAllowed
   }
+
+  #verdict(requester: Requester, operation: AclOperation, resource: AclResource, name: string | null): Verdict {
+    const { superusers, allowsSubnets, supportsGroups, allowsUnruled } = this.#options
+    if (isNodePrincipal(requester.principal)) return ALLOWED
+    const principal = principalText(requester.principal)
+    if (superusers.has(principal)) return ALLOWED
+    const rules = this.#options.rules()
+    const groups = requester.principal.groups && this.#relevantGroups(requester.principal.groups, rules)
+    if (groups?.superuser !== undefined) return { isAllowed: true, group: groups.superuser }
+    // A node that has seen the feature level rise may forward groups to one whose old Allows are not inactive yet.
+    if (rules === undefined || (groups !== undefined && supportsGroups?.() !== true)) return DENIED
+    // A staging topic holds other topics' records, and a failover writes them back. So only those who may run a link have access.
+    if (resource === AclResource.topic && name !== null && isLinkStagingTopic(name)) {
+      return this.#verdict(requester, AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)
+    }
+    const who: AclPrincipalAndHost = {
+      principal,
+      groups: groups?.inAcls,
+      host: normalizeAclHost(requester.clientHost),
+      allowsSubnets: allowsSubnets?.() === true,
+      addressOf: this.#addressOf,
+    }
+    const asked = name ?? ANY_NAME
+    const decision = rules.decide(who, operation, resource, asked)
+    const isAllowed =
+      decision === AclDecision.none
+        ? allowsUnruled && !rules.hasAclsFor(resource, asked)
+        : decision === AclDecision.allowed
+    if (!isAllowed && name === null && rules.allowsAny(who, operation, resource)) return ALLOWED
+    if (who.groups === undefined) return isAllowed ? ALLOWED : DENIED
+    return { isAllowed, group: rules.decidingGroup(who, operation, resource, asked) }
+  }
+
+  #relevantGroups(names: readonly string[], rules: AclIndex | undefined): RelevantGroups {
+    if (this.#groupCache === undefined || this.#groupCache.rules !== rules)
+      this.#groupCache = { rules, of: new WeakMap() }
+    const cached = this.#groupCache.of.get(names)
+    if (cached !== undefined) return cached
+    const groups = names.map((name) => USER_GROUP_PREFIX + name)
+    const inAcls = groups.filter((group) => rules?.namesPrincipal(group))
+    const superuser = groups.find((group) => this.#options.superusers.has(group))
+    const relevant = { superuser, inAcls: inAcls.length === 0 ? undefined : inAcls }
+    this.#groupCache.of.set(names, relevant)
+    return relevant
+  }
+}
+
+function noteAllowingGroup(requester: Requester, operation: AclOperation, group: string): void {
+  // Many requests check these first, but no audited change rests on them.
+  if (operation === AclOperation.describe || operation === AclOperation.describeConfigs) return
+  const { allowedThrough = [] } = requester
+  if (!allowedThrough.includes(group)) requester.allowedThrough = [...allowedThrough, group]
 }

@@ -52,6 +52,8 @@ const EVERYBODY = 'User:*'
 /** The requester's principal and host, in the format that ACLs use. */
 export interface AclPrincipalAndHost {
   readonly principal: string
+  /** The principals of the requester's groups, such as `Group:finance`. */
+  readonly groups?: readonly string[] | undefined
   readonly host: string
   /** Whether an Allow ACL for a subnet counts. A Deny always does. */
   readonly allowsSubnets?: boolean
@@ -87,13 +89,40 @@ export class AclIndex {
 
   /** Evaluates the ACLs for an operation on a resource. Deny takes precedence over Allow. */
   decide(requester: AclPrincipalAndHost, operation: number, resourceType: number, name: string): AclDecision {
+    return this.#decideFor(principalsOf(requester), requester, operation, resourceType, name)
+  }
+
+  /** The first group whose ACL causes the result of `decide`. Undefined if the result is the same without the groups. */
+  decidingGroup(
+    requester: AclPrincipalAndHost,
+    operation: number,
+    resourceType: number,
+    name: string,
+  ): string | undefined {
+    const decide = (...who: string[]): AclDecision => this.#decideFor(who, requester, operation, resourceType, name)
+    const decision = this.decide(requester, operation, resourceType, name)
+    if (decision === decide(requester.principal, EVERYBODY)) return undefined
+    return requester.groups?.find((group) => decide(group) === decision)
+  }
+
+  namesPrincipal(principal: string): boolean {
+    return [...this.#types.values()].some(({ principals }) => principals.get(principal) !== undefined)
+  }
+
+  #decideFor(
+    matching: readonly string[],
+    requester: AclPrincipalAndHost,
+    operation: number,
+    resourceType: number,
+    name: string,
+  ): AclDecision {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return AclDecision.none
     let found: number = AclDecision.none
     const look = (hosts: HostRules): void => {
       found |= rulingAt(hosts, requester, operation)
     }
-    for (const who of [requester.principal, EVERYBODY]) {
+    for (const who of matching) {
       const patterns = principals.get(who)
       if (patterns !== undefined) forEachMatchingPattern(patterns, name, look)
     }
@@ -115,23 +144,23 @@ export class AclIndex {
   allowsAny(requester: AclPrincipalAndHost, operation: number, resourceType: number): boolean {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return false
-    const both = [principals.get(requester.principal), principals.get(EVERYBODY)].filter((one) => one !== undefined)
+    const matching = principalsOf(requester).flatMap((who) => principals.get(who) ?? [])
     const say = (hosts: HostRules | undefined): number =>
       hosts === undefined ? AclDecision.none : rulingAt(hosts, requester, operation, { implied: false })
     const all = strongest(
-      both.reduce<number>((found, { literal }) => found | say(literal.get(ACL_WILDCARD)), AclDecision.none),
+      matching.reduce<number>((found, { literal }) => found | say(literal.get(ACL_WILDCARD)), AclDecision.none),
     )
     if (all !== AclDecision.none) return all === AclDecision.allowed
     /** Whether no Deny ACL covers the whole pattern. */
     const isOpen = (name: string, isLiteral: boolean): boolean => {
       let found: number = AclDecision.none
-      for (const { literal, prefixed } of both) {
+      for (const { literal, prefixed } of matching) {
         if (isLiteral) found |= say(literal.get(name))
         prefixed.forEachPrefixOf(name, (hosts) => (found |= say(hosts)))
       }
       return (found & AclDecision.denied) === 0
     }
-    for (const { literal, prefixed } of both) {
+    for (const { literal, prefixed } of matching) {
       for (const patterns of [literal, prefixed]) {
         for (const [name, hosts] of patterns) {
           const isAllowed = (say(hosts) & AclDecision.allowed) !== 0
@@ -188,6 +217,9 @@ export const MATCH_ALL_ACL_FILTER: AclBindingFilter = {
   operation: ACL_FILTER_ANY,
   permission: ACL_FILTER_ANY,
 }
+
+const principalsOf = ({ principal, groups }: AclPrincipalAndHost): readonly string[] =>
+  groups === undefined ? [principal, EVERYBODY] : [principal, EVERYBODY, ...groups]
 
 const sideOf = <V>({ literal, prefixed }: Patterns<V>, patternType: number): PersistentMap<V> | PrefixTable<V> =>
   patternType === PatternType.literal ? literal : prefixed

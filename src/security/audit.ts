@@ -71,7 +71,7 @@ export function truncateForAudit(text: string, charactersMax: number = NAME_CHAR
 
 /** Returns the audit log fields that identify who sent a request, from where and through which interface. */
 export function auditActorLogFields(actor: AuditActor): LogFields {
-  const { principal, clientHost, listener, via = 'kafka', clientId } = actor
+  const { principal, clientHost, listener, via = 'kafka', clientId, allowedThrough } = actor
   return {
     event: 'access',
     by: principalText(principal),
@@ -80,6 +80,7 @@ export function auditActorLogFields(actor: AuditActor): LogFields {
     listener,
     ...(typeof clientId === 'string' ? { clientId: truncateForAudit(clientId) } : {}),
     ...(principal.isByToken === true ? { delegationToken: true } : {}),
+    ...(allowedThrough && { decidingGroup: truncateForAudit(allowedThrough.join(', '), LIST_CHARACTERS_MAX) }),
   }
 }
 
@@ -110,7 +111,7 @@ export interface FailedLogin {
   readonly listener: string
   /** The interface used. Defaults to the Kafka protocol. */
   readonly via?: RequestEntryPoint
-  /** A SASL mechanism, `TLS`, or `Basic` or `Bearer` over HTTP. */
+  /** A SASL mechanism, `TLS`, or `Basic`, `Bearer` or `OIDC` over HTTP. */
   readonly mechanism?: string | undefined
   /** Set only if the user exists, because an unknown name may be a password that was typed into the wrong field. */
   readonly user?: string | undefined

@@ -12,6 +12,8 @@ export interface Requester {
   readonly listener: string
   /** The interface used, for the audit log. Defaults to the Kafka protocol. */
   readonly via?: RequestEntryPoint
+  /** Written by the authorizer, for the audit log: the `Group:` principals to which this request owes a permission. */
+  allowedThrough?: readonly string[] | undefined
 }
 
 /** The interface that a request came through. `node` means that a node made the change itself, based on its configuration. */

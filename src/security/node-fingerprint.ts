@@ -12,3 +12,6 @@ export function nodeFingerprint(clusterId: string, directoryId: string): string 
   const hash = hmacSha256(Buffer.from(clusterId), [Buffer.from(directoryId)])
   return Buffer.from(hash.subarray(0, FINGERPRINT_BYTES)).toString('hex')
 }
+
+/** Tells clusters apart, in cookie names and stored logins, without revealing the cluster id. */
+export const clusterFingerprint = (clusterId: string): string => nodeFingerprint(clusterId, 'cluster').slice(0, 12)

@@ -6,7 +6,15 @@ export interface Principal {
   readonly name: string
   /** Set if the client authenticated with a delegation token, in which case it may not create further tokens. */
   readonly isByToken?: true
+  /** The user's groups, as its identity provider named them at this authentication. Absent if there are none. */
+  readonly groups?: readonly string[]
 }
+
+export const userPrincipal = (name: string, groups: readonly string[] = []): Principal =>
+  groups.length === 0 ? { type: 'User', name } : { type: 'User', name, groups }
+
+/** How ACLs and `super.users` name a group of users. */
+export const USER_GROUP_PREFIX = 'Group:'
 
 /** The principal of a client that did not have to authenticate. */
 export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }

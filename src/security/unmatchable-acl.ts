@@ -2,7 +2,7 @@
 // reject them, because a Deny ACL that matches nothing gives a false sense of security.
 
 import { type AclBinding, PatternType, ACL_WILDCARD } from './acl-binding.ts'
-import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL } from './principal.ts'
+import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL, USER_GROUP_PREFIX } from './principal.ts'
 import { AclResource, SUBJECT_RESOURCE_PREFIX } from './acl-operations.ts'
 import { normalizeAclHost } from './acl-host.ts'
 import { parseSubnet } from './subnet.ts'
@@ -13,14 +13,19 @@ const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'
 const GROUP = '(?:0|[1-9a-f][0-9a-f]{0,3})'
 const ADDRESS = new RegExp(`^(?:${OCTET}(?:\\.${OCTET}){3}|${GROUP}(?::${GROUP}){7}(?:%.+)?)$`)
 
+const PRINCIPAL_PREFIXES = [`${ANONYMOUS.type}:`, USER_GROUP_PREFIX, `${HTTP_TOKEN_PRINCIPAL.type}:`]
+
 /** Why the ACL can never match a request; undefined if it can. */
 export function unmatchableAclProblem(acl: AclBinding): string | undefined {
   const { principal, host, resourceType, resourceName: name, patternType } = acl
   if (host !== ACL_WILDCARD && !ADDRESS.test(normalizeAclHost(host)) && parseSubnet(host) === undefined) {
     return `the host "${host}" would match no client: ${hostAdvice(host)}`
   }
-  if (!principal.startsWith(`${ANONYMOUS.type}:`) && !principal.startsWith(`${HTTP_TOKEN_PRINCIPAL.type}:`)) {
-    return `the principal "${principal}" would match no client: write User:name or ${principalText(HTTP_TOKEN_PRINCIPAL)}`
+  if (principal === USER_GROUP_PREFIX + ACL_WILDCARD) {
+    return `the principal "${principal}" is not a wildcard: name one group, or write User:* for every user`
+  }
+  if (!PRINCIPAL_PREFIXES.some((prefix) => principal.startsWith(prefix))) {
+    return `the principal "${principal}" would match no client: write User:name, Group:name or ${principalText(HTTP_TOKEN_PRINCIPAL)}`
   }
   const isEveryTopic = name === ACL_WILDCARD && patternType === PatternType.literal
   const isSubject = name.startsWith(SUBJECT_RESOURCE_PREFIX) && !name.endsWith(ACL_WILDCARD)
@@ -33,11 +38,11 @@ export function unmatchableAclProblem(acl: AclBinding): string | undefined {
 }
 
 function hostAdvice(host: string): string {
+  if (host.startsWith(INACTIVE_HOST_PREFIX))
+    return `to activate the ACL, give its host without "${INACTIVE_HOST_PREFIX}"`
   if (!host.includes('/')) {
     return 'give one IP address (lower case, no leading zeros), a subnet such as 10.0.0.0/8, or *; host names are not supported'
   }
-  if (host.startsWith(INACTIVE_HOST_PREFIX))
-    return `to activate the ACL, give its subnet without "${INACTIVE_HOST_PREFIX}"`
   if (/^::ffff:/i.test(host)) return 'write an IPv4 subnet in IPv4 notation, such as 10.0.0.0/8'
   return 'a subnet is an address and a prefix length of at most 32 (IPv4) or 128 (IPv6), such as 10.0.0.0/8 or 2001:db8::/32'
 }

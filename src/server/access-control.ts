@@ -20,12 +20,14 @@ export function createAuthorizer(
 ): Authorizer {
   if (config['authorizer.class.name'] === '') return ALLOWS_ALL
   const log = new SeldomLog(env)
+  const hasLevel = (level: number) => (): boolean => {
+    const known = image()
+    return known !== undefined && activeFeatureLevelOf(known) >= level
+  }
   return new AclAuthorizer({
     rules: () => image()?.accessRules,
-    allowsSubnets: () => {
-      const known = image()
-      return known !== undefined && activeFeatureLevelOf(known) >= FeatureLevel.SUBNET_ACLS
-    },
+    allowsSubnets: hasLevel(FeatureLevel.SUBNET_ACLS),
+    supportsGroups: hasLevel(FeatureLevel.USER_GROUPS),
     superusers: new Set(parseSuperusers(config['super.users'])),
     allowsUnruled: config['allow.everyone.if.no.acl.found'],
     onRefused: (refusal) => writeRefusal(log, refusal),
@@ -36,7 +38,8 @@ function writeRefusal(log: SeldomLog, { requester, operation, resource, ...asked
   const name = truncateForAudit(asked.name ?? '*')
   const principal = principalText(requester.principal)
   log.write('info', `${operation} ${resource} ${name} ${principal}`, 'authorization denied', {
-    ...auditActorLogFields(requester),
+    ...auditActorLogFields({ ...requester, allowedThrough: undefined }),
+    ...(asked.group === undefined ? {} : { decidingGroup: asked.group }),
     action: 'authorize',
     outcome: 'denied',
     principal,

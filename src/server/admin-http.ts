@@ -7,6 +7,7 @@ import { ChaosReports } from '../admin/chaos-reports.ts'
 import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
 import { type UserAccounts, HttpAuthenticator } from '../admin/callers/callers.ts'
+import type { SingleSignOn } from '../admin/callers/sso/single-sign-on.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
 import { type HttpApiOptions, bodyRulesOf, createHttpApiHandler, createRegistryPortHandler } from '../admin/http-api.ts'
 import { lazyIcebergCatalog } from '../admin/iceberg/catalog-entry.ts'
@@ -87,6 +88,9 @@ export class AdminHttp {
       throw new OptionsError('config chronik.schema.registry.address: turn on the HTTP port too')
     }
     if (http === undefined) return new AdminHttp(undefined, state)
+    if (config['http.oauth.listener'] !== '') {
+      state.sso = await (await import('./open-single-sign-on.ts')).openSingleSignOn(env, config, options)
+    }
     const { NodeHttp } = await import('../env/node/http/node-http.ts')
     const { packageFiles } = await import('../env/node/files/package-files.ts')
     let files: ReturnType<typeof packageFiles> | undefined
@@ -100,6 +104,7 @@ export class AdminHttp {
       guard: {
         access: options.httpApi ?? 'loopback',
         names: namesOf(options, http.host),
+        publicUrl: state.sso?.redirectUrl,
         isCertified: (name) => certificates.http?.isValidFor(name) === true,
       },
       httpsOnly: options.httpEncryption === 'required',
@@ -194,6 +199,7 @@ export class AdminHttp {
       passwords: broker.passwords,
       refusalDelayMs: () => controller.brokerConfigs()['connection.failed.authentication.delay.ms'],
     }
+    this.#state.sso?.serve(broker.logins, controller)
     const sqlMetrics = new SqlMetrics(options.metrics)
     this.#loadQueues = async () => {
       const { openHttpQueues } = await options.env.host.compute(() => import('./open-http-queues.ts'))
@@ -279,6 +285,7 @@ interface State {
   catalog?: ServeCatalog | undefined
   fingerprint?: string
   health?: NodeHealthView
+  sso?: SingleSignOn
   accounts?: UserAccounts
   quotas?: NodeQuotas
   nodes?: () => readonly string[]
@@ -297,7 +304,7 @@ interface HttpParts {
 interface ServedBy {
   readonly directoryId: string
   readonly health: NodeHealthView
-  readonly broker: Pick<Broker, 'passwords' | 'quotas' | 'registry' | 'share'>
+  readonly broker: Pick<Broker, 'logins' | 'passwords' | 'quotas' | 'registry' | 'share'>
   readonly controller: MetadataView
 }
 
@@ -310,6 +317,7 @@ function callersOf(
   return new HttpAuthenticator({
     env,
     token: httpToken,
+    sso: state.sso,
     principalOf: http && ((certificate) => http.principalOf(certificate)),
     accounts: () => state.accounts,
     letsIn: unauthenticatedHostPredicate(listeners, given),

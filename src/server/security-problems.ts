@@ -11,6 +11,7 @@ import {
   listenerNameImpliesSecurity,
   type SecurityProtocol,
 } from '../security/security-protocol.ts'
+import { oauthConfigProblems } from './oauth-problems.ts'
 
 interface Listener {
   readonly name: string
@@ -20,7 +21,12 @@ interface Listener {
 /** The listener name under which the HTTP port takes per-listener configs. */
 const HTTP = 'http'
 const CLIENT_AUTH = 'ssl.client.auth'
-const PATHS = [...TLS_FILE_CONFIGS, JWKS_ACCESS_CONFIGS.tokenFile, JWKS_ACCESS_CONFIGS.caFile]
+const PATHS = [
+  ...TLS_FILE_CONFIGS,
+  JWKS_ACCESS_CONFIGS.tokenFile,
+  JWKS_ACCESS_CONFIGS.caFile,
+  'http.oidc.client.secret.file',
+]
 
 /** True if the config's value is a file path. Also matches the per-listener forms of the config name. */
 export const isSecurityFilePathConfig = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
@@ -39,9 +45,12 @@ export function securityConfigProblems(listeners: readonly Listener[], texts: Ra
     const problem = perListenerProblem(listeners, config, text.trim()) ?? pathProblem(config, text)
     return problem && `config ${config}: ${problem}`
   })
-  return [...ofConfigs, clientAuthProblem(listeners, texts), authorizerProblem(texts)].filter(
-    (one) => one !== undefined,
-  )
+  return [
+    ...ofConfigs,
+    clientAuthProblem(listeners, texts),
+    authorizerProblem(texts),
+    ...oauthConfigProblems(listeners, texts),
+  ].filter((one) => one !== undefined)
 }
 
 function pathProblem(config: string, text: string): string | undefined {
@@ -57,7 +66,7 @@ function perListenerProblem(listeners: readonly Listener[], name: string, text: 
   const isTls = Object.hasOwn(tlsConfigs, config)
   const listener = listeners.find((one) => one.name.toLowerCase() === parsed.listener)
   if (listener === undefined && parsed.listener === HTTP) {
-    if (!isTls) return 'the HTTP port does not use SASL; remove the setting'
+    if (!isTls) return 'the HTTP port does not use SASL; remove the setting (for OAuth tokens, see http.oauth.listener)'
     return config === CLIENT_AUTH && text === 'required'
       ? 'the HTTP port also accepts passwords and the bearer token, so it never requires a client ' +
           'certificate; change this setting to requested'

@@ -9,7 +9,7 @@ import type {
   RequiredPermissions,
   PerResourcePermissions,
 } from '../../security/acl-operations.ts'
-import type { HttpAuthMethod } from '../callers/auth-methods.ts'
+import type { HttpAuthMethod, HttpLoginWay } from '../callers/auth-methods.ts'
 import type { ApiErrorCode } from '../errors.ts'
 
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE'
@@ -79,12 +79,19 @@ export interface PathResourcePermission {
 /** Returns whether the caller is authorized. Handlers use it for resources that the path does not name. */
 export type IsAuthorized = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
+export interface OidcLoginOptions {
+  readonly returnTo?: string | undefined
+  readonly reauthenticate?: boolean | undefined
+}
+
 /** The caller's identity on this node, with methods to log in and out. */
 export interface CallerIdentity {
   readonly who: {
     readonly principal: string | null
     readonly by: HttpAuthMethod
-    readonly ways: ('password' | 'token')[]
+    readonly ways: HttpLoginWay[]
+    readonly groups?: string[]
+    readonly expiresMs?: number
   }
   /** False once the caller's session has ended or their password has changed. */
   readonly holds: boolean
@@ -92,7 +99,9 @@ export interface CallerIdentity {
   watchExchange(): AbortSignal | undefined
   /** Fails with ApiError. */
   logIn(as: { readonly user: string; readonly password: string }): Promise<void>
-  logOut(): void
+  /** Returns the URL at which the browser continues. Fails with ApiError. */
+  beginOidcLogin(options: OidcLoginOptions): Promise<string>
+  logOut(): Promise<void>
 }
 
 export type ApiDocsSection =

@@ -44,7 +44,8 @@ export function apiRouter(log: Logger): Router {
   return async (request, here, caller) => {
     try {
       const answered = await answer(request, here, { routes, caller, log })
-      return { ...answered, headers: { ...answered.headers, ...caller.visit.headers } }
+      const { cookies } = caller.visit
+      return cookies === undefined ? answered : { ...answered, cookies }
     } catch (error) {
       const refusal = refusalOf(error)
       if (refusal === undefined) throw error

@@ -103,7 +103,7 @@ test('a session lasts until its user logs out, is deleted or changes password', 
   const shown = { user: 'alice', password: 'a:b' }
   for (const encrypted of [false, true]) {
     const begin = async (): Promise<HttpRequest> => {
-      const cookie = await simulation.settle(callers.logIn(request({}, { encrypted }), shown))
+      const [cookie = ''] = await simulation.settle(callers.logIn(request({}, { encrypted }), shown))
       assert.match(cookie, /; Path=\/; Max-Age=43200; HttpOnly; SameSite=Strict(; Secure)?$/)
       assert.equal(/^__Host-.*; Secure$/.test(cookie), encrypted)
       return request({ cookie: `other=1; ${cookie.split(';')[0]}` }, { encrypted })
@@ -112,7 +112,7 @@ test('a session lasts until its user logs out, is deleted or changes password', 
     const second = await begin()
     const { holds } = await callers.identify(second)
     assert.equal(await who(callers, first), 'User:alice by session')
-    assert.match(callers.logOut(first), /Max-Age=0/)
+    assert.match((await callers.logOut(first)).join(), /Max-Age=0/)
     assert.equal(await who(callers, first), 'nobody yet')
     assert.equal(holds(), true)
 

@@ -1,5 +1,5 @@
-// Authenticates HTTP API callers by the node's bearer token, a password, a console session or a client certificate. Anonymous callers
-// are accepted if one of the node's Kafka listeners would accept them without authentication.
+// Authenticates HTTP API callers by the node's bearer token, an OAuth token, a password, a console session or a client certificate.
+// Anonymous callers are accepted if one of the node's Kafka listeners would accept them without authentication.
 
 import type { KnownUsers, PasswordVerifier } from '../../broker/login/password-verifier.ts'
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
@@ -19,7 +19,9 @@ import {
   type BasicCredentials,
   requestSourceOf,
 } from './credentials.ts'
-import { SESSION_HOURS_MAX, type HttpAuthMethod } from './auth-methods.ts'
+import { SESSION_HOURS_MAX, type HttpAuthMethod, type HttpLoginWay } from './auth-methods.ts'
+import type { ConsoleLogin } from './sso/console-login.ts'
+import type { SingleSignOn } from './sso/single-sign-on.ts'
 
 /** The users of the cluster, as the node knows them. */
 export interface UserAccounts {
@@ -31,8 +33,10 @@ export interface UserAccounts {
 
 export interface HttpAuthenticatorOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
-  /** The bearer token. If absent, any token that callers send is ignored. */
+  /** The bearer token. Without it and without `sso`, any token that callers send is ignored. */
   readonly token?: string | undefined
+  /** Present if `http.oauth.listener` is set. */
+  readonly sso?: SingleSignOn | undefined
   /** Maps a certificate to a principal, or to undefined if no rule matches. If absent, certificates do not authenticate. */
   readonly principalOf?: ((certificate: Uint8Array) => Principal | undefined) | undefined
   /** Returns undefined until the node has loaded the cluster metadata. */
@@ -48,6 +52,8 @@ export interface IdentifiedCaller {
   readonly by: HttpAuthMethod
   /** Whether the authentication is still valid. A streamed response ends when this returns false. */
   readonly holds: () => boolean
+  /** Wall-clock time. Present for an OAuth token, and for a session that is valid on every node. */
+  readonly expiresMs?: number
 }
 
 const NAME_BYTES = 6
@@ -70,24 +76,41 @@ export class HttpAuthenticator {
   }
 
   /** The authentication methods that this node accepts. */
-  get ways(): readonly ('password' | 'token')[] {
+  get ways(): readonly HttpLoginWay[] {
     const hasUsers = (this.#options.accounts()?.users().size ?? 0) > 0
     return [
       ...(hasUsers ? (['password'] as const) : []),
       ...(this.#options.token === undefined ? [] : (['token'] as const)),
+      ...(this.#options.sso?.ways ?? []),
     ]
+  }
+
+  get sso(): SingleSignOn | undefined {
+    return this.#options.sso
+  }
+
+  /** Throws ApiError if the node has no login through OpenID Connect, or is still starting. */
+  consoleLogin(): ConsoleLogin {
+    const login = this.sso?.consoleLogin
+    if (login !== undefined) return login
+    if (this.ways.includes('oidc')) throw new ApiError('NOT_READY', 'the node is starting; try again')
+    throw new ApiError('NOT_FOUND', 'this node has no single sign-on for the console (http.oidc.client.id)')
   }
 
   /** Throws ApiError if the request has invalid credentials. */
   async identify(request: HttpRequest): Promise<IdentifiedCaller> {
-    const { token, principalOf, letsIn } = this.#options
+    const { token, sso, principalOf, letsIn } = this.#options
     const given = bearerTokenOf(request)
     if (token !== undefined && given !== undefined) {
-      if (!isSame(given, token)) {
+      if (isSame(given, token)) return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
+      if (sso === undefined) {
         this.#audit(request, { mechanism: 'Bearer', reason: 'the token is wrong' })
         throw new ApiError('UNAUTHORIZED', 'authentication failed: the bearer token is wrong')
       }
-      return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
+    }
+    // An empty or malformed token is a bad token too, and must not fall back to anonymous access.
+    if (sso !== undefined && /^Bearer/i.test(request.headers['authorization'] ?? '')) {
+      return sso.identifyToken(request, given ?? '')
     }
     const password = basicCredentialsOf(request)
     // Ignore the password if the cluster has no users, because it may be a proxy's own password that was forwarded.
@@ -96,6 +119,8 @@ export class HttpAuthenticator {
       const holds = (): boolean => hasSameCredentials(credentials, this.#credentialsOf(user))
       return { principal: { type: 'User', name: user }, by: 'password', holds }
     }
+    const ofCluster = sso && (await sso.identifySession(request))
+    if (ofCluster !== undefined) return ofCluster
     const session = readRequestCookie(request, this.#cookieName(request))
     const user = session === undefined ? undefined : this.#userOf(session)
     if (session !== undefined && user !== undefined) {
@@ -114,16 +139,20 @@ export class HttpAuthenticator {
     return { principal: isFree ? ANONYMOUS : undefined, by: 'nothing', holds: always }
   }
 
-  /** Returns the cookie of a new session. Throws ApiError. */
-  async logIn(request: HttpRequest, shown: BasicCredentials): Promise<string> {
+  /** Returns the cookies of a new session. Throws ApiError. */
+  async logIn(request: HttpRequest, shown: BasicCredentials): Promise<readonly string[]> {
     const { user, credentials } = await this.#check(shown, request)
-    return this.#setCookie(request, this.#sessions.open(user, credentials), SESSION_HOURS_MAX)
+    const login = this.sso?.consoleLogin
+    // At the console's public address, a load balancer may send the next request to another node.
+    if (login?.isAtPublicAddress(request) === true) return login.sessions.openWithPassword(user, credentials)
+    const cookie = this.#setCookie(request, this.#sessions.open(user, credentials), SESSION_HOURS_MAX)
+    return [cookie, ...((await login?.sessions.close(request)) ?? [])]
   }
 
-  /** Closes the session and returns a Set-Cookie value that deletes its cookie. */
-  logOut(request: HttpRequest): string {
+  /** Closes the session and returns the Set-Cookie values that delete its cookies. */
+  async logOut(request: HttpRequest): Promise<readonly string[]> {
     this.#sessions.close(readRequestCookie(request, this.#cookieName(request)) ?? '')
-    return this.#setCookie(request, '', 0)
+    return [this.#setCookie(request, '', 0), ...((await this.sso?.consoleLogin?.sessions.close(request)) ?? [])]
   }
 
   get #knowsUsers(): boolean {

@@ -1,15 +1,15 @@
-// The caller's identity during one request, and the session cookie that the response must set.
+// The caller's identity during one request, and the cookies that the response must set.
 
 import type { HttpRequest } from '../../env/http.ts'
-import { principalText } from '../../security/principal.ts'
-import type { CallerIdentity } from '../api/operation.ts'
+import { principalText, USER_GROUP_PREFIX } from '../../security/principal.ts'
+import type { CallerIdentity, OidcLoginOptions } from '../api/operation.ts'
 import type { HttpAuthenticator, IdentifiedCaller } from './callers.ts'
 
 export class RequestIdentity implements CallerIdentity {
   readonly #callers: HttpAuthenticator
   readonly #request: HttpRequest
   readonly #caller: IdentifiedCaller
-  #cookie: string | undefined
+  #cookies: readonly string[] | undefined
 
   constructor(callers: HttpAuthenticator, request: HttpRequest, caller: IdentifiedCaller) {
     this.#callers = callers
@@ -18,8 +18,14 @@ export class RequestIdentity implements CallerIdentity {
   }
 
   get who(): CallerIdentity['who'] {
-    const { principal, by } = this.#caller
-    return { principal: principal === undefined ? null : principalText(principal), by, ways: [...this.#callers.ways] }
+    const { principal, by, expiresMs } = this.#caller
+    return {
+      principal: principal === undefined ? null : principalText(principal),
+      by,
+      ways: [...this.#callers.ways],
+      ...(principal?.groups && { groups: principal.groups.map((name) => USER_GROUP_PREFIX + name) }),
+      ...(expiresMs === undefined ? {} : { expiresMs }),
+    }
   }
 
   get holds(): boolean {
@@ -30,16 +36,22 @@ export class RequestIdentity implements CallerIdentity {
     return this.#request.watchExchange?.()
   }
 
-  /** Headers to add to the response. */
-  get headers(): Readonly<Record<string, string>> {
-    return this.#cookie === undefined ? {} : { 'set-cookie': this.#cookie }
+  /** The cookies that the response must set. */
+  get cookies(): readonly string[] | undefined {
+    return this.#cookies
   }
 
   async logIn(as: Parameters<CallerIdentity['logIn']>[0]): Promise<void> {
-    this.#cookie = await this.#callers.logIn(this.#request, as)
+    this.#cookies = await this.#callers.logIn(this.#request, as)
   }
 
-  logOut(): void {
-    this.#cookie = this.#callers.logOut(this.#request)
+  async beginOidcLogin(options: OidcLoginOptions): Promise<string> {
+    const { url, cookies } = await this.#callers.consoleLogin().begin(this.#request, options)
+    this.#cookies = cookies
+    return url
+  }
+
+  async logOut(): Promise<void> {
+    this.#cookies = await this.#callers.logOut(this.#request)
   }
 }

@@ -11,7 +11,7 @@ import type { HttpAuthenticator } from '../callers/callers.ts'
 import { bearerTokenOf } from '../callers/credentials.ts'
 import { ApiError } from '../errors.ts'
 import { checkRequestGuard, type RequestGuardOptions } from '../request-guard.ts'
-import { exchangePassword } from './catalog-login.ts'
+import { ANONYMOUS_CATALOG_TOKEN, exchangePassword } from './catalog-login.ts'
 import { isCatalogToken, userOfCatalogToken } from './catalog-tokens.ts'
 import { IcebergRestCatalog } from './rest-catalog.ts'
 
@@ -21,7 +21,7 @@ export interface CatalogHttpOptions {
   readonly authorizer: Authorizer
   readonly quotas: NodeQuotas | undefined
   /** Authenticates as the rest of the API does. Throws ApiError. */
-  readonly authenticate: () => Promise<Requester>
+  readonly authenticate: (request: HttpRequest) => Promise<Requester>
   readonly requesterOf: (principal: Principal) => Requester
 }
 
@@ -50,7 +50,9 @@ async function serveCatalogRequest(
   }
   const user = userOfToken(catalog, request)
   const requester =
-    user === undefined ? await options.authenticate() : options.requesterOf({ type: 'User', name: user })
+    user === undefined
+      ? await options.authenticate(withoutAnonymousToken(request))
+      : options.requesterOf({ type: 'User', name: user })
   const meter = new QuotaMeter(quotas, requester.principal, 'request')
   await meter.admit(request.body)
   const access = new HandlerAuthorizer({ requester, authorizer })
@@ -60,6 +62,12 @@ async function serveCatalogRequest(
     if (error instanceof ApiError && error.status === 403) access.logDenial()
     throw error
   }
+}
+
+/** That token stands for no credentials, and must not be taken for a bad OAuth token. */
+function withoutAnonymousToken(request: HttpRequest): HttpRequest {
+  if (bearerTokenOf(request) !== ANONYMOUS_CATALOG_TOKEN) return request
+  return { ...request, headers: { ...request.headers, authorization: undefined } }
 }
 
 /** Returns undefined if the request has no token of the catalog. Throws ApiError if it has an invalid one. */

@@ -10,7 +10,7 @@ import { CATALOG_TOKEN_SECONDS, issueCatalogToken } from './catalog-tokens.ts'
 /** Iceberg's Java client renews a token by an exchange. It sends the password if the old token alone is refused, as it is here. */
 const GRANTS: ReadonlySet<string> = new Set(['client_credentials', 'urn:ietf:params:oauth:grant-type:token-exchange'])
 /** Lets an engine that insists on OAuth2 read a cluster that has no users. It authenticates nobody. */
-const ANONYMOUS_TOKEN = 'anonymous'
+export const ANONYMOUS_CATALOG_TOKEN = 'anonymous'
 const PASSWORD_NEEDED = "send a user's name as client_id and the password as client_secret"
 
 interface LoginParts {
@@ -31,7 +31,7 @@ export async function exchangePassword(request: HttpRequest, parts: LoginParts):
   try {
     const authorization = `Basic ${Buffer.from(`${shown.user}:${shown.password}`).toString('base64')}`
     const { principal, by, holds } = await parts.callers.identify({ ...request, headers: { authorization } })
-    if (principal !== undefined && by === 'nothing') return granted(ANONYMOUS_TOKEN)
+    if (principal !== undefined && by === 'nothing') return granted(ANONYMOUS_CATALOG_TOKEN)
     const isUser = principal !== undefined && by === 'password' && holds()
     const token = isUser ? issueCatalogToken(parts.image(), principal.name, parts.nowMs()) : undefined
     return token === undefined ? oauthError(401, 'invalid_client', 'the cluster has no such user') : granted(token)

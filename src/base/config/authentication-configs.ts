@@ -1,20 +1,19 @@
 // The configs for SASL authentication and delegation tokens, with Kafka's names (BrokerSecurityConfigs).
 
-import { isLoopback } from '../hosts.ts'
 import { booleanConfig, intConfig, listConfig, longConfig, passwordConfig, stringConfig } from './definition.ts'
+import { httpLoginConfigs, isProtectedUrl } from './http-login-configs.ts'
 
 const positive = (ms: number): string | undefined => (ms > 0 ? undefined : 'give 1 or more')
 
 function keysUrlProblem(url: string): string | undefined {
   if (/^file:\/\/\/[^%?#]+$/.test(url)) return undefined
-  const { protocol, hostname, username, password } = URL.canParse(url)
+  const { protocol, username, password } = URL.canParse(url)
     ? new URL(url)
-    : { protocol: '', hostname: '', username: '', password: '' }
+    : { protocol: '', username: '', password: '' }
   if (protocol !== 'https:' && protocol !== 'http:') return 'give https://host/path or file:///path'
   if (username !== '' || password !== '')
     return `leave out the user and the password; for a bearer token, set ${JWKS_ACCESS_CONFIGS.tokenFile}`
-  const isSafe = protocol === 'https:' || isLoopback(hostname.replace(/^\[(.*)\]$/, '$1'))
-  return isSafe ? undefined : 'use https: over http, an attacker on the network could substitute the keys'
+  return isProtectedUrl(url) ? undefined : 'use https: over http, an attacker on the network could substitute the keys'
 }
 
 export const SASL_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
@@ -24,6 +23,19 @@ export const JWKS_ACCESS_CONFIGS = {
   tokenFile: 'chronik.sasl.oauthbearer.jwks.endpoint.token.file',
   caFile: 'chronik.sasl.oauthbearer.jwks.endpoint.ca.file',
 } as const
+
+export const GROUPS_CLAIM_CONFIG = 'chronik.oauth.groups.claim'
+export const PRINCIPAL_PREFIX_CONFIG = 'chronik.oauth.principal.prefix'
+
+/** Whether these static configs make any listener read groups from its tokens. */
+export const namesGroupsClaim = (texts: ReadonlyMap<string, string>): boolean =>
+  [...texts].some(([name, text]) => name.endsWith(GROUPS_CLAIM_CONFIG) && text.trim() !== '')
+
+function groupsClaimProblem(claim: string): string | undefined {
+  if (/^\$[.[]/.test(claim))
+    return 'JSONPath is not supported; give a name, or a JSON pointer such as /realm_access/roles'
+  return claim.startsWith('/') && /~(?![01])/.test(claim) ? 'in a JSON pointer, write ~ as ~0' : undefined
+}
 
 /** Each of these configs can also be set for a single listener, with the prefix `listener.name.NAME.`. */
 export const saslConfigs = {
@@ -108,6 +120,20 @@ export const saslConfigs = {
     default: 'sub',
     documentation: 'The claim of a token that holds the user name.',
   }),
+  [GROUPS_CLAIM_CONFIG]: stringConfig({
+    default: '',
+    documentation:
+      "The claim of a token that lists the user's groups, which ACLs and super.users name as `Group:NAME`. Give the claim's " +
+      'name, or a JSON pointer such as `/realm_access/roles`. If no claim is set, users have no groups.',
+    refuse: groupsClaimProblem,
+  }),
+  [PRINCIPAL_PREFIX_CONFIG]: stringConfig({
+    default: '',
+    documentation:
+      'A prefix for the user and group names of tokens: with `sso:`, alice becomes `User:sso:alice`. Without a prefix, the ' +
+      'identity provider can name any user of the cluster, including a superuser.',
+    refuse: (prefix) => (prefix.includes(';') ? 'leave out the semicolon, which separates super.users' : undefined),
+  }),
   'sasl.oauthbearer.clock.skew.seconds': intConfig({
     default: 30,
     refuse: (seconds) => (seconds < 0 ? 'give 0 or more' : undefined),
@@ -117,6 +143,7 @@ export const saslConfigs = {
 
 export const authenticationConfigs = {
   ...saslConfigs,
+  ...httpLoginConfigs,
   'delegation.token.secret.key': passwordConfig({
     documentation:
       'The key that signs delegation tokens, the same on all nodes. Without a secret key, delegation tokens are disabled. ' +

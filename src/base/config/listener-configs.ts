@@ -28,7 +28,7 @@ export function parseListenerConfigName(name: string): ListenerConfigName | unde
   if (!Object.hasOwn(perListenerConfigs, config)) return undefined
   if (mechanism === undefined) return { listener, config }
   const applies =
-    config === 'connections.max.reauth.ms' || (mechanism === 'oauthbearer' && config.includes('sasl.oauthbearer.'))
+    config === 'connections.max.reauth.ms' || (mechanism === 'oauthbearer' && /\.oauth(bearer)?\./.test(config))
   return applies ? { listener, mechanism, config } : undefined
 }
 

@@ -1,6 +1,6 @@
 // CreateAcls: adds ACL bindings.
 
-import { FeatureLevel } from '../../base/format-level.ts'
+import { GROUPS_CLAIM_CONFIG, namesGroupsClaim } from '../../base/config/authentication-configs.ts'
 import { type CommandResult, commandError } from '../../controller/commands.ts'
 import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -8,8 +8,9 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createAcls } from '../../protocol/messages/create-acls.ts'
 import { type AclBinding, formatAclBinding } from '../../security/acl-binding.ts'
 import { storedAclHost } from '../../security/acl-host.ts'
-import { inactiveAclOf, isCopiedAsInactive, isSubnetAcl, SUBNET_LEVEL_NEEDED } from '../../security/subnet-acls.ts'
+import { inactiveAclOf, isCopiedAsInactive } from '../../security/subnet-acls.ts'
 import { unmatchableAclProblem } from '../../security/unmatchable-acl.ts'
+import { aclLevelProblem, isUserGroupAcl, isUserGroupAllow } from '../../security/user-group-acls.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -20,17 +21,19 @@ type Response = ResponseInputOf<typeof createAcls>
 
 /** The client id of `chronik link` and `chronik restore`. */
 const CLI_CLIENT_ID = 'chronik-cli'
+const NO_GROUPS = `no user has groups until ${GROUPS_CLAIM_CONFIG} is set`
 
 export class CreateAclsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
-    'A principal that does not have the form `Type:name` is rejected. From feature level 17 on, the host may be a subnet (KIP-1276).'
+    'A principal that does not have the form `Type:name` is rejected. From feature level 17 on, the host may be a subnet (KIP-1276). ' +
+    'From level 22 on, the principal may be a group of users, `Group:name`.'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     if (!hasAccessControl(this.services)) {
       return refused(request, ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER_MESSAGE)
     }
     const rules = request.creations.map((creation) => aclToStore(creation, context))
-    const refusals = rules.map((rule) => this.#subnetRefusal(rule))
+    const refusals = rules.map((rule) => this.#levelRefusal(rule))
     const accepted = rules.filter((_, i) => refusals[i] === undefined)
     const created = (await this.services.controller.createAccessRules(accepted)).values()
     const results = refusals.map((refusal) => refusal ?? created.next().value!)
@@ -42,8 +45,9 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
 
   /** Kafka stores such ACLs too, so tools that copy or reconcile ACLs must not get an error. */
   #warnOfUnmatchable(stored: readonly AclBinding[]): void {
+    const readsGroups = namesGroupsClaim(this.services.controller.brokerConfigLayers().staticBroker)
     for (const rule of stored) {
-      const reason = unmatchableAclProblem(rule)
+      const reason = unmatchableAclProblem(rule) ?? (isUserGroupAcl(rule) && !readsGroups ? NO_GROUPS : undefined)
       if (reason === undefined) continue
       // With `principals`, the console shows the event only to those who may alter ACLs.
       const fields = { principals: rule.principal, acl: formatAclBinding(rule), reason }
@@ -56,18 +60,25 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
   }
 
   /** The controller checks the level too, but it may still run a version that would store the ACL and ignore it. */
-  #subnetRefusal(rule: AclBinding): CommandResult | undefined {
-    const isEnforced = activeFeatureLevelOf(this.services.controller.image) >= FeatureLevel.SUBNET_ACLS
-    return isSubnetAcl(rule) && !isEnforced ? commandError('UNSUPPORTED_VERSION', `${SUBNET_LEVEL_NEEDED}.`) : undefined
+  #levelRefusal(rule: AclBinding): CommandResult | undefined {
+    const problem = aclLevelProblem(rule, activeFeatureLevelOf(this.services.controller.image))
+    return problem === undefined ? undefined : commandError('UNSUPPORTED_VERSION', `${problem}.`)
   }
 }
 
 function aclToStore(creation: Request['creations'][number], { clientId }: RequestContext): AclBinding {
-  const { resourcePatternType: patternType, permissionType: permission, knowsSubnets, host, ...rest } = creation
+  const {
+    resourcePatternType: patternType,
+    permissionType: permission,
+    knowsSubnets,
+    knowsUserGroups,
+    host,
+    ...rest
+  } = creation
   const acl = { ...rest, host: storedAclHost(host), patternType, permission }
-  // The links and restores of earlier versions copy an Allow for a subnet in the belief that it matches no client, so it must not.
-  const isBlindCopy = clientId === CLI_CLIENT_ID && !knowsSubnets
-  return isBlindCopy && isCopiedAsInactive(acl, false) ? inactiveAclOf(acl) : acl
+  // The links and restores of earlier versions copy an Allow for a subnet or a group in the belief that it matches no client.
+  const isBlindCopy = (!knowsSubnets && isCopiedAsInactive(acl, false)) || (!knowsUserGroups && isUserGroupAllow(acl))
+  return clientId === CLI_CLIENT_ID && isBlindCopy ? inactiveAclOf(acl) : acl
 }
 
 function refused({ creations }: Request, errorCode: ErrorCode, errorMessage: string | null): Response {

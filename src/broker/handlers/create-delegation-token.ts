@@ -23,7 +23,8 @@ type Response = ResponseInputOf<typeof createDelegationToken>
 export class CreateDelegationTokenHandler implements ApiHandler<Request, Response> {
   readonly notes =
     `Creating a delegation token requires \`delegation.token.secret.key\` and feature level ${FeatureLevel.DELEGATION_TOKENS} ` +
-    '(`chronik cluster upgrade`). When the node rejects a CreateDelegationToken request, it logs the reason.'
+    '(`chronik cluster upgrade`). When the node rejects a CreateDelegationToken request, it logs the reason. ' +
+    "A user whose OAuth token names groups can't create delegation tokens."
   readonly #services: DelegationTokenServices
 
   constructor(services: DelegationTokenServices) {
@@ -34,6 +35,12 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
     const { controller, tokenSecrets, authorizer } = this.#services
     const refusal = tokenRequestError(context)
     if (refusal !== undefined) return this.failed(request, refusal, context)
+    if (context.principal.groups !== undefined) {
+      const errorCode = ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
+      const errorMessage = "The user has groups, and a delegation token would not be subject to the groups' Deny ACLs."
+      auditTokenChange(this.#services, context, 'made', { errorCode, errorMessage, token: null })
+      return this.failed(request, errorCode, context)
+    }
     const requester = plainPrincipal(context.principal)
     const owner = ownerOf(request, context)
     const { user } = AclResource

@@ -59,6 +59,11 @@ export class JwksCache {
         { missing: open.join() },
       )
     }
+    if (configs['chronik.oauth.principal.prefix'] === '' && configs['authorizer.class.name'] !== '') {
+      this.#env.log.warn(
+        'the identity provider can name any user, including superusers: set chronik.oauth.principal.prefix',
+      )
+    }
     if (this.#url !== '') void this.#read()
   }
 

@@ -1,5 +1,6 @@
 // Per-listener SASL state: the listener's settings, which override the node's, and the keys of its identity provider.
 
+import { assert } from '../../base/assert.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerSaslConfigs } from '../../base/config/listener-configs.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
@@ -31,6 +32,12 @@ export class ListenerSaslRegistry {
     const tokenKeys = new JwksCache(env, () => configs('OAUTHBEARER'))
     const sasl = { configs, tokenKeys, failedLogins: new FailedLoginLog(this.#env) }
     this.#listeners.set(listener, sasl)
+    return sasl
+  }
+
+  of(listener: string): ListenerSasl {
+    const sasl = this.#listeners.get(listener)
+    assert(sasl !== undefined, () => `${listener} is no SASL listener`)
     return sasl
   }
 

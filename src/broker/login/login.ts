@@ -12,7 +12,7 @@ import type { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { FailedLoginLog } from '../../security/audit.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
-import type { Principal } from '../../security/principal.ts'
+import { type Principal, userPrincipal } from '../../security/principal.ts'
 import { isListedPlainLogin, type PlainLogin, readPlainToken } from '../../security/sasl/plain.ts'
 import {
   isScramCredentialCurrent,
@@ -33,7 +33,7 @@ export interface SaslLoginServices {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random }
   /** The listener's configs, including the overrides for `mechanism` if given. */
   readonly configs: (mechanism?: Mechanism) => BrokerConfigs
-  readonly users: () => KnownUsers & Pick<MetadataImage, 'delegationTokens'>
+  readonly users: () => KnownUsers & Pick<MetadataImage, 'delegationTokens' | 'features'>
   readonly passwords: PasswordVerifier
   /** If given, PLAIN accepts these users instead of the cluster's. */
   readonly plainUsers?: readonly PlainLogin[] | undefined
@@ -178,7 +178,7 @@ export class SaslLogin {
     this.#state = { kind: 'done' }
     this.#mechanism = state.mechanism
     const isByToken = step.isByToken === true ? { isByToken: true as const } : {}
-    this.#principal = { type: 'User', name: step.user, ...isByToken }
+    this.#principal = { ...userPrincipal(step.user, step.groups), ...isByToken }
     // Count the session lifetime from now, not from the request, because clients count it from the response.
     this.#expiresMs = this.#options.env.clock.monotonicMs() + (lifetimeMs ?? Infinity)
     this.#isCredentialValid = step.counts ?? (() => true)
@@ -210,7 +210,7 @@ export class SaslLogin {
   }
 
   async #step({ scram, mechanism }: Extract<State, { kind: 'tokens' }>, token: Uint8Array): Promise<SaslStepResult> {
-    if (mechanism === 'OAUTHBEARER') return authenticateBearerToken(this.#options, token)
+    if (mechanism === 'OAUTHBEARER') return authenticateBearerToken(this.#options, this.#options.users(), token)
     if (scram !== undefined) {
       const answer = scram.step(tryDecodeUtf8(token) ?? '')
       if (answer.kind === 'refused') return answer

@@ -6,6 +6,7 @@ export type SaslStepResult =
       readonly kind: 'proven'
       readonly token: Uint8Array
       readonly user: string
+      readonly groups?: readonly string[] | undefined
       /** True if the client used a delegation token. */
       readonly isByToken?: true
       /** Wall-clock expiry time. Absent if the credential does not expire. */

@@ -12,8 +12,9 @@ import type {
 } from '../../security/sasl/json-web-token.ts'
 
 const VERIFIED_TOKENS_MAX = 10_000
-/** Tokens with a longer user name are verified each time, so that the cache is bounded in bytes. */
-const CACHED_NAME_MAX = 256
+/** The memory limit for the user and group names of the cached tokens. */
+const CACHED_NAMES_BYTES_MAX = 5 * 1024 * 1024
+const STRING_OVERHEAD_BYTES = 64
 /**
  * The memory limit for queued tokens. Connection limits do not bound the queue, because a token stays in it after its connection
  * closes.
@@ -32,6 +33,7 @@ export class TokenVerifier {
   /** One verification at a time, because unauthenticated clients trigger them and the journal's fsyncs need the same thread pool. */
   readonly #limiter = new Limiter(1)
   #waitingBytes = 0
+  #cachedBytes = 0
 
   private constructor(env: VerifierEnv, keys: TokenKeySet) {
     this.#env = env
@@ -66,20 +68,29 @@ export class TokenVerifier {
   #cached(id: string): VerifiedToken | undefined {
     const known = this.#verified.get(id)
     if (known === undefined || this.#env.clock.nowMs() < known.expiresMs) return known
-    this.#verified.delete(id)
+    this.#evict(id, known)
     return undefined
+  }
+
+  #evict(id: string, token: VerifiedToken): void {
+    this.#verified.delete(id)
+    this.#cachedBytes -= bytesOfNames(token)
   }
 
   async #verifyAndCache(id: string, token: string, rules: JwtValidationRules): Promise<JwtVerificationResult> {
     const { clock, host } = this.#env
     const nowMs = clock.nowMs()
     const verdict = await host.compute(() => this.#keys.verify(token, rules, nowMs))
-    if (!verdict.ok || verdict.user.length > CACHED_NAME_MAX) return verdict
-    const [oldest] = this.#verified.keys()
-    if (this.#verified.size >= VERIFIED_TOKENS_MAX && oldest !== undefined) {
-      this.#verified.delete(oldest)
-    }
+    if (!verdict.ok) return verdict
     this.#verified.set(id, verdict)
+    this.#cachedBytes += bytesOfNames(verdict)
+    for (const oldest of this.#verified) {
+      if (this.#verified.size <= VERIFIED_TOKENS_MAX && this.#cachedBytes <= CACHED_NAMES_BYTES_MAX) break
+      this.#evict(...oldest)
+    }
     return verdict
   }
 }
+
+const bytesOfNames = ({ user, groups = [] }: VerifiedToken): number =>
+  [user, ...groups].reduce((sum, name) => sum + STRING_OVERHEAD_BYTES + 2 * name.length, 0)

@@ -14,7 +14,7 @@ import {
   ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
-import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
+import { principalText, HTTP_TOKEN_PRINCIPAL, USER_GROUP_PREFIX } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { plural } from '../terminal/amounts.ts'
 import {
@@ -41,6 +41,7 @@ import { textTable } from '../terminal/text-table.ts'
 
 interface AclCommandOptions extends KafkaConnectionOptions, AclResourceOptions, AclPermissionOptions {
   readonly user?: readonly string[]
+  readonly userGroup?: readonly string[]
   readonly token?: boolean
   readonly host?: readonly string[]
   readonly producer?: boolean
@@ -52,6 +53,7 @@ Examples:
   chronik acl add --user alice --allow read,write --topic orders
   chronik acl add --user alice --allow read --group billing- --prefix
   chronik acl add --user alice --producer --topic invoices --transactional-id billing-0
+  chronik acl add --user-group contractors --deny all --topic payroll
   chronik acl list --topic orders
   chronik acl remove --user alice`
 
@@ -66,6 +68,7 @@ export function command(world: () => CliContext = realCliContext): Command {
 function addAclOptions(command: Command): Command {
   return addKafkaConnectionOptions(command)
     .option('-u, --user <name>', "the principal's user name; '*' matches every user", collectRepeatedOption)
+    .option('--user-group <name>', 'the principal is a group of users at the identity provider', collectRepeatedOption)
     .option('--token', 'the principal is any caller with the bearer token of the HTTP API')
     .option(
       '--allow <operations>',
@@ -96,7 +99,7 @@ function add(world: () => CliContext): Command {
     .action(async (given: AclCommandOptions) => {
       const grants = given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
       const principals = principalsOf(given)
-      if (principals.length === 0) throw usageError('give the principal: --user or --token')
+      if (principals.length === 0) throw usageError('give the principal: --user or --token, or --user-group')
       const clients = combine(
         principals,
         (given.host ?? [ACL_WILDCARD]).map((host) => ({ host })),
@@ -204,12 +207,12 @@ function remove(world: () => CliContext): Command {
     })
 }
 
-function principalsOf({ user, token }: AclCommandOptions): Pick<AclBinding, 'principal'>[] {
+function principalsOf({ user, userGroup = [], token }: AclCommandOptions): Pick<AclBinding, 'principal'>[] {
   if (token === true && user !== undefined) {
     throw usageError('give either --user or --token')
   }
-  if (token === true) return [{ principal: principalText(HTTP_TOKEN_PRINCIPAL) }]
-  return (user ?? []).map((name) => ({ principal: principalOf(name) }))
+  const callers = token === true ? [principalText(HTTP_TOKEN_PRINCIPAL)] : (user ?? []).map(principalOf)
+  return [...callers, ...userGroup.map((name) => USER_GROUP_PREFIX + name)].map((principal) => ({ principal }))
 }
 
 /** Returns one filter for each combination of the given values. An option that is not given matches everything. */

@@ -6,6 +6,7 @@ import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import { describeAcls } from '../../protocol/messages/describe-acls.ts'
 import { ACL_FILTER_ANY, type AclBinding, type AclBindingFilter } from '../../security/acl-binding.ts'
 import { isSubnetAcl } from '../../security/subnet-acls.ts'
+import { isUserGroupAcl } from '../../security/user-group-acls.ts'
 import { callController } from './topics.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -13,7 +14,13 @@ import { type BrokerConnection, CLIENT_SOFTWARE } from '../connection.ts'
 
 export function toAclCreation(acl: AclBinding) {
   const { patternType, permission, ...rule } = acl
-  return { ...rule, resourcePatternType: patternType, permissionType: permission, knowsSubnets: isSubnetAcl(acl) }
+  return {
+    ...rule,
+    resourcePatternType: patternType,
+    permissionType: permission,
+    knowsSubnets: isSubnetAcl(acl),
+    knowsUserGroups: isUserGroupAcl(acl),
+  }
 }
 
 export const toAclRequestFilter = (filter: AclBindingFilter) => ({

@@ -6,6 +6,7 @@ import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
 import { nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 import { parseSubnet } from '../../security/subnet.ts'
+import { isUserGroupAcl } from '../../security/user-group-acls.ts'
 
 /**
  * The highest feature level reported to a backup: the last one that added records that backups need. With a higher level, a 0.2.0
@@ -46,9 +47,10 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
   }
 }
 
-/** The level tells a restore whether ACLs for subnets were in effect, and keeps it from a version that would ignore them. */
+/** The level tells a restore whether ACLs for subnets and groups were in effect, and keeps it from a version that would ignore them. */
 function backupLevelOf(image: MetadataImage): number {
   const level = activeFeatureLevelOf(image)
+  if (level >= FeatureLevel.USER_GROUPS && [...image.accessRules].some(isUserGroupAcl)) return FeatureLevel.USER_GROUPS
   const enforcesSubnets =
     level >= FeatureLevel.SUBNET_ACLS && [...image.accessRules].some(({ host }) => parseSubnet(host) !== undefined)
   return enforcesSubnets ? FeatureLevel.SUBNET_ACLS : Math.min(level, BACKUP_LEVEL)

@@ -4,8 +4,10 @@
 import { assert } from '../../base/assert.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME, unsupportedLevelProblem } from '../../base/format-level.ts'
 import { field, int16 } from '../../protocol/schema.ts'
+import type { AclBinding } from '../../security/acl-binding.ts'
 import type { AclIndex } from '../../security/acl-index.ts'
 import { inactiveAclOf, isSubnetAllow } from '../../security/subnet-acls.ts'
+import { isUserGroupAllow } from '../../security/user-group-acls.ts'
 import { activeFeatureLevelOf } from '../metadata/metadata-image.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 
@@ -19,13 +21,11 @@ export const featureLevelRecord = defineRecord({
       record.level > activeFeatureLevelOf(state),
       () => `level ${record.level} after ${activeFeatureLevelOf(state)}`,
     )
-    const enablesSubnets =
-      activeFeatureLevelOf(state) < FeatureLevel.SUBNET_ACLS && record.level >= FeatureLevel.SUBNET_ACLS
-    return {
-      ...state,
-      features: state.features.with(CHRONIK_FEATURE_NAME, record.level),
-      accessRules: enablesSubnets ? withInactiveSubnetAllows(state.accessRules) : state.accessRules,
-    }
+    const enables = (level: number): boolean => activeFeatureLevelOf(state) < level && record.level >= level
+    let { accessRules } = state
+    if (enables(FeatureLevel.SUBNET_ACLS)) accessRules = withInactive(accessRules, isSubnetAllow)
+    if (enables(FeatureLevel.USER_GROUPS)) accessRules = withInactive(accessRules, isUserGroupAllow)
+    return { ...state, features: state.features.with(CHRONIK_FEATURE_NAME, record.level), accessRules }
   },
   snapshot: {
     ofCluster: (state) =>
@@ -35,6 +35,6 @@ export const featureLevelRecord = defineRecord({
 })
 
 /** These ACLs have allowed nobody so far, and must not grant access just because the level rises (decision 0089). */
-function withInactiveSubnetAllows(rules: AclIndex): AclIndex {
-  return [...rules].filter(isSubnetAllow).reduce((after, acl) => after.without(acl).with(inactiveAclOf(acl)), rules)
+function withInactive(rules: AclIndex, wasIgnored: (acl: AclBinding) => boolean): AclIndex {
+  return [...rules].filter(wasIgnored).reduce((after, acl) => after.without(acl).with(inactiveAclOf(acl)), rules)
 }

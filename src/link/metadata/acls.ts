@@ -18,6 +18,7 @@ import {
 } from '../../security/acl-binding.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { INACTIVE_HOST_PREFIX, isSubnetAcl, SUBNET_LEVEL_NEEDED, subnetProblem } from '../../security/subnet-acls.ts'
+import { isUserGroupAcl } from '../../security/user-group-acls.ts'
 import { LinkError } from '../link-types.ts'
 import { exposedBy } from './acl-exposure.ts'
 import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
@@ -32,7 +33,7 @@ import {
   type LinkMetadataSyncOptions,
   type LinkMetadataSyncResult,
 } from './scope.ts'
-import { resolveSubnetAcls, type SourceAcls } from './subnet-acls.ts'
+import { resolveSourceAcls, type SourceAcls } from './source-acls.ts'
 
 function without(acls: readonly AclBinding[], others: readonly AclBinding[]): AclBinding[] {
   const keys = new Set(others.map(keyOf))
@@ -50,14 +51,15 @@ const isWriteFence = (acl: AclBinding): boolean =>
   acl.principal === 'User:*' &&
   acl.host === ACL_WILDCARD
 
-function whyMatchesNobody(acl: AclBinding, canEnforceSubnets: boolean): string | undefined {
+function whyMatchesNobody(acl: AclBinding, { canEnforceSubnets, userGroupsProblem }: SourceAcls): string | undefined {
   if (isSubnetAcl(acl)) {
     const problem = canEnforceSubnets ? subnetProblem(acl) : SUBNET_LEVEL_NEEDED
     if (problem !== undefined) return problem
   }
   if (isAllow(acl) && acl.host.startsWith(INACTIVE_HOST_PREFIX)) {
-    return 'an Allow for a subnet is active only if both clusters enforce it (docs/operations/acls.md#subnets)'
+    return 'an Allow for a subnet or a user group is active only if both clusters enforce it (docs/operations/acls.md#inactive-acls)'
   }
+  if (isUserGroupAcl(acl)) return userGroupsProblem
   return /^(User|Token):/.test(acl.principal) ? undefined : 'no client has this type of principal'
 }
 
@@ -139,7 +141,7 @@ async function syncOnce(
   const stored = await withAclHint('Describe on the source cluster', readAcls(scope.source))
   // Change nothing if the source has no authorizer. Disabling it must not delete the copied ACLs.
   if (stored === undefined) return { count: 0, problems: [] }
-  const resolved = await withAclHint('Describe on the source cluster', resolveSubnetAcls(scope, stored))
+  const resolved = await withAclHint('Describe on the source cluster', resolveSourceAcls(scope, stored))
   const source = resolved.acls
   const { problems } = differences
   const wanted = wantedOf(resolved, scope, differences)
@@ -315,17 +317,14 @@ function withheldOf(
   return new Set([...restrictions, ...grants])
 }
 
-function wantedOf(
-  { acls: source, canEnforceSubnets }: SourceAcls,
-  { includesTopic }: LinkScope,
-  differences: Differences,
-): AclBinding[] {
+function wantedOf(resolved: SourceAcls, { includesTopic }: LinkScope, differences: Differences): AclBinding[] {
+  const source = resolved.acls
   const wideAllows = source.filter((acl) => isAllow(acl) && !isAclOnOneTopic(acl))
   const invalidAllows = new Map<AclBinding, string>()
   const wanted = source.filter((acl) => {
     const isException = (): boolean => isDeny(acl) && wideAllows.some((allow) => aclsOverlap(acl, allow))
     if (isAclOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
-    const unmatched = whyMatchesNobody(acl, canEnforceSubnets)
+    const unmatched = whyMatchesNobody(acl, resolved)
     const problem = aclBindingProblem(acl) ?? aclLengthProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
     if (problem !== undefined) {
       const reason = `it can't be enforced here: ${problem}`

@@ -5,6 +5,8 @@ import { array, bool, field, int16, int32, int8, nullable, string, struct } from
 
 /** The tag of `knowsSubnets`, a Chronik extension: the sender knows that an ACL for a subnet takes effect. */
 const KNOWS_SUBNETS_TAG = 10_000
+/** The same for an ACL for a group of users. */
+const KNOWS_USER_GROUPS_TAG = 10_001
 
 const aclCreation = struct([
   field('resourceType', int8),
@@ -15,6 +17,7 @@ const aclCreation = struct([
   field('operation', int8),
   field('permissionType', int8),
   field('knowsSubnets', bool, { since: 2, tag: KNOWS_SUBNETS_TAG, default: false }),
+  field('knowsUserGroups', bool, { since: 2, tag: KNOWS_USER_GROUPS_TAG, default: false }),
 ])
 
 const aclCreationResult = struct([field('errorCode', int16), field('errorMessage', nullable(string))])

@@ -13,6 +13,7 @@ import {
   jwtVerify,
 } from 'jose'
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
+import { readGroupsClaim } from './groups-claim.ts'
 
 export interface JwtValidationRules {
   /** The expected issuer and audiences. An empty value accepts any. */
@@ -20,6 +21,10 @@ export interface JwtValidationRules {
   readonly audiences: readonly string[]
   /** The claim that holds the user name. */
   readonly nameClaim: string
+  /** See `readGroupsClaim`. If it is absent or empty, users have no groups. */
+  readonly groupsClaim?: string
+  /** Precedes the names of the user and the groups. */
+  readonly prefix?: string
   /** How far the provider's clock may differ from this one. */
   readonly skewMs: number
 }
@@ -27,6 +32,8 @@ export interface JwtValidationRules {
 export interface VerifiedToken {
   readonly ok: true
   readonly user: string
+  /** Absent if there are none. */
+  readonly groups?: readonly string[]
   /** The token's expiry time on the clock of `nowMs`, including the allowed skew. */
   readonly expiresMs: number
 }
@@ -138,7 +145,7 @@ async function* matching(find: KeyFinder, header: JWSHeaderParameters): AsyncGen
 async function verifyWith(
   key: CryptoKey,
   token: string,
-  { issuer, audiences, nameClaim, skewMs }: JwtValidationRules,
+  { issuer, audiences, nameClaim, groupsClaim = '', prefix = '', skewMs }: JwtValidationRules,
   nowMs: number,
 ): Promise<JwtVerificationResult | undefined> {
   try {
@@ -153,7 +160,10 @@ async function verifyWith(
     })
     const user = payload[nameClaim]
     if (typeof user !== 'string' || user === '') return rejected(`has no user name in ${nameClaim}`)
-    return { ok: true, user, expiresMs: (payload.exp ?? 0) * 1000 + skewMs }
+    const claimed = groupsClaim === '' ? { groups: [] } : readGroupsClaim(payload, groupsClaim)
+    if ('problem' in claimed) return rejected(claimed.problem)
+    const groups = claimed.groups.length === 0 ? {} : { groups: claimed.groups.map((name) => prefix + name) }
+    return { ok: true, user: prefix + user, ...groups, expiresMs: (payload.exp ?? 0) * 1000 + skewMs }
   } catch (error) {
     if (error instanceof errors.JWTExpired) return rejected('has expired')
     if (error instanceof errors.JWTClaimValidationFailed) {

@@ -105,7 +105,7 @@ test('the link removes only its own ACLs, and none that promoted topics may need
   await addAcls(scope.destination, [acl('plain')])
   await syncAcls(scope, ROUND)
   assert.equal(await aclsHere(), 'both local plain')
-  const foreign = [acl('plain', { ...deny, principal: 'Group:guests' })]
+  const foreign = [acl('plain', { ...deny, principal: 'Role:guests' })]
   await addAcls(scope.source, foreign)
   const others = [acl('other'), acl('plain', { principal: 'User:bob' })]
   await addAcls(scope.source, others)
@@ -122,7 +122,7 @@ test('the link removes only its own ACLs, and none that promoted topics may need
 test('ACLs that are left out never give more access than the source gives', async () => {
   const [deny, prefix] = [{ permission: Permission.deny }, { patternType: PatternType.prefixed }]
   const first = [
-    acl('closed', { principal: 'Group:finance' }),
+    acl('closed', { principal: 'Role:finance' }),
     acl('closed', { host: 'fd00::/8' }),
     acl('ex', prefix),
     acl('excluded', deny),

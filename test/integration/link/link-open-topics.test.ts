@@ -31,7 +31,7 @@ const ALICE: AclBinding = {
 }
 const BOB = { ...ALICE, principal: 'User:bob' }
 const PREFIX = { ...ALICE, resourceName: 'pay-', patternType: PatternType.prefixed }
-const UNENFORCEABLE = { ...ALICE, principal: 'Group:guests', permission: Permission.deny }
+const UNENFORCEABLE = { ...ALICE, principal: 'Role:guests', permission: Permission.deny }
 
 async function started(config: Readonly<Record<string, string>> = {}) {
   const pair = await LinkedClusters.start({ config: OPEN }, { config: { ...OPEN, ...config } })

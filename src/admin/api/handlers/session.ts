@@ -8,5 +8,7 @@ export const sessionHandlers: Handlers<typeof sessionOperations> = {
 
   logIn: ({ body }, _here, _may, visit) => visit.logIn(body),
 
+  beginOidcLogin: async ({ body }, _here, _may, visit) => ({ url: await visit.beginOidcLogin(body) }),
+
   logOut: (_input, _here, _may, visit) => visit.logOut(),
 }

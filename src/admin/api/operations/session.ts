@@ -1,7 +1,7 @@
 // Operations that identify the caller and log a browser in or out.
 
 import * as z from 'zod/mini'
-import { SESSION_HOURS_MAX, HTTP_AUTH_METHODS } from '../../callers/auth-methods.ts'
+import { SESSION_HOURS_MAX, HTTP_AUTH_METHODS, HTTP_LOGIN_WAYS } from '../../callers/auth-methods.ts'
 import { withDescription, namedSchema } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
@@ -14,7 +14,12 @@ const whoIsAsking = namedSchema(
       z.nullable(z.string()),
     ),
     by: withDescription('How the caller authenticated.', z.enum(HTTP_AUTH_METHODS)),
-    ways: withDescription('The authentication methods that the node accepts.', z.array(z.enum(['password', 'token']))),
+    ways: withDescription('The authentication methods that the node accepts.', z.array(z.enum(HTTP_LOGIN_WAYS))),
+    groups: withDescription(
+      "The caller's groups, such as `Group:finance`; absent if there are none.",
+      z.optional(z.array(z.string())),
+    ),
+    expiresMs: withDescription('When the OAuth token or the single sign-on session expires.', z.optional(z.number())),
   }),
 )
 
@@ -43,6 +48,30 @@ export const sessionOperations = {
     body: z.strictObject({ user: z.string(), password: z.string() }),
     status: 204,
     errors: ['UNAUTHORIZED', 'TOO_MANY_LOGINS'],
+  },
+  beginOidcLogin: {
+    method: 'POST',
+    path: '/session/oidc',
+    quota: 'none',
+    audit: 'none',
+    needs: 'nothing',
+    subject: 'Logins',
+    summary: "Begins a browser's login through OpenID Connect",
+    details:
+      'The browser continues at the returned URL, and comes back with a session that is valid on every node for one hour. ' +
+      "Instead of using a session, programs send the identity provider's access token as `Authorization: Bearer`.",
+    body: z.strictObject({
+      returnTo: withDescription(
+        'The page of the console to show afterwards, such as `/#/topics`.',
+        z.optional(z.string()),
+      ),
+      reauthenticate: withDescription(
+        'Makes the provider ask for credentials even if it knows the user.',
+        z.optional(z.boolean()),
+      ),
+    }),
+    answer: z.strictObject({ url: z.string() }),
+    errors: ['NOT_FOUND', 'UNREACHABLE'],
   },
   logOut: {
     method: 'DELETE',

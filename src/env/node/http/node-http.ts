@@ -165,7 +165,7 @@ function overTls({ socket }: IncomingMessage): Pick<HttpRequest, 'encrypted' | '
 }
 
 async function send(response: ServerResponse, method: string, answer: HttpResponse): Promise<void> {
-  const { status, contentType, body, headers } = answer
+  const { status, contentType, body, headers, cookies } = answer
   const whole = typeof body === 'string' || body instanceof Uint8Array
   response.writeHead(status, {
     'content-type': contentType,
@@ -173,6 +173,7 @@ async function send(response: ServerResponse, method: string, answer: HttpRespon
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
     ...headers,
+    ...(cookies && { 'set-cookie': [...cookies] }),
   })
   if (method === 'HEAD') response.end()
   else if (whole) response.end(body)

@@ -1,4 +1,4 @@
-// Decides what the source's ACLs for subnets mean in the destination. The destination grants a subnet only what the source grants it.
+// Decides what the source's ACLs for subnets and user groups mean in the destination, which grants them only what the source does.
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
 import { findAclsWithFeatures } from '../../client/admin/acls.ts'
@@ -6,34 +6,49 @@ import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import type { AclBinding } from '../../security/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
 import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '../../security/subnet-acls.ts'
+import { isUserGroupAcl, isUserGroupAllow, USER_GROUPS_LEVEL_NEEDED } from '../../security/user-group-acls.ts'
 import type { LinkClusters } from './scope.ts'
 
 /** Kafka enforces subnets from `metadata.version` 4.4-IV1 on (KIP-1276). */
 const KAFKA_SUBNETS_METADATA_VERSION = 32
 
 export interface SourceAcls {
-  /** An Allow for a subnet is inactive here unless both clusters enforce it. */
+  /** An Allow for a subnet or a user group is inactive here unless both clusters enforce it. */
   readonly acls: readonly AclBinding[]
   /** False if the source has an ACL for a subnet, and the destination's feature level is too low for it. */
   readonly canEnforceSubnets: boolean
+  /** Why the destination can't enforce the source's Deny for a user group. */
+  readonly userGroupsProblem?: string | undefined
 }
 
 /** `acls` are all ACLs of the source. Throws KafkaError, RequestError. */
-export async function resolveSubnetAcls(
+export async function resolveSourceAcls(
   { source, destination }: LinkClusters,
   acls: readonly AclBinding[],
 ): Promise<SourceAcls> {
-  if (!acls.some(isSubnetAcl)) return { acls, canEnforceSubnets: true }
+  if (!acls.some(isSubnetAcl) && !acls.some(isUserGroupAcl)) return { acls, canEnforceSubnets: true }
   // Read the ACLs again after the features, because the source may just have been upgraded, which deactivates its Allows.
   const current = await findAclsWithFeatures(source, MATCH_ALL_ACL_FILTER)
   const isEnforcedInSource = enforcesSubnets(current.features)
-  const canEnforceSubnets = (await fetchClusterFeatureLevel(destination)) >= FeatureLevel.SUBNET_ACLS
+  const sourceLevel = current.features.get(CHRONIK_FEATURE_NAME)
+  const level = await fetchClusterFeatureLevel(destination)
+  const bothEnforceGroups = Math.min(sourceLevel ?? 0, level) >= FeatureLevel.USER_GROUPS
+  const canEnforceSubnets = level >= FeatureLevel.SUBNET_ACLS
   const isActive = (acl: AclBinding): boolean =>
     isEnforcedInSource && canEnforceSubnets && subnetProblem(acl) === undefined
+  const isInactive = (acl: AclBinding): boolean =>
+    (isSubnetAllow(acl) && !isActive(acl)) || (isUserGroupAllow(acl) && !bothEnforceGroups)
   return {
-    acls: current.acls.map((acl) => (isSubnetAllow(acl) && !isActive(acl) ? inactiveAclOf(acl) : acl)),
+    acls: current.acls.map((acl) => (isInactive(acl) ? inactiveAclOf(acl) : acl)),
     canEnforceSubnets,
+    userGroupsProblem: userGroupsProblem(sourceLevel, level),
   }
+}
+
+function userGroupsProblem(sourceLevel: number | undefined, level: number): string | undefined {
+  // Kafka has groups only through a plug-in, which may also put users with passwords or certificates in them.
+  if (sourceLevel === undefined) return "the members of the source's user groups are not known here"
+  return level < FeatureLevel.USER_GROUPS ? USER_GROUPS_LEVEL_NEEDED : undefined
 }
 
 function enforcesSubnets(features: ReadonlyMap<string, number>): boolean {

@@ -1,0 +1,80 @@
+// Console sessions that every node accepts, also after a restart and while the identity provider is down (decision 0139). The cookie
+// holds the user and the groups, but no permission and no token of the provider.
+
+import type { UserImage } from '../../../controller/metadata/metadata-image.ts'
+import type { HttpRequest } from '../../../env/http.ts'
+import { hmacSha256 } from '../../../security/mac.ts'
+import { userPrincipal } from '../../../security/principal.ts'
+import type { IdentifiedCaller } from '../callers.ts'
+import { type CookieScope, EncryptedCookie } from './encrypted-cookie.ts'
+
+const SESSION_COOKIE = { purpose: 'session', sameSite: 'Strict', lifetimeSeconds: 3_600, partsMax: 8 } as const
+const LOGOUTS_REMEMBERED_MAX = 10_000
+const ID_BYTES = 16
+
+interface Session {
+  readonly id: string
+  readonly user: string
+  readonly groups?: readonly string[] | undefined
+  /** For a login with a password, a digest of the user's credentials at that time. */
+  readonly credentials?: string
+}
+
+export class ClusterSessions {
+  readonly #scope: CookieScope
+  readonly #users: () => ReadonlyMap<string, UserImage>
+  readonly #cookie: EncryptedCookie<Session>
+  /** The ids of the sessions that were closed at this node, oldest first. */
+  readonly #closed = new Set<string>()
+
+  constructor(scope: CookieScope, users: () => ReadonlyMap<string, UserImage>) {
+    this.#scope = scope
+    this.#users = users
+    this.#cookie = new EncryptedCookie(scope, SESSION_COOKIE)
+  }
+
+  /** Returns Set-Cookie values. Throws ApiError if the groups don't fit. */
+  open(user: string, groups: readonly string[] | undefined): Promise<string[]> {
+    return this.#cookie.write({ id: this.#newId(), user, groups })
+  }
+
+  /** Like `open`, for a session that also ends when its user is deleted or gets a new password. */
+  openWithPassword(user: string, credentials: UserImage): Promise<string[]> {
+    return this.#cookie.write({ id: this.#newId(), user, credentials: this.#digestOf(credentials) })
+  }
+
+  /** Returns undefined if the request has no valid session. */
+  async identify(request: Pick<HttpRequest, 'headers'>): Promise<IdentifiedCaller | undefined> {
+    const cookie = await this.#cookie.read(request)
+    if (cookie === undefined) return undefined
+    const { value: session, expiresMs } = cookie
+    const holds = (): boolean => this.#scope.env.clock.nowMs() < expiresMs && !this.#isRevoked(session)
+    return holds()
+      ? { principal: userPrincipal(session.user, session.groups), by: 'session', holds, expiresMs }
+      : undefined
+  }
+
+  /** Returns the Set-Cookie values that delete the session. Other nodes accept a copy of its cookie until it expires. */
+  async close(request: Pick<HttpRequest, 'headers'>): Promise<string[]> {
+    const cookie = await this.#cookie.read(request)
+    if (cookie !== undefined) this.#closed.add(cookie.value.id)
+    if (this.#closed.size > LOGOUTS_REMEMBERED_MAX) this.#closed.delete(this.#closed.values().next().value!)
+    return this.#cookie.clear()
+  }
+
+  #isRevoked({ id, user, credentials }: Session): boolean {
+    if (this.#closed.has(id)) return true
+    if (credentials === undefined) return false
+    const current = this.#users().get(user)
+    return current === undefined || this.#digestOf(current) !== credentials
+  }
+
+  #newId(): string {
+    return Buffer.from(this.#scope.env.random.bytes(ID_BYTES)).toString('base64url')
+  }
+
+  #digestOf(credentials: UserImage): string {
+    const keys = [...credentials.keys()].toSorted().map((mechanism) => credentials.get(mechanism)!.storedKey)
+    return Buffer.from(hmacSha256(this.#scope.key, keys)).toString('base64url')
+  }
+}

@@ -1,0 +1,144 @@
+// Single sign-on on the HTTP port: the access tokens of one listener's identity provider, and the console's login there. A node loads
+// this folder only if `http.oauth.listener` is set.
+//
+//   starting (tokens and sessions get 503) → serving
+
+import type { BrokerConfigs } from '../../../base/config/broker-configs.ts'
+import { type AccessTokenServices, jwtRulesOf, verifyAccessToken } from '../../../broker/login/access-token.ts'
+import type { MetadataView } from '../../../controller/metadata/metadata-view.ts'
+import type { Env } from '../../../env/env.ts'
+import type { HttpRequest } from '../../../env/http.ts'
+import { FailedLoginLog } from '../../../security/audit.ts'
+import { hmacSha256 } from '../../../security/mac.ts'
+import { clusterFingerprint } from '../../../security/node-fingerprint.ts'
+import { userPrincipal } from '../../../security/principal.ts'
+import type { VerifiedToken } from '../../../security/sasl/json-web-token.ts'
+import { ApiError } from '../../errors.ts'
+import type { HttpLoginWay } from '../auth-methods.ts'
+import type { IdentifiedCaller } from '../callers.ts'
+import { HTTP_LISTENER, requestSourceOf } from '../credentials.ts'
+import { ClusterSessions } from './cluster-sessions.ts'
+import { ConsoleLogin } from './console-login.ts'
+
+export interface SingleSignOnOptions {
+  readonly env: Env
+  /** The name of the listener whose provider is trusted. */
+  readonly listener: string
+  /** Present if the console logs in through OpenID Connect. */
+  readonly console?: { readonly redirectUrl: URL; readonly sessionKey: Uint8Array } | undefined
+}
+
+/** What any caller may learn, so that a client can check an address before it sends a token there. */
+export interface OAuthDescription {
+  /** See `clusterFingerprint`. */
+  readonly cluster: string
+  readonly issuer: string
+  readonly audiences: readonly string[]
+}
+
+interface Serving {
+  readonly tokens: AccessTokenServices
+  readonly metadata: Pick<MetadataView, 'image'>
+  readonly consoleLogin: ConsoleLogin | undefined
+}
+
+export class SingleSignOn {
+  readonly #options: SingleSignOnOptions
+  readonly #failedLogins: FailedLoginLog
+  #serving: Serving | undefined
+
+  constructor(options: SingleSignOnOptions) {
+    this.#options = options
+    this.#failedLogins = new FailedLoginLog(options.env)
+  }
+
+  get ways(): readonly HttpLoginWay[] {
+    return this.#options.console === undefined ? ['oauth'] : ['oauth', 'oidc']
+  }
+
+  get redirectUrl(): URL | undefined {
+    return this.#options.console?.redirectUrl
+  }
+
+  /** Undefined while the node is starting, and without `http.oidc.client.id`. */
+  get consoleLogin(): ConsoleLogin | undefined {
+    return this.#serving?.consoleLogin
+  }
+
+  serve(listeners: { of(name: string): AccessTokenServices }, metadata: Serving['metadata']): void {
+    const { configs, tokenKeys } = listeners.of(this.#options.listener)
+    // The OAuth configs are static, and merging a listener's configs for each request would be slow.
+    const fixed = configs('OAUTHBEARER')
+    const consoleLogin = this.#openConsoleLogin(fixed, metadata)
+    this.#serving = { tokens: { configs: () => fixed, tokenKeys }, metadata, consoleLogin }
+  }
+
+  describe(): OAuthDescription {
+    const { tokens, metadata } = this.#requireServing()
+    const { issuer, audiences } = jwtRulesOf(tokens.configs('OAUTHBEARER'))
+    return { cluster: clusterFingerprint(metadata.image.clusterId), issuer, audiences }
+  }
+
+  /** Throws ApiError: 401 for a bad token, and 503 for one that can't be verified now. */
+  async identifyToken(request: HttpRequest, token: string): Promise<IdentifiedCaller> {
+    this.#requireServing()
+    const { user, groups, expiresMs } = await this.#verify(token).catch((error: unknown) => {
+      if (error instanceof ApiError) this.#audit(request, 'Bearer', error.message)
+      throw error
+    })
+    const holds = (): boolean => this.#options.env.clock.nowMs() < expiresMs
+    return { principal: userPrincipal(user, groups), by: 'oauth', holds, expiresMs }
+  }
+
+  /** Returns undefined if the request has no valid session. Throws ApiError while the node is starting. */
+  async identifySession(request: HttpRequest): Promise<IdentifiedCaller | undefined> {
+    if (this.#options.console === undefined || request.headers['cookie'] === undefined) return undefined
+    return this.#requireServing().consoleLogin?.sessions.identify(request)
+  }
+
+  #requireServing(): Serving {
+    if (this.#serving !== undefined) return this.#serving
+    throw new ApiError(
+      'NOT_READY',
+      'the node is starting, and accepts only the token of http.token.file or a client certificate',
+    )
+  }
+
+  async #verify(token: string): Promise<VerifiedToken> {
+    const { tokens, metadata } = this.#requireServing()
+    const verdict = await verifyAccessToken(tokens, metadata.image, token)
+    if (verdict.ok) return verdict
+    if (verdict.isUnchecked === true)
+      throw new ApiError('NOT_READY', `authentication is not possible now: ${verdict.why}`)
+    const headers = { 'www-authenticate': 'Bearer error="invalid_token"' }
+    throw new ApiError('UNAUTHORIZED', `authentication failed: ${verdict.why}`, { headers })
+  }
+
+  #openConsoleLogin(configs: BrokerConfigs, metadata: Serving['metadata']): ConsoleLogin | undefined {
+    const { env, console } = this.#options
+    if (console === undefined) return undefined
+    const { clusterId } = metadata.image
+    // A session's names mean something only under the settings that produced them, so a change of these ends all sessions.
+    const { issuer, nameClaim, groupsClaim, prefix } = jwtRulesOf(configs)
+    const context = JSON.stringify([clusterId, issuer, nameClaim, groupsClaim, prefix, configs['http.oidc.client.id']])
+    const cookies = {
+      env,
+      key: hmacSha256(console.sessionKey, [Buffer.from(context)]),
+      cluster: clusterFingerprint(clusterId),
+      isSecure: console.redirectUrl.protocol === 'https:',
+    }
+    return new ConsoleLogin({
+      env,
+      configs,
+      cookies,
+      sessions: new ClusterSessions(cookies, () => metadata.image.users),
+      verify: (token) => this.#verify(token),
+      onFailed: (request, reason) => this.#audit(request, 'OIDC', reason),
+    })
+  }
+
+  #audit(request: HttpRequest, mechanism: 'Bearer' | 'OIDC', reason: string): void {
+    const via = mechanism === 'OIDC' ? 'console' : requestSourceOf(request)
+    this.#failedLogins.record({ host: request.remoteHost, listener: HTTP_LISTENER, via, mechanism, reason })
+  }
+}

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { readGroupsClaim, USER_GROUPS_MAX } from './groups-claim.ts'
+
+const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `g${i}`)
+
+test('groups are read by name or by JSON pointer, exactly as written', () => {
+  const groups = ['/Finance', ' a,b ']
+  const claims = { groups, 'https://example.com/g': groups, realm: { 'a/~b': groups }, many: names(USER_GROUPS_MAX) }
+  for (const claim of ['groups', '/groups', 'https://example.com/g', '/realm/a~1~0b'])
+    assert.deepEqual(readGroupsClaim(claims, claim), { groups })
+  for (const claim of ['roles', '/realm/roles', '/other/roles', 'constructor'])
+    assert.deepEqual(readGroupsClaim(claims, claim), { groups: [] })
+  assert.deepEqual(readGroupsClaim(claims, 'many'), { groups: claims.many })
+})
+
+test('a list that may be incomplete is an error', () => {
+  const problemOf = (claims: Record<string, unknown>, claim = 'groups') =>
+    JSON.stringify(readGroupsClaim(claims, claim))
+  for (const groups of ['a,b', null, {}, ['a', 1], [''], ['x'.repeat(1001)]])
+    assert.match(problemOf({ groups }), /not a list of names/)
+  for (const realm of ['text', ['a']]) assert.match(problemOf({ realm }, '/realm/roles'), /not a list of names/)
+  assert.match(problemOf({ realm: { roles: ['a'] } }, 'realm.roles'), /configure that as \/realm\/roles/)
+  assert.match(problemOf({ groups: names(USER_GROUPS_MAX + 1) }), /more than 200/)
+  assert.match(problemOf({ groups: ['a'], _claim_names: { groups: 'src1' } }), /overage/)
+  assert.match(problemOf({ hasgroups: true }), /overage/)
+})

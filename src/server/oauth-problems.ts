@@ -1,0 +1,68 @@
+// Checks the configs of single sign-on against each other and against the listeners.
+
+import { GROUPS_CLAIM_CONFIG, JWKS_URL_CONFIG, PRINCIPAL_PREFIX_CONFIG } from '../base/config/authentication-configs.ts'
+import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import { isProtectedUrl } from '../base/config/http-login-configs.ts'
+import { listenerSaslConfigs, parseListenerConfigName } from '../base/config/listener-configs.ts'
+import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { validateBrokerConfigs } from '../base/config/validate.ts'
+import { protocolUsesSasl, type SecurityProtocol } from '../security/security-protocol.ts'
+
+interface Listener {
+  readonly name: string
+  readonly securityProtocol?: SecurityProtocol
+}
+
+/** Returns each thing that is wrong, and how to fix it. Invalid values are left to `validateBrokerConfigs`. */
+export function oauthConfigProblems(listeners: readonly Listener[], texts: RawConfigValues): string[] {
+  const given = [...texts].filter(([, text]) => text.trim() !== '').map(([name]) => name)
+  if (!given.some((name) => /\.(oauth|oidc)\./.test(name))) return []
+  const relevant = new Map([...texts].filter(([name]) => /(^|\.)(sasl|oauth|oidc)\./.test(name)))
+  if (validateBrokerConfigs(relevant) !== undefined) return []
+  const node = resolveBrokerConfigs({ staticBroker: relevant })
+  const oauthListeners = new Map(
+    listeners
+      .filter(({ securityProtocol = 'PLAINTEXT' }) => protocolUsesSasl(securityProtocol))
+      .map(({ name }) => [name.toLowerCase(), listenerSaslConfigs(relevant, name, () => node)('OAUTHBEARER')] as const)
+      .filter(
+        ([, configs]) => configs['sasl.enabled.mechanisms'].includes('OAUTHBEARER') && configs[JWKS_URL_CONFIG] !== '',
+      ),
+  )
+  const unenforced = given
+    .filter((name) => name.endsWith(GROUPS_CLAIM_CONFIG) || name.endsWith(PRINCIPAL_PREFIX_CONFIG))
+    .filter((name) => {
+      const listener = parseListenerConfigName(name)?.listener
+      return listener === undefined ? oauthListeners.size === 0 : !oauthListeners.has(listener)
+    })
+    .map((name) => `config ${name}: it applies only to ${OAUTH_LISTENER}; configure one, or remove the setting`)
+  const trusted = oauthListeners.get(node['http.oauth.listener'].toLowerCase())
+  const oidc = given.find((name) => name.startsWith('http.oidc.'))
+  const problem = listenerProblem(node['http.oauth.listener'], trusted) ?? (oidc && oidcProblem(oidc, trusted))
+  return problem === undefined ? unenforced : [...unenforced, problem]
+}
+
+const OAUTH_LISTENER = `a SASL listener with ${JWKS_URL_CONFIG}, and with OAUTHBEARER in sasl.enabled.mechanisms`
+
+function listenerProblem(name: string, configs: BrokerConfigs | undefined): string | undefined {
+  if (name === '') return undefined
+  if (configs === undefined) return `config http.oauth.listener: ${name} is not the name of ${OAUTH_LISTENER}`
+  const missing = (['sasl.oauthbearer.expected.issuer', 'sasl.oauthbearer.expected.audience'] as const).filter(
+    (config) => configs[config].length === 0,
+  )
+  if (missing.length === 0) return undefined
+  return `config http.oauth.listener: set ${missing.join(' and ')}, or tokens for other applications would be accepted`
+}
+
+function oidcProblem(given: string, configs: BrokerConfigs | undefined): string | undefined {
+  if (configs === undefined) return `config ${given}: the console's login also needs http.oauth.listener`
+  const missing = (['http.oidc.client.id', 'http.oidc.redirect.url'] as const).filter((name) => configs[name] === '')
+  if (missing.length > 0) return `config ${given}: the console's login also needs ${missing.join(' and ')}`
+  if (configs['sasl.oauthbearer.expected.audience'].includes(configs['http.oidc.client.id'])) {
+    return (
+      'config http.oidc.client.id: it is also in sasl.oauthbearer.expected.audience, so ID tokens would pass as access ' +
+      'tokens; register the console as a client with another id'
+    )
+  }
+  if (isProtectedUrl(configs['sasl.oauthbearer.expected.issuer'])) return undefined
+  return "config sasl.oauthbearer.expected.issuer: the console's login finds the provider there, so give an https URL"
+}
