@@ -4,7 +4,8 @@
 import { type Command, Option } from 'commander'
 import type { OperationResponse, BodyOf, QueryOf } from '../../admin/api/operation.ts'
 import type { OperationForRoute, Operations, PathOf } from '../../admin/api/operations.ts'
-import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
+import { API_PATH, CLUSTER_PATH, IDENTITY_PATH, SESSION_PATH } from '../../admin/api-path.ts'
+import type { OAuthDescription } from '../../admin/callers/sso/single-sign-on.ts'
 import type { ApiErrorCode } from '../../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
 import type { AcceptDataLossResult, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
@@ -18,7 +19,7 @@ import {
   CLUSTER_HTTP_ENV_VAR,
   TOKEN_FILE_ENV_VAR,
 } from './access-variables.ts'
-import { LOGIN_HINT } from './admin-credentials.ts'
+import { LOGIN_HINT, oauthRefusalText } from './admin-credentials.ts'
 import type { KafkaConnectionOptions } from './cluster-access.ts'
 import { tlsErrorHint } from './cluster-errors.ts'
 import { HttpNotFound, type HttpRequestCredentials, type HttpRoute, type HttpTarget } from './http-route.ts'
@@ -192,6 +193,14 @@ export class AdminClient {
     return this.#request<MetadataBackupResponse>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
   }
 
+  session(): Promise<OperationResponse<Operations['session']>> {
+    return this.#retrying(() => this.#request('GET', '', undefined, { base: SESSION_PATH, isSlow: true }))
+  }
+
+  identity(): Promise<{ readonly oauth?: OAuthDescription }> {
+    return this.#retrying(() => this.#request('GET', '', undefined, { base: IDENTITY_PATH }))
+  }
+
   losses(): Promise<DataLossReport> {
     return this.#retrying(() => this.#request<DataLossReport>('GET', '/losses'))
   }
@@ -355,8 +364,8 @@ export class AdminClient {
     },
   ): Promise<Outcome> {
     const { method, base = CLUSTER_PATH, path, body, hasty = false } = asked
-    const { check, checkSecrets, verify, ...entry } = (await this.#locate()).entry
-    const { timeoutMs } = this.#target
+    const { check, checkSecrets, verify, oauthHeaders, ...entry } = (await this.#locate()).entry
+    const timeoutMs = Math.min(hasty ? QUICK_TIMEOUT_MS : Infinity, this.#target.timeoutMs)
     check(address)
     if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
     try {
@@ -365,7 +374,8 @@ export class AdminClient {
         method,
         path: `${base}${path}`,
         ...entry,
-        timeoutMs: hasty ? Math.min(QUICK_TIMEOUT_MS, timeoutMs) : timeoutMs,
+        ...(oauthHeaders && { headers: await oauthHeaders(address, { tls: entry.tls, timeoutMs }) }),
+        timeoutMs,
         ...(body === undefined ? {} : { body }),
       })
       return outcomeOf(answer, address)
@@ -390,10 +400,11 @@ const METADATA_PATH = '/metadata'
 const ICEBERG_PATH = '/iceberg'
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
 
-function explained({ code, message }: ErrorBody, { headers }: HttpRequestCredentials): string {
+function explained({ code, message }: ErrorBody, { headers, oauthHeaders }: HttpRequestCredentials): string {
   if (code === 'HTTPS_REQUIRED') {
     return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL`
   }
+  if (code === 'UNAUTHORIZED' && oauthHeaders !== undefined) return oauthRefusalText(message)
   return code === 'UNAUTHORIZED' && headers?.['authorization'] === undefined ? LOGIN_HINT : message
 }
 

@@ -1,5 +1,5 @@
-// How commands authenticate to the HTTP API: with the nodes' bearer token, or with the truststore, certificate, user and password
-// that `--command-config` also sets for the Kafka protocol.
+// How commands authenticate to the HTTP API: with the nodes' bearer token, with the token of `chronik login`, or with the truststore,
+// certificate and SASL credentials that `--command-config` also sets for the Kafka protocol.
 
 import { type Address, parseAddresses } from '../../base/parse-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
@@ -9,6 +9,8 @@ import { COMMAND_CONFIG_ENV_VAR, TOKEN_FILE_ENV_VAR } from './access-variables.t
 import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import type { CommandConfig } from './command-config.ts'
 import type { HttpRequestCredentials } from './http-route.ts'
+import { oauthHeaderSource } from './oauth-headers.ts'
+import { type ClusterLogin, loginTlsOf } from '../login/stored-logins.ts'
 import { absolutePath } from '../paths.ts'
 import { HTTP_TOKEN_SECRET_KIND, readSecret } from '../options/secret.ts'
 
@@ -32,16 +34,23 @@ export function parseHttpAddresses(text: string, place: string): HttpAddresses {
   return { addresses: parseAddresses(bare.join(), place), scheme: [...schemes][0] }
 }
 
+interface CredentialSources extends Pick<HttpAddresses, 'scheme'> {
+  readonly config: CommandConfig | undefined
+  /** The login that is valid for the addresses in question. */
+  readonly storedLogin?: ClusterLogin | undefined
+}
+
 export async function resolveHttpCredentials(
   world: AdminCliContext,
   access: AdminConnectionOptions,
-  { scheme, config }: Pick<HttpAddresses, 'scheme'> & { readonly config: CommandConfig | undefined },
+  { scheme, config, storedLogin }: CredentialSources,
 ): Promise<HttpRequestCredentials> {
   const { tls: trust, login: sasl } = config?.connection ?? {}
-  // Ignore an OAUTHBEARER login, because its token is meant for the Kafka listener and not for the HTTP API.
   const login = sasl?.mechanism === 'OAUTHBEARER' ? undefined : sasl
   const encrypts = scheme === undefined ? trust !== undefined : scheme === 'https'
-  const tls = encrypts ? { tls: trust ?? {} } : {}
+  const tls = encrypts
+    ? { tls: { ...trust, ...(storedLogin && !config?.authorities && loginTlsOf(storedLogin.target)) } }
+    : {}
   const guard =
     (what: string) =>
     ({ host, port }: Address): void => {
@@ -62,8 +71,14 @@ export async function resolveHttpCredentials(
     const token = await readSecret(path, HTTP_TOKEN_SECRET_KIND, { ...world, absolute })
     return { ...open, headers: { authorization: `Bearer ${token}` } }
   }
-  if (login === undefined) return { ...open, headers: {} }
-  return { ...open, headers: { authorization: basic(login) }, check: guard('the password') }
+  if (login !== undefined) return { ...open, headers: { authorization: basic(login) }, check: guard('the password') }
+  const token = sasl?.mechanism === 'OAUTHBEARER' && config?.storedLogin === undefined ? sasl.token : storedLogin?.token
+  if (token !== undefined) {
+    const source = { token, cluster: storedLogin?.target.cluster, checkPlaintext: guard('the token') }
+    return { ...open, headers: {}, oauthHeaders: oauthHeaderSource(world, source) }
+  }
+  if (config?.missingLogin !== undefined) throw config.missingLogin
+  return { ...open, headers: {} }
 }
 
 const basic = ({ user, password }: PasswordLogin): string =>
@@ -71,4 +86,10 @@ const basic = ({ user, password }: PasswordLogin): string =>
 
 export const LOGIN_HINT =
   'the HTTP API requires authentication; give a token with --token-file, or sasl.username and ' +
-  `sasl.password with --command-config ($${COMMAND_CONFIG_ENV_VAR})`
+  `sasl.password with --command-config ($${COMMAND_CONFIG_ENV_VAR}), or run "chronik login" with the same addresses`
+
+/** Explains a 401 to a command that has an OAuth token. The node asks for credentials only if it did not get the token. */
+export const oauthRefusalText = (message: string): string =>
+  message.startsWith('authentication is required')
+    ? `${message}; OAuth tokens need http.oauth.listener on the nodes`
+    : message

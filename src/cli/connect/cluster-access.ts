@@ -9,11 +9,13 @@ import { Cluster } from '../../client/cluster.ts'
 import { parsePointInTime } from '../../base/point-in-time.ts'
 import { localOffsetMs } from '../../env/node/dates.ts'
 import { BOOTSTRAP_ENV_VAR, COMMAND_CONFIG_ENV_VAR } from './access-variables.ts'
-import { type CommandConfig, readCommandConfig } from './command-config.ts'
+import { type CommandConfig, EMPTY_COMMAND_CONFIG, readCommandConfig } from './command-config.ts'
 import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
 import { explainClientError } from './cluster-errors.ts'
 import { bootstrapServerAlias } from '../kafka-option-aliases.ts'
+import { findClusterLogin } from '../login/cluster-login.ts'
+import { loginTlsOf } from '../login/stored-logins.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'
@@ -75,6 +77,7 @@ export async function withUnconnectedCluster<T>(
   action: (cluster: Cluster, onConnected: () => void) => Promise<T>,
 ): Promise<T> {
   const config = await commandConfigOf(world, options)
+  if (config?.missingLogin !== undefined) throw config.missingLogin
   const bootstrap = resolveBootstrapServers(world, options, config)
   const cluster = new Cluster(world.env, {
     ...config?.connection,
@@ -92,6 +95,7 @@ export async function withUnconnectedCluster<T>(
       isConnected,
       usesTls: config?.connection.tls !== undefined,
       usesSasl: config?.connection.login !== undefined,
+      usesStoredLogin: config?.storedLogin?.target.cluster !== undefined,
       suggest: (words) => suggestedCommand(world, options, words),
     })
   } finally {
@@ -103,14 +107,36 @@ export function timeoutMsOf({ timeout }: KafkaConnectionOptions): number {
   return parsePositiveNumber(timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
 }
 
-/** Reads the client properties file. Returns undefined if neither the option nor the environment names one. */
+/** The client properties file, completed with the stored login for the bootstrap servers. The file's own credentials win. */
 export async function commandConfigOf(
+  world: Pick<CliContext, 'environment' | 'readFile'>,
+  options: KafkaConnectionOptions,
+): Promise<CommandConfig | undefined> {
+  const config = await namedCommandConfig(world, options)
+  if (config?.connection.login !== undefined) return config
+  const storedLogin = await findClusterLogin(world, 'bootstrap', () => resolveBootstrapServers(world, options, config))
+  if (storedLogin === undefined) return config
+  // A login that was made with TLS never goes without it.
+  const tls = storedLogin.target.usesTls
+    ? { ...loginTlsOf(storedLogin.target), ...config?.connection.tls }
+    : config?.connection.tls
+  return {
+    ...(config ?? EMPTY_COMMAND_CONFIG),
+    connection: { ...(tls && { tls }), login: { mechanism: 'OAUTHBEARER', token: storedLogin.token, extensions: [] } },
+    protocol: tls === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL',
+    storedLogin,
+    missingLogin: undefined,
+  }
+}
+
+/** Reads the client properties file. Returns undefined if neither the option nor the environment names one. */
+export async function namedCommandConfig(
   world: Pick<CliContext, 'environment' | 'readFile'>,
   { commandConfig }: Pick<KafkaConnectionOptions, 'commandConfig'>,
 ): Promise<CommandConfig | undefined> {
   const path = commandConfig ?? world.environment[COMMAND_CONFIG_ENV_VAR] ?? ''
   if (path === '') return undefined
-  return readCommandConfig(path, world.readFile)
+  return readCommandConfig(path, world.readFile, { mayLackLogin: true })
 }
 
 export function resolveBootstrapServers(

@@ -23,6 +23,8 @@ export interface ClientErrorContext {
   readonly isConnected: boolean
   readonly usesTls: boolean
   readonly usesSasl: boolean
+  /** Whether the credentials come from `chronik login`. */
+  readonly usesStoredLogin?: boolean
   /** Formats a suggested command line that targets the same cluster. */
   readonly suggest: (words: string) => string
   /** The option names to use in hints. Set by commands that connect to a second cluster with different options. */
@@ -36,6 +38,9 @@ export function explainClientError(error: unknown, attempt: ClientErrorContext):
   if (error instanceof KafkaError) {
     const hint = hintFor(error, attempt)
     return failure(hint === undefined ? error.message : `${error.message} (${hint})`)
+  }
+  if (error instanceof ClientError && attempt.usesStoredLogin === true && /SASL|OAuth token/.test(error.message)) {
+    return failure(`${error.message} (a login is stored for this address; ${attempt.suggest('logout')} removes it)`)
   }
   if (error instanceof ProduceError || error instanceof ClientError) return failure(error.message)
   return error
@@ -62,7 +67,7 @@ function requestText({ fault, message }: RequestError, attempt: ClientErrorConte
   if (fault === 'lost' && !isConnected && !usesSasl) {
     return (
       `${message} (if the listener requires SASL, use ${flags.config} FILE with security.protocol=SASL_SSL or SASL_PLAINTEXT, ` +
-      'sasl.username and sasl.password)'
+      `sasl.username and sasl.password${flags === FLAGS ? ', or run "chronik login"' : ''})`
     )
   }
   if (fault !== 'not-sent' || message.includes('token endpoint')) return message

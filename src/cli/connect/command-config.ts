@@ -19,7 +19,8 @@ import {
   redactPropertyName,
 } from './client-tls.ts'
 import { tryDecodeTextFile } from '../text-encoding.ts'
-import { usageError } from '../../base/failure.ts'
+import type { ClusterLogin } from '../login/stored-logins.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { passwordLoginFromProperties, OAUTH_PROPERTIES } from './login-config.ts'
 import { nearestName } from '../../base/nearest.ts'
 import { parseProperties } from '../options/properties.ts'
@@ -27,6 +28,10 @@ import { parseProperties } from '../options/properties.ts'
 export interface CommandConfig {
   /** The TLS and SASL settings for every connection to the cluster. */
   readonly connection: Pick<ConnectionOptions, 'tls' | 'login'>
+  /** Set if `connection.login` comes from `chronik login`. It is then valid only for that login's addresses. */
+  readonly storedLogin?: ClusterLogin
+  /** Set if the file asks for SASL but has no credentials. Throw it, unless `chronik login` supplies them. */
+  readonly missingLogin?: Failure | undefined
   readonly protocol: SecurityProtocol
   /** The path of the truststore. Undefined means that the well-known public CAs are trusted. */
   readonly authorities: string | undefined
@@ -38,6 +43,16 @@ export interface CommandConfig {
   readonly text: SettingLookup
   /** The names of all properties in the file. */
   readonly names: readonly string[]
+}
+
+export const EMPTY_COMMAND_CONFIG: CommandConfig = {
+  connection: {},
+  protocol: 'PLAINTEXT',
+  authorities: undefined,
+  bootstrap: undefined,
+  http: undefined,
+  text: () => '',
+  names: [],
 }
 
 export const HTTP_ADDRESSES_PROPERTY = 'chronik.http'
@@ -68,7 +83,11 @@ const KNOWN: readonly string[] = [
 ]
 
 /** Reads the client properties file at `path`. Throws a usage error (exit code 2) if it is invalid. */
-export async function readCommandConfig(path: string, read: FileReader): Promise<CommandConfig> {
+export async function readCommandConfig(
+  path: string,
+  read: FileReader,
+  { mayLackLogin = false } = {},
+): Promise<CommandConfig> {
   const texts = new Map<string, string>()
   for (const { name, text } of propertiesIn(path, await read(path))) {
     const known = LIBRDKAFKA_ALIASES[name] ?? name
@@ -79,11 +98,20 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
   const protocol = protocolIn(path, text('security.protocol'))
   const anyName = !verifiesHostNames(path, texts.get('ssl.endpoint.identification.algorithm'))
   const tls = protocolUsesTls(protocol) ? await tlsFromProperties(path, text, read) : undefined
+  const lacksLogin = [...texts].every(
+    ([name, value]) => !name.startsWith('sasl.') || value.toUpperCase() === 'OAUTHBEARER',
+  )
+  const sasl = protocolUsesSasl(protocol) ? saslLogin(path, text, read) : undefined
+  const login = await sasl?.catch((error: unknown) => {
+    if (!mayLackLogin || !lacksLogin || !(error instanceof Failure)) throw error
+    return usageError(`${error.message}, or run "chronik login" for this cluster`)
+  })
   return {
     connection: {
       ...(tls === undefined ? {} : { tls: { ...tls, ...(anyName ? { anyName } : {}) } }),
-      ...(protocolUsesSasl(protocol) ? { login: await saslLogin(path, text, read) } : {}),
+      ...(login === undefined || login instanceof Failure ? {} : { login }),
     },
+    ...(login instanceof Failure && { missingLogin: login }),
     protocol,
     authorities: texts.get('ssl.truststore.location'),
     bootstrap: texts.get('bootstrap.servers'),

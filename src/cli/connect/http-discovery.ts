@@ -222,7 +222,7 @@ export class HttpDiscovery {
         error.code === 'ECONNREFUSED' ? 'nothing listens there' : error.message,
       )
     })
-    const { fingerprint, error } = (tryParseJson(body) ?? {}) as IdentityResponse
+    const { fingerprint, oauth, error } = (tryParseJson(body) ?? {}) as IdentityResponse
     if (error?.code === 'HTTPS_REQUIRED') throw new Unusable('needs-tls', address, HTTPS_REQUIRED)
     if (status !== 404 && typeof error?.message === 'string') {
       throw new Unusable(status >= 500 ? 'unreachable' : 'refused', address, error.message)
@@ -231,7 +231,8 @@ export class HttpDiscovery {
       const what = fingerprint === undefined ? OTHER_PROGRAM : 'a node of another cluster listens there'
       throw new Unusable('unreachable', address, what)
     }
-    const exposed = exposedCredential(address, entry, this.#options.config)
+    const sendsOAuth = entry.oauthHeaders !== undefined && oauth !== undefined
+    const exposed = sendsOAuth ? exposedToken(address) : exposedCredential(address, entry, this.#options.config)
     if (exposed === undefined || (tls !== undefined && this.#isTrustedName(address))) return
     if (tls !== undefined) {
       const advice = `if it belongs to the cluster, give it with --http https://${hostPort(address)}`
@@ -254,6 +255,7 @@ export class HttpDiscovery {
 
 interface IdentityResponse {
   readonly fingerprint?: unknown
+  readonly oauth?: unknown
   readonly error?: { readonly code?: unknown; readonly message?: unknown } | null
 }
 
@@ -283,6 +285,8 @@ function candidatesOf(asked: Address, nodes: readonly HttpEndpoint[], configured
   return [...new Map(all.map((address) => [hostPort(address), address])).values()]
 }
 
+const exposedToken = ({ host }: Address): string | undefined => (isLoopback(host) ? undefined : 'the token')
+
 /** Names the credential that plain HTTP to this address would expose. SCRAM never sends the password, whereas HTTP Basic does. */
 function exposedCredential(
   address: Address,
@@ -291,7 +295,7 @@ function exposedCredential(
 ): string | undefined {
   const authorization = headers?.['authorization']
   if (authorization === undefined) return undefined
-  if (authorization.startsWith('Bearer ')) return isLoopback(address.host) ? undefined : 'the token'
+  if (authorization.startsWith('Bearer ')) return exposedToken(address)
   // A command without any address sends the password to the default addresses too.
   const isAllowed =
     config?.connection.login?.mechanism === 'PLAIN'

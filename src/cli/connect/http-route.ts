@@ -12,6 +12,14 @@ export const DEFAULT_HTTP_ADDRESSES: readonly Address[] = [6092, 6093, 6094].map
 
 /** The TLS settings and authentication headers for every HTTP request to the nodes. */
 export interface HttpRequestCredentials extends Pick<HttpCall, 'tls' | 'headers'> {
+  /**
+   * Present if the credential is an OAuth token. Await it before each request, and send its result instead of `headers`. Throws
+   * NetError, Failure.
+   */
+  readonly oauthHeaders?: (
+    address: Address,
+    call: Pick<HttpCall, 'tls' | 'timeoutMs'>,
+  ) => Promise<Record<string, string>>
   /** Throws if a request to this address would send a password unencrypted over the network. */
   check(address: Address): void
   /** Throws if secrets in a response from this address would cross the network unencrypted. */

@@ -4,6 +4,8 @@
 import { isLoopback } from '../../base/hosts.ts'
 import { type Address, parsePositiveNumber } from '../../base/parse-options.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { findClusterLogin } from '../login/cluster-login.ts'
+import type { ClusterLogin } from '../login/stored-logins.ts'
 import { BOOTSTRAP_ENV_VAR, CLUSTER_HTTP_ENV_VAR, TOKEN_FILE_ENV_VAR } from './access-variables.ts'
 import type { AdminCliContext, AdminConnectionOptions } from './admin-client.ts'
 import { parseHttpAddresses, resolveHttpCredentials } from './admin-credentials.ts'
@@ -51,7 +53,10 @@ export async function resolveHttpTarget(
   const prefersBootstrap = access.prefersBootstrap === true && access.http === undefined
   const hasBootstrap = (access.bootstrap ?? environment[BOOTSTRAP_ENV_VAR] ?? config?.bootstrap) !== undefined
   if (!prefersBootstrap && (named !== undefined || !hasBootstrap)) {
-    const entry = await resolveHttpCredentials(world, access, { scheme: named?.scheme, config })
+    const storedLogin =
+      named === undefined ? config?.storedLogin : await storedLoginFor(world, access, config, named.addresses)
+    const scheme = named && (named.scheme ?? storedLogin?.target.httpScheme)
+    const entry = await resolveHttpCredentials(world, access, { scheme, config, storedLogin })
     const route = { addresses: named?.addresses ?? DEFAULT_HTTP_ADDRESSES, entry }
     return { timeoutMs, locate: () => Promise.resolve(route) }
   }
@@ -61,7 +66,11 @@ export async function resolveHttpTarget(
     ![undefined, environment[BOOTSTRAP_ENV_VAR]].includes(access.bootstrap) &&
     !bootstrap.every(({ host }) => isLoopback(host))
   const trusted = isElsewhere ? { ...world, environment: { ...environment, [TOKEN_FILE_ENV_VAR]: undefined } } : world
-  const entry = await resolveHttpCredentials(trusted, access, { scheme: undefined, config })
+  const entry = await resolveHttpCredentials(trusted, access, {
+    scheme: undefined,
+    config,
+    storedLogin: config?.storedLogin,
+  })
   const usesDefaults = !prefersBootstrap && isDefaultDevelopmentCluster(bootstrap)
   const discovery = new HttpDiscovery(world, {
     access: { ...access, timeout },
@@ -74,4 +83,18 @@ export async function resolveHttpTarget(
     cluster,
   })
   return { timeoutMs, locate: () => discovery.locate() }
+}
+
+/** The login for these HTTP addresses, or else that for the command's bootstrap servers, if the addresses are on the same hosts. */
+async function storedLoginFor(
+  world: AdminCliContext,
+  access: AdminConnectionOptions,
+  config: CommandConfig | undefined,
+  addresses: readonly Address[],
+): Promise<ClusterLogin | undefined> {
+  if (config?.connection.login !== undefined && config.storedLogin === undefined) return undefined
+  const own = await findClusterLogin(world, 'http', () => addresses)
+  if (own !== undefined || config?.storedLogin === undefined) return own
+  const hosts = resolveBootstrapServers(world, access, config).map(({ host }) => host)
+  return addresses.every(({ host }) => hosts.includes(host)) ? config.storedLogin : undefined
 }

@@ -10,7 +10,7 @@ import type { HttpAnswer, HttpCall } from '../../env/node/http/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
 import type { AdminConnectionOptions, AdminCliContext } from '../connect/admin-client.ts'
-import { LOGIN_HINT } from '../connect/admin-credentials.ts'
+import { LOGIN_HINT, oauthRefusalText } from '../connect/admin-credentials.ts'
 import { tlsErrorHint } from '../connect/cluster-errors.ts'
 import type { HttpRequestCredentials, HttpRoute, HttpTarget } from '../connect/http-route.ts'
 import { type HttpTargetOptions, resolveHttpTarget } from '../connect/http-target.ts'
@@ -338,16 +338,21 @@ export class RegistryClient {
     call: Pick<HttpCall, 'method' | 'path' | 'body'>,
   ): Promise<HttpAnswer> {
     const { basePath } = this.#endpoint
-    const { tls, headers = {} } = entry
+    const { tls, oauthHeaders } = entry
     const timeoutMs = Math.max(this.#endpoint.timeoutMs, call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN)
     entry.check(address)
     await entry.verify?.(address)
+    const headers = oauthHeaders === undefined ? (entry.headers ?? {}) : await oauthHeaders(address, { tls, timeoutMs })
     const path = basePath + call.path
     return this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
   }
 
   #valueOf({ status, body }: HttpAnswer, address: Address, entry: HttpRequestCredentials): unknown {
     const { hints } = this.#endpoint
+    if (status === 401 && entry.oauthHeaders !== undefined) {
+      const { message = hints.login } = (tryParseJson(body) ?? {}) as Record<string, unknown>
+      throw new RegistryLoginRequired(oauthRefusalText(String(message)))
+    }
     if (status === 401 && entry.headers?.['authorization'] === undefined) {
       throw new RegistryLoginRequired(hints.login)
     }

@@ -29,7 +29,7 @@ export function lockFile(path: string): { release(): void } {
 }
 
 function openDatabase(path: string): DatabaseSync {
-  // Loaded lazily, because only a starting node needs SQLite.
+  // Loaded lazily, because few commands need SQLite.
   const sqlite = process.getBuiltinModule('node:sqlite')
   try {
     return new sqlite.DatabaseSync(path, { timeout: 0 })

@@ -26,6 +26,13 @@ export async function placePrivateFile(path: string, text: string): Promise<void
   await writePrivateFile(path, text)
 }
 
+/** Creates the file's directory for its owner only, unless it exists. Fails with `DiskError`. */
+export async function makePrivateDirectoryFor(path: string): Promise<void> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch((error: unknown) => {
+    throw toDiskError(error, 'mkdir', dirname(path))
+  })
+}
+
 /** Returns undefined if the file does not exist. Fails with `DiskError`. */
 export async function readPrivateFile(path: string): Promise<string | undefined> {
   try {

@@ -10,7 +10,8 @@ export interface SecretFile {
   readonly worldReadable: boolean
 }
 
-const BYTES_MAX = 4096
+/** Enough for an OAuth token with many groups. */
+const BYTES_MAX = 65_536
 
 /** Fails with `DiskError` if the file can't be read or is too large to be a secret. */
 export async function readSecretFile(path: string): Promise<SecretFile> {

@@ -1,0 +1,54 @@
+// `chronik whoami`: shows the principal and the groups that the cluster sees in the command's credentials.
+
+import { Command } from 'commander'
+import type { HttpAuthMethod } from '../../admin/callers/auth-methods.ts'
+import { Failure } from '../../base/failure.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import {
+  addAdminConnectionOptions,
+  AdminClient,
+  type AdminCliContext,
+  type AdminConnectionOptions,
+} from '../connect/admin-client.ts'
+import { LOGIN_HINT } from '../connect/admin-credentials.ts'
+import { commandConfigOf } from '../connect/cluster-access.ts'
+import { realAdminCliContext } from '../real-admin-context.ts'
+
+const CREDENTIALS: Readonly<Record<HttpAuthMethod, string>> = {
+  nothing: 'none',
+  certificate: 'client certificate',
+  token: 'the token of http.token.file',
+  password: 'password',
+  session: 'console session',
+  oauth: 'OAuth token',
+}
+
+export function command(world: () => AdminCliContext = realAdminCliContext): Command {
+  return addAdminConnectionOptions(new Command('whoami'))
+    .description("Shows your principal and groups as ACLs name them. It asks the cluster's HTTP API.")
+    .option('--json', 'print JSON')
+    .action(async (given: AdminConnectionOptions & { readonly json?: boolean }) => {
+      const here = world()
+      const {
+        principal,
+        groups = [],
+        by,
+        ways,
+        expiresMs = null,
+      } = await (await AdminClient.open(here, given)).session()
+      if (
+        !ways.includes('oauth') &&
+        (await commandConfigOf(here, given))?.connection.login?.mechanism === 'OAUTHBEARER'
+      ) {
+        here.say('warning: only the Kafka listener sees your OAuth token, because the nodes lack http.oauth.listener')
+      }
+      if (principal === null) throw new Failure(LOGIN_HINT)
+      if (given.json === true) return here.output.write(`${JSON.stringify({ principal, groups, by, expiresMs })}\n`)
+      const lines = [
+        `principal    ${principal}`,
+        `groups       ${groups.join(', ') || 'none'}`,
+        `credentials  ${CREDENTIALS[by]}`,
+      ]
+      await here.output.write(lines.map((line) => `${escapeControlCharacters(line)}\n`).join(''))
+    })
+}

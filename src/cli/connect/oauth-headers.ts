@@ -1,0 +1,65 @@
+// Sends an OAuth token to the HTTP API, but only after the address has said that it accepts such tokens, and for which cluster. A node
+// without `http.oauth.listener` would take the token for a wrong `http.token.file`, also beside a valid client certificate.
+
+import { IDENTITY_PATH } from '../../admin/api-path.ts'
+import type { OAuthDescription } from '../../admin/callers/sso/single-sign-on.ts'
+import { messageOfError } from '../../base/error-text.ts'
+import { Failure } from '../../base/failure.ts'
+import { hostPort } from '../../base/hosts.ts'
+import type { Address } from '../../base/parse-options.ts'
+import { tryParseJson } from '../../base/try-parse.ts'
+import type { TokenSource } from '../../client/oauth-tokens.ts'
+import { NetError } from '../../env/network.ts'
+import type { HttpAnswer } from '../../env/node/http/http-client.ts'
+import type { AdminCliContext } from './admin-client.ts'
+import type { HttpRequestCredentials } from './http-route.ts'
+
+/** How long an address is used without asking again. Another cluster may come to listen there. */
+const VERIFIED_MS = 5000
+
+interface TokenForHttp {
+  readonly token: TokenSource
+  /** The fingerprint of the only cluster that may get the token. Undefined if the user's properties file supplies it. */
+  readonly cluster: string | undefined
+  /** Throws unless plain HTTP to this address is allowed. */
+  readonly checkPlaintext: (address: Address) => void
+}
+
+export function oauthHeaderSource(
+  { env, callHttp }: Pick<AdminCliContext, 'env' | 'callHttp'>,
+  { token, cluster, checkPlaintext }: TokenForHttp,
+): NonNullable<HttpRequestCredentials['oauthHeaders']> {
+  const verifiedAtMs = new Map<string, number>()
+  return async (address, { tls, timeoutMs }) => {
+    const at = hostPort(address)
+    if (env.clock.monotonicMs() - (verifiedAtMs.get(at) ?? -Infinity) >= VERIFIED_MS) {
+      const oauth = descriptionIn(await callHttp(address, { method: 'GET', path: IDENTITY_PATH, tls, timeoutMs }))
+      if (oauth === undefined) return {}
+      if (cluster !== undefined && oauth.cluster !== cluster) {
+        throw new Failure(
+          `${at} belongs to another cluster than your login; check the address, or run "chronik login" again`,
+        )
+      }
+      verifiedAtMs.set(at, env.clock.monotonicMs())
+    }
+    if (tls === undefined) checkPlaintext(address)
+    const current = await token().catch((cause: unknown) => {
+      throw new Failure(messageOfError(cause), { cause })
+    })
+    return { authorization: `Bearer ${current}` }
+  }
+}
+
+interface IdentityResponse {
+  readonly oauth?: OAuthDescription | null
+  readonly error?: { readonly code?: unknown; readonly oauth?: unknown } | null
+}
+
+/** Throws NetError if the node can't tell yet. Its code says that the caller's own request was not sent. */
+function descriptionIn({ status, body }: HttpAnswer): OAuthDescription | undefined {
+  const { oauth, error } = (tryParseJson(body) ?? {}) as IdentityResponse
+  const startsWithoutOAuth = error?.code === 'NOT_READY' && error.oauth === undefined
+  if (status >= 500 && !startsWithoutOAuth)
+    throw new NetError('ECONNREFUSED', `the node is not ready (HTTP status ${status})`)
+  return oauth ?? undefined
+}

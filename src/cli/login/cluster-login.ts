@@ -1,0 +1,64 @@
+// Gives commands the access token of a stored login, and refreshes it.
+
+import { Failure } from '../../base/failure.ts'
+import type { Address } from '../../base/parse-options.ts'
+import { ClientError } from '../../client/client-error.ts'
+import { NodeClock } from '../../env/node/node-clock.ts'
+import {
+  changeStoredLogins,
+  type ClusterLogin,
+  loginAddressKey,
+  type LoginContext,
+  type LoginTarget,
+  readStoredLogins,
+  type StoredLogin,
+  storedLoginsPath,
+} from './stored-logins.ts'
+
+/** Finds the login that was made for all of these addresses. Throws Failure. */
+export async function findClusterLogin(
+  world: LoginContext,
+  kind: 'bootstrap' | 'http',
+  addresses: () => readonly Address[],
+): Promise<ClusterLogin | undefined> {
+  const matches = (one: Pick<ClusterLogin, 'target'>): boolean =>
+    addresses().every((address) => one.target[kind].includes(loginAddressKey(address)))
+  if (world.trialLogin !== undefined) return [world.trialLogin].find(matches)
+  const path = storedLoginsPath(world)
+  if (path === undefined) return undefined
+  const found = (await readStoredLogins(path)).find(matches)
+  return found && { target: found.target, token: () => currentAccessToken(path, found.target) }
+}
+
+/** Reads the file each time, so that a command that runs for long sees a logout, a new login, and other commands' refreshes. */
+async function currentAccessToken(path: string, target: LoginTarget): Promise<string> {
+  const clock = new NodeClock()
+  const own = (logins: readonly StoredLogin[]): StoredLogin => {
+    const login = logins.find((one) => JSON.stringify(one.target) === JSON.stringify(target))
+    if (login === undefined) throw ended('you have logged out')
+    return login
+  }
+  const { tokens } = own(await readStoredLogins(path))
+  if (clock.nowMs() < tokens.refreshAtMs) return tokens.access
+  const { refreshLoginTokens } = await import('./grants.ts')
+  const { OpenIdError } = await import('../../client/openid.ts')
+  try {
+    // A provider may take the second use of a refresh token for theft, and revoke its successor too.
+    return await changeStoredLogins(path, async (logins, save) => {
+      const login = own(logins)
+      if (clock.nowMs() < login.tokens.refreshAtMs) return login.tokens.access
+      if (login.tokens.refresh === undefined) throw ended('its token has expired')
+      const fresh = await refreshLoginTokens(login.provider, login.tokens.refresh)
+      await save(logins.map((one) => (one === login ? { ...login, tokens: fresh } : one)))
+      return fresh.access
+    })
+  } catch (error) {
+    if (error instanceof OpenIdError && error.kind === 'refused') throw ended(error.message)
+    if (!(error instanceof OpenIdError) && !(error instanceof Failure)) throw error
+    if (clock.nowMs() < tokens.expiresMs) return tokens.access
+    throw new Error(`can't refresh the login at the token endpoint: ${error.message}`, { cause: error })
+  }
+}
+
+const ended = (why: string): ClientError =>
+  new ClientError('refused', `the login has ended, because ${why}; run "chronik login" again`)

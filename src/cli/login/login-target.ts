@@ -1,0 +1,48 @@
+// Decides which addresses `chronik login` and `chronik logout` apply to.
+
+import { Failure } from '../../base/failure.ts'
+import { isLoopback } from '../../base/hosts.ts'
+import { BOOTSTRAP_ENV_VAR } from '../connect/access-variables.ts'
+import type { AdminConnectionOptions } from '../connect/admin-client.ts'
+import { parseHttpAddresses } from '../connect/admin-credentials.ts'
+import { resolveBootstrapServers } from '../connect/cluster-access.ts'
+import type { CommandConfig } from '../connect/command-config.ts'
+import { namedHttpAddresses } from '../connect/http-target.ts'
+import { loginAddressKey, type LoginContext, type LoginTarget, storedLoginsPath } from './stored-logins.ts'
+
+/** If a flag names one kind of address, the environment's other kind is left out, because it may belong to another cluster. */
+export function loginTargetOf(
+  world: LoginContext,
+  given: AdminConnectionOptions,
+  config: CommandConfig | undefined,
+  authorities?: string,
+): LoginTarget {
+  const httpText = given.bootstrap === undefined ? namedHttpAddresses(world, given, config) : given.http
+  const http = httpText === undefined ? undefined : parseHttpAddresses(httpText, '--http')
+  const implied = given.http === undefined ? (world.environment[BOOTSTRAP_ENV_VAR] ?? config?.bootstrap) : undefined
+  const usesKafka = http === undefined || (given.bootstrap ?? implied) !== undefined
+  const bootstrap = usesKafka ? resolveBootstrapServers(world, given, config) : []
+  const isRemote = ![...bootstrap, ...(usesKafka ? [] : http.addresses)].every(({ host }) => isLoopback(host))
+  // As with a password, the user must ask for plaintext to another machine.
+  const usesTls =
+    (authorities ?? config?.connection.tls) !== undefined || (isRemote && config?.protocol !== 'SASL_PLAINTEXT')
+  const httpScheme = http && (http.scheme ?? (usesTls ? 'https' : undefined))
+  return {
+    bootstrap: bootstrap.map(loginAddressKey),
+    http: http?.addresses.map(loginAddressKey) ?? [],
+    usesTls,
+    ...(authorities === undefined ? {} : { authorities }),
+    ...(httpScheme === undefined ? {} : { httpScheme }),
+  }
+}
+
+export const loginAddresses = ({ bootstrap, http }: LoginTarget): string[] => [...bootstrap, ...http]
+
+export const loginTargetsOverlap = (a: LoginTarget, b: LoginTarget): boolean =>
+  loginAddresses(a).some((address) => loginAddresses(b).includes(address))
+
+export function requireStoredLoginsPath(world: LoginContext): string {
+  const path = storedLoginsPath(world)
+  if (path === undefined) throw new Failure('there is no directory for logins; set HOME or XDG_CONFIG_HOME')
+  return path
+}

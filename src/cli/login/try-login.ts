@@ -1,0 +1,96 @@
+// Tries a new token at the cluster before it is stored, so that a wrong address or audience shows at the login.
+
+import { decodeJwt } from 'jose'
+import { messageOfError } from '../../base/error-text.ts'
+import { Failure } from '../../base/failure.ts'
+import { ClientError } from '../../client/client-error.ts'
+import { clusterFingerprint } from '../../security/node-fingerprint.ts'
+import { TOKEN_FILE_ENV_VAR } from '../connect/access-variables.ts'
+import { AdminClient, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
+import { withCluster } from '../connect/cluster-access.ts'
+import type { LoginTarget, StoredLogin } from './stored-logins.ts'
+
+/** The login can't be used, whatever else works. */
+class UnsafeLogin extends Failure {}
+
+export function checkLoginClientId(clientId: string, audiences: readonly string[]): void {
+  if (!audiences.includes(clientId)) return
+  throw new UnsafeLogin(
+    `--client-id: ${clientId} is also the cluster's audience, so its ID tokens would pass as access tokens; ` +
+      'register a client with another id',
+    { exitCode: 2 },
+  )
+}
+
+/** Connects up to the point where the listener asks for a token, so that a wrong address fails before the user opens a browser. */
+export async function checkLoginAddress(
+  world: AdminCliContext,
+  given: AdminConnectionOptions,
+  target: LoginTarget,
+): Promise<void> {
+  if (target.bootstrap.length === 0) return
+  let wasAsked = false
+  const token = (): Promise<string> => {
+    wasAsked = true
+    return Promise.reject(new ClientError('refused', 'there is no token yet'))
+  }
+  const trying = { ...world, trialLogin: { target, token } }
+  await withCluster(trying, given, () => Promise.resolve()).catch((error: unknown) => {
+    if (wasAsked) return
+    const lacksCa = error instanceof Failure && /ssl\.truststore|security\.protocol=SSL\)/.test(error.message)
+    if (!lacksCa) throw error
+    throw new Failure(`${messageOfError(error.cause)}; if the listener uses TLS, name the cluster's CA with --ca-file`)
+  })
+}
+
+interface AcceptedLogin {
+  /** See `clusterFingerprint`. */
+  readonly cluster: string
+  /** Null if only the Kafka listener was reached, which does not tell. */
+  readonly principal: string | null
+}
+
+/** Throws Failure unless the cluster accepts the token. An HTTP port that the user has not named only causes a warning. */
+export async function tryLogin(
+  world: AdminCliContext,
+  given: AdminConnectionOptions,
+  login: StoredLogin,
+): Promise<AcceptedLogin> {
+  const { target, tokens, provider } = login
+  const trying = (at: LoginTarget) => ({
+    ...world,
+    environment: { ...world.environment, [TOKEN_FILE_ENV_VAR]: undefined },
+    trialLogin: { target: at, token: () => Promise.resolve(tokens.access) },
+  })
+  if (target.bootstrap.length === 0) return tryOverHttp(trying(target), given, provider.clientId)
+  const { clusterId } = await withCluster(trying(target), given, (client) => client.refresh([])).catch(
+    (error: unknown) => {
+      const isRefused =
+        error instanceof Failure && error.cause instanceof ClientError && error.message.includes('OAuth token')
+      if (!isRefused) throw error
+      const { iss, aud = 'none' } = decodeJwt(tokens.access)
+      throw new Failure(`the cluster refused the token (issuer ${iss}, audience ${aud}); the node's log has the reason`)
+    },
+  )
+  const cluster = clusterFingerprint(clusterId ?? '')
+  try {
+    return await tryOverHttp(trying({ ...target, cluster }), given, provider.clientId)
+  } catch (error) {
+    if (!(error instanceof Failure) || error instanceof UnsafeLogin || target.http.length > 0) throw error
+    world.say(`warning: the login works only for the Kafka protocol: ${error.message}`)
+    return { cluster, principal: null }
+  }
+}
+
+async function tryOverHttp(
+  world: AdminCliContext,
+  given: AdminConnectionOptions,
+  clientId: string,
+): Promise<AcceptedLogin> {
+  const client = await AdminClient.open(world, given)
+  const { oauth } = await client.identity()
+  if (oauth === undefined)
+    throw new Failure('the HTTP port accepts no OAuth tokens; set http.oauth.listener on the nodes')
+  checkLoginClientId(clientId, oauth.audiences)
+  return { cluster: oauth.cluster, principal: (await client.session()).principal }
+}
