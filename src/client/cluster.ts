@@ -94,6 +94,10 @@ export class Cluster {
     return this.#options.requestTimeoutMs
   }
 
+  get connectionOptions(): ConnectionOptions {
+    return this.#options
+  }
+
   get knowsController(): boolean {
     return this.#controllerId >= 0
   }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { helmChartDirectory, type HelmTestHarness, helmVersions } from './charts.ts'
+import { acceptedApplyCases, rejectedApplyCases } from './apply-values.ts'
 import { acceptedIcebergCases, rejectedIcebergCases } from './iceberg-values.ts'
 import type { ChartTest } from './run.ts'
 import * as scaling from './scaling-values.ts'
@@ -25,7 +26,7 @@ export function renderingTests(charts: HelmTestHarness): readonly ChartTest[] {
         assert.doesNotMatch(said, /WARNING|ERROR/)
       },
     })),
-    ...[...acceptedValueCases, ...scaling.acceptedScalingCases, ...acceptedIcebergCases].map(
+    ...[...acceptedValueCases, ...scaling.acceptedScalingCases, ...acceptedIcebergCases, ...acceptedApplyCases].map(
       ({ name, values, check }) => ({
         name,
         run: async () => {
@@ -37,15 +38,16 @@ export function renderingTests(charts: HelmTestHarness): readonly ChartTest[] {
         },
       }),
     ),
-    ...[...rejectedValueCases, ...scaling.rejectedScalingCases, ...rejectedIcebergCases].flatMap(({ values, why }) =>
-      helmVersions.map((version) => ({
-        name: `${version} refuses ${JSON.stringify(values)}`,
-        run: async () => {
-          const { code, stderr } = await charts.helm(render(values), version)
-          assert.notEqual(code, 0)
-          assert.match(stderr.replaceAll('\n', ' '), why)
-        },
-      })),
+    ...[...rejectedValueCases, ...scaling.rejectedScalingCases, ...rejectedIcebergCases, ...rejectedApplyCases].flatMap(
+      ({ values, why }) =>
+        helmVersions.map((version) => ({
+          name: `${version} refuses ${JSON.stringify(values)}`,
+          run: async () => {
+            const { code, stderr } = await charts.helm(render(values), version)
+            assert.notEqual(code, 0)
+            assert.match(stderr.replaceAll('\n', ' '), why)
+          },
+        })),
     ),
     {
       name: 'promtool takes the alert rules as they are installed',

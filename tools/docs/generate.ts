@@ -4,6 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { chartSchemaText } from '../ops/chart-schema.ts'
+import { clusterFileSchemaText } from '../ops/cluster-file-schema.ts'
 import { dashboardText } from '../ops/dashboard.ts'
 import { apiPage } from './api.ts'
 import { compatibilityPage } from './compatibility.ts'
@@ -25,6 +26,7 @@ export async function generatedPages(): Promise<readonly GeneratedPage[]> {
     { path: 'docs/reference/compatibility.md', text: compatibilityPage() },
     { path: 'docs/reference/configuration.md', text: configurationPage() },
     { path: 'docs/reference/metrics.md', text: await metricsPage() },
+    { path: 'ops/cluster-file.schema.json', text: clusterFileSchemaText() },
     { path: 'ops/grafana/dashboard.json', text: dashboardText() },
     // Copy these files into the chart, because Helm can't read files outside it.
     { path: `${CHART}/files/dashboard.json`, text: dashboardText() },

@@ -5,6 +5,9 @@ import { tlsConfigs } from '../../src/base/config/tls-configs.ts'
 import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
 import { envVarNameOfSetting, settings } from '../../src/cli/options/options.ts'
 import { MEMBERS_MAX } from '../../src/controller/members/member-image.ts'
+import { APPLY_CONSENTS } from '../../src/cli/cluster-file/plan.ts'
+import { PRUNE_KINDS } from '../../src/cli/cluster-file/prune-scopes.ts'
+import { clusterFileExtensions, clusterFileSections } from './cluster-file-schema.ts'
 
 /** Node settings that the chart manages, each with a note on the chart value to use instead. */
 const ofTheChart: Readonly<Record<string, string>> = {
@@ -82,6 +85,15 @@ const linkSchema = among({
   resources: map,
 })
 const icebergSchema = among({ enabled: isOn, writers: { ...whole, minimum: 1 }, image: text, resources: map })
+const applySchema = among({
+  enabled: isOn,
+  secret: text,
+  files: { ...textMap, propertyNames: matching('^[\\w-][\\w.-]*(/[\\w-][\\w.-]*)*$') },
+  prune: { type: 'array', items: matching(`^(${PRUNE_KINDS.join('|')})(:.+)?$`) },
+  // After a lockout, the chart's own pods could no longer reach the cluster.
+  allow: { type: 'array', items: oneOf(...APPLY_CONSENTS.filter((consent) => consent !== 'lockout')) },
+  resources: map,
+})
 
 export function chartSchemaText(): string {
   const schema = {
@@ -158,8 +170,11 @@ export function chartSchemaText(): string {
         shards: nodeCount,
         link: linkSchema,
         iceberg: icebergSchema,
+        apply: applySchema,
+        ...clusterFileSections,
       },
     ),
+    ...clusterFileExtensions,
   }
   return `${JSON.stringify(schema, undefined, 2)}\n`
 }

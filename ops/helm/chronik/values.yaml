@@ -94,6 +94,21 @@ objectStoreSecret: ""
 # The ids of data directories that are lost for good, as the nodes print them (docs/operations/kubernetes.md). Changing it restarts no node.
 lostDirectories: []
 
+# A cluster file is also a values file: the chart takes its topics, users, acls, quotas, groups and schemas (docs/guides/cluster-file.md).
+# If there are any, a job runs `chronik apply --execute` after each installation and upgrade.
+apply:
+  enabled: true
+  # A Secret with the passwords. Each key serves as a passwordEnv and as a passwordFile.
+  secret: ""
+  # The text of schema files by their paths, as from --set-file. Those that end in .yaml or .yml are further cluster files.
+  files: {}
+  # The scopes in which to delete what the files do not name, such as acls or "topics:billing.*".
+  prune: []
+  # Consents, such as topic-deletion or shorter-retention. Give them for one upgrade only.
+  allow: []
+  # Empty: 100m of CPU and 512Mi of memory.
+  resources: {}
+
 # Backup of the whole cluster (docs/operations/backup.md).
 backup:
   # backup: a pod backs up continuously. restore: a job restores into this cluster. none: neither.

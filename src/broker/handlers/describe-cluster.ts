@@ -4,6 +4,7 @@ import { asNodeId } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeCluster } from '../../protocol/messages/describe-cluster.ts'
+import { principalText } from '../../security/principal.ts'
 import { nodeFingerprint } from '../../security/node-fingerprint.ts'
 import { CLOSE_CONNECTION, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -19,7 +20,8 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Nodes that are down are listed as fenced (version 2). The controller endpoint type ' +
     '(2, KIP-919) is not supported, because every node is both broker and controller. Chronik-specific tagged fields ' +
-    "name the machine of a shard (10000) and, on request, the nodes' HTTP addresses (10001) and the drained nodes (10002)."
+    "name the machine of a shard (10000) and, on request, the nodes' HTTP addresses (10001), the drained nodes (10002), " +
+    "and the client's own principals (10003) and address (10004)."
 
   handle(context: RequestContext, request: Request): HandlerOutcome<Response> {
     const { cluster, controller } = this.services
@@ -58,6 +60,8 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
       ),
       httpEndpoints: includeHttpEndpoints ? this.#httpEndpoints() : null,
       drainedBrokers: request.includeDrainedBrokers ? [...controller.image.draining] : null,
+      requesterPrincipals: request.includeRequester ? [principalText(context.principal)] : null,
+      requesterHost: request.includeRequester ? context.clientHost : null,
     }
   }
 

@@ -1,6 +1,8 @@
 // Checks what a test passes to `chronik/testing`, and converts it for the supervisor. Tests are often plain JavaScript, so nothing relies
 // on the types. Values may come from another realm, so nothing uses `instanceof`.
 
+import { resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { types } from 'node:util'
 import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../../base/arguments.ts'
 import {
@@ -36,14 +38,32 @@ export function topicArgument(name: unknown, topic: unknown): WireTopic {
 }
 
 export function planArgument(options: unknown): Omit<TestClusterPlan, 'runnerPid'> {
-  const fields = objectArgument('the options of startCluster', options, ['nodes', 'topics', 'config', 'portBase'])
+  const fields = objectArgument('the options of startCluster', options, [
+    'nodes',
+    'topics',
+    'config',
+    'portBase',
+    'apply',
+  ])
   const topics = objectArgument('topics, such as { orders: 4 },', fields['topics'])
   return {
     nodes: optionalIntegerArgument('nodes', fields['nodes'], 1, TEST_NODES_MAX) ?? 1,
     topics: Object.entries(topics).map(([name, topic]) => topicArgument(name, topic)),
     config: configArgument('config', fields['config']),
+    apply: {
+      paths: [fields['apply'] ?? []].flat().map(clusterFileArgument),
+      env: Object.fromEntries(
+        Object.entries(process.env as Record<string, string>).filter(([name]) => name.startsWith('KAFKA_')),
+      ),
+    },
     portBase: optionalIntegerArgument('portBase', fields['portBase'], 1024, 65_400),
   }
+}
+
+function clusterFileArgument(value: unknown): string {
+  const text = (value as Partial<URL> | null)?.href ?? value
+  if (typeof text !== 'string' || text === '') return refuseArgument('apply', value, 'the path of a cluster file')
+  return text.startsWith('file:') ? fileURLToPath(text) : resolve(text)
 }
 
 function bytesArgument(name: string, value: unknown): WireBytes {

@@ -31,6 +31,8 @@ export interface TestClusterPlan {
   readonly nodes: number
   readonly topics: readonly WireTopic[]
   readonly config: Readonly<Record<string, string>>
+  /** The absolute paths of cluster files, and the variables for their passwords that the supervisor does not inherit. */
+  readonly apply: { readonly paths: readonly string[]; readonly env: Readonly<Record<string, string>> }
   readonly portBase: number | undefined
   /** The test runner, if the test's process is one of its workers. A worker can outlive a killed runner, but the cluster must not. */
   readonly runnerPid: number | undefined

@@ -3,7 +3,7 @@
 import { API_PATH } from '../../admin/api-path.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { createTopic } from '../../client/admin/topics.ts'
+import { createTopic, listTopics } from '../../client/admin/topics.ts'
 import { ClientError, KafkaError } from '../../client/client-error.ts'
 import { Cluster, type ClusterInfo, type PartitionInfo } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
@@ -14,6 +14,7 @@ import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { poll, raceTimeout, retry } from '../../env/retry.ts'
 import { reservePortRange, reserveRandomPortRange } from '../processes/port-range.ts'
 import { waitUntilSettled } from '../processes/settled.ts'
+import { applyTestClusterFiles } from './apply-files.ts'
 import { TEST_CLIENT_OPTIONS, TestNodeClients } from './node-clients.ts'
 import { TestClusterNodes } from './nodes.ts'
 import { type SupervisorCalls, TEST_CALL_TIMEOUT_MS, type TestClusterPlan, type WireTopic } from './protocol.ts'
@@ -41,6 +42,7 @@ export class TestClusterService implements SupervisorCalls {
   readonly #warn: (text: string) => void
   #running: { nodes: TestClusterNodes; clients: TestNodeClients; registry: TestRegistryCleaner } | undefined
   #topics: readonly WireTopic[] = []
+  #files: TestClusterPlan['apply'] = { paths: [], env: {} }
   /** Faults and resets take effect one at a time, in the order of their calls. */
   #lastChange: Promise<unknown> = Promise.resolve()
   /** Ends each call that is using the cluster. */
@@ -73,6 +75,7 @@ export class TestClusterService implements SupervisorCalls {
     const proxy = { host: '127.0.0.1', port: nodes.registryPort }
     this.#running = { nodes, clients: new TestNodeClients(this.#env, nodes), registry: new TestRegistryCleaner(proxy) }
     this.#topics = plan.topics
+    this.#files = plan.apply
     await nodes.open()
     await this.#setUp(async (cluster) => {
       await this.#clients.untilComplete([])
@@ -86,6 +89,7 @@ export class TestClusterService implements SupervisorCalls {
       await Promise.all([...lookUps, ...plan.topics.map((topic) => createTopic(cluster, topic))])
       await this.#clients.untilComplete(plan.topics)
     })
+    for (const warning of await this.#applyFiles()) this.#warn(warning)
     return {
       nodes: nodes.ids.map((id) => ({
         id,
@@ -170,7 +174,20 @@ export class TestClusterService implements SupervisorCalls {
         }
         await Promise.all([topicsAndGroups(), this.#running!.registry.deleteAll(cluster)])
       })
+      await this.#applyFiles()
     })
+  }
+
+  /** Returns the warnings, which are the same each time. */
+  async #applyFiles(): Promise<string[]> {
+    if (this.#files.paths.length === 0) return []
+    const warnings = await applyTestClusterFiles(this.#files, hostPort(this.#nodes.kafkaAddress(1)))
+    await this.#setUp(async () => {
+      // One node has reported all topics to the command, but the others may lag.
+      const lists = await Promise.all(this.#nodes.ids.map((id) => listTopics(this.#clients.of(id))))
+      await this.#clients.untilComplete(lists.toSorted((a, b) => b.length - a.length)[0]!)
+    })
+    return warnings
   }
 
   kill(node: number): Promise<void> {

@@ -16,6 +16,8 @@ export interface TestClusterOptions {
   readonly nodes?: number
   /** The topics that exist at the start and after each `reset()`. A number is the partition count. */
   readonly topics?: Readonly<Record<string, number | TestTopic>>
+  /** The cluster files to apply at the start and after each `reset()`, as by `chronik apply --dev`: paths or `file:` URLs. */
+  readonly apply?: string | URL | readonly (string | URL)[]
   /** Broker configs by Kafka's names, such as `{ 'auto.create.topics.enable': false }`. */
   readonly config?: TestConfig
   /** The first of 120 consecutive ports. By default, the cluster reserves a free range. */

@@ -32,6 +32,8 @@ interface Given {
   /** False if --no-restart is given. */
   readonly restart: boolean
   readonly set?: readonly string[]
+  readonly apply?: readonly string[]
+  readonly allow?: readonly string[]
   readonly secure?: boolean
   readonly reset?: boolean
   readonly yes?: boolean
@@ -61,6 +63,8 @@ export function command(world: World = realDevCliContext): Command {
     .option('--http-port <port>', 'HTTP port of node 1; the other nodes use the next ports', '6092')
     .option('--no-restart', 'do not restart a node that crashes')
     .option('--set <name=value>', 'set a config on every node (see docs/reference/configuration.md)', collect)
+    .option('--apply <file>', 'apply this cluster file or directory at the start; may be repeated', collect)
+    .option('--allow <consents>', 'with --apply: the consents of "chronik apply", such as shorter-retention', collect)
     .option('--secure', 'enable TLS, SASL authentication and ACLs')
     .option('--reset', 'delete all data of the cluster first; asks for confirmation')
     .option('--yes', 'with --reset: do not ask for confirmation')
@@ -98,6 +102,10 @@ async function run(given: Given, world: DevCliContext): Promise<void> {
 
 async function runCluster(given: Given, world: DevCliContext): Promise<void> {
   if (given.yes === true && given.reset !== true) throw usageError('--yes needs --reset')
+  if (given.allow !== undefined && given.apply === undefined) throw usageError('--allow needs --apply')
+  const applyFiles =
+    given.apply &&
+    (await (await import('../cluster-file/at-start.ts')).prepareDevApply(world.say, given.apply, given.allow ?? []))
   const asked = given.nodes === undefined ? undefined : parseWholeNumber(given.nodes, '--nodes', 1)
   const env = await world.makeEnv()
   const directory = directoryOf(given, world, env.disk)
@@ -116,7 +124,7 @@ async function runCluster(given: Given, world: DevCliContext): Promise<void> {
   // A cluster that was once started with --secure stays secured.
   const secure = given.secure === true || (await directory.isSecured())
   const { restart, set: sets = [] } = given
-  await runDev(world, env, directory, { nodes, restart, sets, secure })
+  await runDev(world, env, directory, { nodes, restart, sets, secure, applyFiles })
 }
 
 function directoryOf(

@@ -13,7 +13,8 @@ import { absolutePath } from '../paths.ts'
 import { gatherStartSettings, type StartSettings, type StartSettingsContext } from '../options/start-settings.ts'
 import type { Address } from '../../base/parse-options.ts'
 import { type NodeOptions, type StartOptions, startOptionsFromSettings } from '../options/start.ts'
-import { CONFIG_FILE_ENV_VAR, KAFKA_ENV_SWITCH, settings } from '../options/options.ts'
+import type { ApplyingNode } from '../cluster-file/at-start.ts'
+import { APPLY_ENV_VAR, CONFIG_FILE_ENV_VAR, KAFKA_ENV_SWITCH, settings } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
 import { isUnauthenticatedListener } from '../../server/unauthenticated-listeners.ts'
 import { isSecurityFilePathConfig } from '../../server/security-problems.ts'
@@ -39,6 +40,8 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
   /** The advertised listeners, with the ports that were actually bound. */
   readonly listeners: BannerInfo['listeners']
   readonly http: Address | undefined
+  /** Absent if the node runs as several shards. */
+  readonly inProcess?: ApplyingNode
   countReplicas?(): number
   leave?(): Promise<void>
   stop(): Promise<void>
@@ -71,6 +74,7 @@ export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' |
 const helpEnd = `
 Flags override environment variables, which override the config file.
 With ${KAFKA_ENV_SWITCH}=true, the node also reads the KAFKA_ variables of Kafka's container images.
+With ${APPLY_ENV_VAR}=FILE, it applies that cluster file when it starts (docs/guides/cluster-file.md).
 A listener named SSL uses TLS, with the certificate and key in ssl.keystore.location. One named SASL_SSL or SASL_PLAINTEXT
 requires authentication; --first-user-file creates the first user. Without authorizer.class.name there are no ACLs, and
 every client can do anything. Read docs/operations/security.md before you bind an address other than 127.0.0.1.
@@ -134,6 +138,9 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
   if (given.asShard !== undefined) return (await import('../shards/run-shard.ts')).runShard(world.signals)
   if (given.yes === true && given.reset !== true) throw usageError('--yes needs --reset')
   const { options, readsKafkaEnv } = await readOptions(given, world)
+  const applyFiles = world.environment[APPLY_ENV_VAR]
+    ? await (await import('../cluster-file/at-start.ts')).prepareNodeApply(world.say, readsKafkaEnv)
+    : undefined
   const env = await world.makeEnv(options.log)
   const kept = await prepare(given, options, env, world).catch((error: unknown) => {
     throw explainStartFailure(error, options, world.container)
@@ -152,6 +159,12 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
       throw explainStartFailure(await startFailureRootCause(error, options, env), options, world.container)
     })
     const { dataDir, cluster } = options
+    const nodeCount = cluster?.peers?.length ?? 1
+    const isNewCluster = !kept && !cluster?.join?.length && cluster?.lostDirectory === undefined
+    await applyFiles?.(node.inProcess, { nodeCount, isNewCluster }).catch(async (error: unknown) => {
+      await node.stop()
+      throw error
+    })
     const httpsOnly = options.httpEncryption === 'required'
     const facts = { ...node, dataDir, cluster, kept, httpsOnly }
     world.print(formatStartupBanner({ ...facts, hints: given.hints === true }))

@@ -20,12 +20,14 @@ export interface ReplicationFactorChange {
   readonly wait: boolean
 }
 
+type Reporter = Pick<CliContext, 'env' | 'say' | 'progress'>
+
 const POLL_MS = 500
 const PARTITIONS_PER_REQUEST = 1_000
 
 /** Changes a topic's replication factor. Idempotent: partitions that are already moving to this factor are only waited for. */
 export async function changeReplicationFactor(
-  world: CliContext,
+  world: Reporter,
   cluster: Cluster,
   change: ReplicationFactorChange,
 ): Promise<void> {
@@ -83,7 +85,7 @@ async function plan(cluster: Cluster, { topic, factor }: ReplicationFactorChange
   )
 }
 
-async function untilMoved(world: CliContext, cluster: Cluster, topic: string): Promise<void> {
+async function untilMoved(world: Reporter, cluster: Cluster, topic: string): Promise<void> {
   const report = new ProgressReport(world)
   try {
     for (;;) {

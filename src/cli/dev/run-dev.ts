@@ -4,11 +4,12 @@ import { hostPort } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
 import { NetError } from '../../env/network.ts'
 import { Failure } from '../../base/failure.ts'
+import type { DevClusterAccess } from '../cluster-file/at-start.ts'
 import { ICEBERG_WRITER_NEEDED } from '../start/banner.ts'
 import { type Stoppable, runUntilStopped } from '../start/stopping.ts'
 import { Deadline, poll, sleepFor } from '../../env/retry.ts'
 import { startSupervisorControlServer } from './control.ts'
-import { devBanner, type DevBannerInfo } from './dev-banner.ts'
+import { devBanner } from './dev-banner.ts'
 import { DevCluster } from './dev-cluster.ts'
 import type { DevCliContext } from './dev-context.ts'
 import type { DevNodeContext } from './dev-node.ts'
@@ -32,6 +33,8 @@ export interface DevRunOptions {
   readonly sets: readonly string[]
   /** Enables TLS, SASL authentication and ACLs. */
   readonly secure: boolean
+  /** Runs once the nodes are ready, before the banner. */
+  readonly applyFiles?: ((access: DevClusterAccess) => Promise<void>) | undefined
 }
 
 /** How long to wait for ports that the nodes of a killed supervisor may still hold. Those nodes exit within 2 s. */
@@ -93,7 +96,12 @@ async function startCluster(
   cluster.start()
   let stopping = false
   void cluster.refused.then(failed.resolve)
-  const announced = announce(world, env, cluster, { directory, kept, secure: access?.path }, () => stopping).catch(fail)
+  const announce = async (): Promise<void> => {
+    await untilReady(world, env, cluster, () => stopping)
+    if (!stopping) await options.applyFiles?.({ nodes, commandConfig: access?.adminConfig })
+    if (!stopping) world.print(devBanner(world, cluster, { directory, kept, secure: access?.path }))
+  }
+  const announced = announce().catch(fail)
   return {
     failed: failed.promise,
     killAll: () => {
@@ -196,12 +204,11 @@ async function probe({ network }: Pick<Env, 'network'>, address: NodeLayout['kaf
   }
 }
 
-/** Prints the banner once the cluster is ready. If that takes long, says once which nodes it is waiting for. */
-async function announce(
+/** Waits until the cluster is ready. If that takes long, says once which nodes it is waiting for. */
+async function untilReady(
   world: DevCliContext,
   env: Pick<Env, 'clock' | 'timers'>,
   cluster: DevCluster,
-  about: DevBannerInfo,
   isOver: () => boolean,
 ): Promise<void> {
   const quiet = new Deadline(env.clock, READY_NOTICE_MS)
@@ -209,8 +216,7 @@ async function announce(
   while (!isOver()) {
     const report = await cluster.report()
     const waited = report.filter(({ ready, state }) => !ready && !['killed', 'stopped'].includes(state))
-    if (isOver()) return
-    if (waited.length === 0) return world.print(devBanner(world, cluster, about))
+    if (isOver() || waited.length === 0) return
     if (!told && quiet.isExpired) {
       told = true
       const what = waited.map(({ nodeId, notReady }) => `node ${nodeId} (${notReady})`)

@@ -244,6 +244,10 @@ export const CONFIG_FILE_ENV_VAR = 'CHRONIK_CONFIG'
 /** The environment variable that makes a node read the KAFKA_ variables of Kafka's container images. */
 export const KAFKA_ENV_SWITCH = 'CHRONIK_KAFKA_ENV'
 
+/** The cluster files that a node applies when it starts, and the consents for them. Both are separated by commas. */
+export const APPLY_ENV_VAR = 'CHRONIK_APPLY'
+export const APPLY_ALLOW_ENV_VAR = 'CHRONIK_APPLY_ALLOW'
+
 /** Maps `log.retention.ms` to CHRONIK_LOG_RETENTION_MS, and `chronik.tail.cache.bytes` to CHRONIK_TAIL_CACHE_BYTES. */
 export function envVarNameOfSetting(key: string): string {
   const words = key.replace(/^chronik\./, '').replaceAll(/[.-]/g, '_')

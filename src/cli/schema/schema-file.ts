@@ -46,7 +46,10 @@ export async function readSchemaFile(
   if (schema.trim() === '') throw new Failure(`${name} is empty`)
   const references: ReferenceJson[] = []
   for (const text of reference) references.push(await referenceOf(registry, text))
-  const schemaType = (type?.toUpperCase() as SchemaType | undefined) ?? typeOf(file, schema)
+  const schemaType = (type?.toUpperCase() as SchemaType | undefined) ?? guessSchemaType(file, schema)
+  if (schemaType === undefined) {
+    throw usageError("the schema's format is unclear; give --type avro, --type protobuf or --type json")
+  }
   return { schemaType, schema, references }
 }
 
@@ -62,16 +65,16 @@ async function readAll(input: CliContext['input']): Promise<Uint8Array> {
 }
 
 /**
- * Guesses the schema's format, and throws if it is ambiguous. A wrong guess could go unnoticed, because an Avro schema can also parse
+ * Guesses the schema's format, unless it is ambiguous. A wrong guess could go unnoticed, because an Avro schema can also parse
  * as a JSON Schema.
  */
-function typeOf(file: string, text: string): SchemaType {
+export function guessSchemaType(file: string, text: string): SchemaType | undefined {
   if (/\.avsc$/i.test(file)) return 'AVRO'
   if (/\.proto$/i.test(file) || /^\s*(syntax|edition)\s*=/m.test(text)) return 'PROTOBUF'
   const isAvro = /"type"\s*:\s*"(record|enum|fixed)"/.test(text)
   const isJson = /"\$schema"\s*:|"type"\s*:\s*"object"/.test(text)
-  if (isAvro !== isJson) return isAvro ? 'AVRO' : 'JSON'
-  throw usageError("the schema's format is unclear; give --type avro, --type protobuf or --type json")
+  if (isAvro === isJson) return undefined
+  return isAvro ? 'AVRO' : 'JSON'
 }
 
 async function referenceOf(registry: RegistryClient, text: string): Promise<ReferenceJson> {

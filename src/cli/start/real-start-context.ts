@@ -76,6 +76,7 @@ export function realStartCliContext(): StartCliContext {
       const started = scheduleV8Tuning(env, node.metrics, stopWatchingHeap)
       return {
         nodeId: node.nodeId,
+        inProcess: node,
         removed: node.removed,
         whenIcebergWriterNeeded: () => node.whenIcebergWriterNeeded(),
         listeners: bannerListeners(node.listeners),

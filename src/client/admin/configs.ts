@@ -3,6 +3,7 @@
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
+import { listConfigResources } from '../../protocol/messages/list-config-resources.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import { callController } from './topics.ts'
 import type { Cluster } from '../cluster.ts'
@@ -47,7 +48,7 @@ const SOURCES: readonly ConfigOrigin[] = [
 const TYPES = { topic: 2, broker: 4, group: 32 } as const
 const SET = 0
 const DELETE = 1
-const TOPICS_AT_ONCE = 200
+const RESOURCES_AT_ONCE = 200
 
 /** Returns the resource's configs, sorted by name. Throws KafkaError, RequestError. */
 export function describeConfig(cluster: Cluster, resource: ConfigResource): Promise<ConfigEntry[]> {
@@ -63,14 +64,23 @@ export async function describeConfigAt(
 }
 
 /** Returns each topic's configs, or its error if the broker refuses. Nonexistent topics are omitted. Throws KafkaError, RequestError. */
-export async function configsOfTopics(
+export function configsOfTopics(
   cluster: Cluster,
   topics: readonly string[],
 ): Promise<Map<string, ConfigEntry[] | KafkaError>> {
+  return configsOfResources(cluster, 'topic', topics)
+}
+
+/** Like `configsOfTopics`, for topics or groups. */
+export async function configsOfResources(
+  cluster: Cluster,
+  type: 'topic' | 'group',
+  resources: readonly string[],
+): Promise<Map<string, ConfigEntry[] | KafkaError>> {
   const found = new Map<string, ConfigEntry[] | KafkaError>()
-  for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
-    const names = topics.slice(at, at + TOPICS_AT_ONCE)
-    const described = await callController(cluster, true, (to) => describeSome(to, 'topic', names, true))
+  for (let at = 0; at < resources.length; at += RESOURCES_AT_ONCE) {
+    const names = resources.slice(at, at + RESOURCES_AT_ONCE)
+    const described = await callController(cluster, true, (to) => describeSome(to, type, names, true))
     for (const { name, error, entries } of described) {
       if (error?.code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) found.set(name, error ?? entries)
     }
@@ -106,6 +116,21 @@ async function describeSome(
   })
 }
 
+/** The ids of the groups that may have configs. Undefined if the brokers can't list them, as Kafka before 4.1. */
+export function listConfiguredGroups(cluster: Cluster): Promise<string[] | undefined> {
+  return callController(cluster, true, async (connection) => {
+    if ((connection.versionOf(listConfigResources) ?? 0) < 1) return undefined
+    const listed = await connection.request(listConfigResources, () => ({ resourceTypes: [TYPES.group] }))
+    throwIfError(listed.errorCode, 'list the groups with configs')
+    return listed.configResources.map(({ resourceName }) => resourceName)
+  })
+}
+
+export function configAlterationOf(resource: ConfigResource, changes: Iterable<readonly [string, string | null]>) {
+  const configs = [...changes].map(([name, value]) => ({ name, configOperation: value === null ? DELETE : SET, value }))
+  return { resourceType: TYPES[resource.type], resourceName: resource.name, configs }
+}
+
 /** Atomically sets the configs that have a value and resets those that are null to their defaults. Throws KafkaError, RequestError. */
 export async function alterConfig(
   cluster: Cluster,
@@ -115,17 +140,7 @@ export async function alterConfig(
 ): Promise<void> {
   await callController(cluster, true, async (connection) => {
     const answer = await connection.request(incrementalAlterConfigs, () => ({
-      resources: [
-        {
-          resourceType: TYPES[resource.type],
-          resourceName: resource.name,
-          configs: Object.entries(changes).map(([name, value]) => ({
-            name,
-            configOperation: value === null ? DELETE : SET,
-            value,
-          })),
-        },
-      ],
+      resources: [configAlterationOf(resource, Object.entries(changes))],
       validateOnly,
     }))
     for (const { errorCode, errorMessage } of answer.responses) {

@@ -10,9 +10,9 @@ import {
   scramMechanismOf,
 } from '../../security/sasl/scram-credential.ts'
 import { callController } from './topics.ts'
-import { KafkaError, throwIfError } from '../client-error.ts'
+import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import type { BrokerConnection } from '../connection.ts'
+import { BrokerConnection } from '../connection.ts'
 import { makeRetrySafe } from './repeated-change.ts'
 
 export interface ListedUser {
@@ -53,8 +53,39 @@ export async function setPassword(
 export async function removeUser(cluster: Cluster, name: string): Promise<void> {
   const user = (await listUsers(cluster)).find((one) => one.name === name)
   if (user === undefined) throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, `user ${name}`)
-  const deletions = user.mechanisms.map((mechanism) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number }))
+  await removeCredentials(cluster, name, user.mechanisms)
+}
+
+/** Deletes a user's passwords for these mechanisms. A user without any no longer exists. */
+export async function removeCredentials(
+  cluster: Cluster,
+  name: string,
+  mechanisms: readonly ScramMechanism[],
+): Promise<void> {
+  const deletions = mechanisms.map((mechanism) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number }))
   await alter(cluster, name, { upsertions: [], deletions })
+}
+
+/**
+ * Tries a password by authenticating with it, which SCRAM does without sending it. The result is `unknown` if the client's listener
+ * does not offer the mechanism.
+ */
+export function checkPassword(
+  cluster: Cluster,
+  login: { readonly user: string; readonly password: string; readonly mechanism: ScramMechanism },
+): Promise<'matches' | 'differs' | 'unknown'> {
+  const options = cluster.connectionOptions
+  if (options.login === undefined) return Promise.resolve('unknown')
+  return callController(cluster, true, async ({ address }) => {
+    try {
+      const connection = await BrokerConnection.open(cluster.env, address, { ...options, login })
+      connection.close()
+      return 'matches'
+    } catch (error) {
+      if (!(error instanceof ClientError) || error.code !== 'refused') throw error
+      return error.message.includes(`user ${login.user}: `) ? 'differs' : 'unknown'
+    }
+  })
 }
 
 type Changes = Parameters<typeof alterUserScramCredentials.request.encode>[0]

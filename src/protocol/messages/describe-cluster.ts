@@ -16,6 +16,10 @@ const HTTP_TAG = 10_001
 /** The tag of the extension that lists the drained nodes, in the request and the response. */
 const DRAINED_TAG = 10_002
 
+/** The tag of the extension that tells a client who it is to the authorizer, in the request and the response. */
+const REQUESTER_TAG = 10_003
+const REQUESTER_HOST_TAG = 10_004
+
 const httpEndpoint = struct([field('brokerId', int32), field('address', string), field('fingerprint', string)])
 
 const describeClusterBroker = struct([
@@ -36,6 +40,7 @@ export const describeCluster = defineApi({
     field('includeFencedBrokers', bool, { since: 2 }),
     field('includeHttpEndpoints', bool, { tag: HTTP_TAG, default: false, ignorable: true }),
     field('includeDrainedBrokers', bool, { tag: DRAINED_TAG, default: false, ignorable: true }),
+    field('includeRequester', bool, { tag: REQUESTER_TAG, default: false, ignorable: true }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
@@ -48,5 +53,7 @@ export const describeCluster = defineApi({
     field('clusterAuthorizedOperations', int32, { default: -2147483648 }),
     field('httpEndpoints', nullable(array(httpEndpoint)), { tag: HTTP_TAG, default: null, ignorable: true }),
     field('drainedBrokers', nullable(array(int32)), { tag: DRAINED_TAG, default: null, ignorable: true }),
+    field('requesterPrincipals', nullable(array(string)), { tag: REQUESTER_TAG, default: null, ignorable: true }),
+    field('requesterHost', nullable(string), { tag: REQUESTER_HOST_TAG, default: null, ignorable: true }),
   ]),
 })

@@ -30,6 +30,7 @@ const PAGES: Readonly<Record<string, string>> = {
     chronik topic create payments --partitions 3 && echo paid | chronik produce payments`,
   'docs/operations/acls.md': '',
   'docs/operations/quotas.md': '',
+  'docs/guides/cluster-file.md': '',
   'docs/operations/tiered-storage.md': 'echo first | chronik produce orders',
   'docs/operations/backup.md': 'mkdir backups && head -c 32 /dev/urandom | base64 > backup.key',
   'docs/operations/authentication.md': 'rm alice.properties alice.kcat',

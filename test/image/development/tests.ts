@@ -76,6 +76,14 @@ describe('the development image', () => {
     }
   })
 
+  test('applies a mounted cluster file', async () => {
+    const container = await startNode({
+      environment: { CHRONIK_APPLY: '/cluster.yaml' },
+      volumes: mounted({ '/cluster.yaml': 'topics: { orders: { partitions: 6, replicationFactor: 3 } }' }),
+    })
+    assert.match(await outputOf(container, 'chronik export --only topics'), /partitions: 6\n +replicationFactor: 1/)
+  })
+
   test('runs the commands in variables, and reads a mounted server.properties', async () => {
     const container = await startNode({
       hostName: 'box-7',

@@ -1,4 +1,4 @@
-{{/* Takes the root context and the name of a client pod: backup, restore, link or iceberg. */}}
+{{/* Takes the root context and the name of a client pod: backup, restore, link, iceberg or apply. */}}
 {{- define "chronik.clientSelector" -}}
 app.kubernetes.io/name: chronik-{{ last . }}
 app.kubernetes.io/instance: {{ (first .).Release.Name }}
@@ -101,7 +101,8 @@ spec:
 {{- define "chronik.clientPods" -}}
 {{- $link := ternary "link" "none" ((.Values.link).enabled | default false) -}}
 {{- $iceberg := ternary "iceberg" "none" ((.Values.iceberg).enabled | default false) -}}
-{{ without (list .Values.backup.run $link $iceberg) "none" | toJson }}
+{{- $apply := ternary "none" "apply" (empty (include "chronik.applyFiles" . | fromJson)) -}}
+{{ without (list .Values.backup.run $link $iceberg $apply) "none" | toJson }}
 {{- end }}
 
 {{/* The writer needs DuckDB, which the default image lacks. */}}

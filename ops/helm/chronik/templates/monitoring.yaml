@@ -36,7 +36,7 @@ spec:
         - targetLabel: instance
           sourceLabels: [__meta_kubernetes_pod_name]
 {{- $labels := .labels | default dict }}
-{{- range without (include "chronik.clientPods" $ | fromJsonArray) "restore" }}
+{{- range without (include "chronik.clientPods" $ | fromJsonArray) "restore" "apply" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { runClusterFileCommand, startSecuredSimCluster } from './testing/run-apply.ts'
+
+async function start(config: Record<string, string> = {}, nodes = 1) {
+  const { cluster, target } = await startSecuredSimCluster({ nodes, config })
+  const run = (line: string, text = '', user = 'admin') =>
+    cluster.settle(runClusterFileCommand(target, user, line, { 'a.yaml': text }), 120_000)
+  const exported = async (): Promise<string> => (await run('export')).out
+  return {
+    run,
+    exported,
+    applies: async (text: string, options = '', user?: string): Promise<string> => {
+      const { code, said } = await run(`apply a.yaml --execute ${options}`, text, user)
+      assert.equal(code, 0, said)
+      return said
+    },
+    refuses: async (text: string, expected: RegExp, options = '', user?: string): Promise<void> => {
+      const before = await exported()
+      const { code, said } = await run(`apply a.yaml --execute ${options}`, text, user)
+      assert.match(said, expected)
+      assert.deepEqual([code, await exported()], [2, before])
+    },
+  }
+}
+
+const record = (name: string, type: string): string =>
+  `'${JSON.stringify({ type: 'record', name, fields: [{ name: 'f', type }] })}'`
+
+const EVERYTHING = `topics:
+  later: { config: { cleanup.policy: compact, chronik.schedule.target.topic: jobs } }
+  jobs: { partitions: 2, config: { chronik.queue.enable: true, retention.ms: 9223372036854775807 } }
+  dlq.jobs: { config: { errors.deadletterqueue.group.enable: true } }
+users: { alice: { passwordEnv: FIRST } }
+acls:
+  - { principal: User:alice, allow: [read, write], topic: jobs, host: ['::1', 10.0.0.0/8] }
+quotas:
+  - { user: '*', clientId: { name: '*' }, config: { producer_byte_rate: 9223372036854775807 } }
+groups: { workers: { config: { errors.deadletterqueue.topic.name: dlq.jobs } } }
+schemas:
+  job: { schema: ${record('Job', 'Money')}, references: [{ name: Money, subject: money }] }
+  money: { schema: ${record('Money', 'int')}, compatibility: full }
+`
+
+test('a file is planned, executed, checked and exported, and the export makes an equal cluster', async () => {
+  const { run, applies, refuses, exported } = await start()
+  assert.match(
+    (await run('apply a.yaml', EVERYTHING)).out,
+    /\+ topic jobs\n {4}partitions: 2\n[^]*Plan: 11 to create, 1 to update/,
+  )
+  assert.equal((await run('apply a.yaml --check', EVERYTHING)).code, 1)
+  await applies(EVERYTHING)
+  assert.deepEqual(await run('apply a.yaml --check', EVERYTHING), { code: 0, out: 'No changes.\n', said: '' })
+  assert.match((await run('apply a.yaml', EVERYTHING.replace('FIRST', 'SECOND'))).out, /^~ user alice/)
+  assert.match((await run('apply a.yaml', EVERYTHING.replace('5807', '5806'))).out, /^~ topic jobs/)
+  const text = await exported()
+  await applies('topics: { jobs: }')
+  assert.equal(await exported(), text)
+  const other = await start()
+  await other.refuses(text, /alice does not exist, so it needs passwordFile/)
+  await other.applies(text.replace('alice: {}', 'alice: { passwordEnv: FIRST }'))
+  assert.equal(await other.exported(), text)
+
+  await refuses('topics:\n  new:\n  jobs: { partitions: 1 }', /a.yaml:3: jobs has 2 partitions/)
+  await refuses('topics:\n  new:\n    config:\n      retension.ms: 1', /a.yaml:4: .*did you mean retention.ms/)
+  await refuses(
+    `topics: { new: }\nschemas: { money: { schema: ${record('Money', 'long')} } }`,
+    /a.yaml:2: .*not FULL compatible/,
+  )
+  await refuses(`schemas: { new: { schema: ${record('New', 'Unknown')} } }`, /a.yaml:1: new: invalid schema/)
+  await refuses('acls: [{ principal: User:a, deny: read, topic: a* }]', /would match no topic/)
+  await refuses('topics: {}', /jobs would be deleted, but it is the target of topic later/, '--prune topics:jobs')
+  await refuses('topics: {}', /of queue jobs[^]*of group workers/, '--prune topics:dlq.*')
+  await refuses('schemas: {}', /but job references it/, '--prune schemas:money')
+  await refuses('topics: {}', /no file has acls/, '--prune acls')
+  await refuses('groups: {}', /--allow shorter-retention/, '--prune groups')
+  await applies('schemas: {}', '--prune schemas')
+  await applies(EVERYTHING)
+})
+
+test('each way of deleting data needs its own consent', async () => {
+  const { applies, refuses, exported } = await start({ 'log.retention.hours': '1' }, 3)
+  await applies(`topics:
+    plain: { replicationFactor: 3 }
+    _foreign:
+    long: { config: { retention.ms: 7200000 } }
+    short: { config: { retention.ms: 1000 } }
+    table: { config: { cleanup.policy: compact } }
+    jobs: { config: { chronik.queue.enable: true } }`)
+  for (const [topic, config] of [
+    ['plain', 'retention.ms: 3599999'],
+    ['plain', 'retention.bytes: 9223372036854775807'],
+    ['plain', 'cleanup.policy: compact'],
+    ['long', 'retention.ms: null'],
+    ['table', 'cleanup.policy: null'],
+    ['table', 'cleanup.policy: [compact, delete]'],
+    ['table', 'delete.retention.ms: 0'],
+    ['jobs', 'chronik.queue.enable: null'],
+  ]) {
+    await refuses(
+      `topics: { ${topic}: { config: { ${config} } } }`,
+      /--allow shorter-retention/,
+      '--allow topic-deletion',
+    )
+  }
+  await refuses('topics: { long: }', /7200000 -> 3600000 \(default\)/, '--prune topic-configs')
+  await applies('topics: { short: {}, long: { config: { retention.ms: -1 } } }', '--prune topic-configs')
+  await refuses('topics: { plain: { replicationFactor: 1 } }', /--allow fewer-replicas/)
+  await applies('topics: { plain: { replicationFactor: 1, partitions: 3 } }', '--allow fewer-replicas')
+  await refuses('topics: {}', /--allow topic-deletion/, '--prune topics --allow shorter-retention')
+  await applies('topics: {}', '--prune topics --allow topic-deletion')
+  assert.deepEqual((await exported()).match(/^ {2}\S+:$/gm), ['  _foreign:'])
+})
+
+test('each way of locking out the caller needs consent, and so does opening a resource', async () => {
+  const { run, applies, refuses } = await start({ 'allow.everyone.if.no.acl.found': 'true' })
+  const acl = (user: string, rule: string): string => `\n- { principal: 'User:${user}', ${rule}, cluster: true }`
+  await applies('users: { ops: { passwordEnv: FIRST } }')
+  await refuses(`acls:${acl('bob', 'allow: describe')}`, /you \(User:ops\) lose alter on the cluster/, '', 'ops')
+  await applies(`acls:${acl('bob', 'deny: all')}${acl('ops', 'allow: all')}`, '', 'ops')
+  await refuses(`acls:${acl('*', 'deny: alter')}`, /--allow lockout/, '', 'ops')
+  await refuses('acls: []', /--allow lockout/, '--prune acls:User:ops', 'ops')
+  await refuses('acls: []', /--allow open-access$/, '--prune acls', 'ops')
+  await refuses('users: {}', /--allow lockout/, '--prune users:ops', 'ops')
+  await refuses('users: { admin: { passwordEnv: SECOND } }', /--allow lockout/)
+  await applies('acls: []\ntopics: { last: }', '--prune acls:User:ops --allow lockout', 'ops')
+  assert.equal((await run('apply a.yaml --check --prune acls:User:ops', 'acls: []\ntopics: { last: }')).code, 0)
+  await applies(`acls:${acl('*', 'deny: all')}`)
+  await applies('users: { admin: { passwordEnv: SECOND } }', '--allow lockout')
+  assert.equal((await run('apply a.yaml --check', 'topics: {}')).code, 2)
+})
+
+test('only --dev fits a production file to one node without ACLs', async () => {
+  const { applies, refuses } = await start({ 'authorizer.class.name': '', 'super.users': '' })
+  const text = `topics: { a: { replicationFactor: 3, config: { remote.storage.enable: true } } }
+acls: [{ principal: User:a, allow: read, topic: a }]\n`
+  await refuses(text, /a.yaml:1: [^]*a.yaml:2: ACLs can't be enforced/)
+  assert.match(
+    await applies(`${text}users: { a: { passwordFile: gone } }`, '--dev'),
+    /user a is skipped[^]*ACLs are skipped/,
+  )
+})

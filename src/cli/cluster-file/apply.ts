@@ -1,0 +1,118 @@
+// Plans all sections, and carries the plan out. Nothing is stored between runs: a run that was killed is continued by planning again.
+//
+// Topics and subjects are deleted before access changes, and created afterwards. So a new grant never reaches data that is about to be
+// deleted, and a grant that is being revoked never reaches a new topic (decision 0140).
+
+import { Failure, usageError } from '../../base/failure.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import { poll } from '../../env/retry.ts'
+import { SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
+import { RegistryUnavailable } from '../schema/registry-client.ts'
+import { plural } from '../terminal/amounts.ts'
+import { planAccess } from './plan-access.ts'
+import { type ApplyRequest, openPlanContext, type PlanContext } from './plan-context.ts'
+import { planGroupConfigs } from './plan-groups.ts'
+import { planQuotas } from './plan-quotas.ts'
+import { SchemaPlanner } from './plan-schemas.ts'
+import { TopicPlanner } from './plan-topics.ts'
+import { type ApplyConsent, type ApplyStep, type ClusterPlan, plannedChangeTitle } from './plan.ts'
+import { planSubjectDeletions } from './prune-schemas.ts'
+import { problemLines, throwIfSpecProblems } from './spec.ts'
+import { TopicReferences } from './topic-references.ts'
+
+export interface PreparedApply {
+  readonly request: ApplyRequest
+  readonly plan: ClusterPlan
+  /** All steps of a stage are tried. The next stage begins only if all have succeeded. */
+  readonly stages: readonly (readonly ApplyStep[])[]
+}
+
+/** Changes nothing. Throws a usage error if the plan has problems. */
+export async function prepareApply(request: ApplyRequest): Promise<PreparedApply> {
+  throwIfSpecProblems(request.prune.problemsWith(request.spec))
+  const prepared = await planAll(request)
+  throwIfSpecProblems(prepared.plan.problems)
+  return prepared
+}
+
+async function planAll(request: ApplyRequest): Promise<PreparedApply> {
+  const context = await openPlanContext(request)
+  const { plan } = context
+  const references = new TopicReferences(context)
+  const topics = new TopicPlanner(context, references)
+  await topics.plan()
+  const groups = await planGroupConfigs(context, references)
+  const deletedTopics = new Set(topics.deleted.map(({ name }) => name))
+  references.check(deletedTopics)
+  const schemas = await planRegistry(context)
+  const created = plan.changes
+    .filter(({ action }) => action === 'create')
+    .map(({ kind, name }) => (kind === 'subject' ? SUBJECT_RESOURCE_PREFIX + name : name))
+  const access = await planAccess(context, { deletedTopics, created })
+  const quotas = await planQuotas(context)
+  const deletions = [topics.deletion, ...schemas.deletions]
+  // Schemas precede the topics that validate against them, and dead-letter topics their groups. A quota may slow this very client.
+  const updates = [...schemas.steps, ...topics.steps, groups, ...quotas]
+  const oneByOne = (steps: readonly ApplyStep[]) => steps.map((step) => [step])
+  return { request, plan, stages: [deletions, ...oneByOne(access.ordered), updates, ...oneByOne(access.locking)] }
+}
+
+async function planRegistry(context: PlanContext): Promise<Record<'steps' | 'deletions', readonly ApplyStep[]>> {
+  if (context.spec.schemas.size === 0 && !context.prune.has('schemas')) return { steps: [], deletions: [] }
+  const registry = await context.openRegistry()
+  const planner = new SchemaPlanner(context, registry)
+  await planner.plan()
+  return { steps: planner.steps, deletions: await planSubjectDeletions(context, registry) }
+}
+
+export interface ApplyExecution {
+  readonly consents: readonly ApplyConsent[]
+  /** Says how to give the missing consents, which are separated by commas. */
+  readonly consentAdvice: (missing: string) => string
+}
+
+/** Resolves when the cluster reports the new state. Without every consent, it changes nothing. */
+export async function executeApply(
+  { request, plan, stages }: PreparedApply,
+  { consents, consentAdvice }: ApplyExecution,
+): Promise<void> {
+  const missing = plan.neededConsents.filter((one) => !consents.includes(one))
+  if (missing.length > 0) {
+    const reasons = plan.consents.filter(({ consent }) => missing.includes(consent)).map(({ reason }) => reason)
+    throw usageError(
+      `nothing was changed, because this needs your consent:${problemLines(reasons)}\n${consentAdvice(missing.join())}`,
+    )
+  }
+  if (plan.changes.length === 0) return
+  for (const stage of stages) {
+    let refusals: readonly string[] = []
+    for (const step of stage) refusals = refusals.concat((await step().catch(refusalOf)) ?? [])
+    if (refusals.length === 0) continue
+    const summary = `the plan was not completed, because the cluster refused ${plural(refusals.length, 'change')}`
+    throw new Failure(`${summary}; it is safe to repeat the command:${problemLines(refusals)}`)
+  }
+  if (!plan.neededConsents.includes('lockout')) await untilWithoutDrift(request)
+}
+
+function refusalOf(error: unknown): string[] {
+  if (
+    (error instanceof KafkaError && !error.retriable) ||
+    (error instanceof Failure && !(error instanceof RegistryUnavailable))
+  )
+    return [error.message]
+  throw error
+}
+
+/** Brokers learn of a change shortly after the controller has acknowledged it. */
+async function untilWithoutDrift(request: ApplyRequest): Promise<void> {
+  const { env, requestTimeoutMs: timeoutMs } = request.cluster
+  const policy = { delay: { firstMs: 20, maxMs: 2_000 }, timeoutMs, until: (left: string[]) => left.length === 0 }
+  const left = await poll(env, policy, async () => {
+    const { plan } = await planAll({ ...request, passwords: 'skip' })
+    return [...plan.problems, ...plan.changes.map(plannedChangeTitle)]
+  })
+  if (left.length === 0) return
+  throw new Failure(
+    `the cluster accepted the plan, but still differs; is something else changing it?${problemLines(left)}`,
+  )
+}

@@ -1,0 +1,49 @@
+// Plans the section `groups`. It changes only configs, never members or offsets.
+
+import { groupConfigs } from '../../base/config/group-configs.ts'
+import { alterConfigsInBulk } from '../../client/admin/bulk-changes.ts'
+import { configsOfResources, listConfiguredGroups } from '../../client/admin/configs.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import { configDifferenceLines, configDifferences, locatedRefusal, overridesIn } from './config-values.ts'
+import { type PlanContext, unlessClusterDenies } from './plan-context.ts'
+import { type ApplyStep, refusalMessages } from './plan.ts'
+import { groupRetentionRisks } from './retention.ts'
+import type { DeclaredGroup } from './spec.ts'
+import type { TopicReferences } from './topic-references.ts'
+
+const UNDECLARED: DeclaredGroup = { at: '--prune groups', config: new Map() }
+
+export async function planGroupConfigs(context: PlanContext, references: TopicReferences): Promise<ApplyStep> {
+  const { cluster, spec, prune, plan } = context
+  // A pruned topic may be the dead-letter topic of any group.
+  const listed =
+    prune.has('groups') || prune.has('topics') ? await unlessClusterDenies(listConfiguredGroups(cluster)) : []
+  if (listed === undefined && prune.has('groups')) {
+    plan.problems.push(
+      '--prune groups: listing group configs needs describeConfigs on the cluster, and Chronik or Kafka 4.1',
+    )
+  }
+  const names = [...new Set([...spec.groups.keys(), ...(listed ?? [])])]
+  const altered: { name: string; changes: ReadonlyMap<string, string | null> }[] = []
+  for (const [name, entries] of await configsOfResources(cluster, 'group', names)) {
+    const { at, config } = spec.groups.get(name) ?? UNDECLARED
+    const isPruned = prune.covers('groups', name)
+    if (entries instanceof KafkaError) {
+      if (spec.groups.has(name) || isPruned) plan.problems.push(`${at}: ${entries.message}`)
+      continue
+    }
+    const overrides = overridesIn(entries)
+    const changes = configDifferences(groupConfigs, overrides, config, () => isPruned)
+    references.addGroup(name, new Map([...overrides, ...changes]))
+    if (changes.size === 0) continue
+    altered.push({ name, changes })
+    plan.add('update', 'group', name, configDifferenceLines(entries, changes))
+    for (const risk of groupRetentionRisks(overrides, changes))
+      plan.needs('shorter-retention', `group ${name}: ${risk}`)
+  }
+  for (const [name, { message }] of await alterConfigsInBulk(cluster, 'group', altered, { validateOnly: true })) {
+    const { at, config } = spec.groups.get(name) ?? UNDECLARED
+    plan.problems.push(locatedRefusal(groupConfigs, config, at, message))
+  }
+  return async () => refusalMessages(await alterConfigsInBulk(cluster, 'group', altered, { validateOnly: false }))
+}

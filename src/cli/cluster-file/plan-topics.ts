@@ -1,0 +1,230 @@
+// Plans the section `topics`, and has the cluster validate each change.
+
+import { topicConfigs } from '../../base/config/topic-configs.ts'
+import { unifyCollisionCharacters } from '../../base/topic-names.ts'
+import { RAISE_CONFIG, twoReplicasWarnings } from '../../base/two-replicas.ts'
+import {
+  addPartitionsInBulk,
+  alterConfigsInBulk,
+  createTopicsInBulk,
+  deleteTopicsInBulk,
+} from '../../client/admin/bulk-changes.ts'
+import { type ConfigEntry, configsOfTopics } from '../../client/admin/configs.ts'
+import { describeMachines } from '../../client/admin/machines.ts'
+import { listReassignments } from '../../client/admin/reassignments.ts'
+import { listTopics, type NewTopic } from '../../client/admin/topics.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
+import { changeReplicationFactor } from '../commands/topic-replication.ts'
+import { plural } from '../terminal/amounts.ts'
+import {
+  configDifferenceLines,
+  configDifferences,
+  isTransientConfig,
+  locatedRefusal,
+  overridesIn,
+} from './config-values.ts'
+import { brokerSetting, type PlanContext, requireClusterOperation, unlessClusterDenies } from './plan-context.ts'
+import { type ApplyStep, refusalMessages } from './plan.ts'
+import { topicRetentionRisks } from './retention.ts'
+import type { DeclaredTopic } from './spec.ts'
+import type { TopicReferences } from './topic-references.ts'
+
+export interface ExistingTopic extends TopicInfo {
+  /** The distinct replication factors that its partitions have, or are being reassigned to. The highest is first. */
+  readonly factors: readonly number[]
+}
+
+/** A restore pauses schedule topics, and only an explicit value may start their deliveries again. */
+const NEVER_PRUNED = 'chronik.schedule.paused'
+
+export const isReservedTopic = ({ name, internal }: TopicInfo): boolean => internal || name.startsWith('__')
+
+export async function readExistingTopics(cluster: Cluster): Promise<Map<string, ExistingTopic>> {
+  // In the opposite order, a reassignment that ends between the two calls would leave its extra replicas in the count.
+  const moving = await unlessClusterDenies(listReassignments(cluster))
+  const topics = (await listTopics(cluster)).map((topic) => {
+    const targets = new Map(moving?.get(topic.name)?.map(({ partition, replicas }) => [partition, replicas]))
+    const factors = new Set(topic.partitions.map((one) => (targets.get(one.partition) ?? one.replicas).length))
+    return [topic.name, { ...topic, factors: [...factors].toSorted((a, b) => b - a) }] as const
+  })
+  return new Map(topics)
+}
+
+export class TopicPlanner {
+  readonly created: Required<NewTopic>[] = []
+  readonly deleted: TopicInfo[] = []
+  readonly #altered: { name: string; changes: ReadonlyMap<string, string | null> }[] = []
+  readonly #grown: { name: string; count: number }[] = []
+  readonly #replicated: { topic: string; factor: number }[] = []
+  readonly #context: PlanContext
+  readonly #references: TopicReferences
+  #machineCount = 0
+
+  constructor(context: PlanContext, references: TopicReferences) {
+    this.#context = context
+    this.#references = references
+  }
+
+  async plan(): Promise<void> {
+    const { cluster, spec, prune, plan } = this.#context
+    if (!spec.sections.has('topics') && spec.groups.size === 0) return
+    const existing = await readExistingTopics(cluster)
+    this.#machineCount = await countMachines(this.#context)
+    const isPruned = (topic: TopicInfo): boolean =>
+      !spec.topics.has(topic.name) && !isReservedTopic(topic) && prune.covers('topics', topic.name)
+    for (const topic of existing.values()) if (isPruned(topic)) this.deleted.push(topic)
+    // Any topic that stays may depend on one that goes.
+    const described = [...existing.keys()].filter((name) => spec.topics.has(name) || this.deleted.length > 0)
+    const configs = await configsOfTopics(cluster, described)
+    for (const topic of existing.values()) {
+      const entries = configs.get(topic.name)
+      if (!isPruned(topic))
+        this.#references.addTopic(topic.name, Array.isArray(entries) ? overridesIn(entries) : undefined)
+    }
+    for (const [name, given] of spec.topics) {
+      const [declared, topic, entries] = [this.#fitted(given), existing.get(name), configs.get(name)]
+      if (topic?.internal === true) plan.problems.push(`${declared.at}: ${name} is an internal topic`)
+      else if (entries instanceof KafkaError) plan.problems.push(`${declared.at}: ${entries.message}`)
+      else if (topic === undefined || entries === undefined) this.#planCreation(name, declared)
+      else this.#planUpdate(topic, entries, declared)
+    }
+    for (const { name } of this.deleted) {
+      plan.add('delete', 'topic', name)
+      plan.needs('topic-deletion', `topic ${name} is deleted with all its records`)
+    }
+    await this.#validate()
+  }
+
+  get deletion(): ApplyStep {
+    const { cluster } = this.#context
+    return async () =>
+      refusalMessages(await deleteTopicsInBulk(cluster, this.deleted), 'UNKNOWN_TOPIC_ID', 'UNKNOWN_TOPIC_OR_PARTITION')
+  }
+
+  get steps(): ApplyStep[] {
+    const { cluster } = this.#context
+    const options = { validateOnly: false }
+    const silent = { env: cluster.env, say: () => undefined, progress: undefined }
+    return [
+      async () => refusalMessages(await createTopicsInBulk(cluster, this.created, options), 'TOPIC_ALREADY_EXISTS'),
+      async () => refusalMessages(await alterConfigsInBulk(cluster, 'topic', this.#altered, options)),
+      async () => refusalMessages(await addPartitionsInBulk(cluster, this.#grown, options), 'INVALID_PARTITIONS'),
+      ...this.#replicated.map((change) => () => changeReplicationFactor(silent, cluster, { ...change, wait: false })),
+    ]
+  }
+
+  #fitted(declared: DeclaredTopic): DeclaredTopic {
+    const context = this.#context
+    let { replicationFactor, config } = declared
+    const raisesTwo = this.#machineCount >= 3 && brokerSetting(context, RAISE_CONFIG)?.toLowerCase() === 'true'
+    if (replicationFactor === 2 && raisesTwo) replicationFactor = 3
+    if (context.isDevelopment && replicationFactor !== undefined) {
+      replicationFactor = Math.min(replicationFactor, this.#machineCount)
+    }
+    const isTiered = config.get('remote.storage.enable')?.value === 'true'
+    if (context.isDevelopment && isTiered && brokerSetting(context, 'chronik.object.store') === '') {
+      context.plan.warnings.add('remote.storage.enable is skipped, because this cluster has no object store')
+      config = new Map([...config].filter(([name]) => name !== 'remote.storage.enable'))
+    }
+    return { ...declared, replicationFactor, config }
+  }
+
+  #planCreation(name: string, { partitions, replicationFactor, config }: DeclaredTopic): void {
+    const configs = [...config].flatMap(([key, { value }]) => (value === null ? [] : [[key, value] as const]))
+    const settings = [...Object.entries({ partitions, replicationFactor }), ...configs]
+    const details = settings.flatMap(([key, value]) => (value === undefined ? [] : `${key}: ${value || "''"}`))
+    this.#context.plan.add('create', 'topic', name, details)
+    this.#references.addTopic(name, new Map(configs))
+    const layout = { partitions: partitions ?? -1, replicationFactor: replicationFactor ?? -1 }
+    this.created.push({ name, ...layout, configs: Object.fromEntries(configs) })
+  }
+
+  #planUpdate(topic: ExistingTopic, entries: readonly ConfigEntry[], declared: DeclaredTopic): void {
+    const { plan, prune, brokers } = this.#context
+    const { name } = topic
+    const overrides = overridesIn(entries)
+    const isPruned = (key: string): boolean =>
+      prune.covers('topic-configs', name) && !isTransientConfig(key) && key !== NEVER_PRUNED
+    const changes = configDifferences(topicConfigs, overrides, declared.config, isPruned)
+    if (changes.size > 0) this.#altered.push({ name, changes })
+    this.#references.addTopic(name, new Map([...overrides, ...changes]))
+    for (const risk of topicRetentionRisks(entries, changes, brokers))
+      plan.needs('shorter-retention', `topic ${name}: ${risk}`)
+    const details = [
+      ...this.#planPartitions(topic, declared),
+      ...this.#planReplicas(topic, declared),
+      ...configDifferenceLines(entries, changes),
+    ]
+    if (details.length > 0) plan.add('update', 'topic', name, details)
+  }
+
+  #planPartitions(
+    { name, partitions: { length } }: ExistingTopic,
+    { at, partitions: count = length }: DeclaredTopic,
+  ): string[] {
+    if (count < length) {
+      this.#context.plan.problems.push(
+        `${at}: ${name} has ${length} partitions, and partitions can't be removed; write ${length}`,
+      )
+    }
+    if (count <= length) return []
+    this.#grown.push({ name, count })
+    return [`partitions: ${length} -> ${count} (keys will map to other partitions)`]
+  }
+
+  #planReplicas({ name, factors }: ExistingTopic, { at, replicationFactor: factor }: DeclaredTopic): string[] {
+    const { plan, spec, isDevelopment } = this.#context
+    const written = spec.topics.get(name)!.replicationFactor
+    // In development, the factor depends on how many nodes happen to be up.
+    if (isDevelopment || factor === undefined || factors.every((one) => one === factor || one === written)) return []
+    if (factor > this.#machineCount) {
+      plan.problems.push(
+        `${at}: ${name} can't have ${factor} replicas with ${plural(this.#machineCount, 'live machine')}`,
+      )
+    }
+    if (factor < factors[0]!)
+      plan.needs('fewer-replicas', `topic ${name} keeps ${factor} of its ${factors[0]} replicas`)
+    requireClusterOperation(this.#context, AclOperation.alter, 'a replication factor')
+    this.#replicated.push({ topic: name, factor })
+    return [`replicationFactor: ${factors.join(' or ')} -> ${factor} (replicas move in the background)`]
+  }
+
+  async #validate(): Promise<void> {
+    const { cluster, spec, plan, requester } = this.#context
+    // A broker could otherwise create a dead-letter topic by itself, with other settings.
+    const isNamed = this.#references.namedTopics()
+    this.created.sort((a, b) => Number(isNamed.has(b.name)) - Number(isNamed.has(a.name)))
+    const options = { validateOnly: true }
+    const refusals = [
+      ...(await createTopicsInBulk(cluster, this.created, options)),
+      ...(await alterConfigsInBulk(cluster, 'topic', this.#altered, options)),
+      ...(await addPartitionsInBulk(cluster, this.#grown, options)),
+    ]
+    for (const [name, { error, message }] of refusals) {
+      const { at, config } = spec.topics.get(name)!
+      // Another run has just made this change, or the responding broker lags.
+      if (error === 'TOPIC_ALREADY_EXISTS' || (error === 'INVALID_PARTITIONS' && /already has/i.test(message))) continue
+      plan.problems.push(locatedRefusal(topicConfigs, config, at, message))
+    }
+    for (const [first, second] of Map.groupBy(this.created, ({ name }) => unifyCollisionCharacters(name)).values()) {
+      if (second === undefined) continue
+      plan.problems.push(
+        `${spec.topics.get(second.name)!.at}: ${second.name} differs from ${first!.name} only in . and _`,
+      )
+    }
+    const withTwo = [
+      ...this.created.filter(({ replicationFactor }) => replicationFactor === 2).map(({ name }) => name),
+      ...this.#replicated.filter(({ factor }) => factor === 2).map(({ topic }) => topic),
+    ]
+    if (requester.isChronik) for (const warning of twoReplicasWarnings(withTwo)) plan.warnings.add(warning)
+  }
+}
+
+async function countMachines({ cluster, requester }: PlanContext): Promise<number> {
+  const { nodes } = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => cluster.refresh([]))
+  const machines = requester.isChronik ? await describeMachines(cluster) : undefined
+  return new Set(nodes.map(({ id }) => machines?.get(id)?.name ?? String(id))).size
+}

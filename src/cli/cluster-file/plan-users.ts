@@ -1,0 +1,73 @@
+// Finds the differences in the section `users`. A cluster never reveals a credential, so a password is compared by authenticating.
+
+import { checkPassword, listUsers } from '../../client/admin/users.ts'
+import type { ScramMechanism } from '../../security/sasl/scram-credential.ts'
+import { mapFewAtOnce, type PlanContext, requireWithinBrokerLimit } from './plan-context.ts'
+import type { DeclaredUser } from './spec.ts'
+
+export interface CredentialChange {
+  readonly user: string
+  /** The mechanisms whose present password stops working. */
+  readonly revoked: readonly ScramMechanism[]
+  /** The mechanisms that get `password`, in order. Empty for a deletion. */
+  readonly set: readonly ScramMechanism[]
+  readonly password: string | undefined
+}
+
+export async function planUsers(context: PlanContext): Promise<CredentialChange[]> {
+  const { cluster, spec, prune, plan } = context
+  if (spec.users.size === 0 && !prune.has('users')) return []
+  const existing = new Map((await listUsers(cluster)).map(({ name, mechanisms }) => [name, mechanisms]))
+  const compared = await mapFewAtOnce([...spec.users], ([user, declared]) =>
+    compare(context, user, declared, existing.get(user)),
+  )
+  const changes = compared.filter((change) => change !== undefined)
+  let count = existing.size
+  for (const { user, set } of changes) {
+    plan.add(existing.has(user) ? 'update' : 'create', 'user', user, [`password for ${set.toSorted().join(', ')}`])
+    if (!existing.has(user)) count++
+  }
+  for (const [user, revoked] of existing) {
+    if (spec.users.has(user) || !prune.covers('users', user)) continue
+    plan.add('delete', 'user', user)
+    changes.push({ user, revoked, set: [], password: undefined })
+    count--
+  }
+  if (count > existing.size) requireWithinBrokerLimit(context, 'chronik.users.max', count)
+  return changes
+}
+
+async function compare(
+  { cluster, plan, passwords, isDevelopment }: PlanContext,
+  user: string,
+  { at, password, mechanisms }: DeclaredUser,
+  present: readonly ScramMechanism[] = [],
+): Promise<CredentialChange | undefined> {
+  if (password === undefined) {
+    if (present.length > 0) return undefined
+    if (isDevelopment) plan.warnings.add(`${at}: user ${user} is skipped, because it has no password`)
+    else plan.problems.push(`${at}: user ${user} does not exist, so it needs passwordFile or passwordEnv`)
+    return undefined
+  }
+  const found: Record<'missing' | 'matches' | 'differs' | 'unknown', ScramMechanism[]> = {
+    missing: [],
+    matches: [],
+    differs: [],
+    unknown: [],
+  }
+  for (const mechanism of mechanisms) {
+    if (!present.includes(mechanism)) found.missing.push(mechanism)
+    else if (passwords !== 'skip') found[await checkPassword(cluster, { user, password, mechanism })].push(mechanism)
+  }
+  const { missing, matches, differs, unknown } = found
+  const isUncompared = unknown.length > 0 && matches.length + differs.length + missing.length === 0
+  if (isUncompared && passwords === 'compare') {
+    plan.warnings.add(
+      'passwords were not compared, because this listener does not offer their SCRAM mechanism; --set-passwords sets them',
+    )
+  }
+  if (differs.length + missing.length === 0 && !(isUncompared && passwords === 'set')) return undefined
+  // What can't be compared goes first, so that a run that is killed in between leaves a difference that the next one sees.
+  const revoked = [...unknown, ...differs]
+  return { user, revoked, set: [...revoked, ...missing], password }
+}

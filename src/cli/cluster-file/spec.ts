@@ -1,0 +1,94 @@
+// The state that cluster files declare, once they are read and merged.
+
+import { usageError } from '../../base/failure.ts'
+import type { CompatibilityLevel, SchemaType } from '../../schemas/schema.ts'
+import type { AclBinding } from '../../security/acl-binding.ts'
+import type { QuotaEntity } from '../../security/client-quota.ts'
+import type { ScramMechanism } from '../../security/sasl/scram-credential.ts'
+import { plural } from '../terminal/amounts.ts'
+
+export const CLUSTER_FILE_SECTIONS = ['topics', 'users', 'acls', 'quotas', 'groups', 'schemas'] as const
+export type ClusterFileSection = (typeof CLUSTER_FILE_SECTIONS)[number]
+
+export interface Declared {
+  /** `file:line`. */
+  readonly at: string
+}
+
+/** Configs by name. Null means that the resource must not override the default. */
+export type DeclaredConfigs<Value = string> = ReadonlyMap<string, Declared & { readonly value: Value | null }>
+
+export interface DeclaredTopic extends Declared {
+  readonly partitions: number | undefined
+  readonly replicationFactor: number | undefined
+  readonly config: DeclaredConfigs
+}
+
+export interface DeclaredUser extends Declared {
+  /** Undefined if the files leave the password alone. */
+  readonly password: string | undefined
+  readonly mechanisms: readonly ScramMechanism[]
+}
+
+export interface DeclaredAcl extends Declared {
+  readonly acl: AclBinding
+}
+
+export interface DeclaredQuota extends Declared {
+  readonly entity: QuotaEntity
+  readonly config: DeclaredConfigs<number>
+}
+
+export interface DeclaredGroup extends Declared {
+  readonly config: DeclaredConfigs
+}
+
+export interface DeclaredReference extends Declared {
+  readonly name: string
+  readonly subject: string
+  readonly version: number | undefined
+}
+
+export interface DeclaredSchema extends Declared {
+  /** The number by which references name this version. A registry may give it another. */
+  readonly version: number | undefined
+  readonly type: SchemaType
+  readonly text: string
+  readonly references: readonly DeclaredReference[]
+  readonly metadata: unknown
+  readonly ruleSet: unknown
+}
+
+export interface DeclaredSubject extends Declared {
+  readonly compatibility: CompatibilityLevel | undefined
+  /** Oldest first. */
+  readonly versions: readonly DeclaredSchema[]
+}
+
+export class ClusterSpec {
+  /** The sections that some file has, even if they are empty. */
+  readonly sections = new Set<ClusterFileSection>()
+  readonly topics = new Map<string, DeclaredTopic>()
+  readonly users = new Map<string, DeclaredUser>()
+  /** By `aclIdentity`. */
+  readonly acls = new Map<string, DeclaredAcl>()
+  /** By `quotaName`. */
+  readonly quotas = new Map<string, DeclaredQuota>()
+  readonly groups = new Map<string, DeclaredGroup>()
+  readonly schemas = new Map<string, DeclaredSubject>()
+}
+
+const PROBLEMS_SHOWN_MAX = 50
+
+/** Throws a usage error that lists the problems, if there are any. */
+export function throwIfSpecProblems(problems: readonly string[]): void {
+  const distinct = [...new Set(problems)]
+  if (distinct.length === 0) return
+  throw usageError(`nothing was changed, because of ${plural(distinct.length, 'problem')}:${problemLines(distinct)}`)
+}
+
+export function problemLines(problems: readonly string[]): string {
+  const more = problems.length - PROBLEMS_SHOWN_MAX
+  const lines = [...problems.slice(0, PROBLEMS_SHOWN_MAX), ...(more > 0 ? [`and ${more} more`] : [])]
+  return lines.map((line) => `\n  ${line}`).join('')
+}

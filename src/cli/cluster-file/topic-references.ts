@@ -1,0 +1,97 @@
+// Checks the configs that name another topic, as they will be after a plan: the targets of schedules, and dead-letter topics.
+
+import { defaultDeadLetterTopic, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../../base/schedule-terms.ts'
+import { brokerSetting, type PlanContext } from './plan-context.ts'
+
+type Overrides = ReadonlyMap<string, string | null>
+
+interface Reference {
+  /** Such as "the target of topic later". */
+  readonly role: string
+  readonly topic: string
+  /** Undefined if no file declares the config's owner. */
+  readonly at: string | undefined
+  readonly isDeadLetterTopic: boolean
+  readonly isCreatedOnDemand: boolean
+}
+
+const OPT_IN = 'errors.deadletterqueue.group.enable'
+const isOn = (overrides: Overrides, name: string): boolean => overrides.get(name)?.trim().toLowerCase() === 'true'
+
+export class TopicReferences {
+  readonly #context: PlanContext
+  /** Every topic that will exist. Its overrides are undefined if they were not read. */
+  readonly #topics = new Map<string, Overrides | undefined>()
+  readonly #groups = new Map<string, Overrides>()
+
+  constructor(context: PlanContext) {
+    this.#context = context
+  }
+
+  addTopic(name: string, overrides: Overrides | undefined): void {
+    this.#topics.set(name, overrides)
+  }
+
+  addGroup(name: string, overrides: Overrides): void {
+    this.#groups.set(name, overrides)
+  }
+
+  namedTopics(): ReadonlySet<string> {
+    return new Set([...this.#references()].map(({ topic }) => topic))
+  }
+
+  check(deleted: ReadonlySet<string>): void {
+    const { problems, warnings } = this.#context.plan
+    for (const { role, topic, at, isDeadLetterTopic, isCreatedOnDemand } of this.#references()) {
+      const overrides = this.#topics.get(topic)
+      if (deleted.has(topic)) {
+        problems.push(
+          `${at ?? '--prune topics'}: ${topic} would be deleted, but it is ${role}; declare it under topics`,
+        )
+      } else if (at !== undefined && !this.#topics.has(topic) && !isCreatedOnDemand) {
+        warnings.add(`${at}: ${topic} is ${role}, but it does not exist; declare it under topics`)
+      } else if (at !== undefined && isDeadLetterTopic && overrides !== undefined && !isOn(overrides, OPT_IN)) {
+        warnings.add(`${at}: ${topic} is ${role}, but takes no dead letters without ${OPT_IN}: true`)
+      }
+    }
+  }
+
+  *#references(): Generator<Reference> {
+    const { topics, groups } = this.#context.spec
+    const prefix = brokerSetting(this.#context, 'errors.deadletterqueue.topic.name.prefix')
+    for (const [name, overrides] of this.#topics) {
+      if (overrides === undefined) continue
+      const at = topics.get(name)?.at
+      const target = overrides.get(SCHEDULE_TARGET_CONFIG)?.trim()
+      if (target)
+        yield {
+          role: `the target of topic ${name}`,
+          topic: target,
+          at,
+          isDeadLetterTopic: false,
+          isCreatedOnDemand: false,
+        }
+      if (!isOn(overrides, QUEUE_CONFIG)) continue
+      const topic = overrides.get(QUEUE_DEAD_LETTER_TOPIC_CONFIG)?.trim() || defaultDeadLetterTopic(name, prefix)
+      yield {
+        role: `the dead-letter topic of queue ${name}`,
+        topic,
+        at,
+        isDeadLetterTopic: true,
+        isCreatedOnDemand: true,
+      }
+    }
+    for (const [name, overrides] of this.#groups) {
+      const [topic, at] = [overrides.get('errors.deadletterqueue.topic.name')?.trim(), groups.get(name)?.at]
+      if (topic)
+        yield {
+          role: `the dead-letter topic of group ${name}`,
+          topic,
+          at,
+          isDeadLetterTopic: true,
+          isCreatedOnDemand: false,
+        }
+    }
+  }
+}

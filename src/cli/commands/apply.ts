@@ -1,0 +1,112 @@
+// `chronik apply`: compares a cluster with its files, and makes it match them.
+
+import { Command, Option } from 'commander'
+import { Failure, usageError } from '../../base/failure.ts'
+import { executeApply, prepareApply } from '../cluster-file/apply.ts'
+import {
+  addClusterFileConnectionOptions,
+  type ClusterFileCliContext,
+  findRegistryOf,
+  realClusterFileCliContext,
+} from '../cluster-file/command-context.ts'
+import { APPLY_CONSENTS, parseApplyConsents } from '../cluster-file/plan.ts'
+import { PRUNE_KINDS, PruneScopes } from '../cluster-file/prune-scopes.ts'
+import { readClusterFiles } from '../cluster-file/read-files.ts'
+import { validateClusterFiles } from '../cluster-file/validate.ts'
+import { collectRepeatedOption, withCluster } from '../connect/cluster-access.ts'
+import type { RecordRegistryOptions } from '../schema/external-registry.ts'
+import type { RegistryClient } from '../schema/registry-client.ts'
+import { plural } from '../terminal/amounts.ts'
+
+interface Given extends RecordRegistryOptions {
+  readonly execute?: boolean
+  readonly check?: boolean
+  readonly validate?: boolean
+  readonly prune?: readonly string[]
+  readonly allow?: readonly string[]
+  readonly setPasswords?: boolean
+  readonly dev?: boolean
+  readonly json?: boolean
+}
+
+const helpEnd = `
+A scope is KIND, KIND:NAME or KIND:PREFIX*. The kinds are ${PRUNE_KINDS.join(', ')}.
+docs/guides/cluster-file.md describes the file, which can be as short as:
+  topics:
+    orders: { partitions: 6, config: { retention.ms: 604800000 } }
+
+Examples:
+  chronik apply cluster.yaml              # prints the plan
+  chronik apply cluster.yaml --execute
+  chronik apply cluster.yaml --check
+  chronik apply billing/ --prune 'topics:billing.*' --execute --allow topic-deletion`
+
+export function command(getWorld: () => ClusterFileCliContext = realClusterFileCliContext): Command {
+  const own = new Command('apply')
+    .description(
+      'Prints the changes that make the topics, users, ACLs, quotas, group configs and schemas match the files.',
+    )
+    .argument('<file...>', 'YAML or JSON files, directories of YAML files, or - for standard input')
+    .option('--execute', 'carry out the plan')
+    .addOption(
+      new Option('--check', 'exit with 1 if the cluster differs, and with 2 on any error').conflicts('execute'),
+    )
+    .addOption(
+      new Option('--validate', 'only check the files, without a cluster or passwords').conflicts(['execute', 'check']),
+    )
+    .option(
+      '--prune <scope>',
+      'delete what the files do not name in this scope; may be repeated',
+      collectRepeatedOption,
+    )
+    .option('--allow <consents>', `comma-separated, from ${APPLY_CONSENTS.join(', ')}`, collectRepeatedOption)
+    .option('--set-passwords', "set the passwords that can't be compared, because the listener has no SCRAM")
+    .option('--dev', 'fit the files to a development cluster with fewer nodes, or without ACLs or passwords')
+    .option('--json', 'print the plan as JSON')
+  return addClusterFileConnectionOptions(own)
+    .addHelpText('after', helpEnd)
+    .action(async (paths: readonly string[], given: Given) => {
+      const changeCount = await apply(getWorld(), paths, given).catch((error: unknown) => {
+        // With --check, the exit code 1 means only drift.
+        throw given.check === true && error instanceof Failure ? usageError(error.message) : error
+      })
+      if (given.check === true && changeCount > 0) {
+        throw new Failure(`drift: the cluster differs from the files by ${plural(changeCount, 'change')}`)
+      }
+    })
+}
+
+/** Returns the number of changes in the plan. */
+async function apply(world: ClusterFileCliContext, paths: readonly string[], given: Given): Promise<number> {
+  const prune = new PruneScopes(given.prune ?? [])
+  const consents = parseApplyConsents(given.allow ?? [], '--allow')
+  if (given.validate === true) {
+    await validateClusterFiles(world, paths)
+    world.say('the files are valid')
+    return 0
+  }
+  const isDevelopment = given.dev === true
+  const spec = await readClusterFiles(world, paths, {
+    isStrict: false,
+    passwords: isDevelopment ? 'optional' : 'required',
+  })
+  return withCluster(world, given, async (cluster) => {
+    let registry: RegistryClient | undefined
+    const openRegistry = async (): Promise<RegistryClient> => {
+      registry ??= await findRegistryOf(world, given, cluster)
+      if (registry !== undefined) return registry
+      throw usageError('Apache Kafka has no schema registry of its own; give the URL of yours with --registry')
+    }
+    const passwords = given.setPasswords === true ? 'set' : 'compare'
+    const prepared = await prepareApply({ cluster, openRegistry, spec, prune, isDevelopment, passwords })
+    const { plan } = prepared
+    await world.output.write(given.json === true ? plan.json() : plan.text())
+    for (const warning of plan.warnings) world.say(`warning: ${warning}`)
+    if (plan.changes.length === 0 || given.check === true) return plan.changes.length
+    if (given.execute === true) {
+      await executeApply(prepared, { consents, consentAdvice: (missing) => `To consent, add --allow ${missing}` })
+      world.say(`applied ${plural(plan.changes.length, 'change')}`)
+    } else world.say('nothing was changed; to carry out the plan, add --execute')
+    return plan.changes.length
+  })
+}

@@ -1,0 +1,38 @@
+// `chronik export`: prints the cluster as a file for `chronik apply`.
+
+import { Command } from 'commander'
+import { usageError } from '../../base/failure.ts'
+import { addClusterFileConnectionOptions, findRegistryOf } from '../cluster-file/command-context.ts'
+import { exportCluster } from '../cluster-file/export.ts'
+import { CLUSTER_FILE_SECTIONS } from '../cluster-file/spec.ts'
+import type { AdminCliContext } from '../connect/admin-client.ts'
+import { collectRepeatedOption, withCluster } from '../connect/cluster-access.ts'
+import { realAdminCliContext } from '../real-admin-context.ts'
+import type { RecordRegistryOptions } from '../schema/external-registry.ts'
+
+const SECTIONS = CLUSTER_FILE_SECTIONS.join(', ')
+
+export function command(getWorld: () => AdminCliContext = realAdminCliContext): Command {
+  const own = new Command('export')
+    .description(
+      'Prints the topics, users, ACLs, quotas, group configs and schemas as a file for "chronik apply", without secrets.',
+    )
+    .option('--only <sections>', `comma-separated, from ${SECTIONS}`, collectRepeatedOption)
+  return addClusterFileConnectionOptions(own)
+    .addHelpText(
+      'after',
+      '\nExamples:\n  chronik export > cluster.yaml\n  chronik export --only topics,acls --bootstrap kafka:9092',
+    )
+    .action(async (given: RecordRegistryOptions & { readonly only?: readonly string[] }) => {
+      const only = given.only?.flatMap((list) => list.split(',')).map((word) => word.trim())
+      const unknown = only?.find((word) => !CLUSTER_FILE_SECTIONS.some((section) => section === word))
+      if (unknown !== undefined) throw usageError(`--only: "${unknown}" is not one of ${SECTIONS}`)
+      const sections = CLUSTER_FILE_SECTIONS.filter((section) => only?.includes(section) ?? true)
+      const world = getWorld()
+      const warn = (text: string): void => world.say(`warning: ${text}`)
+      const text = await withCluster(world, given, (cluster) =>
+        exportCluster({ cluster, findRegistry: () => findRegistryOf(world, given, cluster), warn }, sections),
+      )
+      await world.output.write(text)
+    })
+}

@@ -1,0 +1,26 @@
+// Reads the input files that a user names, which may also be pipes or directories.
+
+import { createReadStream } from 'node:fs'
+import { readdir, stat } from 'node:fs/promises'
+import { DiskError } from '../../disk.ts'
+import { toDiskError } from '../disk/disk-error.ts'
+
+/** Fails with `DiskError` if the file can't be read or exceeds `bytesMax`. */
+export async function readInputFile(path: string, bytesMax: number): Promise<Uint8Array> {
+  try {
+    const bytes = Buffer.concat(await createReadStream(path, { end: bytesMax }).toArray())
+    if (bytes.length > bytesMax) throw new DiskError('OTHER', 'read', path, `more than ${bytesMax} bytes`)
+    return bytes
+  } catch (error) {
+    throw toDiskError(error, 'read', path)
+  }
+}
+
+/** The names in a directory, or undefined if the path is something else. Fails with `DiskError`. */
+export async function listInputDirectory(path: string): Promise<readonly string[] | undefined> {
+  try {
+    return (await stat(path)).isDirectory() ? await readdir(path) : undefined
+  } catch (error) {
+    throw toDiskError(error, 'read', path)
+  }
+}
