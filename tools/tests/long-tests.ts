@@ -4,6 +4,7 @@ export const LONG_TESTS: readonly string[] = [
   'harness/command-line.test.ts',
   'src/chaos/history/check.test.ts',
   'src/chaos/run.test.ts',
+  'src/cli/cluster-file/apply.test.ts',
   'src/cli/commands/backup-drill.test.ts',
   'src/cli/commands/backup.test.ts',
   'src/cli/commands/cluster.test.ts',
