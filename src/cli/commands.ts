@@ -50,6 +50,9 @@ export const commands: readonly CommandEntry[] = [
     summary: 'create TLS certificates for nodes and clients',
     load: () => import('./commands/secure.ts'),
   },
+  { name: 'login', summary: 'log in through an identity provider', load: () => import('./commands/login.ts') },
+  { name: 'logout', summary: 'end that login', load: () => import('./commands/logout.ts') },
+  { name: 'whoami', summary: 'show your principal and groups', load: () => import('./commands/whoami.ts') },
   { name: 'profile', summary: 'list named clusters', load: () => import('./commands/profile.ts') },
   {
     name: 'completion',
