@@ -149,7 +149,14 @@ export function* decodeBackupOffsets(bytes: Uint8Array, name: string): Generator
   for (let at = 0; at < bytes.length;) {
     const end = at + LENGTH_BYTES + (at + LENGTH_BYTES > bytes.length ? 0 : view.getUint32(at))
     if (end > bytes.length || at + LENGTH_BYTES > bytes.length) throw corruptBackupError(name)
-    yield decodeBackupPart(offsetsOfGroup, bytes.subarray(at + LENGTH_BYTES, end), name)
+    const group = decodeBackupPart(offsetsOfGroup, bytes.subarray(at + LENGTH_BYTES, end), name)
+    const topics = group.topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map(({ shareState, ...one }) =>
+        shareState.data.length > 0 ? { ...one, shareState } : one,
+      ),
+    }))
+    yield { ...group, topics }
     at = end
   }
 }

@@ -41,6 +41,8 @@ export function* holdBackOffsets(
       partitions: topic.partitions.map((one) => {
         const earlier = safeOffsets.get(keyOf(group, topic, one.partition))
         isAhead ||= earlier === undefined
+        // A share group also finishes records above its start offset.
+        if (group.isShareGroup && earlier?.offset === one.offset) return earlier
         return earlier === undefined || earlier.offset >= one.offset ? one : { ...earlier, latestOffset: one.offset }
       }),
     }))

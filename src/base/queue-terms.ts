@@ -4,6 +4,8 @@ import { derivedTopicName } from './derived-topic-name.ts'
 
 export const QUEUE_CONFIG = 'chronik.queue.enable'
 export const QUEUE_DEAD_LETTER_TOPIC_CONFIG = 'chronik.queue.dead.letter.topic'
+/** A group config: a list of `topic:deadLetterTopic`. */
+export const DEAD_LETTER_TOPICS_CONFIG = 'chronik.share.dead.letter.topics'
 
 /** On a job: how often it may fail. */
 export const ATTEMPTS_HEADER = 'chronik-attempts'

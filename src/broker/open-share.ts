@@ -1,5 +1,7 @@
 // Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
 
+import { queueSettingsOf, shareConfigsOf } from '../base/config/queue-configs.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { CommandResult } from '../controller/commands.ts'
@@ -12,6 +14,7 @@ import {
 } from '../controller/metadata/metadata-image.ts'
 import { offsetsPartitionForGroup } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import { DEAD_LETTER_BYTES_MAX } from '../share/dead-letters/dead-letter-writer.ts'
 import { SHARE_PAUSE_RPC } from '../share/fetch/pause-rpc.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus, type ShareTopic } from '../share/ports.ts'
 import { ShareManager } from '../share/share.ts'
@@ -34,6 +37,7 @@ export function createShareManager(options: CreateShareManagerOptions): ShareMan
   const share = new ShareManager({
     env,
     metrics,
+    memory: options.memory,
     cluster: shareCluster(options),
     partitionsMax: openBudgetedLimit(options, 'shareState', (): number => share.coordinator.storedCount),
     longPoll: (delayMs, callback) => {
@@ -46,23 +50,15 @@ export function createShareManager(options: CreateShareManagerOptions): ShareMan
 }
 
 export function applyMetadataToShareManager(share: ShareManager, change: MetadataChange): void {
-  if (change.groupConfigsChanged || change.brokerConfigsChanged) share.onConfigsChanged()
+  const isUpgraded = activeFeatureLevelOf(change.before) !== activeFeatureLevelOf(change.image)
+  if (change.groupConfigsChanged || change.brokerConfigsChanged || isUpgraded) share.onConfigsChanged()
+  else if (change.topicsChanged.length > 0) share.onConfigsChanged(new Set(change.topicsChanged.map(({ id }) => id)))
   if (change.topicsDeleted.length > 0) share.coordinator.onTopicsDeleted()
 }
 
 function shareCluster(options: CreateShareManagerOptions): ShareCluster {
   const { controller, host, partitions, calls } = options
-  const describe = (topic: TopicImage | undefined): ShareTopic | undefined => {
-    if (topic === undefined) return undefined
-    const configs = controller.topicConfigs(topic)
-    return {
-      topicId: topic.id,
-      name: topic.name,
-      partitionCount: topic.partitions.length,
-      acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
-      batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
-    }
-  }
+  const describe = (topic: TopicImage | undefined) => topic && shareTopicOf(controller, topic)
   const stateTopic = (): ShareTopic | undefined => describe(findInternalTopic(controller.image, SHARE_STATE_TOPIC))
   return {
     nodeId: host.nodeId,
@@ -70,13 +66,19 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
     buildOf: (node) => options.buildOf?.(node),
     stateTopic,
     statePartitionOf: offsetsPartitionForGroup,
-    pausablePeers: () => {
+    livePeers: () => {
       if (activeFeatureLevelOf(controller.image) < SHARE_PAUSE_RPC.since) return []
       const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)
       return nodes.filter((node) => node !== host.nodeId && host.isUp(node))
     },
     brokerConfigs: () => controller.brokerConfigs(),
     groupConfigs: (groupId) => controller.groupConfigs(groupId),
+    shareConfigs: ({ groupId, topicId }) => {
+      const { groupConfigs, topicsById } = controller.image
+      const isSet = (name: string): boolean => groupConfigs.get(groupId)?.has(name) === true
+      return shareConfigsOf(controller.groupConfigs(groupId), isSet, describe(topicsById.get(topicId)))
+    },
+    hasQueueFormats: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUES,
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),
     createStateTopic: coalesceCalls(async () => {
@@ -87,13 +89,8 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       const errorMessage = `${SHARE_STATE_TOPIC} could not be created: ${reason}`
       return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }
     }),
-    createDeadLetterTopic: async (name) => {
-      const configs = [
-        { name: 'errors.deadletterqueue.group.enable', value: 'true' },
-        { name: 'message.timestamp.type', value: 'CreateTime' },
-      ]
-      const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs }
-      const [created] = await controller.createTopics([topic])
+    createDeadLetterTopic: async (name, queue) => {
+      const [created] = await controller.createTopics([deadLetterTopicOf(name, queue)])
       return creationOutcome(created!)
     },
     catchUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
@@ -105,6 +102,39 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       const partition = partitions.getById(topicId, index)
       return partition && new PartitionShareSource(partition, options)
     },
+  }
+}
+
+function shareTopicOf(controller: Services['controller'], topic: TopicImage): ShareTopic {
+  const configs = controller.topicConfigs(topic)
+  return {
+    topicId: topic.id,
+    name: topic.name,
+    partitionCount: topic.partitions.length,
+    replicationFactor: topic.partitions[0]?.replicas.length ?? -1,
+    acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
+    batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
+    queue: queueSettingsOf(topic.name, configs, controller.brokerConfigs()['errors.deadletterqueue.topic.name.prefix']),
+  }
+}
+
+function deadLetterTopicOf(name: string, queue: ShareTopic | undefined) {
+  const configs = {
+    'errors.deadletterqueue.group.enable': 'true',
+    'message.timestamp.type': 'CreateTime',
+    ...(queue && {
+      'cleanup.policy': 'delete',
+      'retention.ms': '-1',
+      'retention.bytes': '-1',
+      'max.message.bytes': String(DEAD_LETTER_BYTES_MAX),
+    }),
+  }
+  return {
+    name,
+    numPartitions: queue === undefined ? -1 : 1,
+    replicationFactor: queue?.replicationFactor ?? -1,
+    assignments: [],
+    configs: Object.entries(configs).map(([config, value]) => ({ name: config, value })),
   }
 }
 

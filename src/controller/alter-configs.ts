@@ -14,6 +14,7 @@ import {
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
 import { ICEBERG_TABLES_MAX } from '../base/iceberg-table.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import { DEAD_LETTER_TOPICS_CONFIG } from '../base/queue-terms.ts'
 import { isLinked, isDestinationOwnedConfig, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
@@ -34,7 +35,7 @@ import { restoredTableRecords } from './iceberg/successor-tables.ts'
 import { whyTopicConfigIsImmutable } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { queueConfigProblem } from './queue-rules.ts'
+import { deadLetterListProblem, queueConfigProblem } from './queue-rules.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { scheduleConfigProblem } from './schedule-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
@@ -281,9 +282,12 @@ function groupResource(state: MetadataState, groupId: string, broker: BrokerConf
   return {
     current: state.groupConfigs.get(groupId) ?? new Map<string, string>(),
     defaultOf: () => undefined,
-    isList: () => false,
+    isList: (name) => name === DEAD_LETTER_TOPICS_CONFIG,
     lockedBecause: () => undefined,
-    validate: (texts, after) => validateGroupConfigs(texts, after, broker) ?? deadLetterNameProblem(texts, broker),
+    validate: (texts, after) =>
+      validateGroupConfigs(texts, after, broker) ??
+      deadLetterNameProblem(texts, broker) ??
+      deadLetterListProblem(state, texts, broker),
     record: (name, value) => ({ type: 'groupConfig', groupId, name, value }),
   }
 }

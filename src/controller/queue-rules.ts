@@ -1,11 +1,14 @@
-// Which topics may be queues.
+// Which topics may be queues, and where their dead letters may go.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import { queueTopicConfigs } from '../base/config/queue-configs.ts'
+import { deadLetterTopicsIn, queueTopicConfigs } from '../base/config/queue-configs.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
-import { QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/queue-terms.ts'
+import { DEAD_LETTER_TOPICS_CONFIG, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/queue-terms.ts'
 import { deadLetterNameProblem } from './group-config-rules.ts'
 import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
+
+const needsUpgrade = (config: string): string =>
+  `${config} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.QUEUES}: run "chronik cluster upgrade"`
 
 /** Returns why the topic can't have these overrides, or undefined if it can. */
 export function queueConfigProblem(
@@ -17,9 +20,7 @@ export function queueConfigProblem(
   const set = Object.keys(queueTopicConfigs).find((name) => (after.get(name) ?? null) !== null)
   if (set === undefined) return undefined
   // An older node would skip waiting jobs, and let retention delete them.
-  if (activeFeatureLevelOf(state) < FeatureLevel.QUEUES) {
-    return `${set} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.QUEUES}: run "chronik cluster upgrade"`
-  }
+  if (activeFeatureLevelOf(state) < FeatureLevel.QUEUES) return needsUpgrade(set)
   if (set !== QUEUE_CONFIG) return `${set} has no effect without ${QUEUE_CONFIG}=true`
   const deadLetterTopic = after.get(QUEUE_DEAD_LETTER_TOPIC_CONFIG)?.trim() ?? ''
   if (deadLetterTopic === topic.name) return `${QUEUE_DEAD_LETTER_TOPIC_CONFIG} must name another topic`
@@ -30,4 +31,19 @@ export function queueConfigProblem(
   }
   const name = QUEUE_DEAD_LETTER_TOPIC_CONFIG
   return deadLetterNameProblem([[name, deadLetterTopic]], broker, name)
+}
+
+/** Returns why a group can't have the list of dead-letter topics among these changed configs, if there is one. */
+export function deadLetterListProblem(
+  state: Pick<MetadataImage, 'features'>,
+  changed: readonly (readonly [name: string, text: string])[],
+  broker: BrokerConfigs,
+): string | undefined {
+  const name = DEAD_LETTER_TOPICS_CONFIG
+  const value = new Map(changed).get(name)
+  if (value === undefined) return undefined
+  if (activeFeatureLevelOf(state) < FeatureLevel.QUEUES) return needsUpgrade(name)
+  return deadLetterTopicsIn([{ name, value }]).flatMap(
+    (topic) => deadLetterNameProblem([[name, topic]], broker, name) ?? [],
+  )[0]
 }

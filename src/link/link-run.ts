@@ -25,6 +25,8 @@ import { LinkProblemReportWriter } from './report-writer.ts'
 const DISCOVERY_MS_MAX = 10_000
 const OFFSETS_INTERVAL_MS = 1_000
 /** How long group offsets wait for the records that were written before them. */
+/** Slows the rounds down while many jobs wait for a retry, because each round copies their whole state. */
+const SHARE_STATE_BYTES_PER_MS = 1_000
 const OFFSETS_WAIT_MS = 5_000
 /** How long a round retries a group that the destination rejects. The next round tries again. */
 const GROUP_RETRY_MS = 1_000
@@ -236,6 +238,7 @@ export class RunningClusterLink {
     let hasGap = false
     const beganMs = source.env.clock.monotonicMs()
     const committed = await fetchAllGroupOffsets(source, {
+      withShareState: true,
       onFailure: (group, error) => {
         hasGap ||= isGapInReading(group, error)
         if (group === null) unlisted = error
@@ -269,6 +272,9 @@ export class RunningClusterLink {
     const asOfMs = Math.min(readMs, this.#confirmedOffsets.asOfMs(running()))
     this.problems.copied('group', problems, unlisted === undefined ? asOfMs : -Infinity)
     if (unlisted !== undefined) this.#fail('list all groups', 'group', unlisted)
+    const all = committed.flatMap(({ topics }) => topics.flatMap((topic) => topic.partitions))
+    const bytes = all.reduce((sum, { shareState }) => sum + (shareState?.data.length ?? 0), 0)
+    if (bytes > SHARE_STATE_BYTES_PER_MS) await this.#pause(Math.floor(bytes / SHARE_STATE_BYTES_PER_MS))
   }
 
   /** If a coordinator failed to list its groups, adds previously seen groups that are now missing to `unreadable`. */

@@ -30,7 +30,7 @@ import { SegmentRetention } from './retention/segment-retention.ts'
 import { appendProducedBatch, type PartitionSchedules, type ProduceRequest, type ProduceResult } from './produce.ts'
 import type { ProducerMemory } from './producers/producer-memory.ts'
 import { ProducerTracker } from './producers/producer-tracker.ts'
-import { isSameRetention } from './retention/retention.ts'
+import { type FinishedJobsSource, isSameRetention, logStartOfQueue } from './retention/retention.ts'
 import { TableHold, type TableNeed } from './retention/table-hold.ts'
 import { AbortedTxnIndex } from './transactions/aborted-index.ts'
 import { PartitionTransactions } from './transactions/participant.ts'
@@ -290,7 +290,7 @@ export class Partition implements LogObserver {
    * On an established leader, deletes segments past retention.ms and retention.bytes. On every replica, deletes local copies of
    * tiered segments past local.retention.ms and local.retention.bytes. Returns true if anything was deleted.
    */
-  async applyRetention(): Promise<boolean> {
+  async applyRetention(jobs?: FinishedJobsSource): Promise<boolean> {
     if (this.#closed) return false
     this.#retention.trackUntimedSegments()
     const isReleased = await this.#release(() => this.#retention.localRetentionEnd(this.config))
@@ -310,8 +310,10 @@ export class Partition implements LogObserver {
     })
     if (expired === undefined) this.#currentHolds()?.retention.pause()
     if (expired === undefined || this.#closed || this.log.role !== role) return isReleased
-    const start = this.#allowedByTable('retention', expired)
-    if (!mayDelete || (start < expired && start <= this.log.logStart)) return isReleased
+    const allowed = this.#allowedByTable('retention', expired)
+    if (!mayDelete) return isReleased
+    const start = config['chronik.queue.enable'] ? await logStartOfQueue(this, allowed, jobs) : allowed
+    if (this.#closed || (start < expired && start <= this.log.logStart)) return isReleased
     // Continue even if the producer snapshot cannot be saved (full disk), because each replica retries that before moving its log start.
     await this.producers.ensureSnapshotCovers(start)
     if (this.#closed || this.log.role !== role) return isReleased

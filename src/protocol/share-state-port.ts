@@ -3,6 +3,27 @@
 // to clients.
 
 import type { ErrorCode } from './error-codes.ts'
+import { bytes, field, int64Clamped, struct } from './schema.ts'
+
+/** What a share group has finished or retried above its start offset, as backups and links carry it. */
+export interface CopiedShareState {
+  /** The state counts only below this offset. Whoever copies it lowers this to the end of the copied log. */
+  readonly endOffset: number
+  /** Only brokers read it. Empty if the start offset says everything. */
+  readonly data: Uint8Array
+}
+
+export const copiedShareState = struct([field('endOffset', int64Clamped), field('data', bytes)])
+export const NO_COPIED_STATE: CopiedShareState = { endOffset: 0, data: new Uint8Array(0) }
+
+export function copiedStateBelow(logEnd: number, { endOffset, data } = NO_COPIED_STATE): CopiedShareState {
+  return { endOffset: Math.min(endOffset, logEnd), data }
+}
+
+export interface SharePartitionStart {
+  readonly startOffset: number
+  readonly shareState?: CopiedShareState | undefined
+}
 
 export interface ShareTopicPartition {
   readonly topicId: string
@@ -57,14 +78,14 @@ export interface ShareStateSummary extends ShareStateResult, SharePartitionWithC
  */
 export interface ShareStatePort {
   /**
-   * Replaces the state with an empty one at `startOffset`, and fences the partition's leader, which then loads the new state. Fails
+   * Replaces the state with a new one at `startOffset`, and fences the partition's leader, which then loads the new state. Fails
    * with FENCED_STATE_EPOCH if the stored state epoch is higher or the state is not the observed one. A retry with the stored state
    * epoch changes nothing. `stateEpoch` is the group epoch, which must be bumped for each offset reset.
    */
   initialize(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly (SharePartitionWithCreateTime & { readonly startOffset: number })[],
+    partitions: readonly (SharePartitionWithCreateTime & SharePartitionStart)[],
   ): Promise<ShareStateResult[]>
   summarize(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateSummary[]>
   /**

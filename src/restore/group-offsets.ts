@@ -14,6 +14,7 @@ import { commitOffsets, NON_MEMBER_COMMITTER } from '../client/consumer/group-of
 import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
+import { copiedStateBelow } from '../protocol/share-state-port.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
@@ -105,6 +106,7 @@ export class GroupOffsetsRestorer {
         partition: one.partition,
         metadata: one.metadata,
         offset: offsetInRestoredLog(one, logs[one.partition]),
+        shareState: copiedStateBelow(logs[one.partition]?.end ?? 0, one.shareState),
       }))
       const coordinator = getOrInsert(this.#coordinators, group, () => new Coordinator(this.#cluster, group))
       try {

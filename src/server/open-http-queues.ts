@@ -5,10 +5,17 @@ import { HTTP_RECEIVER_CLIENT_ID } from '../protocol/share-state-port.ts'
 import { NodeClient, type NodeClientOptions } from './node-client.ts'
 
 export function openHttpQueues(
-  options: NodeClientOptions & Pick<HttpQueuesOptions, 'controller' | 'leaders' | 'memory'>,
+  options: NodeClientOptions & Pick<HttpQueuesOptions, 'controller' | 'share' | 'memory'>,
 ): HttpQueues {
-  const { controller, leaders, memory } = options
+  const { controller, share, memory } = options
   const client = new NodeClient(options)
   const cluster = client.open(HTTP_RECEIVER_CLIENT_ID)
-  return new HttpQueues({ cluster, controller, leaders, memory, addressOf: (nodeId) => client.addressOf(nodeId) })
+  return new HttpQueues({
+    cluster,
+    controller,
+    share,
+    leaders: share.receipts,
+    memory,
+    addressOf: (nodeId) => client.addressOf(nodeId),
+  })
 }

@@ -6,7 +6,7 @@ import { FeatureLevel } from '../base/format-level.ts'
 import { defineRpc, type RpcRequestOf, type RpcResponseOf } from '../peers/define-rpc.ts'
 import { structBody } from '../peers/rpc-bodies.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { array, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
+import { array, bool, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { ShareCluster, ShareErrorStatus, SharePartitionId, ShareSourceReplica } from './ports.ts'
 
@@ -40,6 +40,9 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
         field('skipped', int64),
         field('inFlight', int64),
         field('deadLetterError', nullable(string)),
+        // -1 unless the share partition is loaded.
+        field('retrying', int64, { tag: 0, default: -1 }),
+        field('isFullOfRetries', bool, { tag: 1 }),
       ]),
     ),
   ),
@@ -60,12 +63,29 @@ export type ShareLeaderStats = CallResponse['described'][number]
 /** The share partitions of this node. */
 interface LedSharePartitions {
   /** Returns the share partition if it is in memory. */
-  get(id: SharePartitionId): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
+  get(
+    id: SharePartitionId,
+  ):
+    | {
+        readonly acquiredCount: number
+        readonly retryingCount: number
+        readonly isFullOfRetries: boolean
+        readonly deadLetterError: string | null
+      }
+    | undefined
   resumeDeadLetters(id: SharePartitionId, source: ShareSourceReplica): void
 }
 
 const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }
-const UNKNOWN: ShareLeaderStats = { logStartOffset: -1, endOffset: -1, skipped: 0, inFlight: -1, deadLetterError: null }
+const UNKNOWN: ShareLeaderStats = {
+  logStartOffset: -1,
+  endOffset: -1,
+  skipped: 0,
+  inFlight: -1,
+  deadLetterError: null,
+  retrying: -1,
+  isFullOfRetries: false,
+}
 const NO_LEADER: ShareErrorStatus = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
 export class ShareLeaderRpc {
@@ -129,13 +149,16 @@ export class ShareLeaderRpc {
   async #describe({ startOffset, ...id }: Described): Promise<ShareLeaderStats> {
     const source = this.#cluster.source(id)
     if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE) return UNKNOWN
-    const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
+    const isolation = this.#cluster.shareConfigs(id)['share.isolation.level']
     const from = Math.max(startOffset, source.logStartOffset)
     // Offsets deleted by retention also count as skipped.
     const skipped =
       startOffset < 0 ? 0 : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
     const loaded = this.#partitions().get(id)
+    const ofQueue = this.#cluster.hasQueueFormats() ? loaded : undefined
     return {
+      retrying: ofQueue?.retryingCount ?? -1,
+      isFullOfRetries: ofQueue?.isFullOfRetries === true,
       skipped,
       logStartOffset: source.logStartOffset,
       endOffset: source.endOffset(false),

@@ -2,10 +2,11 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
+import type { QueueSettings, ShareConfigs } from '../base/config/queue-configs.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
-import type { ErrorCode } from '../protocol/error-codes.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { LogReadResult } from '../storage/store.ts'
 
@@ -24,6 +25,7 @@ export interface ShareErrorStatus {
 }
 
 export const SHARE_SUCCESS: ShareErrorStatus = { errorCode: 0, errorMessage: null }
+export const SHARE_NOT_LEADER: ShareErrorStatus = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
 export interface ShareReadResult {
   readonly errorCode: ErrorCode
@@ -72,6 +74,9 @@ export interface ShareTopic {
   /** The topic's `errors.deadletterqueue.group.enable` config. */
   readonly acceptsDeadLetters: boolean
   readonly batchBytesMax: number
+  readonly replicationFactor: number
+  /** Undefined unless the topic is a queue. */
+  readonly queue: QueueSettings | undefined
 }
 
 export interface ShareCluster {
@@ -80,10 +85,13 @@ export interface ShareCluster {
   readonly calls: RpcTransport | undefined
   /** Undefined if the node has not reported its build. */
   buildOf(node: NodeId): PeerBuild | undefined
-  /** The other live nodes, which can be asked to pause a member. Empty below feature level `FeatureLevel.SHARE_PAUSES`. */
-  pausablePeers(): readonly NodeId[]
+  /** The other live nodes. Empty below feature level `FeatureLevel.SHARE_PAUSES`. */
+  livePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs
   groupConfigs(groupId: string): GroupConfigs
+  shareConfigs(id: Pick<SharePartitionId, 'groupId' | 'topicId'>): ShareConfigs
+  /** Whether `FeatureLevel.QUEUES` is active. */
+  hasQueueFormats(): boolean
   topicById(topicId: string): ShareTopic | undefined
   topicByName(name: string): ShareTopic | undefined
   /** `__share_group_state`; undefined until it is created. */
@@ -91,7 +99,8 @@ export interface ShareCluster {
   /** The partition of `__share_group_state` for a key, by Kafka's hash. */
   statePartitionOf(key: string, partitionCount: number): number
   createStateTopic(): Promise<ShareErrorStatus>
-  createDeadLetterTopic(name: string): Promise<ShareErrorStatus>
+  /** The dead-letter topic of a `queue` has no retention, and takes the largest dead letter. */
+  createDeadLetterTopic(name: string, queue: ShareTopic | undefined): Promise<ShareErrorStatus>
   /** Resolves with true once this node's metadata has everything that was committed before the call. */
   catchUp(): Promise<boolean>
   leaderOf(partition: ShareTopicPartition): NodeId | undefined

@@ -6,8 +6,10 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RpcBody } from '../peers/rpc-bodies.ts'
+import { NO_COPIED_STATE } from '../protocol/share-state-port.ts'
 import { SHARE_PAUSE_RPC } from './fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from './leader-rpc.ts'
+import { ACKNOWLEDGE_RPC } from './receipts/receipt-rpc.ts'
 import { SHARE_STATE_RPC, StateCommandKind } from './state/state-commands.ts'
 
 const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
@@ -17,8 +19,12 @@ const state = {
   leaderEpoch: 5,
   startOffset: 10,
   createTimestamp: 1_700_000_000_000,
-  stateBatches: [{ firstOffset: 11, lastOffset: 12, deliveryState: 3, deliveryCount: 2, retryAtMs: 77 }],
-  totals: { redelivered: 9, archived: 2, deadLettered: 1 },
+  stateBatches: [
+    { firstOffset: 11, lastOffset: 12, deliveryState: 3, deliveryCount: 2, retryAtMs: 77, ownWaitMs: 0, error: '' },
+  ],
+  totals: { redelivered: 9, archived: 2, deadLettered: 1, skippedBelow: 0, uncopiedBelow: 0 },
+  locks: [],
+  shareState: NO_COPIED_STATE,
 }
 
 function sample<Value, Context>(body: RpcBody<Value, Context>, value: NoInfer<Value>) {
@@ -30,10 +36,27 @@ test('the RPC formats of feature level 10 are unchanged', () => {
   const eraStarts = [{ era: 1, startOffset: 8 }]
   const samples = [
     sample(SHARE_STATE_RPC.request, {
-      commands: Object.values(StateCommandKind).map((kind) => ({ kind, shard: 6, ...id, ...state, eraStarts })),
+      commands: Object.values(StateCommandKind)
+        .slice(0, 6)
+        .map((kind) => ({ kind, shard: 6, ...id, ...state, eraStarts })),
     }),
     sample(SHARE_STATE_RPC.response, {
-      results: [{ errorCode: 15, states: [{ ...partition, ...state, deliveryCompleteCount: 7, archivingCount: 2 }] }],
+      results: [
+        {
+          errorCode: 15,
+          states: [
+            {
+              ...partition,
+              ...state,
+              deliveryCompleteCount: 7,
+              archivingCount: 2,
+              packedBatches: new Uint8Array(0),
+              retryingCount: 0,
+              groupId: '',
+            },
+          ],
+        },
+      ],
     }),
     sample(SHARE_PARTITION_RPC.request, {
       appends: [{ ...partition, batch: Uint8Array.of(1, 2, 3) }],
@@ -42,7 +65,17 @@ test('the RPC formats of feature level 10 are unchanged', () => {
     }),
     sample(SHARE_PARTITION_RPC.response, {
       appended: [{ errorCode: 10, errorMessage: 'too large' }],
-      described: [{ logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: 'missing' }],
+      described: [
+        {
+          logStartOffset: 1,
+          endOffset: 20,
+          skipped: 2,
+          inFlight: 3,
+          deadLetterError: 'missing',
+          retrying: -1,
+          isFullOfRetries: false,
+        },
+      ],
     }),
   ]
   checkFixture('share-rpc', samples)
@@ -52,6 +85,38 @@ test('the RPC format of feature level 15 is unchanged', () => {
   checkFixture('share-pause', [
     sample(SHARE_PAUSE_RPC.request, { groupId: 'workers', memberId: 'm', durationMs: 3000 }),
     sample(SHARE_PAUSE_RPC.response, { isIdle: true }),
+  ])
+})
+
+test('the fields that feature level 22 adds to these RPCs are unchanged', () => {
+  const lock = {
+    firstOffset: 1,
+    lastOffset: 2,
+    leaderEpoch: 3,
+    memberId: 'm',
+    deliveryCount: 4,
+    attempts: 5,
+    backoff: 'fixed:6',
+  }
+  const more = { ...id, ...state, locks: [lock], shareState: { endOffset: 9, data: Uint8Array.of(1) } }
+  const report = {
+    ...more,
+    deliveryCompleteCount: 7,
+    archivingCount: 2,
+    packedBatches: Uint8Array.of(2),
+    retryingCount: 8,
+  }
+  const kinds = [StateCommandKind.LIST_READERS, StateCommandKind.EXPORT]
+  const figures = { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: null }
+  const receipt = { ...partition, offset: 1, leaderEpoch: 2, holder: 'h', type: 2 }
+  checkFixture('share-queue-fields', [
+    sample(SHARE_STATE_RPC.request, { commands: kinds.map((kind) => ({ kind, shard: 6, ...more, eraStarts: [] })) }),
+    sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report] }] }),
+    sample(SHARE_PARTITION_RPC.response, {
+      appended: [],
+      described: [{ ...figures, retrying: 4, isFullOfRetries: true }],
+    }),
+    sample(ACKNOWLEDGE_RPC.request, { groupId: 'g', records: [{ ...receipt, error: 'e', isUnattempted: true }] }),
   ])
 })
 

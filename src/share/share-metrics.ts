@@ -8,11 +8,11 @@ import type { SharePartitions } from './delivery/share-partitions.ts'
 import type { ShareCluster, SharePartitionId } from './ports.ts'
 import { shareLag } from './share-stats.ts'
 import type { ShareCoordinator } from './state/share-coordinator.ts'
-import { countOffsetsInState, DeliveryState, spanSize } from './state/share-state.ts'
+import { spanSize } from './state/share-state.ts'
 import type { ShareSnapshot } from './state/state-records.ts'
 
 const labels = ['group', 'topic', 'partition']
-/** How many share partitions of a coordinator have series. Each has five, and abandoned groups keep theirs. */
+/** How many share partitions of a coordinator have series. Each has six, and abandoned groups keep theirs. */
 const REPORTED_PARTITIONS_MAX = 10_000
 
 /** The start offset of a share partition, and the isolation level of its group. */
@@ -24,17 +24,17 @@ export interface ShareStartAndIsolation {
 }
 
 export function shareStartAndIsolationOf(
-  cluster: Pick<ShareCluster, 'groupConfigs'>,
-  { groupId, partition }: SharePartitionId,
+  cluster: Pick<ShareCluster, 'shareConfigs'>,
+  id: SharePartitionId,
   topic: string,
   offset: number,
 ): ShareStartAndIsolation {
-  const readCommitted = cluster.groupConfigs(groupId)['share.isolation.level'] === 'read_committed'
-  return { topic, partition, offset, readCommitted }
+  const readCommitted = cluster.shareConfigs(id)['share.isolation.level'] === 'read_committed'
+  return { topic, partition: id.partition, offset, readCommitted }
 }
 
 export interface ShareMetricSources {
-  readonly cluster: Pick<ShareCluster, 'topicById' | 'groupConfigs'>
+  readonly cluster: Pick<ShareCluster, 'topicById' | 'shareConfigs'>
   readonly coordinator: Pick<ShareCoordinator, 'coordinated'>
   readonly partitions: Pick<SharePartitions, 'all'>
   readonly sessionCount: () => number
@@ -115,7 +115,12 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
   ofState(
     'chronik_share_awaiting_dead_letter_records',
     'Records of a share group whose dead letter is not committed yet',
-    ({ stateBatches }) => countOffsetsInState(stateBatches, (state) => state === DeliveryState.ARCHIVING),
+    ({ stateBatches }) => stateBatches.archivingCount,
+  )
+  ofState(
+    'chronik_share_retrying_records',
+    'Records of a share group that have failed, and wait for their next attempt or are in it',
+    ({ stateBatches }) => stateBatches.availableCount,
   )
   ofState(
     'chronik_share_redelivered_records_total',

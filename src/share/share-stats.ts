@@ -1,14 +1,20 @@
 // A share partition's statistics for operators: the share coordinator's durable state, combined with what the partition's leader knows.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
-import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
+import type { CopiedShareState, ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { ShareLeaderStats } from './leader-rpc.ts'
 import type { DeliveryTotals } from './state/share-state.ts'
 import type { ShareStateReport } from './state/state-commands.ts'
 
 /** Counts are in offsets, minus known markers. They are -1 if the start offset is not chosen yet or the leader did not respond. */
 export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals {
+  readonly groupId: string
   readonly topic: string
+  /** Empty if the group has none for this topic. */
+  readonly deadLetterTopic: string
+  readonly logStartOffset: number
+  /** Empty unless it was asked for. */
+  readonly shareState: CopiedShareState
   /** Clamped to the log start offset, because the stored start offset follows it only while the group has consumers. */
   readonly startOffset: number
   readonly leaderEpoch: number
@@ -18,6 +24,10 @@ export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals
   readonly lag: number
   /** Records awaiting delivery or redelivery, including those in a back-off. */
   readonly waiting: number
+  /** The part of `waiting` that was delivered before. */
+  readonly retrying: number
+  /** True if no new record is delivered because of them. */
+  readonly isFullOfRetries: boolean
   /** Records locked by consumers. */
   readonly inFlight: number
   readonly awaitingDeadLetter: number
@@ -43,17 +53,22 @@ export function shareLag(
 }
 
 export function sharePartitionStatsOf(
-  topic: string,
+  names: Pick<SharePartitionStats, 'topic' | 'deadLetterTopic'>,
   state: ShareStateReport,
   leader: ShareLeaderStats,
 ): SharePartitionStats {
-  const { topicId, partition, leaderEpoch, archivingCount, totals } = state
+  const { groupId, shareState, topicId, partition, leaderEpoch, archivingCount, totals } = state
   const startOffset = state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
-  const { endOffset, inFlight, deadLetterError } = leader
+  const { logStartOffset, isFullOfRetries, endOffset, inFlight, deadLetterError } = leader
   const lag = shareLag(state, leader)
   return {
     topicId,
-    topic,
+    ...names,
+    groupId,
+    logStartOffset,
+    shareState,
+    retrying: Math.min(lag, leader.retrying >= 0 ? leader.retrying : state.retryingCount),
+    isFullOfRetries,
     partition,
     startOffset,
     leaderEpoch,

@@ -1,21 +1,27 @@
 // The data path of share groups (KIP-932) on one node: the share partitions that it leads, their consumers' sessions, and its share
 // coordinator. Membership is handled by the group coordinator (`src/groups/share`).
 
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { BoundLog } from '../env/bound-log.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
+import { raceTimeout } from '../env/retry.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import { DeadLetterTopics } from './dead-letters/dead-letter-topics.ts'
 import { ShareReadCache } from './delivery/read-cache.ts'
+import { openRetryLimit } from './delivery/retry-limit.ts'
 import { SharePartitions } from './delivery/share-partitions.ts'
 import type { LongPollTimer } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
+import { finishedJobsOf } from './finished-jobs.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import type { ShareCluster } from './ports.ts'
+import { QueueRpc } from './queue-rpc.ts'
 import { ReceiptLocks } from './receipts/receipt-locks.ts'
 import { ReceiptRpc } from './receipts/receipt-rpc.ts'
-import { sharePartitionStatsOf, type ShareGroupStats } from './share-stats.ts'
+import { sharePartitionStatsOf, type ShareGroupStats, type SharePartitionStats } from './share-stats.ts'
 import {
   declareAcknowledgementMetric,
   declareShareMetrics,
@@ -26,14 +32,20 @@ import {
 import { ShareCoordinator, type SharePartitionLimit } from './state/share-coordinator.ts'
 import { ShareStateAdmin } from './state/state-admin.ts'
 import { ShareStateClient } from './state/state-client.ts'
+import type { ShareStateReport } from './state/state-commands.ts'
 
 export interface ShareOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly cluster: ShareCluster
   readonly partitionsMax: SharePartitionLimit
+  readonly memory: MemoryBudget
   readonly longPoll: LongPollTimer
   readonly metrics: Metrics | undefined
 }
+
+/** How long a stopping node waits for its locks to be stored. It takes that long only without a majority. */
+const HAND_OVER_MS_MAX = 3_000
+const HELD_WARNING = 'retention keeps expired records of a queue, because they are not known to be finished'
 
 export class ShareManager {
   readonly requests: ShareRequestHandler
@@ -42,6 +54,9 @@ export class ShareManager {
   readonly coordinator: ShareCoordinator
   /** Reaches the leaders' locks for this node's HTTP callers. */
   readonly receipts: ReceiptRpc
+  readonly queues: QueueRpc
+  readonly #env: ShareOptions['env']
+  readonly #heldWarnings: QuietLog
   readonly #receiptLocks: ReceiptLocks
   readonly #cluster: ShareCluster
   readonly #client: ShareStateClient
@@ -49,7 +64,9 @@ export class ShareManager {
   readonly #cache: ShareReadCache
   readonly #partitions: SharePartitions
 
-  constructor({ env, cluster, partitionsMax, longPoll, metrics }: ShareOptions) {
+  constructor({ env, cluster, partitionsMax, memory, longPoll, metrics }: ShareOptions) {
+    this.#env = env
+    this.#heldWarnings = new QuietLog({ ...env, intervalMs: 3_600_000 })
     this.#cluster = cluster
     this.coordinator = new ShareCoordinator(env, cluster, partitionsMax, (ids) => this.#leaders.resumeDeadLetters(ids))
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
@@ -65,13 +82,20 @@ export class ShareManager {
       cache: this.#cache,
       deadLetters,
       warnings,
+      waitingMax: openRetryLimit(env.clock, memory),
+      awaitHandOver: (id, leaderEpoch) => this.queues.awaitHandOver(id, leaderEpoch),
     })
+    memory.track('shareState', () =>
+      [...this.#partitions.all()].reduce((sum, { waitingBytes }) => sum + waitingBytes, this.coordinator.batchBytes),
+    )
+    this.queues = new QueueRpc(env, cluster, this.#partitions)
     const onAcknowledged = metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics)
     this.requests = new ShareRequestHandler({
       env,
       cluster,
       longPoll,
       partitions: this.#partitions,
+      leaders: this.queues,
       bounds: new BoundLog(env),
       onAcknowledged,
     })
@@ -92,15 +116,46 @@ export class ShareManager {
   /** Returns statistics for the given partitions, or for all of the group's. Works from any node. */
   async describe(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<ShareGroupStats> {
     const { errorCode, states } = await this.state.list(groupId, partitions)
+    return { errorCode, partitions: await this.#statsOf(states.map((state) => ({ ...state, groupId }))) }
+  }
+
+  /** Like `describe` for a whole group, with the state that a backup or a link carries. */
+  async export(groupId: string): Promise<ShareGroupStats> {
+    if (!this.#cluster.hasQueueFormats()) return this.describe(groupId)
+    const listed = await this.state.list(groupId)
+    const { errorCode, states } = listed.states.length === 0 ? listed : await this.state.export(groupId, listed.states)
+    return { errorCode, partitions: await this.#statsOf(states.map((state) => ({ ...state, groupId }))) }
+  }
+
+  /** Like `describe`, for all groups of all queues. Needs `FeatureLevel.QUEUES`. */
+  async describeQueues(): Promise<ShareGroupStats> {
+    const { errorCode, states } = await this.state.listReaders()
+    return { errorCode, partitions: await this.#statsOf(states) }
+  }
+
+  /** Returns how far retention may delete the records below `expired` from a queue's partition that this node leads (law R10.25). */
+  async finishedBelow(of: ShareTopicPartition, expired: number): Promise<number> {
+    const { errorCode, states } = await this.state.listReaders(of.topicId)
+    const source = this.#cluster.source(of)
+    if (source === undefined) return 0
+    const { below, reason } =
+      errorCode === ErrorCode.NONE
+        ? finishedJobsOf(states, of.partition, source)
+        : { below: 0, reason: 'a share coordinator is not available' }
+    if (below < expired) this.#heldWarnings.warn(HELD_WARNING, { topic: source.topic, partition: of.partition, reason })
+    return Math.min(below, expired)
+  }
+
+  async #statsOf(states: readonly ShareStateReport[]): Promise<SharePartitionStats[]> {
     const leaders = await this.#leaders.describe(
-      states.map(({ topicId, partition, startOffset }) => ({ groupId, topicId, partition, startOffset })),
+      states.map(({ groupId, topicId, partition, startOffset }) => ({ groupId, topicId, partition, startOffset })),
     )
     const figures = states.flatMap((state, i) => {
-      const topic = this.#cluster.topicById(state.topicId)
-      return topic === undefined ? [] : [sharePartitionStatsOf(topic.name, state, leaders[i]!)]
+      const topic = this.#cluster.topicById(state.topicId)?.name
+      const deadLetterTopic = this.#cluster.shareConfigs(state)['errors.deadletterqueue.topic.name']
+      return topic === undefined ? [] : [sharePartitionStatsOf({ topic, deadLetterTopic }, state, leaders[i]!)]
     })
-    figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
-    return { errorCode, partitions: figures }
+    return figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
   }
 
   /** The topics whose high watermarks the lag metric needs. */
@@ -128,15 +183,22 @@ export class ShareManager {
     })
   }
 
-  onConfigsChanged(): void {
-    for (const partition of [...this.#partitions.all()]) partition.onConfigsChanged()
+  /** Without `topicIds`, the configs of any share partition may have changed. */
+  onConfigsChanged(topicIds?: ReadonlySet<string>): void {
+    for (const partition of [...this.#partitions.all()]) {
+      if (topicIds?.has(partition.id.topicId) !== false) partition.onConfigsChanged()
+    }
   }
 
-  /** Call this after the client connections are closed. */
+  /** Stops delivering, and stores the locks. Call this before the client connections are closed, which would release them. */
+  async handOver(): Promise<void> {
+    await raceTimeout(this.#env.timers, this.#partitions.close(), HAND_OVER_MS_MAX)
+  }
+
+  /** Call this after `handOver`, once the client connections are closed. */
   close(): void {
     this.requests.close()
     this.#receiptLocks.close()
-    this.#partitions.close()
     this.#client.close()
     this.coordinator.close()
   }

@@ -1,5 +1,6 @@
 // Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
+import { deadLetterTopicsIn } from '../../base/config/queue-configs.ts'
 import { isLinkStagingTopic } from '../../base/link-status.ts'
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { scheduleTargetOf, scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
@@ -98,7 +99,7 @@ export function requireCreateOnTopic(may: IsAuthorized, topic: string): void {
  */
 export function requireAclsForConfigs(may: IsAuthorized, topic: string, configs: Iterable<[string, string]>): void {
   const entries = Array.from(configs, ([name, value]) => ({ name, value }))
-  const targets = scheduleTargetsIn(entries)
+  const targets = [...scheduleTargetsIn(entries), ...deadLetterTopicsIn(entries)]
   if (targets.length > 0 || entries.some(enablesIceberg))
     requirePermission(may, AclOperation.read, AclResource.topic, topic)
   for (const target of targets) requirePermission(may, AclOperation.write, AclResource.topic, target)

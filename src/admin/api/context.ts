@@ -44,7 +44,7 @@ export interface ApiContext {
   /** Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes. */
   readonly scans: Limiter
   /** Loads its code on first use. */
-  readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge'>>
+  readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge' | 'share'>>
   /** Loads the query code on first use. */
   readonly sql: () => Promise<Pick<SqlService, 'run'>>
 }

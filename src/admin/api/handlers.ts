@@ -9,6 +9,7 @@ import { groupHandlers } from './handlers/groups.ts'
 import { icebergHandlers } from './handlers/iceberg.ts'
 import { linkHandlers } from './handlers/links.ts'
 import { produceHandlers } from './handlers/produce.ts'
+import { queueListHandlers } from './handlers/queue-lists.ts'
 import { queueHandlers } from './handlers/queues.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
@@ -37,6 +38,7 @@ export const handlers: Handlers<Operations> = {
   ...produceHandlers,
   ...sqlHandlers,
   ...groupHandlers,
+  ...queueListHandlers,
   ...queueHandlers,
   ...deadLetterHandlers,
   ...scheduleHandlers,

@@ -10,6 +10,7 @@ import { groupOperations } from './operations/groups.ts'
 import { icebergOperations } from './operations/iceberg.ts'
 import { linkOperations } from './operations/links.ts'
 import { produceOperations } from './operations/produce.ts'
+import { queueListOperations } from './operations/queue-lists.ts'
 import { queueOperations } from './operations/queues.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
@@ -35,6 +36,7 @@ export const operations = {
   ...produceOperations,
   ...sqlOperations,
   ...groupOperations,
+  ...queueListOperations,
   ...queueOperations,
   ...deadLetterOperations,
   ...scheduleOperations,

@@ -9,6 +9,8 @@ import type { Receipt } from './receipt.ts'
 export interface AcknowledgedReceipt extends Receipt {
   /** An `AcknowledgeType`. */
   readonly type: number
+  readonly error?: string
+  readonly isUnattempted?: boolean
 }
 
 export interface AcknowledgeResult {
@@ -39,7 +41,10 @@ export async function acknowledgeAtLeaders(
       async ([leader, positions]) => {
         const isSupported = leader === undefined ? undefined : leaders.isSupportedBy(leader)
         if (leader === undefined || isSupported === undefined) return
-        const request = { groupId, records: positions.map((i) => records[i]!) }
+        const request = {
+          groupId,
+          records: positions.map((i) => ({ error: '', isUnattempted: false, ...records[i]! })),
+        }
         const response = isSupported ? await leaders.acknowledge(leader, request) : undefined
         for (const [at, i] of positions.entries()) {
           results[i] = isSupported ? resultOf(response?.results[at] as ShareErrorStatus | undefined) : OLDER_LEADER

@@ -13,6 +13,7 @@ import type { Timer } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import type { QueueId } from '../../share/receipts/receipt-rpc.ts'
+import type { ShareManager } from '../../share/share.ts'
 import { ApiError } from '../errors.ts'
 import { acknowledgeAtLeaders, type AcknowledgedReceipt, type AcknowledgeResult } from './acknowledge.ts'
 import { MEMBERSHIPS_MAX, RECEIVES_MAX } from './limits.ts'
@@ -23,6 +24,7 @@ export interface HttpQueuesOptions extends Pick<ReceiveServices, 'leaders' | 'ad
   /** Its client id must be HTTP_RECEIVER_CLIENT_ID. `close` closes it. */
   readonly cluster: Cluster
   readonly controller: Pick<MetadataView, 'image' | 'groupConfigs'>
+  readonly share: Pick<ShareManager, 'receipts' | 'describe' | 'describeQueues' | 'queues'>
   readonly memory: Pick<MemoryBudget, 'bytesOf' | 'track'>
 }
 
@@ -52,6 +54,10 @@ export class HttpQueues {
     this.#lane = options.cluster.openLane()
     options.memory.track('http', () => this.#heldBytes * MEMORY_PER_BYTE)
     options.leaders.onRecordsAvailable = (queue) => this.#memberships.get(keyOf(queue))?.onRecordsAvailable()
+  }
+
+  get share(): HttpQueuesOptions['share'] {
+    return this.#options.share
   }
 
   /** Throws ApiError, or KafkaError or RequestError if the node cannot join the group. */

@@ -195,7 +195,8 @@ export class Receive {
     const skipped: AcknowledgedReceipt[] = []
     await readsAt(leader).within(() => this.#read(acquired, unsent, skipped))
     if (skipped.length > 0) {
-      const response = await leaders.acknowledge(leader, { groupId, records: skipped })
+      const records = skipped.map((one) => ({ ...one, error: '', isUnattempted: false }))
+      const response = await leaders.acknowledge(leader, { groupId, records })
       if (response === undefined)
         this.#problems.set(skipped[0]!.partition, `its leader, node ${leader}, did not respond`)
     }

@@ -2,7 +2,7 @@
 // are attached to a group id, whether or not the group exists. Classic groups have none, because their members specify their own
 // timeouts.
 
-import { booleanConfig, type ConfigValues, enumConfig, intConfig, stringConfig } from './definition.ts'
+import { booleanConfig, type ConfigValues, enumConfig, intConfig, listConfig, stringConfig } from './definition.ts'
 import { groupDefaultConfigs, type GroupDefaultConfigName } from './group-default-configs.ts'
 import { parseOffsetReset } from './offset-reset.ts'
 
@@ -83,6 +83,16 @@ export const groupConfigs = {
     documentation:
       'The dead-letter topic of a share group, which receives rejected records and those that reach the delivery count limit. ' +
       'The name must begin with errors.deadletterqueue.topic.name.prefix. If the name is empty, such records are archived.',
+  }),
+  'chronik.share.dead.letter.topics': listConfig({
+    default: [],
+    documentation:
+      "The share group's dead-letter topics for single topics, such as `mails:dlq.mail,pings:`. They override all other " +
+      'configs. An empty name means none, and the last entry of a topic counts.',
+    refuse: (entries) =>
+      entries.every((entry) => /^[\w.-]+:[\w.-]*$/.test(entry))
+        ? undefined
+        : 'write each entry as TOPIC:DEAD_LETTER_TOPIC',
   }),
   'errors.deadletterqueue.copy.record.enable': booleanConfig({
     default: false,

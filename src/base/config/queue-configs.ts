@@ -1,6 +1,12 @@
 // The configs of a topic that is a queue, and the group configs that follow from them (decision 0132).
 
-import { defaultDeadLetterTopic, JOB_ATTEMPTS_MAX, JOB_BACKOFF_MS_MAX } from '../queue-terms.ts'
+import {
+  DEAD_LETTER_TOPICS_CONFIG,
+  defaultDeadLetterTopic,
+  JOB_ATTEMPTS_MAX,
+  JOB_BACKOFF_MS_MAX,
+  QUEUE_DEAD_LETTER_TOPIC_CONFIG,
+} from '../queue-terms.ts'
 import { booleanConfig, type ConfigValues, intConfig, longConfig, stringConfig } from './definition.ts'
 import type { GroupConfigs } from './group-configs.ts'
 
@@ -73,9 +79,12 @@ export function queueSettingsOf(
 export function shareConfigsOf(
   group: GroupConfigs,
   isSet: (name: string) => boolean,
-  queue: QueueSettings | undefined,
+  topic: { readonly name: string; readonly queue: QueueSettings | undefined } | undefined,
 ): ShareConfigs {
-  if (queue === undefined) return { ...group, queue, attempts: undefined }
+  const entry = topic && group[DEAD_LETTER_TOPICS_CONFIG].findLast((one) => one.startsWith(`${topic.name}:`))
+  const listed = entry !== undefined && { 'errors.deadletterqueue.topic.name': entry.split(':')[1]! }
+  const queue = topic?.queue
+  if (queue === undefined) return { ...group, ...listed, queue, attempts: undefined }
   const defaults: Partial<GroupConfigs> = {
     'share.auto.offset.reset': 'earliest',
     'share.isolation.level': 'read_committed',
@@ -85,5 +94,22 @@ export function shareConfigsOf(
     'errors.deadletterqueue.copy.record.enable': true,
   }
   const derived = Object.fromEntries(Object.entries(defaults).filter(([name]) => !isSet(name)))
-  return { ...group, ...derived, queue, attempts: isSet('share.delivery.count.limit') ? undefined : queue.attempts }
+  return {
+    ...group,
+    ...derived,
+    ...listed,
+    queue,
+    attempts: isSet('share.delivery.count.limit') ? undefined : queue.attempts,
+  }
+}
+
+/** The dead-letter topics that the entries of a request name, for a topic or a group. */
+export function deadLetterTopicsIn(
+  configs: readonly { readonly name: string; readonly value: string | null }[],
+): string[] {
+  const names = configs.flatMap(({ name, value }) => {
+    if (name === DEAD_LETTER_TOPICS_CONFIG) return value?.split(',').map((entry) => entry.split(':')[1]) ?? []
+    return name === QUEUE_DEAD_LETTER_TOPIC_CONFIG || name === 'errors.deadletterqueue.topic.name' ? [value] : []
+  })
+  return names.flatMap((name) => name?.trim() || [])
 }

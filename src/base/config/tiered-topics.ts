@@ -34,12 +34,12 @@ function capLocalRetention(local: number, total: number): number {
 }
 
 /**
- * Removes `compact` from the cleanup policy of a tiered topic. The broker default can change to compaction after a topic was tiered,
- * and segments in tiered storage cannot be compacted.
+ * Removes `compact` from the cleanup policy of a tiered topic or a queue, which could inherit it from the broker default. Segments in
+ * tiered storage cannot be compacted, and a queue would lose waiting jobs.
  */
-export function withoutCompactionIfTiered(config: TopicConfigs): TopicConfigs {
+export function withoutUnsafeCompaction(config: TopicConfigs): TopicConfigs {
   const policy = config['cleanup.policy']
-  if (!config['remote.storage.enable'] || !policy.includes('compact')) return config
+  if (!(config['remote.storage.enable'] || config['chronik.queue.enable']) || !policy.includes('compact')) return config
   return { ...config, 'cleanup.policy': policy.filter((one) => one !== 'compact') }
 }
 

@@ -8,6 +8,7 @@ import { configDefinitionOf } from './validate.ts'
 
 /** Longer than any valid value: a topic name has at most 249 characters. */
 const VALUE_LENGTH_MAX = 255
+const LIST_LENGTH_MAX = 4096
 
 /**
  * Returns an error message if the change is invalid. `changed` holds the configs that get a new value; `after` holds all of the
@@ -44,8 +45,9 @@ export function validateGroupConfigs(
 function valueProblem(name: string, text: string, broker: BrokerConfigs): string | undefined {
   const definition = configDefinitionOf(groupConfigs, name)
   if (definition === undefined) return unknownName(name)
-  if (text.length > VALUE_LENGTH_MAX) {
-    return `The value of ${name} is longer than ${VALUE_LENGTH_MAX} characters`
+  const lengthMax = Array.isArray(definition.default) ? LIST_LENGTH_MAX : VALUE_LENGTH_MAX
+  if (text.length > lengthMax) {
+    return `The value of ${name} is longer than ${lengthMax} characters`
   }
   const parsed = parseConfig(name, definition, text)
   if (!parsed.ok) return parsed.message

@@ -1,6 +1,7 @@
 // Authorization for describing and altering configs. Broker and client metrics configs are authorized against the cluster resource.
 
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
+import { deadLetterTopicsIn } from '../../base/config/queue-configs.ts'
 import { scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
 import { QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -54,10 +55,9 @@ export function alterConfigsAuthorizationError(
 ): ErrorCode | undefined {
   const refusal = configAuthorizationError(authorizer, requester, AclOperation.alterConfigs, resource)
   if (refusal !== undefined || resource.resourceType !== GROUP) return refusal
-  const isAllowed = resource.configs
-    .filter(({ name }) => name === 'errors.deadletterqueue.topic.name')
-    .map(({ value }) => value?.trim() ?? '')
-    .every((topic) => topic === '' || authorizer.allows(requester, AclOperation.write, AclResource.topic, topic))
+  const isAllowed = deadLetterTopicsIn(resource.configs).every((topic) =>
+    authorizer.allows(requester, AclOperation.write, AclResource.topic, topic),
+  )
   return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
 }
 
@@ -81,9 +81,6 @@ export function missingAclForConfigs(
     authorizer.allows(requester, operation, AclResource.topic, name)
   if (configs.some(enablesIceberg) && !may(AclOperation.read, topic)) return ICEBERG_NEEDS_READ
   const mayCopyTo = (target: string): boolean => may(AclOperation.read, topic) && may(AclOperation.write, target)
-  const deadLetterTopics = configs.flatMap(
-    ({ name, value }) => (name === QUEUE_DEAD_LETTER_TOPIC_CONFIG && value?.trim()) || [],
-  )
-  if (!deadLetterTopics.every(mayCopyTo)) return DEAD_LETTERS_NEED
+  if (!deadLetterTopicsIn(configs).every(mayCopyTo)) return DEAD_LETTERS_NEED
   return scheduleTargetsIn(configs).every(mayCopyTo) ? undefined : SCHEDULE_NEEDS
 }

@@ -139,7 +139,7 @@ test('sessions check their epoch, and are limited', async (t) => {
   assert.equal((await two.fetch({ ...AT_ONCE, shareSessionEpoch: 0 })).error, 'SHARE_SESSION_LIMIT_REACHED')
 })
 
-test('a new leader epoch releases locks and keeps accepted records; a reset fences the leader', async (t) => {
+test('a new leader epoch keeps locks until their member fetches; a reset fences the leader', async (t) => {
   const { send, member, log, reset } = await queue(t)
   await send('a', 'b', 'c')
   const one = await member('one')
@@ -148,8 +148,8 @@ test('a new leader epoch releases locks and keeps accepted records; a reset fenc
   log.loseLeadership()
   assert.equal((await one.fetch()).error, 'NOT_LEADER_OR_FOLLOWER')
   log.lead()
-  assert.equal(await one.acknowledge([[0, 0, ACCEPT]]), 'INVALID_RECORD_STATE')
-  assert.equal(await one.acquire(), '0-0#1 2-2#1')
+  assert.equal(await one.acknowledge([[0, 0, ACCEPT]]), 'NONE')
+  assert.equal(await one.acquire(), '2-2#1')
   await reset(2, 1)
   assert.equal(await one.acknowledge([[2, 2, ACCEPT]]), 'NOT_LEADER_OR_FOLLOWER')
   assert.equal(await one.acquire(), '1-2#1')

@@ -66,7 +66,8 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     const memory = new ResponseReservation(context.responses)
     const caller = callerOf(this.services, context, member, memory)
     const result = this.services.share.requests.fetch({ ...request, ...member }, caller)
-    return result.then((settled) => this.#respond(context, member, settled)).finally(() => memory.set(0))
+    const keepsLocks = request.keepsLocks && activeFeatureLevelOf(this.services.controller.image) >= FeatureLevel.QUEUES
+    return result.then((settled) => this.#respond(context, member, settled, keepsLocks)).finally(() => memory.set(0))
   }
 
   onceSent({ release }: FetchResponse): (() => void) | undefined {
@@ -77,7 +78,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     return refusedResponse({ errorCode, errorMessage: null })
   }
 
-  #respond(context: RequestContext, member: Member, result: ShareRequestResult): FetchResponse {
+  #respond(context: RequestContext, member: Member, result: ShareRequestResult, keepsLocks: boolean): FetchResponse {
     if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
     const leaders = new LeaderHints(this.services.cluster, context)
     const responses = byTopic(result, (one) => {
@@ -91,7 +92,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
         isAcknowledgementDeferred: acknowledged === ACKNOWLEDGEMENT_DEFERRED,
         currentLeader: redirect(leaders, one, outcome),
         records: fetched?.batches?.chunks ?? [],
-        acquiredRecords: fetched?.acquired ?? [],
+        acquiredRecords: fetched?.acquired.map((span) => (keepsLocks ? span : { ...span, attempts: 0 })) ?? [],
       }
     })
     return {
@@ -99,6 +100,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
       responses,
       nodeEndpoints: leaders.endpoints,
       acquisitionLockTimeoutMs: lockTimeoutMs(this.services, member),
+      keepsLocks,
       release: () => result.partitions.forEach(({ fetched }) => fetched?.batches?.release()),
     }
   }
@@ -107,7 +109,8 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
 export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, AcknowledgeResponse> {
   readonly notes =
     'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
-    '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`.'
+    '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`. ' +
+    'Locks survive a planned leader change, and a former leader forwards acknowledgements to the new one.'
 
   handle(context: RequestContext, request: AcknowledgeRequest): SyncOrAsyncHandlerOutcome<AcknowledgeResponse> {
     const member = identify(this.services, context, request)

@@ -4,10 +4,12 @@ import { Command } from 'commander'
 import { asOffset } from '../../base/brand.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
-import { describeConfig } from '../../client/admin/configs.ts'
+import { type ConfigEntry, describeConfig } from '../../client/admin/configs.ts'
 import { findGroup } from '../../client/admin/groups.ts'
+import { describeTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { deadLetterTopicsFor } from '../../client/redrive/dead-letter-topics.ts'
 import {
   Redrive,
   type RedriveOptions,
@@ -117,11 +119,19 @@ async function redrive(
   cluster: Cluster,
   given: Given,
   selection: Pick<RedriveOptions, 'groupId' | 'matches'>,
-): Promise<RedriveSummary> {
+): Promise<Pick<RedriveSummary, 'failed'>> {
   const { groupId } = selection
   const execute = given.execute === true
   const configs = await shareGroupConfigs(cluster, groupId, given)
-  const deadLetterTopic = given.from ?? configs.get(DEAD_LETTER_TOPIC_CONFIG)
+  const own = configs.get(DEAD_LETTER_TOPIC_CONFIG)?.value
+  const values = new Map(Array.from(configs, ([name, { value }]) => [name, value]))
+  const all = own === undefined ? [] : await deadLetterTopicsFor(cluster, groupId, values)
+  const ofQueues = all.filter((name) => name !== own)
+  const deadLetterTopic = given.from ?? (ofQueues.length === 0 ? own : await onlyExistingTopic(cluster, all))
+  if (!deadLetterTopic && ofQueues.length > 0) {
+    world.say(`group ${escapeControlCharacters(groupId)} has no dead letters`)
+    return { failed: 0 }
+  }
   if (!deadLetterTopic) {
     const name = escapeControlCharacters(groupId)
     if ((await findGroup(cluster, groupId)) !== undefined)
@@ -129,7 +139,8 @@ async function redrive(
     throw new Failure(`there is no group ${name}; ${suggestedCommand(world, given, 'group list')} lists the groups`)
   }
   if (given.to === deadLetterTopic) throw usageError('--to names the dead-letter topic itself')
-  if (configs.get('share.isolation.level') === 'read_uncommitted') {
+  const isolation = configs.get('share.isolation.level')
+  if (isolation?.value === 'read_uncommitted' && !(isolation.isDefault && ofQueues.includes(deadLetterTopic))) {
     const fix = suggestedCommand(world, given, 'group alter --config share.isolation.level=read_committed', groupId)
     world.say(
       `warning: if a transaction of the redrive is aborted, the group may get records twice; prevent that with ${fix}`,
@@ -187,15 +198,30 @@ async function redrive(
 }
 
 /** Empty for another type of group, and if --from makes them unnecessary and the ACLs hide them. */
-async function shareGroupConfigs(cluster: Cluster, name: string, given: Given): Promise<Map<string, string | null>> {
+async function shareGroupConfigs(cluster: Cluster, name: string, given: Given): Promise<Map<string, ConfigEntry>> {
   try {
     if (given.from !== undefined && (await findGroup(cluster, name))?.type !== 'share') return new Map()
-    return new Map((await describeConfig(cluster, { type: 'group', name })).map((one) => [one.name, one.value]))
+    return new Map((await describeConfig(cluster, { type: 'group', name })).map((one) => [one.name, one]))
   } catch (error) {
     if (given.from !== undefined && error instanceof KafkaError && error.error === 'GROUP_AUTHORIZATION_FAILED')
       return new Map()
     throw error
   }
+}
+
+/** A queue's dead-letter topic exists from its first dead letter on. */
+async function onlyExistingTopic(cluster: Cluster, names: readonly string[]): Promise<string | undefined> {
+  const existing: string[] = []
+  for (const name of names) {
+    try {
+      await describeTopics(cluster, [name])
+      existing.push(name)
+    } catch (error) {
+      if (!(error instanceof KafkaError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
+    }
+  }
+  if (existing.length <= 1) return existing[0]
+  throw usageError(`the group's queues have several dead-letter topics; give one with --from: ${existing.join(', ')}`)
 }
 
 function explained(error: unknown, deadLetterTopic: string): unknown {

@@ -1,5 +1,6 @@
 // Messages from a share group worker to its user: where a new group starts reading, and why the queue does not drain.
 
+import { QUEUE_CONFIG } from '../../base/queue-terms.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -54,11 +55,14 @@ export class ShareGroupNotices {
    */
   async announceStart(): Promise<void> {
     const { world, groupId, partitions, startEarliest } = this.#options
-    const topics = this.#newTopics
-    if (topics.length === 0) return
+    if (this.#newTopics.length === 0) return
     const started = new Set((await this.#offsets())?.filter(hasStarted).map(clientPartitionKey))
     if (!partitions.every((one) => started.has(clientPartitionKey(one)))) return
+    const candidates = this.#newTopics
     this.#newTopics = []
+    const areQueues = await Promise.all(candidates.map((topic) => this.#mayBeQueue(topic)))
+    const topics = candidates.filter((_, i) => !areQueues[i])
+    if (topics.length === 0) return
     const names = topics.length <= 3 ? topics.join(', ') : plural(topics.length, 'topic')
     world.say(
       `${groupId} has not read ${names} before, so it skips the existing records and receives those that are produced from now on ` +
@@ -72,6 +76,17 @@ export class ShareGroupNotices {
       if (reason === null || this.#reportedReasons.has(reason)) continue
       this.#reportedReasons.add(reason)
       this.#options.world.say(`warning: waiting for dead letters that can't be written: ${reason}`)
+    }
+  }
+
+  /** A queue skips nothing. A worker may lack the ACL to find out. */
+  async #mayBeQueue(topic: string): Promise<boolean> {
+    try {
+      const configs = await describeConfig(this.#options.cluster, { type: 'topic', name: topic })
+      return configs.some(({ name, value }) => name === QUEUE_CONFIG && value === 'true')
+    } catch (error) {
+      if (error instanceof KafkaError || isTransient(error)) return true
+      throw error
     }
   }
 

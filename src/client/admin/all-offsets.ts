@@ -4,6 +4,7 @@ import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { CopiedShareState } from '../../protocol/share-state-port.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
 import { type Cluster, type NodeInfo, UNRESPONSIVE_NODE_TIMEOUT_MS } from '../cluster.ts'
@@ -28,12 +29,15 @@ export interface GroupCommittedOffsets {
       /** -1 if unknown. */
       readonly leaderEpoch: number
       readonly metadata: string | null
+      readonly shareState?: CopiedShareState
     }[]
   }[]
 }
 
 interface OffsetsOptions {
   readonly requireStable?: boolean
+  /** Also fetches what share groups have finished or retried above their start offsets. Only Chronik has that. */
+  readonly withShareState?: boolean
   /**
    * Called with the id of each group whose offsets cannot be read, or with null if some coordinator could not list its groups. The
    * affected groups are omitted. Without this callback, both cases throw.
@@ -187,6 +191,7 @@ async function startOffsetsOf(
 ): Promise<GroupCommittedOffsets[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
+    withShareState: options.withShareState === true && connection.isChronik,
   }))
   return readEach(groups, options, ({ groupId: group, topics, errorCode, errorMessage }) => {
     throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)
@@ -196,10 +201,12 @@ async function startOffsetsOf(
       topics: topics.map(({ topicName: name, partitions }) => ({
         name,
         partitions: partitions.filter(stillExists).flatMap((one) => {
-          const { partitionIndex: partition, startOffset: offset, leaderEpoch } = one
+          const { partitionIndex: partition, startOffset: offset, leaderEpoch, shareState } = one
           const context = `offset of share group ${group} in ${name}-${partition}`
           throwIfError(one.errorCode, context, one.errorMessage)
-          return offset < 0 ? [] : [{ partition, offset, leaderEpoch, metadata: null }]
+          return offset < 0
+            ? []
+            : [{ partition, offset, leaderEpoch, metadata: null, ...(shareState.data.length > 0 && { shareState }) }]
         }),
       })),
     }

@@ -1,5 +1,6 @@
 // Finds where a share group's dead letters go.
 
+import { DEAD_LETTER_TOPICS_CONFIG } from '../../base/queue-terms.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
 import { describeConfig } from '../admin/configs.ts'
 import { throwIfError } from '../client-error.ts'
@@ -9,10 +10,19 @@ import { Coordinator } from '../coordinator.ts'
 /** Returns the group's own dead-letter topic, or else those of its queues. They may not exist yet. Throws KafkaError, RequestError. */
 export async function deadLetterTopicsOf(cluster: Cluster, groupId: string): Promise<string[]> {
   const configs = await describeConfig(cluster, { type: 'group', name: groupId })
-  const own = configs.find(({ name }) => name === 'errors.deadletterqueue.topic.name')?.value ?? ''
-  if (own !== '') return [own]
+  return deadLetterTopicsFor(cluster, groupId, new Map(configs.map(({ name, value }) => [name, value])))
+}
+
+/** Like `deadLetterTopicsOf`, for a caller that has the group's configs. */
+export async function deadLetterTopicsFor(
+  cluster: Cluster,
+  groupId: string,
+  configs: ReadonlyMap<string, string | null>,
+): Promise<string[]> {
+  const own = configs.get('errors.deadletterqueue.topic.name')?.trim() ?? ''
+  if (own !== '' && !configs.get(DEAD_LETTER_TOPICS_CONFIG)) return [own]
   return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
-    if (!connection.isChronik) return []
+    if (!connection.isChronik || connection.versionOf(describeShareGroupOffsets) === undefined) return []
     const { groups } = await connection.request(describeShareGroupOffsets, () => ({
       groups: [{ groupId, topics: null }],
     }))

@@ -12,7 +12,7 @@ import {
   resolveGroupConfigs,
   resolveTopicConfigs,
 } from '../../base/config/resolve.ts'
-import { withoutCompactionIfTiered } from '../../base/config/tiered-topics.ts'
+import { withoutUnsafeCompaction } from '../../base/config/tiered-topics.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 
@@ -60,7 +60,7 @@ export class EffectiveConfigCache {
     const cached = this.#topics.get(topic)
     if (cached !== undefined) return cached
     this.#topicDefaults ??= resolveTopicConfigs(this.brokerLayers)
-    const configs = withoutCompactionIfTiered(overrideTopicConfigs(this.#topicDefaults, topic.configs))
+    const configs = withoutUnsafeCompaction(overrideTopicConfigs(this.#topicDefaults, topic.configs))
     this.#topics.set(topic, configs)
     return configs
   }

@@ -1,6 +1,7 @@
 // AlterShareGroupOffsets and DeleteShareGroupOffsets on the group coordinator. Both need a group without members.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { CopiedShareState } from '../../protocol/share-state-port.ts'
 import { GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
@@ -11,6 +12,8 @@ import { deleteShareState, initializeShareState, type TopicErrors } from './stat
 export interface TopicStartOffsets extends TopicIdAndName {
   /** Start offsets by partition. Must be non-empty and contain only existing partitions. */
   readonly startOffsets: ReadonlyMap<number, number>
+  /** The state above them, from a backup or a link. */
+  readonly shareStates?: ReadonlyMap<number, CopiedShareState>
 }
 
 /**
@@ -34,7 +37,7 @@ export async function alterShareOffsets(
   })
   if (group instanceof GroupError) return group
   if (group === undefined || topics.length === 0) return new Map()
-  const offsets = new Map(topics.map(({ topicId, startOffsets }) => [topicId, startOffsets]))
+  const offsets = new Map(topics.map((topic) => [topic.topicId, topic]))
   return group.keeper.run(async () => {
     // Finish any interrupted deletion of these topics first. If it were resumed later, it would remove the new offsets.
     const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) => offsets.has(topicId))
@@ -46,7 +49,8 @@ export async function alterShareOffsets(
         topicName,
         partitions: [...startOffsets.keys()],
       })),
-      startOffsetOf: ({ topicId, partition }) => offsets.get(topicId)!.get(partition)!,
+      startOffsetOf: ({ topicId, partition }) => offsets.get(topicId)!.startOffsets.get(partition)!,
+      shareStateOf: ({ topicId, partition }) => offsets.get(topicId)!.shareStates?.get(partition),
       replaces: true,
       refusal: () => refusalOf(group),
     })

@@ -7,7 +7,12 @@
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { ShareStatePort, ShareStateResult, ShareTopicPartition } from '../../protocol/share-state-port.ts'
+import type {
+  CopiedShareState,
+  ShareStatePort,
+  ShareStateResult,
+  ShareTopicPartition,
+} from '../../protocol/share-state-port.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import { buildAssignmentLookup } from '../heartbeat/assignment.ts'
 import type { ShareGroup } from './share-group.ts'
@@ -26,6 +31,7 @@ export type TopicErrors = ReadonlyMap<string, GroupError>
 export interface ShareStateInitialization {
   readonly topics: readonly NamedTopicPartitions[]
   readonly startOffsetOf: (partition: ShareTopicPartition) => number
+  readonly shareStateOf?: (partition: ShareTopicPartition) => CopiedShareState | undefined
   /**
    * True for an offset reset, which overwrites existing state. If false, state left by an interrupted attempt is kept, because that
    * attempt may have been a reset.
@@ -38,7 +44,7 @@ export interface ShareStateInitialization {
 /** Returns per-topic errors, or a GroupError if the group coordinator rejected the operation or failed (outcome unknown). */
 export async function initializeShareState(
   group: ShareGroup,
-  { topics: wanted, startOffsetOf, replaces, refusal }: ShareStateInitialization,
+  { topics: wanted, startOffsetOf, shareStateOf, replaces, refusal }: ShareStateInitialization,
 ): Promise<TopicErrors | GroupError> {
   const port = portOf(group)
   const summaries = await port.summarize(group.groupId, partitionsOf(wanted))
@@ -58,7 +64,7 @@ export async function initializeShareState(
   const partitions = summaries
     .filter(({ topicId }) => !errors.has(topicId))
     .filter((one) => replaces || one.startOffset < 0 || !wasBegun(one.topicId, one.partition))
-    .map((observed) => ({ ...observed, startOffset: startOffsetOf(observed) }))
+    .map((observed) => ({ ...observed, startOffset: startOffsetOf(observed), shareState: shareStateOf?.(observed) }))
   const results = await port.initialize(group.groupId, stateEpoch, partitions)
   for (const [topicId, error] of errorsOf(results)) errors.set(topicId, error)
   // Mark a topic as initialized only if all its partitions succeeded. Otherwise the failed ones would later be mistaken for newly

@@ -1,4 +1,4 @@
-// Copies the committed offsets of consumer groups and the start offsets of share groups.
+// Copies the committed offsets of consumer groups and the start offsets and delivery state of share groups.
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
@@ -11,8 +11,9 @@ import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { shareOffsetsAtCoordinator } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
-import type { RequestOf } from '../../protocol/message.ts'
+import type { RequestInputOf } from '../../protocol/message.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
+import { type CopiedShareState, copiedStateBelow, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
 import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopyState } from './partition-copy.ts'
 import type { TopicCopyState } from './topic-copy.ts'
@@ -48,7 +49,11 @@ interface CopiedOffset {
   readonly copy: PartitionCopyState
   readonly offset: number
   readonly metadata: string | null
+  readonly shareState: CopiedShareState
 }
+
+const isSameState = (a: CopiedShareState, b = NO_COPIED_STATE): boolean =>
+  a.endOffset === b.endOffset && Buffer.compare(a.data, b.data) === 0
 
 interface GroupCopy {
   readonly coordinator: Coordinator
@@ -102,9 +107,9 @@ export class OffsetCopier {
     const copies = new Map(partitions.map((copy) => [clientPartitionKey(copy), copy]))
     const work = committed.flatMap((of, i) => {
       const offsets = of.topics.flatMap(({ name: topic, partitions: some }) =>
-        some.flatMap(({ partition, offset, metadata }) => {
+        some.flatMap(({ partition, offset, metadata, shareState = NO_COPIED_STATE }) => {
           const copy = copies.get(clientPartitionKey({ topic, partition }))
-          return copy === undefined ? [] : [{ copy, offset, metadata }]
+          return copy === undefined ? [] : [{ copy, offset, metadata, shareState }]
         }),
       )
       if (offsets.length === 0 || !includesGroup(of.group)) return []
@@ -172,9 +177,14 @@ export class OffsetCopier {
     let failure: string | undefined
     const atMs = this.#options.destination.env.clock.monotonicMs()
     const errors = new Set<number>()
-    const clamped = offsets.map((one) => ({ ...one, offset: this.clamp(one.offset, one.copy) }))
-    let due = clamped.filter(({ copy, offset, metadata }) => {
+    const clamped = offsets.map((one) => ({
+      ...one,
+      offset: this.clamp(one.offset, one.copy),
+      shareState: copiedStateBelow(one.copy.queue.end, one.shareState),
+    }))
+    let due = clamped.filter(({ copy, offset, metadata, shareState }) => {
       const written = group.written.get(copy)
+      if (!isSameState(shareState, written?.shareState)) return true
       return written?.offset !== offset || written.metadata !== metadata || atMs - written.atMs > REWRITE_MS
     })
     try {
@@ -184,8 +194,9 @@ export class OffsetCopier {
           const here = current.get(clientPartitionKey(one.copy)) ?? -1
           const isAhead = here > one.offset && here !== group.written.get(one.copy)?.offset
           if (isAhead) errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
-          if (here === one.offset) group.written.set(one.copy, { ...one, atMs })
-          return !isAhead && here !== one.offset
+          const isCurrent = here === one.offset && isSameState(one.shareState, group.written.get(one.copy)?.shareState)
+          if (isCurrent) group.written.set(one.copy, { ...one, atMs })
+          return !isAhead && !isCurrent
         })
       }
       for (let from = 0; from < due.length; from += OFFSETS_PER_REQUEST) {
@@ -243,9 +254,9 @@ export class OffsetCopier {
     some: readonly CopiedOffset[],
     timeoutMs: number,
   ): Promise<number[]> {
-    const offsets = some.map(({ copy: { owner, partition }, offset, metadata }) => {
+    const offsets = some.map(({ copy: { owner, partition }, offset, metadata, shareState }) => {
       const { topicId, generation } = owner.link
-      return { topicId, generation, partition, offset, metadata }
+      return { topicId, generation, partition, offset, metadata, shareState }
     })
     const limits = { timeoutMs, signal: this.#closing.signal }
     return commitCopiedOffsets(coordinator, { groupId, isShareGroup, offsets }, limits)
@@ -255,7 +266,7 @@ export class OffsetCopier {
 /** Returns an error code for each offset. Throws KafkaError, RequestError. */
 export function commitCopiedOffsets(
   coordinator: Coordinator,
-  request: RequestOf<typeof commitLinkedOffsets>,
+  request: RequestInputOf<typeof commitLinkedOffsets>,
   limits: Parameters<Coordinator['call']>[0],
 ): Promise<number[]> {
   return coordinator.call(limits, async (connection) => {

@@ -15,7 +15,7 @@ export interface SourceGroupOffsets {
 /** Waits for coordinators that are moving. Throws the client's errors if the groups can't all be listed. */
 export async function readAllSourceGroupOffsets(
   source: Cluster,
-  { requireStable = false } = {},
+  { requireStable = false, withShareState = false } = {},
 ): Promise<SourceGroupOffsets> {
   let partial: SourceGroupOffsets | undefined
   const attempt = async (): Promise<SourceGroupOffsets> => {
@@ -23,6 +23,7 @@ export async function readAllSourceGroupOffsets(
     partial = undefined
     const committed = await fetchAllGroupOffsets(source, {
       requireStable,
+      withShareState,
       onFailure: (group, error) => failures.set(group, error),
     })
     if (failures.has(null)) throw failures.get(null)

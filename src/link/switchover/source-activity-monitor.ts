@@ -1,5 +1,6 @@
 // Finds out whether the source's topics are still in use, by comparing samples of their end offsets and group offsets.
 
+import { crc32c } from '../../base/crc32c.ts'
 import { isLinkStoppedPermanently, type PartitionLink } from '../../base/topic-link.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { type GroupCommittedOffsets, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
@@ -93,7 +94,10 @@ export class SourceActivityMonitor {
   /** Reads all groups' offsets. Throws an error that names every group whose offsets cannot be read. */
   async #committed(): Promise<GroupCommittedOffsets[]> {
     const { source } = this.#options
-    const { committed, unreadable } = await readAllSourceGroupOffsets(source, { requireStable: true })
+    const { committed, unreadable } = await readAllSourceGroupOffsets(source, {
+      requireStable: true,
+      withShareState: true,
+    })
     if (unreadable.size > 0) throw groupOffsetsCopyError(unreadable)
     return committed
   }
@@ -251,7 +255,13 @@ export function obstacleIfCopyStopped(topic: string, state: PartitionLink): Prom
 function offsetsOf({ committed }: SourceOffsetsSample) {
   return committed.flatMap(({ group, topics }) =>
     topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map(({ partition, offset }) => ({ group, topic, partition, offset })),
+      partitions.map(({ partition, offset, shareState }) => ({
+        group,
+        topic,
+        partition,
+        offset,
+        stateChecksum: shareState && crc32c(shareState.data),
+      })),
     ),
   )
 }

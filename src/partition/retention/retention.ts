@@ -2,6 +2,7 @@
 // leader then moves the log start to a segment's end and every replica follows (law R10). The same rules apply to one replica's local
 // retention.
 
+import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
@@ -37,10 +38,14 @@ export function logStartAfterRetention(input: RetentionInput): Offset | undefine
   return walk.end > logStart ? walk.end : undefined
 }
 
-type RetentionConfigs = Pick<TopicConfigs, 'cleanup.policy' | 'retention.bytes' | 'retention.ms'>
+type RetentionConfigs = Pick<
+  TopicConfigs,
+  'chronik.queue.enable' | 'cleanup.policy' | 'retention.bytes' | 'retention.ms'
+>
 
 /** Whether both configs have the same retention settings. */
 export const isSameRetention = (a: RetentionConfigs, b: RetentionConfigs): boolean =>
+  a['chronik.queue.enable'] === b['chronik.queue.enable'] &&
   a['retention.ms'] === b['retention.ms'] &&
   a['retention.bytes'] === b['retention.bytes'] &&
   a['cleanup.policy'].includes('delete') === b['cleanup.policy'].includes('delete')
@@ -84,4 +89,20 @@ export class RetentionScan {
     if (tooLarge || tooOld) this.end = segment.endOffset
     return true
   }
+}
+
+export interface FinishedJobsSource {
+  /** Returns an offset up to `expired`, below which every share group has finished every job. */
+  finishedBelow(of: { readonly topicId: string; readonly partition: number }, expired: number): Promise<number>
+}
+
+/** A queue's new log start offset, which passes only jobs that are proven to be finished (law R10.25). */
+export async function logStartOfQueue(
+  { topicId, index }: { readonly topicId: string; readonly index: number },
+  expired: Offset,
+  jobs: FinishedJobsSource | undefined,
+): Promise<Offset> {
+  const finished = (await jobs?.finishedBelow({ topicId, partition: index }, expired)) ?? 0
+  assert(finished <= expired, 'retention would delete jobs that have not expired')
+  return asOffset(finished)
 }

@@ -2,8 +2,14 @@
 
 import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
+import { copiedShareState } from '../share-state-port.ts'
 
-const requestPartition = struct([field('partitionIndex', int32), field('startOffset', int64Clamped)])
+const requestPartition = struct([
+  field('partitionIndex', int32),
+  field('startOffset', int64Clamped),
+  // Chronik's own. It counts only in a restore.
+  field('shareState', copiedShareState, { tag: 10_000 }),
+])
 
 const requestTopic = struct([field('topicName', string), field('partitions', array(requestPartition))])
 

@@ -1,7 +1,8 @@
 // DescribeShareGroupOffsets (key 90): returns the start offsets of share groups; null topics mean all. v1: the lag (KIP-1226).
 
 import { defineApi } from '../message.ts'
-import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
+import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
+import { copiedShareState } from '../share-state-port.ts'
 
 const requestTopic = struct([field('topicName', string), field('partitions', array(int32))])
 
@@ -28,6 +29,7 @@ const responsePartition = struct([
   field('retrying', int64Clamped, { tag: 10_006, default: -1 }),
   // Where the group's dead letters of this topic go, if anywhere.
   field('deadLetterTopic', string, { tag: 10_007, default: '' }),
+  field('shareState', copiedShareState, { tag: 10_008 }),
 ])
 
 const responseTopic = struct([
@@ -46,6 +48,10 @@ const responseGroup = struct([
 export const describeShareGroupOffsets = defineApi({
   name: 'DescribeShareGroupOffsets',
   versions: [0, 1],
-  request: struct([field('groups', array(requestGroup))]),
+  request: struct([
+    field('groups', array(requestGroup)),
+    // Chronik's own, for backups and links: groups whose topics are null get `shareState`.
+    field('withShareState', bool, { tag: 10_000, default: false }),
+  ]),
   response: struct([field('throttleTimeMs', int32, { default: 0 }), field('groups', array(responseGroup))]),
 })

@@ -11,7 +11,9 @@ const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinkedApi
 
 /** Whether a field is one of the tagged fields added after feature level 14 and still has its default value. */
 const isAbsentReport = (name: string, field: unknown): boolean =>
-  (name === 'report' && field === null) || (['reports', 'commits'].includes(name) && JSON.stringify(field) === '[]')
+  (name === 'shareState' && (field as { endOffset: number }).endOffset === 0) ||
+  (name === 'report' && field === null) ||
+  (['reports', 'commits'].includes(name) && JSON.stringify(field) === '[]')
 
 test('the keys and the wire format of the link APIs do not change', () => {
   const text = readFileSync(new URL('fixtures/link-v0.json', import.meta.url), 'utf8')
@@ -26,4 +28,13 @@ test('the keys and the wire format of the link APIs do not change', () => {
       assert.deepEqual(JSON.parse(withoutReports), JSON.parse(JSON.stringify(value)))
     }
   }
+})
+
+test("a share group's state keeps its place in CommitLinkedOffsets", () => {
+  const position = `${'00'.repeat(16)}${'00000001'.repeat(2)}000000000000000300`
+  const { offsets } = commitLinkedOffsets.request.decode(
+    Buffer.from(`02670102${position}01000b000000000000000902070000`, 'hex'),
+    0,
+  )
+  assert.deepEqual([offsets[0]?.offset, offsets[0]?.shareState.endOffset, offsets[0]?.shareState.data[0]], [3, 9, 7])
 })

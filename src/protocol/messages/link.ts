@@ -16,6 +16,7 @@ import {
   uint32,
   uuid,
 } from '../schema.ts'
+import { copiedShareState } from '../share-state-port.ts'
 
 /** The wire format of a `PartitionLink`, also used in the metadata log. */
 const partitionLink = struct([
@@ -160,7 +161,17 @@ export const commitLinkedOffsets = defineApi({
   request: struct([
     field('groupId', string),
     field('isShareGroup', bool),
-    field('offsets', array(struct([...FENCED_PARTITION, field('offset', int64), field('metadata', nullable(string))]))),
+    field(
+      'offsets',
+      array(
+        struct([
+          ...FENCED_PARTITION,
+          field('offset', int64),
+          field('metadata', nullable(string)),
+          field('shareState', copiedShareState, { tag: 0 }),
+        ]),
+      ),
+    ),
   ]),
   response: struct([THROTTLE, field('results', array(struct([field('errorCode', int16)])))]),
 })

@@ -1,10 +1,10 @@
 // Builds a record batch of dead letters as Kafka 4.4 defines them: headers that say where the record was and why it failed, and, if the
-// group asks for it, the record's key and value.
+// group asks for it, the record's key and value. Those of a queue also have the record's headers.
 
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../../records/build.ts'
-import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
+import { BadBatchError, recordsWithoutHeaders, selectedRecordsOf } from '../../records/read.ts'
 import type { LogReadResult } from '../../storage/store.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
@@ -15,6 +15,7 @@ export interface DeadLetterRequest {
   /** Ascending; at least one. */
   readonly ranges: readonly DeliveryRange[]
   readonly copiesRecords: boolean
+  readonly copiesHeaders: boolean
   /** The maximum batch size. A record that exceeds it on its own gets a dead letter without its key and value. */
   readonly batchBytesMax: number
   readonly nowMs: number
@@ -28,10 +29,12 @@ export interface DeadLetterBatch {
   readonly uncopied: readonly number[]
 }
 
-type Content = Pick<RecordToAppend, 'key' | 'value'>
+type Content = Pick<RecordToAppend, 'key' | 'value' | 'headers'>
 
 /** A batch is closed once it reaches this size. The source partition is read in units of the same size. */
 const BATCH_BYTES_TARGET = 256 * 1024
+/** Bounds the headers that one dead-letter batch decodes. A record with more is not copied. */
+const RECORD_HEADERS_MAX = 1000
 const NO_CONTENT: Content = { key: null, value: null }
 const utf8 = new TextEncoder()
 
@@ -48,14 +51,14 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
     return `The record at offset ${from} could not be read: ${errorMessage(errorCode || ErrorCode.OFFSET_NOT_AVAILABLE)}`
   }
   try {
-    return build(request, contentsOf(records, ranges), records.next)
+    return build(request, contentsOf(records, request), records.next)
   } finally {
     records.release?.()
   }
 }
 
 /** Returns keys and values by offset, omitting records that were compacted away or can't be decoded. */
-function contentsOf({ chunks }: LogReadResult, ranges: readonly DeliveryRange[]): Map<number, Content> {
+function contentsOf({ chunks }: LogReadResult, { ranges, copiesHeaders }: DeadLetterRequest): Map<number, Content> {
   const contents = new Map<number, Content>()
   let next = 0
   /** Whether any requested range overlaps these offsets. Calls must come in ascending offset order. */
@@ -63,11 +66,13 @@ function contentsOf({ chunks }: LogReadResult, ranges: readonly DeliveryRange[])
     while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++
     return next < ranges.length && ranges[next]!.firstOffset <= lastOffset
   }
+  const selects = (offset: number, headerCount: number): boolean =>
+    isWanted(offset, offset) && headerCount <= RECORD_HEADERS_MAX
   for (const chunk of chunks) {
     for (const at of header.batchPositionsIn(chunk)) {
       if (!isWanted(header.baseOffsetAt(chunk, at), header.lastOffsetAt(chunk, at))) continue
       try {
-        for (const record of recordsWithoutHeaders(chunk, at)) {
+        for (const record of copiesHeaders ? selectedRecordsOf(chunk, at, selects) : recordsWithoutHeaders(chunk, at)) {
           if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
         }
       } catch (error) {
@@ -86,19 +91,20 @@ function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content
   let lastOffset = -1
   ranges: for (const range of request.ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
-      const { key, value } = contents.get(offset) ?? NO_CONTENT
-      const letter = { key, value, timestampMs: request.nowMs, headers: headersOf(request, range, offset) }
+      const { key, value, headers = [] } = contents.get(offset) ?? NO_CONTENT
+      const bare = { ...NO_CONTENT, timestampMs: request.nowMs, headers: headersOf(request, range, offset) }
+      const letter = { ...bare, key, value, headers: [...headers, ...bare.headers] }
       const isFull = offset >= below || builder.bytes >= BATCH_BYTES_TARGET || !fits(letter)
       if (isFull && builder.count > 0) break ranges
       if (request.copiesRecords && !(contents.has(offset) && fits(letter))) uncopied.push(offset)
-      builder.append(fits(letter) ? letter : { ...letter, ...NO_CONTENT })
+      builder.append(fits(letter) ? letter : bare)
       lastOffset = offset
     }
   }
   return { batch: builder.build(), lastOffset, uncopied }
 }
 
-/** Header names and messages match Kafka's, because consumers of dead letters match on them. */
+/** Header names and default messages match Kafka's, because consumers of dead letters match on them. */
 function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRange, offset: number) {
   const headers = {
     '__dlq.errors.topic': source.topic,
@@ -106,9 +112,9 @@ function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRang
     '__dlq.errors.offset': offset,
     '__dlq.errors.group': id.groupId,
     '__dlq.errors.delivery.count': delivery.count,
-    '__dlq.errors.message': delivery.isRejected
-      ? 'Offset rejected by client.'
-      : 'Offset delivery count exceeded the threshold.',
+    '__dlq.errors.message':
+      delivery.error ||
+      (delivery.isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'),
   }
   return Object.entries(headers).map(([key, value]) => ({ key: utf8.encode(key), value: utf8.encode(String(value)) }))
 }

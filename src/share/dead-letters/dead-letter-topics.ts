@@ -24,15 +24,18 @@ export class DeadLetterTopics {
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  /** Returns the dead-letter topic, auto-creating it if allowed, or an error message if it can't be used. */
-  async resolve(name: string): Promise<ShareTopic | string> {
+  /** Returns the dead-letter topic, auto-creating it if allowed, or an error message if it can't be used. A queue's own is always created. */
+  async resolve(name: string, { topicId }: SharePartitionId): Promise<ShareTopic | string> {
     const configs = this.#cluster.brokerConfigs()
     const prefix = configs['errors.deadletterqueue.topic.name.prefix']
     if (!name.startsWith(prefix) || name.startsWith('__')) {
       return `The name ${name} must begin with '${prefix}' (errors.deadletterqueue.topic.name.prefix), and not with '__'.`
     }
-    if (this.#cluster.topicByName(name) === undefined && configs['errors.deadletterqueue.auto.create.topics.enable']) {
-      const created = await this.#cluster.createDeadLetterTopic(name)
+    const source = this.#cluster.topicById(topicId)
+    const mayCreate =
+      source?.queue?.deadLetterTopic === name || configs['errors.deadletterqueue.auto.create.topics.enable']
+    if (this.#cluster.topicByName(name) === undefined && mayCreate) {
+      const created = await this.#cluster.createDeadLetterTopic(name, source?.queue && source)
       if (created.errorCode !== ErrorCode.NONE)
         return `Topic ${name} could not be created: ${formatShareOutcome(created)}`
     }

@@ -2,7 +2,7 @@
 // the ARCHIVED state. So a record with a dead letter is never redelivered, and no record is archived without its dead letter. A
 // failed step is retried indefinitely. A crash between the last two steps writes the dead letter twice.
 
-import type { GroupConfigs } from '../../base/config/group-configs.ts'
+import type { ShareConfigs } from '../../base/config/queue-configs.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -16,9 +16,9 @@ export interface DeadLetterWriterOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly id: SharePartitionId
   readonly source: ShareSourceReplica
-  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive'>
+  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied'>
   readonly topics: DeadLetterTopics
-  readonly configs: () => GroupConfigs
+  readonly configs: () => ShareConfigs
   /** Makes the window's state durable. */
   readonly flush: () => Promise<ErrorCode>
   readonly onArchived: () => void
@@ -26,7 +26,7 @@ export interface DeadLetterWriterOptions {
 
 const BACKOFF = { firstMs: 100, maxMs: 5000 }
 /** Limits the batch size, because batches share the inter-node connection that carries Raft votes. */
-const BATCH_BYTES_MAX = 8 * 1024 * 1024
+export const DEAD_LETTER_BYTES_MAX = 8 * 1024 * 1024
 
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions
@@ -85,23 +85,25 @@ export class DeadLetterWriter {
 
   /** Archives some of the ranges. Returns null on success, or an error message. */
   async #attempt(ranges: readonly DeliveryRange[]): Promise<string | null> {
-    const { env, id, source, topics, configs, flush } = this.#options
+    const { env, id, source, topics, configs, flush, window } = this.#options
     if ((await flush()) !== ErrorCode.NONE) return 'The share coordinator is not available.'
     const name = configs()['errors.deadletterqueue.topic.name']
     // Archive without a dead letter if there is no dead-letter topic, or if the records come from that topic itself, which would
     // cause an endless loop.
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
-    const topic = await topics.resolve(name)
+    const topic = await topics.resolve(name, id)
     if (typeof topic === 'string') return topic
     return topics.withWriteLimit(async () => {
       if (this.#closed) return null
+      const copiesRecords = configs()['errors.deadletterqueue.copy.record.enable']
       const letters = await buildDeadLetters({
         id,
         source,
         ranges,
         nowMs: env.clock.nowMs(),
-        copiesRecords: configs()['errors.deadletterqueue.copy.record.enable'],
-        batchBytesMax: Math.min(topic.batchBytesMax, BATCH_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),
+        copiesRecords,
+        copiesHeaders: configs().queue !== undefined,
+        batchBytesMax: Math.min(topic.batchBytesMax, DEAD_LETTER_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),
       })
       if (typeof letters === 'string') return letters
       const outcome = await topics.append(topic, id, letters.batch)
@@ -109,6 +111,8 @@ export class DeadLetterWriter {
       if (outcome.errorCode !== ErrorCode.NONE)
         return `Topic ${name} did not take the dead letters: ${formatShareOutcome(outcome)}`
       if (letters.uncopied.length > 0) topics.warnOfUncopied(id, source.topic, letters.uncopied)
+      const lastUncopied = copiesRecords ? letters.uncopied.at(-1) : letters.lastOffset
+      if (lastUncopied !== undefined) window.markUncopied(lastUncopied)
       return this.#archive(ranges, letters.lastOffset, true)
     })
   }

@@ -1,14 +1,24 @@
 // Validates one request's acknowledgements for one partition, and splits them into offset spans of a single type.
 
+import { JOB_ERROR_BYTES_MAX } from '../../base/queue-terms.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import { SHARE_SUCCESS, type ShareErrorStatus } from '../ports.ts'
 import { type OffsetSpan, spanSize } from '../state/share-state.ts'
 
-export interface AcknowledgementBatch extends OffsetSpan {
+interface AcknowledgedSpan extends OffsetSpan {
+  /** Why released or rejected records failed. */
+  readonly error?: string | undefined
+  /** True if released records were not tried, so that their delivery does not count. */
+  readonly isUnattempted?: boolean | undefined
+}
+
+export interface AcknowledgementBatch extends AcknowledgedSpan {
   /** One for the whole batch, or one for each offset. */
   readonly acknowledgeTypes: readonly number[]
 }
 
-export interface Acknowledgement extends OffsetSpan {
+export interface Acknowledgement extends AcknowledgedSpan {
   readonly type: number
 }
 
@@ -20,7 +30,7 @@ export function parseAcknowledgements(
   const parsed: Acknowledgement[] = []
   let next = 0
   for (const batch of batches) {
-    const { firstOffset, lastOffset, acknowledgeTypes: types } = batch
+    const { firstOffset, lastOffset, acknowledgeTypes: types, error, isUnattempted } = batch
     if (firstOffset < next || lastOffset < firstOffset) {
       return 'Acknowledgement batches must have ascending offsets and must not overlap.'
     }
@@ -38,8 +48,30 @@ export function parseAcknowledgements(
       }
       while (types[to] === type) to++
       const last = to === types.length ? lastOffset : firstOffset + to - 1
-      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type })
+      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type, error, isUnattempted })
     }
   }
   return parsed
+}
+
+/** Cuts the text between two characters. The result does not keep the original in memory. */
+export function cutJobError(error: string, bytesMax = JOB_ERROR_BYTES_MAX): string {
+  const bytes = Buffer.allocUnsafe(bytesMax)
+  return bytes.toString('utf8', 0, bytes.write(error))
+}
+
+export const NO_LOCKS_HELD: ShareErrorStatus = {
+  errorCode: ErrorCode.INVALID_RECORD_STATE,
+  errorMessage: "The member holds no locks in this partition. The partition's leader may have changed.",
+}
+
+/** What the consumer learns of the write that carried its acknowledgements. */
+export function acknowledgementOutcome(errorCode: ErrorCode): ShareErrorStatus {
+  if (errorCode === ErrorCode.NONE) return SHARE_SUCCESS
+  if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
+    const errorMessage = 'The share coordinator did not confirm the acknowledgement in time. It may still take effect.'
+    return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage }
+  }
+  const errorMessage = "The partition has a new leader, or the group's offsets were reset or deleted."
+  return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage }
 }

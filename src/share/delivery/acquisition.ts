@@ -1,9 +1,12 @@
 // What one ShareFetch acquires from one share partition, and how much more it may take.
 
 import { type OffsetSpan, spanSize } from '../state/share-state.ts'
+import { type DeliveryLimits, NO_RETRY_OPTIONS, type RetryOptions } from './delivery-rules.ts'
 
 export interface AcquiredOffsets extends OffsetSpan {
   readonly deliveryCount: number
+  /** See `DeliveryLimits`. */
+  readonly attempts: number
 }
 
 export interface AcquisitionRequest {
@@ -13,6 +16,8 @@ export interface AcquisitionRequest {
   readonly isRecordLimit: boolean
   /** An acquired span is closed at the first batch boundary after this many records. */
   readonly batchSize: number
+  /** The worker's options. */
+  readonly retry?: RetryOptions
 }
 
 /**
@@ -26,16 +31,9 @@ export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boo
   return deliveryCount >= deliveryLimit - 1
 }
 
-/**
- * The delivery count from which a record is suspected of crashing its consumer: half the limit and at least 2, but no later than the
- * last attempt.
- */
-function suspectThreshold(deliveryLimit: number): number {
-  return Math.min(Math.max(2, Math.ceil(deliveryLimit / 2)), deliveryLimit - 1)
-}
-
 export class Acquisition {
   readonly memberId: string
+  readonly retry: RetryOptions
   readonly spans: AcquiredOffsets[] = []
   readonly #batchSize: number
   readonly #scope: AcquirableRecordClass
@@ -47,6 +45,7 @@ export class Acquisition {
 
   constructor(request: AcquisitionRequest, scope: AcquirableRecordClass = 'last-attempt') {
     this.#scope = scope
+    this.retry = request.retry ?? NO_RETRY_OPTIONS
     this.memberId = request.memberId
     this.#maxRecords = request.maxRecords
     this.#isExact = request.isRecordLimit
@@ -77,8 +76,7 @@ export class Acquisition {
    * of their attempts are delivered separately, in ever smaller portions, and alone on their last attempt. That way, a record that
    * crashes its consumer does not get its neighbours archived too.
    */
-  allowance(size: number, deliveryCount: number, deliveryLimit: number): number {
-    const suspectFrom = suspectThreshold(deliveryLimit)
+  allowance(size: number, deliveryCount: number, { deliveryLimit, suspectFrom }: DeliveryLimits): number {
     const isLast = isLastAttempt(deliveryCount, deliveryLimit)
     const isInScope = isLast ? this.#scope === 'last-attempt' : this.#scope !== 'ordinary'
     if (deliveryCount >= suspectFrom && this.#count === 0 && isInScope) {
@@ -88,7 +86,7 @@ export class Acquisition {
       this.#isExact = true
     }
     const isolated = deliveryCount >= suspectFrom ? deliveryCount : undefined
-    if (isolated !== this.#isolatedCount) {
+    if (isolated !== this.#isolatedCount || (isLast && this.#count > 0)) {
       // These records must not share a response with the ones acquired so far. Stop here; the next fetch starts with them.
       this.#maxRecords = 0
       return 0
@@ -103,6 +101,7 @@ export class Acquisition {
       last !== undefined &&
       last.lastOffset + 1 === span.firstOffset &&
       last.deliveryCount === span.deliveryCount &&
+      last.attempts === span.attempts &&
       !(beginsBatch && spanSize(last) >= this.#batchSize)
     if (joins) this.spans[this.spans.length - 1] = { ...last, lastOffset: span.lastOffset }
     else this.spans.push(span)

@@ -9,6 +9,7 @@ import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
 import type { LogReadResult } from '../../storage/store.ts'
 import type { ShareReadResult } from '../ports.ts'
 import { type OffsetSpan, spanSize } from '../state/share-state.ts'
+import type { JobSpan } from './job-spans.ts'
 
 /** A record batch, together with any offset gap that precedes it. */
 export interface CachedBatch extends OffsetSpan {
@@ -20,6 +21,8 @@ export interface CachedBatch extends OffsetSpan {
   readonly bytes: number
   /** Where the latest excerpt of the batch ended, so that the next one need not search from the start. */
   resume?: BatchPosition
+  /** In a queue: `spans` with their retry options, once they were needed. */
+  jobSpans?: readonly JobSpan[]
 }
 
 const NO_BYTES = new Uint8Array(0)

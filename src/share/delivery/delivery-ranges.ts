@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
+import { NO_RETRY_OPTIONS, type RetryOptions } from './delivery-rules.ts'
 
 export interface RecordDelivery {
   readonly state: number
@@ -11,10 +12,16 @@ export interface RecordDelivery {
   readonly count: number
   /** The member that holds the lock; empty unless the records are acquired. */
   readonly memberId: string
-  /** When the lock expires or an available record's back-off ends, on the monotonic clock. 0 if neither applies. */
+  /** When the lock expires, on the monotonic clock; 0 unless the records are acquired. */
   readonly dueMs: number
   /** True if the records are archiving because a consumer rejected them, and not because they ran out of attempts. */
   readonly isRejected: boolean
+  /** What the consumer of archiving records gave as the cause. */
+  readonly error: string
+  /** The options with which the records were acquired. */
+  readonly retry: RetryOptions
+  /** True if an earlier leader granted the lock, and its holder has not renewed it here. */
+  readonly isInherited: boolean
 }
 
 export interface DeliveryRange extends OffsetSpan {
@@ -27,7 +34,13 @@ export const UNDELIVERED: RecordDelivery = {
   memberId: '',
   dueMs: 0,
   isRejected: false,
+  error: '',
+  retry: NO_RETRY_OPTIONS,
+  isInherited: false,
 }
+
+/** Records in a back-off are kept elsewhere. Here they look finished, so that they need no range until `bringBack`. */
+export const SET_ASIDE: RecordDelivery = { ...UNDELIVERED, state: DeliveryState.ARCHIVED }
 
 /** A sentinel that is greater than any log offset. */
 export const UNBOUNDED_OFFSET = Number.MAX_SAFE_INTEGER
@@ -74,7 +87,10 @@ export class DeliveryRanges {
       const firstOffset = Math.max(at, range.firstOffset)
       const lastOffset = Math.min(span.lastOffset, range.lastOffset)
       const delivery = change({ firstOffset, lastOffset, delivery: range.delivery })
-      if (delivery !== undefined) this.#replace(i, { firstOffset, lastOffset, delivery })
+      if (delivery !== undefined) {
+        assertTransition(range.delivery, delivery)
+        this.#replace(i, { firstOffset, lastOffset, delivery })
+      }
       at = lastOffset + 1
     }
     if (isDeliveryDone(ranges[0]!.delivery.state)) ranges.shift()
@@ -83,11 +99,21 @@ export class DeliveryRanges {
     assert(ranges.length > 1 || this.#unfinishedCount === 0, 'unfinished records have no range')
   }
 
+  /** Makes records available that were set aside after `count` deliveries. */
+  bringBack({ firstOffset, lastOffset }: OffsetSpan, count: number): void {
+    const { startOffset } = this
+    if (firstOffset < startOffset)
+      this.#ranges.unshift({ firstOffset, lastOffset: startOffset - 1, delivery: SET_ASIDE })
+    const i = this.#indexOf(firstOffset)
+    const range = this.#ranges[i]!
+    assert(isDeliveryDone(range.delivery.state) && lastOffset <= range.lastOffset, 'a waiting record was not set aside')
+    this.#replace(i, { firstOffset, lastOffset, delivery: { ...UNDELIVERED, count } })
+  }
+
   #replace(i: number, part: DeliveryRange): void {
     assert(part.lastOffset < UNBOUNDED_OFFSET, 'the open end is never delivered')
     const ranges = this.#ranges
     const old = ranges[i]!
-    assertTransition(old.delivery, part.delivery)
     this.#unfinishedCount += spanSize(part) * (weightOf(part.delivery) - weightOf(old.delivery))
     const pieces: DeliveryRange[] = i > 0 ? [ranges[i - 1]!] : []
     if (old.firstOffset < part.firstOffset) pieces.push({ ...old, lastOffset: part.firstOffset - 1 })
@@ -120,7 +146,6 @@ function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
   } else if (from.state === ARCHIVING) {
     assert(to.state === ARCHIVED, 'a record that is owed a dead letter is not archived next')
   } else if (to.state === ACQUIRED) {
-    assert(from.dueMs === 0, 'a record is acquired during its back-off')
     assert(to.count === from.count + 1, 'a delivery is not counted once')
   } else if (from.count > 0) {
     const staysAvailable = to.state === AVAILABLE && to.count === from.count
@@ -146,6 +171,9 @@ function isAlike(a: RecordDelivery, b: RecordDelivery): boolean {
     a.count === b.count &&
     a.memberId === b.memberId &&
     a.dueMs === b.dueMs &&
-    a.isRejected === b.isRejected
+    a.isRejected === b.isRejected &&
+    a.error === b.error &&
+    a.retry === b.retry &&
+    a.isInherited === b.isInherited
   )
 }

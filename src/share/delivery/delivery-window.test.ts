@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { mulberry32 } from '../../protocol/testing/random.ts'
+import { PackedBatches } from '../state/packed-batches.ts'
 import {
+  type HandedOverLock,
   type DeliveryProgress,
   DeliveryState,
   mergeDeliveryProgress,
@@ -11,11 +13,15 @@ import {
 import { parseAcknowledgements } from './acknowledgements.ts'
 import { Acquisition } from './acquisition.ts'
 import { DeliveryRanges, UNDELIVERED } from './delivery-ranges.ts'
-import { type ShareDeliveryConfig, DeliveryWindow } from './delivery-window.ts'
+import { NO_RETRY_OPTIONS, retryOptionsOf, type ShareDeliveryConfig } from './delivery-rules.ts'
+import { DeliveryWindow } from './delivery-window.ts'
 
 const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
 const RULES: ShareDeliveryConfig = {
   lockMs: 1000,
+  attempts: 0,
+  isQueue: false,
+  hasQueueFormats: true,
   deliveryLimit: 5,
   locksMax: 100,
   mayRenew: true,
@@ -25,15 +31,22 @@ const RULES: ShareDeliveryConfig = {
 }
 const EMPTY: DeliveryProgress = { startOffset: 0, stateBatches: [], totals: NO_DELIVERY_TOTALS }
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: 1_000_000 + ms })
-const windowOf = (rules: Partial<ShareDeliveryConfig> = {}) => new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
+const packed = (state: DeliveryProgress, locks: HandedOverLock[] = []) => ({
+  ...state,
+  locks,
+  stateBatches: PackedBatches.of(state.stateBatches),
+})
+const windowOf = (rules: Partial<ShareDeliveryConfig> = {}) =>
+  new DeliveryWindow(packed(EMPTY), { ...RULES, ...rules }, at(0))
 
 /** Acquires from a log of `end` records in batches of ten. */
 function acquire(
   window: DeliveryWindow,
   end: number,
-  { memberId = 'm', maxRecords = 500, isRecordLimit = false, batchSize = 500, ms = 0 } = {},
+  { memberId = 'm', maxRecords = 500, isRecordLimit = false, batchSize = 500, ms = 0, retry = NO_RETRY_OPTIONS } = {},
 ) {
-  const acquisition = new Acquisition({ memberId, maxRecords, isRecordLimit, batchSize })
+  window.admitRetries(ms, end)
+  const acquisition = new Acquisition({ memberId, maxRecords, isRecordLimit, batchSize, retry })
   for (let firstOffset = 0; firstOffset < end && !acquisition.isFull; firstOffset += 10) {
     window.acquire(acquisition, [{ firstOffset, lastOffset: Math.min(firstOffset + 9, end - 1) }], ms, () => true)
   }
@@ -119,7 +132,6 @@ test('an illegal state transition fails an assertion', () => {
     [held, { ...held, state: AVAILABLE }, /have a holder/],
     [held, { ...released, count: 2 }, /delivery count/],
     [released, held, /not counted once/],
-    [{ ...released, dueMs: 5 }, { ...held, count: 2 }, /back-off/],
     [released, { ...released, state: ACKNOWLEDGED }, /without a delivery/],
     [{ ...released, state: ARCHIVING }, released, /dead letter/],
   ] as const
@@ -138,13 +150,14 @@ test('the back-off doubles up to its maximum, and survives a leader change', () 
   for (const waitMs of [100, 200, 300]) {
     acquire(window, 1, { ms })
     acknowledge(window, [0, 0, RELEASE], ms)
-    window.tick(at(ms + waitMs - 1))
+    window.admitRetries(ms + waitMs - 1, 1)
     assert.equal(window.nextAvailable(), 1)
-    window.tick(at((ms += waitMs)))
+    window.admitRetries((ms += waitMs), 1)
     assert.equal(window.nextAvailable(), 0)
   }
   const stored = window.takeUpdate()
-  const dueAt = (wallMs: number): number => new DeliveryWindow(stored, rules, { monotonicMs: 5, wallMs }).nextDueMs
+  const dueAt = (wallMs: number): number =>
+    new DeliveryWindow(packed(stored), rules, { monotonicMs: 5, wallMs }).nextDueMs
   assert.deepEqual([dueAt(at(550).wallMs), dueAt(0), dueAt(at(600).wallMs)], [55, 305, Infinity])
 })
 
@@ -182,9 +195,78 @@ test('reordered and repeated updates restore exactly the unfinished records', ()
     }
     const stored = updates.reduce(mergeDeliveryProgress, EMPTY)
     assert.ok(stored.stateBatches.every(({ deliveryState }) => deliveryState !== DeliveryState.ACQUIRED))
-    const next = new DeliveryWindow(stored, RULES, at(0))
+    const next = new DeliveryWindow(packed(stored), RULES, at(0))
     for (let offset = 0; offset < 100; offset++) {
       assert.equal(next.nextAvailable(offset) === offset, !done.has(offset), `seed ${seed}, offset ${offset}`)
     }
   }
+})
+
+test('waiting retries hold up new records only beyond their limit, and take turns with them once due', () => {
+  const window = windowOf({ backoffMs: 50 })
+  const next = (type: number, ms = 0): string => {
+    const spans = acquire(window, 1000, { ms })
+    for (const span of spans) acknowledge(window, [span.firstOffset, span.lastOffset, type], ms)
+    return text(spans)
+  }
+  window.waitingMax = 200
+  assert.deepEqual(
+    [1, 2, 3, 4].map(() => next(RELEASE)),
+    ['0-99#1', '100-199#1', '200-299#1', ''],
+  )
+  assert.deepEqual([window.isFullOfRetries, window.startOffset, window.retryingCount], [true, 0, 300])
+  assert.match(window.acknowledge('m', [{ firstOffset: 5, lastOffset: 5, type: ACCEPT }], at(0)) ?? '', /no lock/)
+  assert.deepEqual(
+    [1, 2, 3].map(() => next(ACCEPT, 50)),
+    ['0-99#2', '300-399#1', '100-199#2'],
+  )
+  assert.deepEqual([window.skip({ firstOffset: 0, lastOffset: 249 }), window.startOffset], [50, 250])
+})
+
+test("no config shortens a job's own back-off, and its last error is stored", () => {
+  const rules = { ...RULES, backoffMs: 10, hasDeadLetterTopic: true }
+  const retry = retryOptionsOf(2, 'fixed:86400000')
+  const first = windowOf(rules)
+  acquire(first, 1, { retry })
+  acknowledge(first, [0, 0, RELEASE])
+  const window = new DeliveryWindow(packed(first.takeUpdate()), rules, at(5))
+  window.changeRules({ ...rules, backoffMs: 0 }, at(5))
+  assert.deepEqual(
+    [86_399_999, 86_400_000].map((ms) => text(acquire(window, 1, { ms, retry }))),
+    ['', '0-0#2'],
+  )
+  window.acknowledge('m', [{ firstOffset: 0, lastOffset: 0, type: RELEASE, error: '€'.repeat(400) }], at(0))
+  const [owed] = new DeliveryWindow(packed(window.takeUpdate()), rules, at(0)).archiving()
+  assert.equal(owed?.delivery.error, '€'.repeat(341))
+})
+
+test('jitter spreads the retries of one release', () => {
+  const window = windowOf()
+  acquire(window, 100, { retry: retryOptionsOf(0, 'exponential:1000:0.5') })
+  acknowledge(window, [0, 99, RELEASE])
+  const times = new Set(Array.from(window.waiting, ({ retryAtMs }) => retryAtMs))
+  assert.ok(times.size > 90 && [...times].every((ms) => ms >= 500 && ms <= 1000))
+})
+
+test('a job with one attempt survives three crashes, and a hand-back costs none', () => {
+  const window = windowOf({ attempts: 1 })
+  acquire(window, 1)
+  window.acknowledge('m', [{ firstOffset: 0, lastOffset: 0, type: RELEASE, isUnattempted: true }], at(0))
+  for (const expected of ['0-0#1', '0-0#2', '0-0#3', '0-0#4', '']) {
+    assert.equal(text(acquire(window, 1)), expected)
+    window.release('m', at(0))
+  }
+})
+
+test('inherited locks keep their holder, lose to a stored outcome, and cost no attempt unless claimed', () => {
+  const old = windowOf()
+  acquire(old, 4)
+  const locks = old.locks(1)
+  acknowledge(old, [2, 2, ACCEPT])
+  acknowledge(old, [3, 3, RELEASE])
+  const window = new DeliveryWindow(packed(old.takeUpdate(), locks), RULES, at(0))
+  assert.equal(text(acquire(window, 4, { memberId: 'other', ms: 500 })), '3-3#2')
+  acknowledge(window, [1, 1, RENEW])
+  window.tick(at(1000))
+  assert.equal(text(acquire(window, 4)), '0-0#1 1-1#2')
 })

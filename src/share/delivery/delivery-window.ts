@@ -2,94 +2,114 @@
 // `takeUpdate` returns.
 //
 //   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
-//                        → AVAILABLE                    released, lock expired or session closed; perhaps after a back-off
-//                        → AVAILABLE                    never sent to the consumer; the delivery is not counted
+//                        → AVAILABLE                    released, lock expired or session closed
+//                        → waiting → AVAILABLE          the same with a back-off
+//                        → AVAILABLE                    never sent, handed back, or inherited and unclaimed; the delivery is not counted
 //                        → ARCHIVED                     rejected, or out of attempts
 //                        → ARCHIVING → ARCHIVED         the same with a dead-letter topic, once the dead letter is committed
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 
 import { assert } from '../../base/assert.ts'
-import { backoffMs } from '../../env/retry.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import type { PackedBatches } from '../state/packed-batches.ts'
 import {
   type DeliveryProgress,
   DeliveryState,
+  type DeliveryTotals,
+  type HandedOverLock,
   isDeliveryDone,
-  mergeStateBatches,
+  normalizeStateBatches,
   type OffsetSpan,
   spanSize,
   type StateBatch,
+  stateBatchOf,
 } from '../state/share-state.ts'
-import type { Acknowledgement } from './acknowledgements.ts'
+import { type Acknowledgement, cutJobError } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
 import {
   type RecordDelivery,
   type DeliveryRange,
-  DeliveryRanges,
+  type DeliveryRanges,
+  SET_ASIDE,
   UNBOUNDED_OFFSET,
   UNDELIVERED,
 } from './delivery-ranges.ts'
+import {
+  combineRetryOptions,
+  configuredWaitMs,
+  deliveryLimitsOf,
+  ownWaitMsOf,
+  type RetryOptions,
+  type ShareDeliveryConfig,
+} from './delivery-rules.ts'
+import type { JobSpan } from './job-spans.ts'
+import { dueAfter, type MonotonicAndWallTime, restoreWindow, type StoredWindow } from './restore-window.ts'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
-/** Delivery settings, derived from the group's configs. */
-export interface ShareDeliveryConfig {
-  readonly lockMs: number
-  readonly deliveryLimit: number
-  /** No new record is delivered while this many are unfinished. */
-  readonly locksMax: number
-  readonly mayRenew: boolean
-  readonly hasDeadLetterTopic: boolean
-  /** The initial redelivery back-off; 0 disables it. */
-  readonly backoffMs: number
-  readonly backoffMaxMs: number
-}
-
-/**
- * The current time on both clocks. Deadlines use the monotonic clock. The wall clock is used only to persist a back-off, so that the
- * next leader can continue it.
- */
-export interface MonotonicAndWallTime {
-  readonly monotonicMs: number
-  readonly wallMs: number
-}
-
 /** How far one record batch may exceed `locksMax`. A larger batch is acquired in parts. */
 const OVERSHOOT_MAX = 10_000
+/** While both are available, up to this many retries take turns with as many new records. */
+const RETRIES_PER_TURN = 100
+/** With this many dead letters owed, further errors are cut short. That bounds the state while none can be written. */
+const SHORT_ERRORS = { fromCount: 2000, bytesMax: 100 }
 const EVERYTHING: OffsetSpan = { firstOffset: 0, lastOffset: UNBOUNDED_OFFSET }
 const SKIPPED: RecordDelivery = { ...UNDELIVERED, state: ARCHIVED }
 
 export class DeliveryWindow {
   rules: ShareDeliveryConfig
+  /** Waiting records beyond this number count against `locksMax`. */
+  waitingMax = 0
   readonly #ranges: DeliveryRanges
-  readonly #totals: { redelivered: number; archived: number; deadLettered: number }
+  /** The records in a back-off, whose `retryAtMs` is on the monotonic clock. */
+  #waiting: PackedBatches
+  /** The records that the current call has set aside. `#update` adds them to `#waiting`. */
+  readonly #setAside: StateBatch[] = []
+  /** How many new records go before the next retries. */
+  #newRecordsOwed = 0
+  #archivingCount: number
+  readonly #totals: { -readonly [Name in keyof DeliveryTotals]: number }
   /** Changes that `takeUpdate` has not returned yet. */
   #changes: StateBatch[] = []
-  #isChanged = false
+  #changesMax = OVERSHOOT_MAX
   #nextDueMs = Infinity
 
-  constructor(stored: DeliveryProgress, rules: ShareDeliveryConfig, now: MonotonicAndWallTime) {
+  constructor(stored: StoredWindow, rules: ShareDeliveryConfig, now: MonotonicAndWallTime) {
+    const { ranges, waiting } = restoreWindow(stored, rules, now)
     this.rules = rules
-    assert(stored.startOffset >= 0, 'a share partition is loaded before its start offset is chosen')
-    this.#ranges = new DeliveryRanges(stored.startOffset)
+    this.#ranges = ranges
+    this.#waiting = waiting
+    this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = { ...stored.totals }
-    for (const batch of stored.stateBatches) {
-      const { deliveryState: state, deliveryCount: count } = batch
-      // Cap the remaining wait at the configured back-off, because the previous leader's clock may have been ahead.
-      const waitMs = Math.min(batch.retryAtMs - now.wallMs, this.#backoffMs(count))
-      const dueMs = state === AVAILABLE && waitMs > 0 ? this.#trackDeadline(now.monotonicMs + waitMs) : 0
-      const isRejected = state === ARCHIVING && count < rules.deliveryLimit
-      this.#ranges.update(batch, () => ({ state, count, memberId: '', dueMs, isRejected }))
-    }
+    this.tick(now)
   }
 
   get startOffset(): number {
-    return this.#ranges.startOffset
+    assert(this.#setAside.length === 0, 'the start offset could pass a record that waits for a retry')
+    return Math.min(this.#ranges.startOffset, this.#waiting.firstOffset)
+  }
+
+  get ranges(): readonly DeliveryRange[] {
+    return this.#ranges.all
+  }
+
+  get waiting(): PackedBatches {
+    return this.#waiting
+  }
+
+  /** The records that will be delivered again, now or after a back-off. */
+  get retryingCount(): number {
+    return this.#waiting.availableCount + this.#ranges.unfinishedCount - this.countIn(ACQUIRED) - this.#archivingCount
+  }
+
+  /** True if no new record is delivered because too many wait for a retry. */
+  get isFullOfRetries(): boolean {
+    return this.#load >= this.rules.locksMax && this.#ranges.unfinishedCount < this.rules.locksMax
   }
 
   /** Whether `takeUpdate` has something new. */
   get isChanged(): boolean {
-    return this.#isChanged
+    return this.#changes.length > 0
   }
 
   /** `tick` has nothing to do before this monotonic time. */
@@ -109,23 +129,50 @@ export class DeliveryWindow {
     return this.#ranges.find(offset, offset, (of) => of.state === ACQUIRED && of.memberId === memberId) !== undefined
   }
 
+  locks(leaderEpoch: number): HandedOverLock[] {
+    return this.#ranges.all.flatMap(({ firstOffset, lastOffset, delivery }) => {
+      const { state, memberId, count: deliveryCount, retry } = delivery
+      const { attempts, backoff } = retry
+      return state === ACQUIRED
+        ? [{ firstOffset, lastOffset, leaderEpoch, memberId, deliveryCount, attempts, backoff }]
+        : []
+    })
+  }
+
+  /** Makes some records available whose back-off has ended, if it is their turn. `endOffset` is the end of the deliverable log. */
+  admitRetries(nowMs: number, endOffset: number): void {
+    if (this.#waiting.retryAtMsMin > nowMs) {
+      this.#newRecordsOwed = 0
+      return
+    }
+    const room = Math.min(RETRIES_PER_TURN, this.rules.locksMax - this.#ranges.unfinishedCount)
+    if (room <= 0 || this.#ranges.find(0, endOffset - 1, (of) => isReady(of) && of.count > 0) !== undefined) return
+    if (this.#newRecordsOwed > 0 && this.nextAvailable() < endOffset) return
+    const { due, rest } = this.#waiting.takeDue(nowMs, room)
+    this.#newRecordsOwed = this.#waiting.availableCount - rest.availableCount
+    this.#waiting = rest
+    for (const batch of due) this.#ranges.bringBack(batch, batch.deliveryCount)
+    if (rest.retryAtMsMin > nowMs) this.#trackDeadline(rest.retryAtMsMin)
+  }
+
   /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
-    const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax
+    const hasRoom = this.#load < this.rules.locksMax
     const range = this.#ranges.find(from, UNBOUNDED_OFFSET, (of) => isReady(of) && (hasRoom || of.count > 0))
     return range === undefined ? Infinity : Math.max(from, range.firstOffset)
   }
 
-  /** Whether the next delivery of the offset would be its last attempt. */
-  isLastAttemptAt(offset: number): boolean {
-    const isLast = ({ count }: RecordDelivery): boolean => isLastAttempt(count, this.rules.deliveryLimit)
+  /** Whether the next delivery of the offset would be its last attempt. `options` is called only for a redelivery. */
+  isLastAttemptAt(offset: number, options: () => RetryOptions): boolean {
+    const isLast = ({ count }: RecordDelivery): boolean =>
+      count > 0 && isLastAttempt(count, deliveryLimitsOf(this.rules, options()).deliveryLimit)
     return this.#ranges.find(offset, offset, isLast) !== undefined
   }
 
   /** Skips offsets with nothing to deliver: markers, aborted or compacted records, and those below the log start. Returns how many. */
   skip(span: OffsetSpan): number {
     if (span.lastOffset < this.startOffset) return 0
-    let count = 0
+    let count = span.firstOffset <= this.#waiting.firstOffset ? this.#skipWaitingBelow(span.lastOffset + 1) : 0
     this.#ranges.update(span, (part) => {
       if (part.delivery.state !== AVAILABLE) return undefined
       count += part.lastOffset - part.firstOffset + 1
@@ -138,10 +185,10 @@ export class DeliveryWindow {
    * Acquires available records from one record batch, whose records are at `spans`. Calls `admit` once, before taking the first
    * record. Returns whether any record was acquired.
    */
-  acquire(acquisition: Acquisition, spans: readonly OffsetSpan[], nowMs: number, admit: () => boolean): boolean {
-    const { lockMs, locksMax, deliveryLimit } = this.rules
+  acquire(acquisition: Acquisition, spans: readonly JobSpan[], nowMs: number, admit: () => boolean): boolean {
+    const { lockMs, locksMax } = this.rules
     const ranges = this.#ranges
-    const hadRoom = ranges.unfinishedCount < locksMax
+    const hadRoom = this.#load < locksMax
     const isWanted = (of: RecordDelivery): boolean => isReady(of) && (hadRoom || of.count > 0)
     const { memberId } = acquisition
     let isBegun = false
@@ -151,17 +198,21 @@ export class DeliveryWindow {
         if (range === undefined) break
         const firstOffset = Math.max(at, range.firstOffset)
         const { count } = range.delivery
-        const allowed = acquisition.allowance(range.lastOffset - firstOffset + 1, count, deliveryLimit)
+        const retry = combineRetryOptions(span.retry, acquisition.retry)
+        const limits = deliveryLimitsOf(this.rules, retry)
+        const { attempts, deliveryLimit } = limits
+        const allowed = acquisition.allowance(range.lastOffset - firstOffset + 1, count, limits)
         const bound = acquisition.isExact ? locksMax : locksMax + OVERSHOOT_MAX
-        const room = count > 0 ? Infinity : bound - ranges.unfinishedCount
+        const room = count > 0 ? Infinity : bound - this.#load
         const size = Math.min(allowed, room, span.lastOffset - firstOffset + 1)
         if (size <= 0 || !(isBegun || admit())) return isBegun
-        const taken = { firstOffset, lastOffset: firstOffset + size - 1, deliveryCount: count + 1 }
+        const taken = { firstOffset, lastOffset: firstOffset + size - 1, deliveryCount: count + 1, attempts }
         const dueMs = this.#trackDeadline(nowMs + lockMs)
-        ranges.update(taken, () => ({ state: ACQUIRED, count: count + 1, memberId, dueMs, isRejected: false }))
+        ranges.update(taken, () => ({ ...UNDELIVERED, state: ACQUIRED, count: count + 1, memberId, dueMs, retry }))
         acquisition.add(taken, !isBegun)
         assert(acquisition.count === 1 || !isLastAttempt(count, deliveryLimit), 'a last attempt is not alone')
         if (count > 0) this.#totals.redelivered += size
+        else this.#newRecordsOwed -= size
         isBegun = true
         at = taken.lastOffset + 1
       }
@@ -184,22 +235,29 @@ export class DeliveryWindow {
         lastOffset,
         (of) => of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
       )
-      if (foreign === undefined) continue
-      const offset = Math.max(firstOffset, foreign.firstOffset)
+      const from = Math.max(firstOffset, this.startOffset)
+      const isSetAside = from <= lastOffset && from < this.#ranges.startOffset && type !== AcknowledgeType.GAP
+      if (foreign === undefined && !isSetAside) continue
+      const offset = isSetAside ? from : Math.max(firstOffset, foreign!.firstOffset)
       return `The member holds no lock on offset ${offset}. The lock may have expired, or the partition's leader may have changed.`
     }
-    for (const acknowledgement of acknowledgements) {
-      this.#ranges.update(acknowledgement, (part) =>
-        part.delivery.state === ACQUIRED ? this.#acknowledged(part, acknowledgement.type, now) : undefined,
-      )
-    }
+    this.#update(acknowledgements, (part, acknowledgement) =>
+      part.delivery.state === ACQUIRED ? this.#acknowledged(part, acknowledgement, now) : undefined,
+    )
     return undefined
   }
 
   /** Releases every record that the member holds. */
   release(memberId: string, now: MonotonicAndWallTime): void {
+    this.#update([EVERYTHING], (part) =>
+      part.delivery.memberId === memberId ? this.#interrupted(part, now) : undefined,
+    )
+  }
+
+  /** Frees the locks that the member has from an earlier leader, and will not claim. */
+  dropInherited(memberId: string): void {
     this.#ranges.update(EVERYTHING, (part) =>
-      part.delivery.memberId === memberId ? this.#failed(part, now) : undefined,
+      part.delivery.isInherited && part.delivery.memberId === memberId ? this.#uncounted(part) : undefined,
     )
   }
 
@@ -208,37 +266,47 @@ export class DeliveryWindow {
    * has seen them. Nothing has to be stored, because an acquisition is not stored either.
    */
   undoAcquire(memberId: string, fromOffset: number): void {
-    this.#ranges.update({ ...EVERYTHING, firstOffset: fromOffset }, (part) => {
-      const { state, count, memberId: holder } = part.delivery
-      if (state !== ACQUIRED || holder !== memberId) return undefined
-      if (count > 1) this.#totals.redelivered -= spanSize(part)
-      return { ...UNDELIVERED, count: count - 1 }
+    this.#ranges.update({ ...EVERYTHING, firstOffset: fromOffset }, (part) =>
+      part.delivery.state === ACQUIRED && part.delivery.memberId === memberId ? this.#uncounted(part) : undefined,
+    )
+  }
+
+  /** Expires locks. */
+  tick(now: MonotonicAndWallTime): void {
+    const { retryAtMsMin } = this.#waiting
+    this.#nextDueMs = retryAtMsMin > now.monotonicMs ? retryAtMsMin : Infinity
+    this.#update([EVERYTHING], (part) => {
+      const { state, dueMs } = part.delivery
+      if (state !== ACQUIRED) return undefined
+      return dueMs <= now.monotonicMs ? this.#interrupted(part, now) : void this.#trackDeadline(dueMs)
     })
   }
 
-  /** Expires locks and ends back-offs. Also shortens running back-offs if the configured back-off was lowered. */
-  tick(now: MonotonicAndWallTime): void {
-    this.#nextDueMs = Infinity
-    this.#ranges.update(EVERYTHING, (part) => {
-      const { delivery } = part
-      if (delivery.dueMs === 0) return undefined
-      if (delivery.state === ACQUIRED && delivery.dueMs <= now.monotonicMs) return this.#failed(part, now)
-      const latestMs = delivery.state === ACQUIRED ? Infinity : now.monotonicMs + this.#backoffMs(delivery.count)
-      const dueMs = Math.min(delivery.dueMs, latestMs)
-      if (dueMs <= now.monotonicMs) return { ...delivery, dueMs: 0 }
-      return this.#trackDeadline(dueMs) === delivery.dueMs ? undefined : { ...delivery, dueMs }
-    })
+  /** A lower back-off also shortens the waits that have begun. */
+  changeRules(rules: ShareDeliveryConfig, now: MonotonicAndWallTime): void {
+    const nowMs = Math.floor(now.monotonicMs)
+    if (rules.backoffMs < this.rules.backoffMs || rules.backoffMaxMs < this.rules.backoffMaxMs) {
+      this.#waiting = this.#waiting.map((batch) => dueAfter(batch, batch.retryAtMs - nowMs, rules, nowMs))
+    }
+    this.rules = rules
+    this.tick(now)
+  }
+
+  /** Notes that no dead letter has a copy of this failed record, so that a queue's retention keeps it. Call it before `archive`. */
+  markUncopied(offset: number): void {
+    if (this.rules.hasQueueFormats) this.#totals.uncopiedBelow = Math.max(this.#totals.uncopiedBelow, offset + 1)
   }
 
   /** The records that wait for their dead letter. */
   archiving(): DeliveryRange[] {
-    return this.#ranges.all.filter(({ delivery }) => delivery.state === ARCHIVING)
+    return this.#archivingCount === 0 ? [] : this.#ranges.all.filter(({ delivery }) => delivery.state === ARCHIVING)
   }
 
   /** Moves archiving records to ARCHIVED. `hasDeadLetter` is false only if the group wants no dead letter for them. */
   archive(span: OffsetSpan, hasDeadLetter: boolean): void {
     this.#ranges.update(span, (part) => {
       if (part.delivery.state !== ARCHIVING) return undefined
+      this.#archivingCount -= spanSize(part)
       if (hasDeadLetter) this.#totals.deadLettered += spanSize(part)
       return this.#archived(part)
     })
@@ -247,41 +315,97 @@ export class DeliveryWindow {
   /** What changed since the last call, for the share coordinator to merge. */
   takeUpdate(): DeliveryProgress {
     const { startOffset } = this
-    const stateBatches = normalized(this.#changes, startOffset)
+    const stateBatches = normalizeStateBatches(this.#changes, startOffset)
     this.#changes = []
-    this.#isChanged = false
     return { startOffset, stateBatches, totals: { ...this.#totals } }
   }
 
-  #acknowledged(part: DeliveryRange, type: number, now: MonotonicAndWallTime): RecordDelivery {
+  /** What counts against `locksMax`. */
+  get #load(): number {
+    return this.#ranges.unfinishedCount + Math.max(0, this.#waiting.availableCount - this.waitingMax)
+  }
+
+  /** Updates the ranges with a `change` that may begin back-offs. The spans must ascend. */
+  #update<Span extends OffsetSpan>(
+    spans: readonly Span[],
+    change: (part: DeliveryRange, span: Span) => RecordDelivery | undefined,
+  ): void {
+    for (const span of spans) this.#ranges.update(span, (part) => change(part, span))
+    if (this.#setAside.length > 0) this.#waiting = this.#waiting.merge(this.#setAside.splice(0))
+  }
+
+  #skipWaitingBelow(endOffset: number): number {
+    const before = this.#waiting
+    if (before.firstOffset >= endOffset) return 0
+    for (const { firstOffset, lastOffset } of before) {
+      if (firstOffset >= endOffset) break
+      this.#record({ firstOffset, lastOffset: Math.min(lastOffset, endOffset - 1) }, SKIPPED)
+    }
+    this.#waiting = before.merge([], endOffset)
+    this.#trackDeadline(this.#waiting.retryAtMsMin)
+    return before.availableCount - this.#waiting.availableCount
+  }
+
+  #acknowledged(part: DeliveryRange, acknowledgement: Acknowledgement, now: MonotonicAndWallTime): RecordDelivery {
+    const { type, error, isUnattempted } = acknowledgement
     const { delivery } = part
     switch (type) {
       case AcknowledgeType.ACCEPT:
         return this.#record(part, { ...UNDELIVERED, state: ACKNOWLEDGED, count: delivery.count })
       case AcknowledgeType.RELEASE:
-        return this.#failed(part, now)
+        if (isUnattempted === true) return this.#uncounted(part)
+        if (delivery.count < deliveryLimitsOf(this.rules, delivery.retry).attempts) return this.#retried(part, now)
+        return this.#giveUp(part, false, error)
       case AcknowledgeType.REJECT:
-        return this.#giveUp(part, true)
+        return this.#giveUp(part, true, error)
       case AcknowledgeType.RENEW:
-        return { ...delivery, dueMs: this.#trackDeadline(now.monotonicMs + this.rules.lockMs) }
+        return { ...delivery, isInherited: false, dueMs: this.#trackDeadline(now.monotonicMs + this.rules.lockMs) }
       default:
         return this.#record(part, SKIPPED)
     }
   }
 
-  /** Handles a delivery that was neither accepted nor rejected: the record is retried, or given up at the delivery limit. */
-  #failed(part: DeliveryRange, now: MonotonicAndWallTime): RecordDelivery {
+  #uncounted(part: DeliveryRange): RecordDelivery {
     const { count } = part.delivery
-    if (count >= this.rules.deliveryLimit) return this.#giveUp(part, false)
-    const waitMs = this.#backoffMs(count)
-    if (waitMs === 0) return this.#record(part, { ...UNDELIVERED, count })
-    const dueMs = this.#trackDeadline(now.monotonicMs + waitMs)
-    return this.#record(part, { ...UNDELIVERED, count, dueMs }, now.wallMs + waitMs)
+    if (count > 1) this.#totals.redelivered -= spanSize(part)
+    return { ...UNDELIVERED, count: count - 1 }
   }
 
-  #giveUp(part: DeliveryRange, isRejected: boolean): RecordDelivery {
-    if (!this.rules.hasDeadLetterTopic) return this.#archived(part)
-    return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected })
+  /** Handles a lock that ended without an acknowledgement. The job itself has not failed, so it does not wait for days. */
+  #interrupted(part: DeliveryRange, now: MonotonicAndWallTime): RecordDelivery {
+    const { count, retry, isInherited } = part.delivery
+    if (isInherited) return this.#uncounted(part)
+    if (count >= deliveryLimitsOf(this.rules, retry).deliveryLimit) return this.#giveUp(part, false)
+    return this.#retried(part, now, configuredWaitMs(this.rules, count))
+  }
+
+  #retried(part: DeliveryRange, now: MonotonicAndWallTime, ownWaitMsMax = Infinity): RecordDelivery {
+    const { count, retry } = part.delivery
+    const own = retry.parsedBackoff
+    const waitMsAt = (offset: number): number =>
+      own === undefined
+        ? configuredWaitMs(this.rules, count)
+        : Math.min(ownWaitMsOf(this.rules, own, count, offset + now.wallMs), ownWaitMsMax)
+    if (waitMsAt(part.firstOffset) === 0) return this.#record(part, { ...UNDELIVERED, count })
+    const step = own !== undefined && own.jitter > 0 ? 1 : spanSize(part)
+    for (let firstOffset = part.firstOffset; firstOffset <= part.lastOffset; firstOffset += step) {
+      const [waitMs, span] = [waitMsAt(firstOffset), { firstOffset, lastOffset: firstOffset + step - 1 }]
+      const batch = { ...stateBatchOf(span, AVAILABLE, count), ownWaitMs: own === undefined ? 0 : waitMs }
+      this.#noteChange({ ...batch, retryAtMs: Math.ceil(now.wallMs + waitMs) })
+      this.#setAside.push({ ...batch, retryAtMs: this.#trackDeadline(Math.ceil(now.monotonicMs + waitMs)) })
+    }
+    return SET_ASIDE
+  }
+
+  #giveUp(part: DeliveryRange, isRejected: boolean, cause = ''): RecordDelivery {
+    const { hasDeadLetterTopic, isQueue, hasQueueFormats } = this.rules
+    // A queue's group has chosen to have no dead letters. Any other topic may still become a queue.
+    if (!hasDeadLetterTopic && !isQueue) this.markUncopied(part.lastOffset)
+    if (!hasDeadLetterTopic) return this.#archived(part)
+    const bytesMax = this.#archivingCount < SHORT_ERRORS.fromCount ? undefined : SHORT_ERRORS.bytesMax
+    const error = hasQueueFormats && cause !== '' ? cutJobError(cause, bytesMax) : ''
+    this.#archivingCount += spanSize(part)
+    return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }
 
   #archived(part: DeliveryRange): RecordDelivery {
@@ -290,20 +414,20 @@ export class DeliveryWindow {
   }
 
   /** Notes a transition that must become durable. */
-  #record({ firstOffset, lastOffset }: OffsetSpan, delivery: RecordDelivery, retryAtMs = 0): RecordDelivery {
-    const { state: deliveryState, count: deliveryCount } = delivery
-    assert(deliveryState !== ACQUIRED, 'a lock is about to be stored')
-    const length = this.#changes.push({ firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs })
-    // Merge the pending changes when there are too many, so that they don't grow without bound while the share coordinator is unavailable.
-    if (length > 4 * (this.#ranges.all.length + OVERSHOOT_MAX)) {
-      this.#changes = normalized(this.#changes, this.startOffset)
-    }
-    this.#isChanged = true
+  #record(span: OffsetSpan, delivery: RecordDelivery): RecordDelivery {
+    const { state, count, error } = delivery
+    assert(state !== ACQUIRED, 'a lock is about to be stored')
+    const batch = stateBatchOf(span, state, count)
+    this.#noteChange(error === '' ? batch : { ...batch, error })
     return delivery
   }
 
-  #backoffMs(deliveryCount: number): number {
-    return backoffMs({ firstMs: this.rules.backoffMs, maxMs: this.rules.backoffMaxMs }, deliveryCount)
+  #noteChange(batch: StateBatch): void {
+    // Merge the pending changes when there are too many, so that they don't grow without bound while the share coordinator is unavailable.
+    if (this.#changes.push(batch) > this.#changesMax) {
+      this.#changes = normalizeStateBatches(this.#changes, 0)
+      this.#changesMax = 2 * this.#changes.length + OVERSHOOT_MAX
+    }
   }
 
   #trackDeadline(dueMs: number): number {
@@ -312,14 +436,6 @@ export class DeliveryWindow {
   }
 }
 
-function isReady({ state, dueMs }: RecordDelivery): boolean {
-  return state === AVAILABLE && dueMs === 0
-}
-
-/** Merges unordered, possibly overlapping changes into ascending, disjoint batches. */
-function normalized(changes: readonly StateBatch[], startOffset: number): StateBatch[] {
-  if (changes.length <= 1) return mergeStateBatches(changes, [], startOffset)
-  const half = changes.length >> 1
-  const [left, right] = [changes.slice(0, half), changes.slice(half)]
-  return mergeStateBatches(normalized(left, startOffset), normalized(right, startOffset), startOffset)
+function isReady({ state }: RecordDelivery): boolean {
+  return state === AVAILABLE
 }

@@ -2,41 +2,44 @@
 // the log, the share coordinator, the dead-letter topic and time, and wakes waiting fetches in the order of their arrival.
 
 import { assert } from '../../base/assert.ts'
-import type { GroupConfigs } from '../../base/config/group-configs.ts'
-import type { Env, Timer } from '../../env/env.ts'
-import type { QuietLog } from '../../env/quiet-log.ts'
+import type { ShareConfigs } from '../../base/config/queue-configs.ts'
+import { type Timer, TIMER_MS_MAX } from '../../env/env.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DeadLetterTopics } from '../dead-letters/dead-letter-topics.ts'
 import { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'
 import {
+  SHARE_NOT_LEADER,
   SHARE_SUCCESS,
   type ShareCluster,
   type ShareErrorStatus,
   type SharePartitionId,
   type ShareSourceReplica,
 } from '../ports.ts'
-import { DeliveryState } from '../state/share-state.ts'
+import { DeliveryState, type HandedOverLock } from '../state/share-state.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
-import { newStateCommand, type ShareStateReport, StateCommandKind } from '../state/state-commands.ts'
-import type { Acknowledgement } from './acknowledgements.ts'
-import type { Acquisition } from './acquisition.ts'
-import type { DeliveredBatches, CachedBatch } from './cached-read.ts'
-import { type ShareDeliveryConfig, type MonotonicAndWallTime, DeliveryWindow } from './delivery-window.ts'
-import { loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
-import type { ShareReadCache } from './read-cache.ts'
-import { ShareReader } from './share-reader.ts'
+import { newStateCommand, StateCommandKind } from '../state/state-commands.ts'
+import { type Acknowledgement, acknowledgementOutcome, NO_LOCKS_HELD } from './acknowledgements.ts'
+import { DeliverableRecords, type DeliverableRecordsContext } from './deliverable-records.ts'
+import { deliveryRulesOf, type ShareDeliveryConfig } from './delivery-rules.ts'
+import { DeliveryWindow } from './delivery-window.ts'
+import { type ListedJob, listJobs } from './listed-jobs.ts'
+import {
+  type LoadedShareState,
+  loadShareState,
+  MISSING_SHARE_STATE_ERROR,
+  type ShareStateLoadOptions,
+} from './load-state.ts'
+import type { MonotonicAndWallTime } from './restore-window.ts'
 import { ShareStateWriter } from './state-writer.ts'
 
 /** The dependencies shared by all share partitions of a node. */
-export interface SharePartitionContext {
-  readonly env: Pick<Env, 'clock' | 'timers'>
-  readonly cluster: Pick<ShareCluster, 'groupConfigs'>
+export interface SharePartitionContext extends DeliverableRecordsContext, Pick<ShareStateLoadOptions, 'awaitHandOver'> {
+  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'source'>
   readonly client: Pick<ShareStateClient, 'send'>
-  readonly cache: ShareReadCache
   readonly deadLetters: DeadLetterTopics
-  readonly warnings: Pick<QuietLog, 'warn'>
-  readonly onClosed: (partition: SharePartition) => void
+  /** `lastWrite` resolves once its last changes and its locks are stored, or can't be. */
+  readonly onClosed: (partition: SharePartition, lastWrite: Promise<unknown> | undefined) => void
 }
 
 export interface WaitingShareFetch {
@@ -48,7 +51,9 @@ interface Loaded {
   readonly window: DeliveryWindow
   readonly writer: ShareStateWriter
   readonly deadLetters: DeadLetterWriter
-  reader: ShareReader
+  /** The members that may still hold locks of an earlier leader. */
+  readonly inheritors: Set<string>
+  records: DeliverableRecords
 }
 
 /**
@@ -58,15 +63,6 @@ interface Loaded {
 const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
 /** How often an idle share partition checks with the coordinator whether its state was reset or deleted. */
 const VERIFY_INTERVAL_MS = 10_000
-/** How many batches without deliverable records one fetch skips before it yields to the event loop. */
-const SKIPS_PER_TURN = 5000
-const DELETED_WARNING =
-  'a share group skips offsets that were deleted before it finished them; check the retention of the topic'
-
-export const NO_LOCKS_HELD: ShareErrorStatus = {
-  errorCode: ErrorCode.INVALID_RECORD_STATE,
-  errorMessage: "The member holds no locks in this partition. The partition's leader may have changed.",
-}
 
 export class SharePartition {
   readonly id: SharePartitionId
@@ -77,7 +73,12 @@ export class SharePartition {
   /** Waiting fetches, in arrival order. */
   readonly #waiters = new Set<WaitingShareFetch>()
   #loaded: Loaded | undefined
-  #isLoading = false
+  /** The latest load attempt. It is cleared when the back-off after a failure has ended. */
+  #loading: Promise<void> | undefined
+  #wasFetched = false
+  /** What `close` stores for the next leader, and the outcome of that write. */
+  #lastLocks: readonly HandedOverLock[] = []
+  #lastWrite: Promise<ErrorCode> | undefined
   #loadProblem = SHARE_SUCCESS
   #loadFailures = 0
   #hasAttachedSinceLoadBegan = false
@@ -111,12 +112,35 @@ export class SharePartition {
 
   /** The load or read error that keeps this partition from delivering records; a success if there is none. */
   get problem(): ShareErrorStatus {
-    const errorCode = this.#loaded?.reader.errorCode
+    const errorCode = this.#loaded?.records.errorCode
     return errorCode === undefined ? this.#loadProblem : { errorCode, errorMessage: null }
   }
 
   get acquiredCount(): number {
     return this.#loaded?.window.countIn(DeliveryState.ACQUIRED) ?? 0
+  }
+
+  /** -1 until the state is loaded. */
+  get retryingCount(): number {
+    return this.#loaded?.window.retryingCount ?? -1
+  }
+
+  get isFullOfRetries(): boolean {
+    return this.#loaded?.window.isFullOfRetries === true
+  }
+
+  /** The memory of the records that wait for a retry. */
+  get waitingBytes(): number {
+    return this.#loaded?.window.waiting.bytes ?? 0
+  }
+
+  /** Undefined unless the share partition is loaded and open. */
+  get records(): DeliverableRecords | undefined {
+    return this.isOpen ? this.#loaded?.records : undefined
+  }
+
+  jobs(isActive: boolean, limit: number): ListedJob[] {
+    return this.#loaded === undefined ? [] : listJobs(this.#loaded.window, { isActive, limit }, this.#now())
   }
 
   get deadLetterError(): string | null {
@@ -136,7 +160,7 @@ export class SharePartition {
     this.#startsAtEarliest = true
   }
 
-  /** Registers a session. The share partition stays in memory until every session has called `detach`. */
+  /** Registers a session. The share partition stays in memory until every session has called `detach`, and no lock is left. */
   attach(): void {
     assert(!this.#closed, 'a session attaches to a closed share partition')
     this.#sessions++
@@ -158,6 +182,7 @@ export class SharePartition {
 
   addWaiter(waiter: WaitingShareFetch): void {
     this.#waiters.add(waiter)
+    this.#wasFetched = true
     const loaded = this.#loaded
     if (loaded === undefined) return this.load()
     const nowMs = this.#context.env.clock.monotonicMs()
@@ -186,51 +211,27 @@ export class SharePartition {
 
   /** Whether the log has offsets that may be acquired. */
   hasAvailable(): boolean {
-    return this.#firstAvailable() !== undefined
+    return this.records?.first() !== undefined
   }
 
-  /**
-   * Whether the next record to acquire is on its last delivery attempt. Returns false until the record's batch is in memory, so that
-   * a failing read never pauses a member.
-   */
-  isLastAttemptNext(): boolean {
-    const offset = this.#firstAvailable()
-    if (offset === undefined) return false
-    const { window, reader } = this.#loaded!
-    return window.isLastAttemptAt(offset) && reader.batchAt(offset) !== undefined
+  /** See `DeliveryWindow.dropInherited`. */
+  dropInherited(memberId: string): void {
+    if (!this.isOpen || this.#loaded?.inheritors.delete(memberId) !== true) return
+    this.#loaded.window.dropInherited(memberId)
+    this.#afterChange()
   }
 
-  availableBytes(): number {
-    const offset = this.#firstAvailable()
-    return offset === undefined ? 0 : this.#loaded!.reader.bytesFrom(offset)
-  }
-
-  /** Acquires records from the batches in memory, and adds those batches to `delivered`. Stops at the first batch that `admit` rejects. */
-  acquire(acquisition: Acquisition, delivered: DeliveredBatches, admit: (bytes: number) => boolean): void {
-    let offset = this.#firstAvailable()
-    if (offset === undefined) return
-    const { window, reader } = this.#loaded!
-    const endOffset = this.source.endOffset(reader.readCommitted)
-    const nowMs = this.#context.env.clock.monotonicMs()
-    for (let skips = 0; offset < endOffset && !acquisition.isFull;) {
-      const batch = reader.batchAt(offset)
-      if (batch === undefined) break
-      skipOffsetsWithoutRecords(window, batch)
-      let isRefused = false
-      const isTaken = window.acquire(acquisition, batch.spans, nowMs, () => !(isRefused = !admit(batch.bytes)))
-      if (isTaken) delivered.add(batch, acquisition.spans)
-      else if (isRefused) break
-      else if (++skips === SKIPS_PER_TURN) {
-        this.wakeSoon()
-        break
-      }
-      offset = window.nextAvailable(batch.lastOffset + 1)
-    }
-    const next = window.nextAvailable()
-    if (next < Infinity) reader.discardBelow(next)
-    // Read ahead for the next consumer.
-    if (next < endOffset) reader.batchAt(next)
-    this.#scheduleFlushAndTimer()
+  /** Calls `use` once the state is loaded, and synchronously if it already is. Returns an error instead if one attempt does not load it. */
+  async withState(use: () => ShareErrorStatus | Promise<ShareErrorStatus>): Promise<ShareErrorStatus> {
+    if (this.isLoaded) return use()
+    this.#sessions++
+    this.load()
+    await this.#loading
+    const refusal = this.#loadProblem === MISSING_SHARE_STATE_ERROR ? NO_LOCKS_HELD : SHARE_NOT_LEADER
+    const outcome = this.isLoaded && this.isOpen ? use() : refusal
+    this.#sessions--
+    this.#closeIfUnused()
+    return outcome
   }
 
   /** See `DeliveryWindow.undoAcquire`. */
@@ -257,39 +258,46 @@ export class SharePartition {
 
   /** Succeeds once all acknowledgements that this object has applied are durable. */
   async commitAcknowledgements(): Promise<ShareErrorStatus> {
-    const flushed = this.isOpen ? await this.#loaded?.writer.flush() : undefined
+    const flushed = await (this.#closed ? this.#lastWrite : this.#loaded?.writer.flush())
     return acknowledgementOutcome(flushed ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   onConfigsChanged(): void {
     const loaded = this.#loaded
     if (loaded === undefined || this.#closed) return
-    const configs = this.#configs
-    loaded.window.rules = rulesOf(configs)
-    if (loaded.reader.readCommitted !== isReadCommitted(configs)) {
-      loaded.reader.close()
-      loaded.reader = this.#newReader()
+    loaded.window.changeRules(this.#rules, this.#now())
+    if (loaded.records.readCommitted !== isReadCommitted(this.#configs)) {
+      loaded.records.close()
+      loaded.records = this.#newRecords(loaded.window)
     }
-    loaded.window.tick(this.#now())
     this.#afterChange()
   }
 
-  /** Closes the share partition and drops its locks. The next leader redelivers those records. */
+  /** Closes the share partition, and stores its locks for the next leader (decision 0134). */
   close(): void {
     if (this.#closed) return
     this.#closed = true
     this.#stopWatching()
     this.#wakeTimer?.cancel()
     this.#timer?.cancel()
-    this.#loaded?.reader.close()
-    this.#loaded?.deadLetters.close()
-    this.#loaded?.writer.stop()
-    this.#context.onClosed(this)
+    if (this.#loaded !== undefined) {
+      const { window, records, deadLetters, writer } = this.#loaded
+      records.close()
+      deadLetters.close()
+      if (window.rules.hasQueueFormats) this.#lastLocks = window.locks(this.leaderEpoch)
+      if (this.#lastLocks.length > 0 || window.isChanged) writer.flushLater()
+      this.#lastWrite = writer.stop()
+    }
+    this.#context.onClosed(this, this.#lastWrite)
     for (const waiter of [...this.#waiters]) waiter.wake()
   }
 
-  get #configs(): GroupConfigs {
-    return this.#context.cluster.groupConfigs(this.id.groupId)
+  get #configs(): ShareConfigs {
+    return this.#context.cluster.shareConfigs(this.id)
+  }
+
+  get #rules(): ShareDeliveryConfig {
+    return deliveryRulesOf(this.#configs, this.#context.cluster.hasQueueFormats())
   }
 
   #now(): MonotonicAndWallTime {
@@ -304,32 +312,19 @@ export class SharePartition {
     return errorMessage === undefined ? undefined : { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
   }
 
-  #firstAvailable(): number | undefined {
-    if (this.#loaded === undefined || !this.isOpen) return undefined
-    const { window, reader } = this.#loaded
-    if (this.source.logStartOffset > window.startOffset) {
-      const offsets = window.skip({ firstOffset: 0, lastOffset: this.source.logStartOffset - 1 })
-      if (offsets > 0) {
-        const { topic, logStartOffset } = this.source
-        const fields = { group: this.id.groupId, topic, partition: this.id.partition, offsets, logStartOffset }
-        this.#context.warnings.warn(DELETED_WARNING, fields)
-      }
-      if (window.isChanged) this.#loaded.writer.flushLater()
-    }
-    const offset = window.nextAvailable()
-    return offset < this.source.endOffset(reader.readCommitted) ? offset : undefined
-  }
-
   /** Loads the state, unless it is already loaded or loading, and then writes any pending dead letters. */
   load(): void {
-    if (this.#isLoading || this.#closed) return
-    this.#isLoading = true
+    if (this.#loading !== undefined || this.#closed) return
     this.#hasAttachedSinceLoadBegan = false
-    const { env, client } = this.#context
+    const { env, client, cluster, awaitHandOver } = this.#context
     const { id, leaderEpoch, source } = this
-    const configs = { ...this.#configs, ...(this.#startsAtEarliest && { 'share.auto.offset.reset': 'earliest' }) }
-    const load = { id, leaderEpoch, source, client, configs, nowMs: env.clock.nowMs() }
-    void loadShareState(load).then((result) => {
+    const startConfigs = (): ShareConfigs | undefined =>
+      this.#wasFetched
+        ? { ...this.#configs, ...(this.#startsAtEarliest && { 'share.auto.offset.reset': 'earliest' }) }
+        : undefined
+    const [hasQueueFormats, nowMs] = [cluster.hasQueueFormats(), env.clock.nowMs()]
+    const load = { id, leaderEpoch, source, client, startConfigs, hasQueueFormats, awaitHandOver, nowMs }
+    this.#loading = loadShareState(load).then((result) => {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)
       const isStillMissing = result === MISSING_SHARE_STATE_ERROR && this.#loadProblem === MISSING_SHARE_STATE_ERROR
@@ -337,24 +332,26 @@ export class SharePartition {
       const isStale = result === MISSING_SHARE_STATE_ERROR && this.#hasAttachedSinceLoadBegan
       this.#loadProblem = isStale ? SHARE_SUCCESS : result
       this.#timer = env.timers.after(backoffMs(LOAD_BACKOFF, this.#loadFailures), () => {
-        this.#isLoading = false
+        this.#loading = undefined
         if (this.#waiters.size > 0) this.load()
         else this.#closeIfUnused()
       })
     })
   }
 
-  #activate(state: ShareStateReport): void {
+  #activate(state: LoadedShareState): void {
     assert(this.#loaded === undefined, 'a share partition is loaded twice')
     const { env, client, deadLetters: topics } = this.#context
     const { id, leaderEpoch, source } = this
     const epochs = { leaderEpoch, stateEpoch: state.stateEpoch }
-    const window = new DeliveryWindow(state, rulesOf(this.#configs), this.#now())
+    const window = new DeliveryWindow(state, this.#rules, this.#now())
     const writer = new ShareStateWriter({
       timers: env.timers,
       takeUpdate: () => window.takeUpdate(),
-      write: async (update) =>
-        (await client.send(newStateCommand(StateCommandKind.WRITE, id, { ...epochs, ...update }))).errorCode,
+      write: async (update) => {
+        const fields = { ...epochs, ...update, locks: this.#lastLocks }
+        return (await client.send(newStateCommand(StateCommandKind.WRITE, id, fields))).errorCode
+      },
       onWritten: (errorCode) => this.#onWritten(errorCode),
     })
     const deadLetters = new DeadLetterWriter({
@@ -367,20 +364,26 @@ export class SharePartition {
       flush: () => writer.flush(),
       onArchived: () => this.#afterChange(),
     })
-    this.#loaded = { window, writer, deadLetters, reader: this.#newReader() }
+    const inheritors = new Set(state.locks.map(({ memberId }) => memberId))
+    this.#loaded = { window, writer, deadLetters, inheritors, records: this.#newRecords(window) }
     this.#verifiedMs = env.clock.monotonicMs()
+    // Any write removes the stored locks, which would otherwise begin again at each load.
+    if (inheritors.size > 0) writer.flushLater()
     this.#afterChange()
+    // A waiting fetch may be that of a member that gives its locks up.
+    if (inheritors.size > 0) for (const waiter of [...this.#waiters]) waiter.wake()
   }
 
-  #newReader(): ShareReader {
-    const { env, cache } = this.#context
-    const readCommitted = isReadCommitted(this.#configs)
-    return new ShareReader({
-      timers: env.timers,
+  #newRecords(window: DeliveryWindow): DeliverableRecords {
+    return new DeliverableRecords({
+      ...this.#context,
+      id: this.id,
       source: this.source,
-      cache,
-      readCommitted,
+      window,
+      readCommitted: isReadCommitted(this.#configs),
       onReady: () => this.#wake(),
+      onYielded: () => this.wakeSoon(),
+      onChanged: () => this.#scheduleFlushAndTimer(),
     })
   }
 
@@ -409,7 +412,8 @@ export class SharePartition {
     const { clock, timers } = this.#context.env
     this.#timer?.cancel()
     this.#timerDueMs = window.nextDueMs
-    this.#timer = timers.after(Math.max(1, Math.ceil(window.nextDueMs - clock.monotonicMs())), () => {
+    const delayMs = Math.max(1, Math.ceil(window.nextDueMs - clock.monotonicMs()))
+    this.#timer = timers.after(Math.min(delayMs, TIMER_MS_MAX), () => {
       this.#timerDueMs = Infinity
       window.tick(this.#now())
       this.#afterChange()
@@ -417,7 +421,7 @@ export class SharePartition {
   }
 
   #closeIfUnused(): void {
-    if (this.#sessions > 0) return
+    if (this.#sessions > 0 || this.acquiredCount > 0) return
     const loaded = this.#loaded
     if (loaded === undefined || (loaded.writer.isIdle && loaded.deadLetters.isIdle)) this.close()
   }
@@ -431,37 +435,6 @@ export class SharePartition {
   }
 }
 
-function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: CachedBatch): void {
-  let next = batch.firstOffset
-  for (const { firstOffset, lastOffset } of batch.spans) {
-    if (firstOffset > next) window.skip({ firstOffset: next, lastOffset: firstOffset - 1 })
-    next = lastOffset + 1
-  }
-  if (next <= batch.lastOffset) window.skip({ firstOffset: next, lastOffset: batch.lastOffset })
-}
-
-function acknowledgementOutcome(errorCode: ErrorCode): ShareErrorStatus {
-  if (errorCode === ErrorCode.NONE) return SHARE_SUCCESS
-  if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
-    const errorMessage = 'The share coordinator did not confirm the acknowledgement in time. It may still take effect.'
-    return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage }
-  }
-  const errorMessage = "The partition has a new leader, or the group's offsets were reset or deleted."
-  return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage }
-}
-
-function isReadCommitted(configs: GroupConfigs): boolean {
+function isReadCommitted(configs: ShareConfigs): boolean {
   return configs['share.isolation.level'] === 'read_committed'
-}
-
-function rulesOf(configs: GroupConfigs): ShareDeliveryConfig {
-  return {
-    lockMs: configs['share.record.lock.duration.ms'],
-    deliveryLimit: configs['share.delivery.count.limit'],
-    locksMax: configs['share.partition.max.record.locks'],
-    mayRenew: configs['share.renew.acknowledge.enable'],
-    hasDeadLetterTopic: configs['errors.deadletterqueue.topic.name'] !== '',
-    backoffMs: configs['chronik.share.retry.backoff.ms'],
-    backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
-  }
 }

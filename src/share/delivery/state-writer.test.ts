@@ -19,7 +19,15 @@ function writerRig() {
     onWritten: () => {},
   })
   const accept = (offset: number): Promise<ErrorCode> => {
-    changes.push({ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1, retryAtMs: 0 })
+    changes.push({
+      firstOffset: offset,
+      lastOffset: offset,
+      deliveryState: 2,
+      deliveryCount: 1,
+      retryAtMs: 0,
+      ownWaitMs: 0,
+      error: '',
+    })
     return writer.flush()
   }
   return { time, writes, writer, accept }

@@ -54,10 +54,13 @@ export class ShareStateWriter {
     this.#linger ??= this.#options.timers.after(LINGER_MS, () => void this.flush())
   }
 
-  /** Stops the writer after one last write of pending changes. That write is fenced if the next leader has already read the state. */
-  stop(): void {
+  /**
+   * Stops the writer after one last write, which is fenced if the next leader has already read the state. Resolves with NONE if all
+   * changes are durable.
+   */
+  async stop(): Promise<ErrorCode> {
     this.#stopped = true
-    if (this.#linger !== undefined) void this.flush()
+    return this.isIdle ? (this.#fencedBy ?? ErrorCode.NONE) : this.flush()
   }
 
   #schedule(): void {

@@ -21,7 +21,7 @@ import { sessionKey, type ShareSession, type ShareSessions } from './share-sessi
 
 export interface LastAttemptIsolationOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
-  readonly cluster: Pick<ShareCluster, 'nodeId' | 'calls' | 'pausablePeers' | 'groupConfigs'>
+  readonly cluster: Pick<ShareCluster, 'nodeId' | 'calls' | 'livePeers' | 'groupConfigs'>
   readonly sessions: Pick<ShareSessions, 'get'>
 }
 
@@ -58,6 +58,10 @@ const RENEWAL_INTERVAL_MS = 500
  */
 const GRANT_MS = 5_000
 
+export function isLastAttemptNext({ records }: SharePartition, { retry }: ShareSession): boolean {
+  return records?.isLastAttemptNext(retry) === true
+}
+
 export class LastAttemptIsolation {
   readonly #options: LastAttemptIsolationOptions
   readonly #calls: SharePauseRpc
@@ -81,7 +85,7 @@ export class LastAttemptIsolation {
     const reservation = this.#reservations.get(key) ?? (next && this.#reserve(session, next))
     if (reservation === undefined) return 'free'
     // Check again that the record is still available, because another member may have taken it since the reservation was granted.
-    if (reservation.phase === 'granted' && reservation.partition.isLastAttemptNext()) return reservation
+    if (reservation.phase === 'granted' && isLastAttemptNext(reservation.partition, session)) return reservation
     return reservation.phase === 'asking' ? 'asking' : 'paused'
   }
 
@@ -114,7 +118,7 @@ export class LastAttemptIsolation {
       timer: undefined,
     }
     this.#reservations.set(sessionKey(session), reservation)
-    if (this.#options.cluster.pausablePeers().length === 0) this.#advance(reservation, true)
+    if (this.#options.cluster.livePeers().length === 0) this.#advance(reservation, true)
     else void this.#renew(reservation)
     return reservation
   }
@@ -155,7 +159,7 @@ export class LastAttemptIsolation {
     const hasExpired = env.clock.monotonicMs() >= untilMs
     if (phase === 'delivered') return hasExpired || !partition.hasLocksOf(session.memberId)
     if (phase === 'granted' && hasExpired) return true
-    return !session.partitions.has(key) || !partition.isLastAttemptNext()
+    return !session.partitions.has(key) || !isLastAttemptNext(partition, session)
   }
 
   #end({ session, timer, phase }: Reservation): void {
@@ -167,7 +171,7 @@ export class LastAttemptIsolation {
   }
 
   #pauseElsewhere({ groupId, memberId }: ShareSession, durationMs: number): Promise<boolean> {
-    return this.#calls.send(this.#options.cluster.pausablePeers(), { groupId, memberId, durationMs })
+    return this.#calls.send(this.#options.cluster.livePeers(), { groupId, memberId, durationMs })
   }
 
   /** Handles another node's pause request. Returns whether the member is paused here and holds no locks. */

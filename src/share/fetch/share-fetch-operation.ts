@@ -23,7 +23,7 @@ import { DeliveredBatches } from '../delivery/cached-read.ts'
 import type { SharePartition, WaitingShareFetch } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareErrorStatus, type ShareSourceReplica } from '../ports.ts'
-import type { LastAttemptPartition, LastAttemptIsolation } from './last-attempts.ts'
+import { isLastAttemptNext, type LastAttemptPartition, type LastAttemptIsolation } from './last-attempts.ts'
 import type { SessionPartitionLink, ShareSession } from './share-sessions.ts'
 
 /** The client connection that a request arrived on. */
@@ -121,15 +121,17 @@ export class ShareFetchOperation implements WaitingShareFetch {
 
   wake(): void {
     if (this.#isFinished || this.#outstanding > 0) return
+    const { session, lastAttempts } = this.#options
     for (const target of this.#targets) {
       if (target.attachment?.partition.isOpen === false) this.#attach(target)
+      // A Kafka client that knows the new leader has discarded its acknowledgements for the old one.
+      if (!session.keepsLocks) target.attachment?.partition.dropInherited(session.memberId)
       this.#confirmIfWanted(target)
     }
     if (this.#outstanding > 0) return
     const ready = this.#targets.filter(isDeliverable)
     const isDue = (): boolean => this.#isDue || this.#targets.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
-    const { session, lastAttempts } = this.#options
-    const permit = lastAttempts.permit(session, firstLastAttempt(ready))
+    const permit = lastAttempts.permit(session, firstLastAttempt(ready, session))
     if (permit === 'asking') return
     if (permit === 'free') {
       if (isDue() || this.#hasMinBytes(ready)) this.#acquire(ready, 'suspects')
@@ -210,7 +212,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
   #hasMinBytes(ready: readonly Target[]): boolean {
     const { minBytes, maxBytes } = this.#options.limits
     if (minBytes <= 1) return true
-    const bytes = ready.reduce((sum, target) => sum + target.attachment!.partition.availableBytes(), 0)
+    const bytes = ready.reduce((sum, target) => sum + (target.attachment!.partition.records?.bytes() ?? 0), 0)
     return bytes >= Math.min(minBytes, maxBytes)
   }
 
@@ -243,12 +245,12 @@ export class ShareFetchOperation implements WaitingShareFetch {
       }
       assert(target.isConfirmed, 'a share fetch acquires before the leadership is confirmed (law R9)')
       const acquisition = new Acquisition(
-        { ...limits, maxRecords, memberId: session.memberId },
+        { ...limits, maxRecords, memberId: session.memberId, retry: session.retry },
         this.#fetched.length === 0 ? scope : 'ordinary',
       )
       const batches = new DeliveredBatches()
       const bytesBefore = bytes
-      target.attachment!.partition.acquire(acquisition, batches, admit)
+      target.attachment!.partition.records?.acquire(acquisition, batches, admit)
       // Whole batches were admitted, but the response may carry only excerpts.
       if (bytes - bytesBefore > batches.bytes) caller.refundFetch(bytes - bytesBefore - batches.bytes)
       if (acquisition.count === 0) continue
@@ -290,7 +292,7 @@ function isDeliverable({ attachment, isConfirmed, errorCode }: Target): boolean 
   return attachment.partition.hasAvailable()
 }
 
-function firstLastAttempt(ready: readonly Target[]): LastAttemptPartition | undefined {
-  const target = ready.find(({ attachment }) => attachment!.partition.isLastAttemptNext())
+function firstLastAttempt(ready: readonly Target[], session: ShareSession): LastAttemptPartition | undefined {
+  const target = ready.find(({ attachment }) => isLastAttemptNext(attachment!.partition, session))
   return target && { key: target.key, partition: target.attachment!.partition }
 }

@@ -1,5 +1,6 @@
 // Handles ShareFetch and ShareAcknowledge on the partition leader: first the session, then the acknowledgements, then the fetch.
 
+import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem } from '../../base/queue-terms.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -8,9 +9,10 @@ import { type shareAcknowledge, ShareSessionEpoch } from '../../protocol/message
 import { ShareAcquireMode, type shareFetch } from '../../protocol/messages/share-fetch.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { type Acknowledgement, type AcknowledgementBatch, parseAcknowledgements } from '../delivery/acknowledgements.ts'
-import { NO_LOCKS_HELD } from '../delivery/share-partition.ts'
+import { parseOwnBackoff, retryOptionsOf } from '../delivery/delivery-rules.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
-import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus } from '../ports.ts'
+import { SHARE_NOT_LEADER, SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus } from '../ports.ts'
+import type { QueueRpc } from '../queue-rpc.ts'
 import { LastAttemptIsolation } from './last-attempts.ts'
 import {
   type ShareFetchPartitionResult,
@@ -47,6 +49,7 @@ export interface ShareRequestHandlerOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly cluster: ShareCluster
   readonly partitions: SharePartitions
+  readonly leaders: Pick<QueueRpc, 'forward'>
   readonly bounds: BoundLog
   readonly longPoll: LongPollTimer
   /** Called with acknowledgements once they are durable or deferred. */
@@ -86,6 +89,8 @@ export class ShareRequestHandler {
       ),
     })
     if (!(session instanceof ShareSession)) return this.#refuse(session, request, caller)
+    session.keepsLocks = request.keepsLocks
+    if (cluster.hasQueueFormats()) session.retry = retryOptionsOf(request.attempts, request.backoff)
     const acknowledged = this.#acknowledgeAll(session, named, request, caller)
     if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
     else if (request.maxRecords > 0) {
@@ -164,7 +169,7 @@ export class ShareRequestHandler {
     for (const [key, { of, batches }] of named) {
       if (batches.length === 0) continue
       const parsed = parseAcknowledgements(batches, isRenewAck)
-      outcomes.set(key, this.#acknowledgeOne(session, key, caller.access(of), parsed, mayDeferAcknowledgements))
+      outcomes.set(key, this.#acknowledgeOne(session, of, caller.access(of), parsed, mayDeferAcknowledgements))
     }
     this.#lastAttempts.endReservationIfObsolete(session)
     return outcomes
@@ -172,28 +177,40 @@ export class ShareRequestHandler {
 
   async #acknowledgeOne(
     session: ShareSession,
-    key: string,
+    of: ShareTopicPartition,
     source: ReturnType<ShareClientConnection['access']>,
     acknowledgements: readonly Acknowledgement[] | string,
     mayDefer: boolean,
   ): Promise<ShareErrorStatus> {
-    if (typeof source === 'number') return { errorCode: source, errorMessage: null }
+    // A node that has lost its replica still forwards.
+    if (typeof source === 'number' && source !== ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      return { errorCode: source, errorMessage: null }
     if (typeof acknowledgements === 'string')
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: acknowledgements }
-    if (source.leaderEpoch === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
-    const partition = session.attachment(key)?.partition
-    if (partition === undefined) return NO_LOCKS_HELD
+    const { partitions, leaders, onAcknowledged } = this.#options
+    const { groupId, memberId } = session
+    const key = topicPartitionKey(of)
+    const attached = session.attachment(key)?.partition
+    const partition = typeof source === 'number' ? undefined : (attached ?? partitions.open({ ...of, groupId }, source))
+    if (partition === undefined) {
+      if (session.keepsLocks) return SHARE_NOT_LEADER
+      const forwarded = await leaders.forward({ ...of, groupId }, memberId, acknowledgements)
+      if (forwarded.errorCode === ErrorCode.NONE) onAcknowledged(acknowledgements)
+      return forwarded
+    }
+    // The member may hold locks that an earlier leader has handed over.
+    if (attached === undefined) session.attach(key, partition)
     const { deferredIn } = session
     // The session's limit of partitions also bounds those with deferred acknowledgements.
-    if (mayDefer && (deferredIn.has(key) || deferredIn.size < session.partitions.size)) {
+    if (mayDefer && partition.isLoaded && (deferredIn.has(key) || deferredIn.size < session.partitions.size)) {
       const refusal = partition.deferAcknowledgements(session.memberId, acknowledgements)
       if (refusal !== undefined) return refusal
       if (!deferredIn.has(key)) deferredIn.set(key, partition)
-      this.#options.onAcknowledged(acknowledgements)
+      onAcknowledged(acknowledgements)
       return ACKNOWLEDGEMENT_DEFERRED
     }
-    const outcome = await partition.acknowledge(session.memberId, acknowledgements)
-    if (outcome.errorCode === ErrorCode.NONE) this.#options.onAcknowledged(acknowledgements)
+    const outcome = await partition.withState(() => partition.acknowledge(memberId, acknowledgements))
+    if (outcome.errorCode === ErrorCode.NONE) onAcknowledged(acknowledgements)
     return outcome
   }
 }
@@ -225,7 +242,12 @@ function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, Requeste
   if (isOpening && [...named.values()].some(({ batches }) => batches.length > 0)) {
     return 'A request that opens a share session must not carry acknowledgements.'
   }
-  return undefined
+  const { attempts, backoff } = request
+  const attemptsProblem = attempts === 0 ? undefined : retryHeaderProblem(ATTEMPTS_HEADER, String(attempts))
+  return (
+    attemptsProblem ??
+    (backoff === '' || parseOwnBackoff(backoff) ? undefined : retryHeaderProblem(BACKOFF_HEADER, backoff))
+  )
 }
 
 async function resultOf(

@@ -6,6 +6,7 @@ import type { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
+import { NO_RETRY_OPTIONS } from '../delivery/delivery-rules.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster, ShareErrorStatus } from '../ports.ts'
 import { ShareSessionLimits } from './session-limits.ts'
@@ -46,6 +47,9 @@ export class ShareSession {
   epoch = 1
   /** The principal that last opened the session, whose limits it counts against. */
   principal = ''
+  /** As of the latest fetch: whether the member claims its locks at a new leader, and its retry options. */
+  keepsLocks = false
+  retry = NO_RETRY_OPTIONS
   /** The fetch in progress. `interrupt` completes it without acquiring records. */
   fetch: { wake(): void; interrupt(): void } | undefined
   forgetConnection: (() => void) | undefined
@@ -72,6 +76,7 @@ export class ShareSession {
     assert(!this.#attachments.has(key), 'a session attaches to a share partition twice')
     partition.attach()
     this.#attachments.set(key, attachment)
+    if (!this.partitions.has(key)) this.#forgotten.add(key)
     return attachment
   }
 

@@ -5,12 +5,17 @@ import type { NodeId } from '../../base/brand.ts'
 import type { Env } from '../../env/env.ts'
 import { raceTimeout, RetryLoop } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import type { Acknowledgement } from '../delivery/acknowledgements.ts'
 import { Acquisition } from '../delivery/acquisition.ts'
 import { DeliveredBatches } from '../delivery/cached-read.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
-import { type ShareCluster, type ShareErrorStatus, type SharePartitionId, sharePartitionKey } from '../ports.ts'
+import {
+  SHARE_NOT_LEADER,
+  type ShareCluster,
+  type ShareErrorStatus,
+  type SharePartitionId,
+  sharePartitionKey,
+} from '../ports.ts'
 import { PartitionLease } from './partition-lease.ts'
 import type {
   AcknowledgeRequest,
@@ -35,14 +40,13 @@ type AcknowledgedRecord = AcknowledgeRequest['records'][number]
 
 /** An acquisition waits this long for state that is loading or records that are being read. It is far below the caller's timeout. */
 const READINESS = { delay: { firstMs: 1, maxMs: 20 }, timeoutMs: 1_000 }
-const NOT_LEADER: ShareErrorStatus = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 const NOT_READY: ShareErrorStatus = {
   errorCode: ErrorCode.OFFSET_NOT_AVAILABLE,
   errorMessage: "The leader is still loading the group's state or the records.",
 }
 const NOT_HELD: ShareErrorStatus = {
   errorCode: ErrorCode.INVALID_RECORD_STATE,
-  errorMessage: "The record was already acknowledged, its lock has expired, or the partition's leader has changed.",
+  errorMessage: "The record was already acknowledged, its lock has expired, or the partition's leader has failed.",
 }
 
 export class ReceiptLocks implements ReceiptLockService {
@@ -70,7 +74,7 @@ export class ReceiptLocks implements ReceiptLockService {
       for (const partition of request.partitions) {
         const lease = this.#lease(request, partition)
         const isVerified = lease?.isVerifiedFor(from, membership) === true
-        if (lease === undefined) problems.set(partition, NOT_LEADER)
+        if (lease === undefined) problems.set(partition, SHARE_NOT_LEADER)
         else if (isVerified && lease.partition.hasAvailable()) ready.push(lease)
         else if (isVerified && lease.partition.isLoaded) lease.announceRecordsTo(from)
         else problems.set(partition, problemOf(lease))
@@ -138,7 +142,7 @@ export class ReceiptLocks implements ReceiptLockService {
     const confirmed: PartitionLease[] = []
     for (const [i, lease] of leases.entries()) {
       if (errorCodes?.[i] === ErrorCode.NONE) confirmed.push(lease)
-      else problems.set(lease.partition.id.partition, NOT_LEADER)
+      else problems.set(lease.partition.id.partition, SHARE_NOT_LEADER)
     }
     return confirmed
   }
@@ -161,7 +165,7 @@ export class ReceiptLocks implements ReceiptLockService {
       )
       const batches = new DeliveredBatches()
       const bytesBefore = bytes
-      lease.partition.acquire(acquisition, batches, admit)
+      lease.partition.records?.acquire(acquisition, batches, admit)
       batches.release()
       if (acquisition.count === 0) continue
       lease.extend(this.#lockMs(id))
@@ -174,19 +178,19 @@ export class ReceiptLocks implements ReceiptLockService {
 
   async #acknowledge(groupId: string, record: AcknowledgedRecord): Promise<ShareErrorStatus> {
     const { cluster, partitions, onAcknowledged } = this.#options
-    const { topicId, offset, leaderEpoch, holder, type } = record
+    const { topicId, offset, leaderEpoch, holder, type, error, isUnattempted } = record
     const id = { groupId, topicId, partition: record.partition }
-    if ((cluster.source(id)?.leaderEpoch ?? -1) < leaderEpoch) return NOT_LEADER
-    const partition = partitions.get(id)
-    // Unlike ShareAcknowledge, this also refuses an offset below the start offset: another holder may have finished that record.
-    if (partition?.leaderEpoch !== leaderEpoch || !partition.isHeldBy(holder, offset)) return NOT_HELD
-    if (type === AcknowledgeType.RENEW) this.#leases.get(sharePartitionKey(id))?.extend(this.#lockMs(id))
-    const acknowledgements = [{ firstOffset: offset, lastOffset: offset, type }]
-    const outcome = await partition.acknowledge(holder, acknowledgements)
-    if (outcome.errorCode === ErrorCode.NONE) onAcknowledged(acknowledgements)
-    // After a fenced write, an earlier write may still have carried the acknowledgement.
-    const isFenced = outcome.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
-    return isFenced ? { ...outcome, errorCode: ErrorCode.REQUEST_TIMED_OUT } : outcome
+    if ((cluster.source(id)?.leaderEpoch ?? -1) < leaderEpoch) return SHARE_NOT_LEADER
+    return partitions.withState(id, async (partition) => {
+      // Unlike ShareAcknowledge, this also refuses an offset below the start offset: another holder may have finished that record.
+      if (!partition.isHeldBy(holder, offset)) return NOT_HELD
+      const acknowledgements = [{ firstOffset: offset, lastOffset: offset, type, error, isUnattempted }]
+      const outcome = await partition.acknowledge(holder, acknowledgements)
+      if (outcome.errorCode === ErrorCode.NONE) onAcknowledged(acknowledgements)
+      // After a fenced write, an earlier write may still have carried the acknowledgement.
+      const isFenced = outcome.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
+      return isFenced ? { ...outcome, errorCode: ErrorCode.REQUEST_TIMED_OUT } : outcome
+    })
   }
 
   #lockMs({ groupId }: SharePartitionId): number {

@@ -66,6 +66,9 @@ export const ACKNOWLEDGE_RPC = defineRpc({
           field('leaderEpoch', int32),
           field('holder', string),
           field('type', int8),
+          // These need `FeatureLevel.QUEUES`.
+          field('error', string, { tag: 0 }),
+          field('isUnattempted', bool, { tag: 1 }),
         ]),
       ),
     ),

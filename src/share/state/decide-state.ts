@@ -4,16 +4,11 @@ import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch } from '../../base/brand.ts'
 import { epochEraOf } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { NO_COPIED_STATE, UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import type { SharePartitionId } from '../ports.ts'
-import {
-  countOffsetsInState,
-  type DeliveryProgress,
-  DeliveryState,
-  isDeliveryDone,
-  mergeDeliveryProgress,
-  NO_DELIVERY_TOTALS,
-} from './share-state.ts'
+import { exportShareState, importShareState } from './copied-state.ts'
+import { type DeliveryProgress, DeliveryState } from './share-state.ts'
 import {
   emptyStateResult,
   type ShareStateReport,
@@ -21,14 +16,16 @@ import {
   StateCommandKind,
   type StateCommandResult,
 } from './state-commands.ts'
-import type { ShareSnapshot, ShareStateRecord } from './state-records.ts'
-import type { ShareStateTable, StoredShareState } from './state-table.ts'
+import { encodeBatches, NO_ENCODED_BATCHES, type ShareSnapshot, type ShareStateRecord } from './state-records.ts'
+import { progressAfter, type ShareStateTable, type StoredShareState } from './state-table.ts'
 
 export interface StateDecisionContext {
   readonly nowMs: number
   readonly updatesPerSnapshot: number
   /** Whether the node may take one more share partition. */
   readonly hasRoom: () => boolean
+  readonly hasQueueFormats: boolean
+  readonly isQueue: (topicId: string) => boolean
 }
 
 export interface StateDecision {
@@ -37,6 +34,8 @@ export interface StateDecision {
 }
 
 const INT32_MAX = 2 ** 31 - 1
+/** A large state gets an update for this many of its batches between two snapshots, so that snapshots don't dominate the log. */
+const BATCHES_PER_UPDATE = 32
 const SUCCEEDED = emptyStateResult(ErrorCode.NONE)
 const refuse = (errorCode: ErrorCode): StateDecision => ({ result: emptyStateResult(errorCode) })
 
@@ -48,6 +47,7 @@ export function decideStateCommand(
   const { groupId, topicId, partition } = command
   const id = { groupId, topicId, partition }
   const stored = table.get(id)
+  const summary = (of: StoredShareState): ShareStateReport => summaryOf(of, context)
   switch (command.kind) {
     case StateCommandKind.INITIALIZE:
       return initialize(id, stored?.state, command, context)
@@ -59,9 +59,18 @@ export function decideStateCommand(
       if (isFenced(stored?.state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
       return { result: SUCCEEDED, ...(stored && { record: { id, type: 'tombstone' } }) }
     case StateCommandKind.SUMMARIZE:
-      return { result: { ...SUCCEEDED, states: stored ? [summaryOf(stored)] : [] } }
+      return { result: { ...SUCCEEDED, states: stored ? [summary(stored)] : [] } }
     case StateCommandKind.LIST:
-      return { result: { ...SUCCEEDED, states: Array.from(table.ofGroup(groupId), summaryOf) } }
+      return { result: { ...SUCCEEDED, states: Array.from(table.ofGroup(groupId), summary) } }
+    case StateCommandKind.LIST_READERS: {
+      const isWanted = topicId === ZERO_UUID ? context.isQueue : (other: string) => other === topicId
+      const readers = [...table.all()].filter((one) => isWanted(one.id.topicId))
+      return { result: { ...SUCCEEDED, states: readers.map((one) => ({ ...summary(one), groupId: one.id.groupId })) } }
+    }
+    case StateCommandKind.EXPORT: {
+      const states = stored ? [{ ...summary(stored), shareState: exportShareState(stored.state) }] : []
+      return { result: { ...SUCCEEDED, states } }
+    }
     default:
       return refuse(ErrorCode.INVALID_REQUEST)
   }
@@ -86,14 +95,16 @@ function initialize(
   if (state?.stateEpoch === stateEpoch) return { result: SUCCEEDED }
   if (isFenced(state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
   assert(stateEpoch > (state?.stateEpoch ?? -1), 'state is replaced without a higher state epoch')
+  const copied = importShareState(command.shareState, startOffset)
+  if (copied === undefined) return refuse(ErrorCode.INVALID_REQUEST)
   const value: ShareSnapshot = {
     snapshotEpoch: nextSnapshotEpoch(state),
     stateEpoch,
     leaderEpoch: -1,
     startOffset,
-    stateBatches: [],
-    deliveryCompleteCount: 0,
-    totals: NO_DELIVERY_TOTALS,
+    ...copied,
+    deliveryCompleteCount: Math.min(copied.stateBatches.doneCount, INT32_MAX),
+    locks: [],
     createTimestamp: nowMs,
     writeTimestamp: nowMs,
   }
@@ -107,30 +118,33 @@ function read(
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  // Find the earliest accepted data loss that this state does not reflect yet. There may be several.
-  const loss = eraStarts.find(({ era }) => era > epochEraOf(asLeaderEpoch(state.leaderEpoch)))
-  // Discard the state of the lost offsets. Skip this if no leader has read the state yet (epoch -1), to keep what the operator set.
-  if (loss !== undefined && state.leaderEpoch >= 0) {
-    const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
-    const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
-    return { result: { ...SUCCEEDED, states }, record: nextShareSnapshotRecord(stored.id, kept, context.nowMs) }
-  }
-  const states = [{ ...summaryOf(stored), stateBatches: state.stateBatches }]
-  const result = { ...SUCCEEDED, states }
+  const lostFrom = firstLostOffset(state.leaderEpoch, eraStarts)
+  const kept = lostFrom === undefined ? state : { ...withoutLost(state, lostFrom), leaderEpoch }
+  const details = { ...encodeBatches(kept.stateBatches, context.hasQueueFormats), locks: kept.locks }
+  const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }, context), ...details }] }
+  if (kept !== state) return { result, record: nextShareSnapshotRecord(stored.id, kept, context.nowMs) }
   if (leaderEpoch === state.leaderEpoch) return { result }
   return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
 }
 
+/**
+ * Returns where the earliest accepted data loss begins that a state of this leader epoch does not reflect yet. A state that no leader
+ * has read (epoch -1) has none, to keep what the operator set.
+ */
+export function firstLostOffset(leaderEpoch: number, eraStarts: StateCommand['eraStarts']): number | undefined {
+  if (leaderEpoch < 0) return undefined
+  return eraStarts.find(({ era }) => era > epochEraOf(asLeaderEpoch(leaderEpoch)))?.startOffset
+}
+
 /** Discards state from `lostFrom` on. After an accepted data loss those offsets hold new records, which must not count as finished. */
 function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
-  const stateBatches = state.stateBatches
-    .filter(({ firstOffset }) => firstOffset < lostFrom)
-    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, lostFrom - 1) }))
+  const stateBatches = state.stateBatches.below(lostFrom)
   return {
     ...state,
     stateBatches,
+    locks: [],
     startOffset: Math.min(state.startOffset, lostFrom),
-    deliveryCompleteCount: Math.min(countOffsetsInState(stateBatches, isDeliveryDone), INT32_MAX),
+    deliveryCompleteCount: Math.min(stateBatches.doneCount, INT32_MAX),
   }
 }
 
@@ -140,35 +154,41 @@ function write(stored: StoredShareState, command: StateCommand, context: StateDe
   // Require the exact leader epoch. A leader with a higher epoch has not read this state, only an earlier one that was since deleted
   // or reset.
   if (command.leaderEpoch !== state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
+  // A leader's write shows that it has loaded its predecessor's locks. A delayed write must not remove its own.
+  const locks =
+    command.locks.length > 0 ? command.locks : state.locks.filter((lock) => lock.leaderEpoch === state.leaderEpoch)
   const changesNothing =
+    command.locks.length === 0 &&
+    locks.length === state.locks.length &&
     command.stateBatches.length === 0 &&
     command.startOffset <= state.startOffset &&
     command.totals.redelivered <= state.totals.redelivered &&
     command.totals.archived <= state.totals.archived
   if (changesNothing) return { result: SUCCEEDED }
-  return { result: SUCCEEDED, record: recordOf(stored, command, state.leaderEpoch, context) }
+  return { result: SUCCEEDED, record: recordOf(stored, { ...command, locks }, state.leaderEpoch, context) }
 }
 
 function recordOf(
   { id, state, updateCount }: StoredShareState,
-  update: DeliveryProgress,
+  update: DeliveryProgress & Pick<ShareSnapshot, 'locks'>,
   leaderEpoch: number,
   { nowMs, updatesPerSnapshot }: StateDecisionContext,
 ): ShareStateRecord {
   assert(leaderEpoch >= state.leaderEpoch, 'the leader epoch of a share partition goes back')
-  const merged = mergeDeliveryProgress(state, update)
-  assertStorable(merged)
+  assertStorable(update)
+  const merged = progressAfter(state, update)
   assert(finishedCount(merged) >= finishedCount(state), 'an update makes finished records available again')
-  const deliveryCompleteCount = Math.min(countOffsetsInState(merged.stateBatches, isDeliveryDone), INT32_MAX)
-  const after = { ...merged, leaderEpoch, deliveryCompleteCount }
-  if (updateCount >= updatesPerSnapshot) return nextShareSnapshotRecord(id, { ...state, ...after }, nowMs)
+  const deliveryCompleteCount = Math.min(merged.stateBatches.doneCount, INT32_MAX)
+  const after = { ...merged, leaderEpoch, deliveryCompleteCount, locks: update.locks }
+  const updatesMax = Math.max(updatesPerSnapshot, Math.floor(merged.stateBatches.length / BATCHES_PER_UPDATE))
+  if (updateCount >= updatesMax) return nextShareSnapshotRecord(id, { ...state, ...after }, nowMs)
   const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }
   return { id, type: 'update', value }
 }
 
-/** Asserts that the state is valid before it is written. Not called on replay, because stored state must always load. */
-function assertStorable({ startOffset, stateBatches }: DeliveryProgress): void {
-  let next = startOffset
+/** Asserts that the update is valid before it is written. Not called on replay, because stored state must always load. */
+function assertStorable({ stateBatches }: DeliveryProgress): void {
+  let next = 0
   for (const { firstOffset, lastOffset, deliveryState } of stateBatches) {
     assert(next <= firstOffset && firstOffset <= lastOffset, 'state batches overlap or do not ascend')
     assert(deliveryState !== DeliveryState.ACQUIRED, 'a lock is about to be stored')
@@ -176,8 +196,8 @@ function assertStorable({ startOffset, stateBatches }: DeliveryProgress): void {
   }
 }
 
-function finishedCount({ startOffset, stateBatches }: DeliveryProgress): number {
-  return startOffset + countOffsetsInState(stateBatches, isDeliveryDone)
+function finishedCount({ startOffset, stateBatches }: Pick<ShareSnapshot, 'startOffset' | 'stateBatches'>): number {
+  return startOffset + stateBatches.doneCount
 }
 
 export function nextShareSnapshotRecord(id: SharePartitionId, state: ShareSnapshot, nowMs: number): ShareStateRecord {
@@ -189,7 +209,7 @@ function nextSnapshotEpoch(state: ShareSnapshot | undefined): number {
   return state === undefined ? 0 : (state.snapshotEpoch + 1) % INT32_MAX
 }
 
-function summaryOf({ id, state }: StoredShareState): ShareStateReport {
+function summaryOf({ id, state }: StoredShareState, { hasQueueFormats }: StateDecisionContext): ShareStateReport {
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, totals } = state
   return {
     topicId: id.topicId,
@@ -200,7 +220,11 @@ function summaryOf({ id, state }: StoredShareState): ShareStateReport {
     createTimestamp: state.createTimestamp,
     deliveryCompleteCount,
     totals,
-    stateBatches: [],
-    archivingCount: countOffsetsInState(state.stateBatches, (of) => of === DeliveryState.ARCHIVING),
+    ...NO_ENCODED_BATCHES,
+    archivingCount: state.stateBatches.archivingCount,
+    retryingCount: hasQueueFormats ? state.stateBatches.availableCount : 0,
+    locks: [],
+    shareState: NO_COPIED_STATE,
+    groupId: '',
   }
 }

@@ -4,7 +4,13 @@ import { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ShareCluster } from '../ports.ts'
-import { emptyStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import {
+  emptyStateResult,
+  SHARE_STATE_RPC,
+  type StateCommand,
+  type StateCommandResult,
+  stateWeightOf,
+} from './state-commands.ts'
 import { ShareStatePartition, type ShareStatePartitionOptions } from './state-partition.ts'
 import type { StoredShareState } from './state-table.ts'
 
@@ -93,6 +99,11 @@ export class ShareCoordinator {
     return [...this.#partitions.values()].reduce((sum, { storedCount }) => sum + storedCount, 0)
   }
 
+  /** The memory of the state batches in all replicas on this node. */
+  get batchBytes(): number {
+    return [...this.#partitions.values()].reduce((sum, { batchBytes }) => sum + batchBytes, 0)
+  }
+
   /** The coordinated share partitions as a part of their limit. */
   get fill(): number {
     const { count, max } = this.#usage()
@@ -118,7 +129,7 @@ function withinOneResponse(results: readonly StateCommandResult[]): StateCommand
     if (weight >= RESPONSE_WEIGHT_MAX && result.states.length > 0) {
       return emptyStateResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     }
-    for (const { stateBatches } of result.states) weight += 1 + stateBatches.length
+    for (const state of result.states) weight += 1 + stateWeightOf(state)
     return result
   })
 }

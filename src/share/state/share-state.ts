@@ -1,6 +1,8 @@
 // The durable state of a share partition, and how an update changes it. Updates only ever move a record forward, so they may be
 // repeated or arrive out of order: the result is the same.
 
+import { ProtocolError } from '../../protocol/errors.ts'
+
 /** The values match Kafka's. `ACQUIRED` is never stored. `ARCHIVING` means that the record's dead letter is not committed yet. */
 export const DeliveryState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
 
@@ -15,18 +17,49 @@ export interface StateBatch extends OffsetSpan {
   readonly deliveryCount: number
   /** When an available record's back-off ends, on the wall clock; 0 if it has none. */
   readonly retryAtMs: number
+  /** The length of that back-off if it is the job's or its worker's own, so that no config shortens it. Otherwise 0. */
+  readonly ownWaitMs: number
+  /** The message for an archiving record's dead letter, if its consumer gave one. */
+  readonly error: string
 }
 
-/** Records counted since the share partition was initialized or reset. */
+export function stateBatchOf(
+  { firstOffset, lastOffset }: OffsetSpan,
+  deliveryState: number,
+  deliveryCount: number,
+): StateBatch {
+  return { firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs: 0, ownWaitMs: 0, error: '' }
+}
+
+/** A lock that the leader of `leaderEpoch` stored for its successor, with the `RetryOptions` of its records. */
+export interface HandedOverLock extends OffsetSpan {
+  readonly leaderEpoch: number
+  readonly memberId: string
+  readonly deliveryCount: number
+  readonly attempts: number
+  readonly backoff: string
+}
+
+/** Figures that have only grown since the share partition was initialized or reset. */
 export interface DeliveryTotals {
   /** Deliveries after a record's first. */
   readonly redelivered: number
   /** Records that were rejected or ran out of attempts, with or without a dead letter. */
   readonly archived: number
   readonly deadLettered: number
+  /** `share.auto.offset.reset` made the group skip the records below this offset. */
+  readonly skippedBelow: number
+  /** The offset after the last failed record of which no dead letter has a copy. */
+  readonly uncopiedBelow: number
 }
 
-export const NO_DELIVERY_TOTALS: DeliveryTotals = { redelivered: 0, archived: 0, deadLettered: 0 }
+export const NO_DELIVERY_TOTALS: DeliveryTotals = {
+  redelivered: 0,
+  archived: 0,
+  deadLettered: 0,
+  skippedBelow: 0,
+  uncopiedBelow: 0,
+}
 
 export interface DeliveryProgress {
   /** All records below this offset are finished. -1 means not chosen yet or, in an update, unchanged. */
@@ -44,9 +77,18 @@ export function spanSize({ firstOffset, lastOffset }: OffsetSpan): number {
   return lastOffset - firstOffset + 1
 }
 
-/** The number of offsets in the batches whose state passes the test. */
-export function countOffsetsInState(batches: readonly StateBatch[], test: (deliveryState: number) => boolean): number {
-  return batches.reduce((sum, batch) => sum + (test(batch.deliveryState) ? spanSize(batch) : 0), 0)
+/** Throws ProtocolError unless the batches ascend from `from` on, and have states that can be stored. */
+export function checkStoredBatches(batches: readonly StateBatch[], from = 0): void {
+  let next = from
+  for (const { firstOffset, lastOffset, deliveryState: state, deliveryCount } of batches) {
+    const isStored =
+      state >= DeliveryState.AVAILABLE && state <= DeliveryState.ARCHIVED && state !== DeliveryState.ACQUIRED
+    const isInOrder = next <= firstOffset && firstOffset <= lastOffset && lastOffset < Number.MAX_SAFE_INTEGER
+    if (!isStored || !isInOrder || deliveryCount < 0 || deliveryCount >= DELIVERY_COUNT_RANKS / 2) {
+      throw new ProtocolError(`the state batch at offset ${firstOffset} is invalid`)
+    }
+    next = lastOffset + 1
+  }
 }
 
 export function mergeDeliveryProgress(state: DeliveryProgress, update: DeliveryProgress): DeliveryProgress {
@@ -54,11 +96,17 @@ export function mergeDeliveryProgress(state: DeliveryProgress, update: DeliveryP
   return {
     startOffset,
     stateBatches: mergeStateBatches(state.stateBatches, update.stateBatches, startOffset),
-    totals: {
-      redelivered: Math.max(state.totals.redelivered, update.totals.redelivered),
-      archived: Math.max(state.totals.archived, update.totals.archived),
-      deadLettered: Math.max(state.totals.deadLettered, update.totals.deadLettered),
-    },
+    totals: mergeTotals(state.totals, update.totals),
+  }
+}
+
+export function mergeTotals(a: DeliveryTotals, b: DeliveryTotals): DeliveryTotals {
+  return {
+    redelivered: Math.max(a.redelivered, b.redelivered),
+    archived: Math.max(a.archived, b.archived),
+    deadLettered: Math.max(a.deadLettered, b.deadLettered),
+    skippedBelow: Math.max(a.skippedBelow, b.skippedBelow),
+    uncopiedBelow: Math.max(a.uncopiedBelow, b.uncopiedBelow),
   }
 }
 
@@ -78,9 +126,22 @@ export function mergeStateBatches(
     at = Math.max(at, Math.min(a?.firstOffset ?? Infinity, b?.firstOffset ?? Infinity))
     const lastOffset = Math.min(lastUnchanged(a, at), lastUnchanged(b, at))
     const winner = rankAt(a, at) >= rankAt(b, at) ? a! : b!
-    appendBatch(merged, { ...winner, firstOffset: at, lastOffset })
+    const isWhole = winner.firstOffset === at && winner.lastOffset === lastOffset
+    appendBatch(merged, isWhole ? winner : { ...winner, firstOffset: at, lastOffset })
     at = lastOffset + 1
   }
+}
+
+/** Merges unordered, possibly overlapping changes into ascending, disjoint batches. */
+export function normalizeStateBatches(changes: readonly StateBatch[], startOffset: number): StateBatch[] {
+  if (changes.length <= 1) return mergeStateBatches(changes, [], startOffset)
+  const half = changes.length >> 1
+  const [left, right] = [changes.slice(0, half), changes.slice(half)]
+  return mergeStateBatches(
+    normalizeStateBatches(left, startOffset),
+    normalizeStateBatches(right, startOffset),
+    startOffset,
+  )
 }
 
 /** Returns the last offset of the run that starts at `at` and lies entirely inside or entirely outside the batch. */
@@ -108,7 +169,9 @@ function appendBatch(batches: StateBatch[], batch: StateBatch): void {
       ? isDeliveryDone(batch.deliveryState)
       : last.deliveryState === batch.deliveryState &&
         last.deliveryCount === batch.deliveryCount &&
-        last.retryAtMs === batch.retryAtMs)
+        last.retryAtMs === batch.retryAtMs &&
+        last.ownWaitMs === batch.ownWaitMs &&
+        last.error === batch.error)
   if (joins) batches[batches.length - 1] = { ...last, lastOffset: batch.lastOffset }
   else batches.push(batch)
 }

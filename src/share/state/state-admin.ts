@@ -3,6 +3,7 @@
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type {
+  SharePartitionStart,
   SharePartitionWithCreateTime,
   ShareStatePort,
   ShareStateResult,
@@ -33,7 +34,7 @@ export class ShareStateAdmin implements ShareStatePort {
   async initialize(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly (SharePartitionWithCreateTime & { readonly startOffset: number })[],
+    partitions: readonly (SharePartitionWithCreateTime & SharePartitionStart)[],
   ): Promise<ShareStateResult[]> {
     if (this.#cluster.stateTopic() === undefined) {
       const created = await this.#cluster.createStateTopic()
@@ -44,7 +45,9 @@ export class ShareStateAdmin implements ShareStatePort {
       if (of.partition < 0 || of.partition >= count) {
         return resultOf(of, outcomeOf(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
       }
-      const fields = { stateEpoch, startOffset: of.startOffset, createTimestamp: of.createTimestamp }
+      const { startOffset, createTimestamp, shareState } = of
+      const copied = shareState !== undefined && this.#cluster.hasQueueFormats() && { shareState }
+      const fields = { stateEpoch, startOffset, createTimestamp, ...copied }
       const command = newStateCommand(StateCommandKind.INITIALIZE, { ...of, groupId }, fields)
       return resultOf(of, outcomeOf((await this.#client.send(command)).errorCode))
     })
@@ -81,21 +84,28 @@ export class ShareStateAdmin implements ShareStatePort {
   /** Returns the states of the given partitions, or of all of the group's. Any error fails the whole call. */
   async list(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<StateCommandResult> {
     const results = await (partitions === undefined
-      ? this.#sendToAllStatePartitions(groupId)
+      ? this.#sendToAllStatePartitions(StateCommandKind.LIST, groupId, ZERO_UUID)
       : this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions))
-    const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
-    return failed ?? { errorCode: ErrorCode.NONE, states: results.flatMap(({ states }) => states) }
+    return combined(results)
   }
 
-  async #sendToAllStatePartitions(groupId: string): Promise<StateCommandResult[]> {
+  /** Returns the states of all groups in the topic, or in all queues. Any error fails the whole call. */
+  async listReaders(topicId = ZERO_UUID): Promise<StateCommandResult> {
+    return combined(await this.#sendToAllStatePartitions(StateCommandKind.LIST_READERS, '', topicId))
+  }
+
+  /** Like `list`, with the state for a backup or a link. */
+  async export(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<StateCommandResult> {
+    return combined(await this.#sendToEach(StateCommandKind.EXPORT, groupId, partitions))
+  }
+
+  async #sendToAllStatePartitions(kind: number, groupId: string, topicId: string): Promise<StateCommandResult[]> {
     const absent = await this.#resultWithoutTopic()
     if (absent !== undefined) return [absent]
-    const id = { groupId, topicId: ZERO_UUID, partition: -1 }
+    const id = { groupId, topicId, partition: -1 }
     const length = this.#cluster.stateTopic()?.partitionCount ?? 0
     return this.#sendAll(
-      Array.from({ length }, (_, statePartition) =>
-        newStateCommand(StateCommandKind.LIST, id, { shard: statePartition }),
-      ),
+      Array.from({ length }, (_, statePartition) => newStateCommand(kind, id, { shard: statePartition })),
     )
   }
 
@@ -123,6 +133,11 @@ export class ShareStateAdmin implements ShareStatePort {
     if (!(await this.#cluster.catchUp())) return emptyStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     return this.#cluster.stateTopic() === undefined ? emptyStateResult(ErrorCode.NONE) : undefined
   }
+}
+
+function combined(results: readonly StateCommandResult[]): StateCommandResult {
+  const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+  return failed ?? { errorCode: ErrorCode.NONE, states: results.flatMap(({ states }) => states) }
 }
 
 function resultOf({ topicId, partition }: ShareTopicPartition, outcome: ShareErrorStatus): ShareStateResult {

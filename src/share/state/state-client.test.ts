@@ -65,6 +65,7 @@ test('large states come in several responses, each of which can be decoded', asy
     deliveryState: 2,
     deliveryCount: 1,
     retryAtMs: 0,
+    error: '',
   }))
   const state = {
     topicId,
@@ -75,6 +76,7 @@ test('large states come in several responses, each of which can be decoded', asy
     deliveryCompleteCount: 0,
     archivingCount: 0,
     stateBatches,
+    locks: [],
     totals: NO_DELIVERY_TOTALS,
   }
   t.mock.method(coordinator, 'execute', async (commands: readonly StateCommand[]) =>

@@ -7,7 +7,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { type ShareCluster, sharePartitionKey } from '../ports.ts'
 import type { ShareCoordinator } from './share-coordinator.ts'
-import { emptyStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import {
+  emptyStateResult,
+  SHARE_STATE_RPC,
+  type StateCommand,
+  type StateCommandResult,
+  stateWeightOf,
+} from './state-commands.ts'
 
 interface Queued {
   readonly command: StateCommand
@@ -94,7 +100,7 @@ export class ShareStateClient {
       }
       const call = byNode.get(node) ?? { weight: 0, all: [] }
       call.all.push({ ...queued, command: { ...command, shard: statePartition } })
-      call.weight += COMMAND_WEIGHT + command.stateBatches.length
+      call.weight += COMMAND_WEIGHT + stateWeightOf(command)
       byNode.set(node, call)
       if (call.weight < CALL_WEIGHT_MAX) continue
       byNode.delete(node)

@@ -7,6 +7,7 @@ import { defineRpc } from '../../peers/define-rpc.ts'
 import { structBody } from '../../peers/rpc-bodies.ts'
 import {
   array,
+  bytes,
   field,
   int16,
   int32,
@@ -17,12 +18,13 @@ import {
   struct,
   uuid,
 } from '../../protocol/schema.ts'
+import { copiedShareState, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
-import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
+import { deliveryTotalsSchema, lockSchema, type ShareSnapshot, stateBatchSchema } from './state-records.ts'
 
 export const StateCommandKind = {
-  /** Replaces the state with an empty one that has the given `stateEpoch` and `startOffset`. */
+  /** Replaces the state with one that has the given `stateEpoch`, `startOffset` and `shareState`. */
   INITIALIZE: 0,
   /** Returns the whole state, and fences leaders with an epoch below `leaderEpoch`. */
   READ: 1,
@@ -34,6 +36,10 @@ export const StateCommandKind = {
   SUMMARIZE: 4,
   /** Like SUMMARIZE, for all of the group's share partitions in one coordinator partition. */
   LIST: 5,
+  /** Like LIST, for all groups of one topic, or with the zero id of all queues. Needs `FeatureLevel.QUEUES`, as does EXPORT. */
+  LIST_READERS: 6,
+  /** Like SUMMARIZE, with `shareState`. */
+  EXPORT: 7,
 } as const
 
 const stateCommand = struct([
@@ -52,6 +58,9 @@ const stateCommand = struct([
   field('createTimestamp', int64),
   /** Used by READ. See `ShareSourceReplica`. */
   field('eraStarts', array(struct([field('era', int32), field('startOffset', int64)]))),
+  /** Used by a leader's last WRITE. */
+  field('locks', array(lockSchema), { tag: 0 }),
+  field('shareState', copiedShareState, { tag: 1 }),
 ])
 
 const reportedState = struct([
@@ -65,6 +74,13 @@ const reportedState = struct([
   field('archivingCount', int64),
   field('stateBatches', array(stateBatchSchema)),
   field('totals', deliveryTotalsSchema),
+  field('locks', array(lockSchema), { tag: 0 }),
+  field('shareState', copiedShareState, { tag: 1 }),
+  field('packedBatches', bytes, { tag: 2 }),
+  /** The records that have failed, and are not finished. */
+  field('retryingCount', int64, { tag: 3 }),
+  /** Set by LIST_READERS. */
+  field('groupId', string, { tag: 4 }),
 ])
 
 const stateResult = struct([field('errorCode', int16), field('states', array(reportedState))])
@@ -84,7 +100,7 @@ export interface StateCommandResult {
   readonly states: readonly ShareStateReport[]
 }
 
-/** The coordinator partition is filled in when the command is sent, except for LIST, whose caller sets it. */
+/** The coordinator partition is filled in when the command is sent, except for a list, whose caller sets it. */
 export function newStateCommand(
   kind: number,
   { groupId, topicId, partition }: SharePartitionId,
@@ -103,10 +119,25 @@ export function newStateCommand(
     totals: NO_DELIVERY_TOTALS,
     createTimestamp: -1,
     eraStarts: [],
+    locks: [],
+    shareState: NO_COPIED_STATE,
     ...fields,
   }
 }
 
 export function emptyStateResult(errorCode: ErrorCode): StateCommandResult {
   return { errorCode, states: [] }
+}
+
+const PLAIN_BATCH_BYTES = 32
+
+/** The size of a command, a report or a record, in state batches. It decides how many share a message. */
+export function stateWeightOf(
+  of: Partial<Pick<ShareStateReport, 'shareState' | 'packedBatches'>> &
+    Pick<ShareSnapshot | ShareStateReport, 'stateBatches' | 'locks'>,
+): number {
+  const { stateBatches: batches, locks, shareState, packedBatches } = of
+  const moreBytes = 'bytes' in batches ? batches.bytes : batches.reduce((sum, { error }) => sum + error.length, 0)
+  const packedBytes = (shareState?.data.length ?? 0) + (packedBatches?.length ?? 0)
+  return batches.length + 2 * locks.length + (moreBytes + packedBytes) / PLAIN_BATCH_BYTES
 }

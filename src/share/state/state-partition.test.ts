@@ -27,6 +27,7 @@ async function statePartitionRig(log = new ReplicatedLogDouble()) {
     cluster: {
       brokerConfigs: () => configs,
       topicById: () => (metadata.hasTopic ? ({} as ShareTopic) : undefined),
+      hasQueueFormats: () => true,
       catchUp: async () => metadata.catchesUp,
     },
   })

@@ -9,15 +9,14 @@ import { CoordinatorPartition } from '../../replicated-log/coordinator-partition
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
 import { decideStateCommand, nextShareSnapshotRecord, type StateDecision } from './decide-state.ts'
-import { DeliveryState } from './share-state.ts'
-import { emptyStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import { emptyStateResult, type StateCommand, type StateCommandResult, stateWeightOf } from './state-commands.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 import { applyShareStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
 
 export interface ShareStatePartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
-  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp'>
+  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp' | 'hasQueueFormats'>
   readonly hasRoom: () => boolean
   /**
    * Called periodically with the share partitions that have unwritten dead letters. Their leaders must be reminded, because a newly
@@ -54,7 +53,7 @@ export class ShareStatePartition {
       log: options.log,
       commitTimeoutMs: () => options.cluster.brokerConfigs()['share.coordinator.write.timeout.ms'],
       state: {
-        encode: encodeShareStateRecord,
+        encode: (record) => encodeShareStateRecord(record, options.cluster.hasQueueFormats()),
         decode: decodeShareStateRecord,
         apply: (record, { offset }) => this.#apply(record, offset),
         clear: () => {
@@ -87,6 +86,10 @@ export class ShareStatePartition {
     return (this.#latest ?? this.#committed).size
   }
 
+  get batchBytes(): number {
+    return this.#committed.batchBytes + (this.#latest?.batchBytes ?? 0)
+  }
+
   /** The committed states, if this node coordinates them. */
   coordinated(): Iterable<StoredShareState> {
     return this.#latest === undefined ? [] : this.#committed.all()
@@ -99,6 +102,8 @@ export class ShareStatePartition {
       nowMs: env.clock.nowMs(),
       updatesPerSnapshot: cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
       hasRoom,
+      hasQueueFormats: cluster.hasQueueFormats(),
+      isQueue: (topicId: string) => cluster.topicById(topicId)?.queue !== undefined,
     }
     const results: StateCommandResult[] = []
     const written = this.#write(commands, (tip, command) => {
@@ -139,8 +144,7 @@ export class ShareStatePartition {
     this.#committed.set(id, stored)
     this.#appliedTo = offset + 1
     this.#pruneEarlyIfLong()
-    const batches = stored?.state.stateBatches ?? []
-    if (batches.some(({ deliveryState }) => deliveryState === DeliveryState.ARCHIVING)) {
+    if (stored !== undefined && stored.state.stateBatches.archivingCount > 0) {
       this.#withPendingDeadLetters.set(sharePartitionKey(id), id)
       this.#setReminder()
     } else if (this.#withPendingDeadLetters.size > 0) {
@@ -192,7 +196,7 @@ export class ShareStatePartition {
         before.push(tip.get(record.id))
         tip.set(record.id, applyShareStateRecord(before.at(-1), record, offset))
         records.push(record)
-        weight += 1 + (record.type === 'tombstone' ? 0 : record.value.stateBatches.length)
+        weight += 1 + (record.type === 'tombstone' ? 0 : stateWeightOf(record.value))
       }
       if (records.length === 0) break
       const write = this.#partition.append(records)

@@ -1,14 +1,15 @@
-// Format compatibility of share state records. The fixture must never change. It was written by running this file with
-// `CHRONIK_WRITE_FIXTURE=share-state node --test`.
+// Format compatibility of share state records. The fixtures must never change. Each was written by running this file with
+// `CHRONIK_WRITE_FIXTURE=NAME node --test`.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ProtocolError } from '../../protocol/errors.ts'
+import { exportShareState, importShareState } from './copied-state.ts'
+import { PackedBatches } from './packed-batches.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 
-const FIXTURE = join(import.meta.dirname, 'fixtures', 'share-state-v0.json')
 const id = { groupId: 'workers', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const batch = (firstOffset: number, lastOffset: number, deliveryState: number, retryAtMs = 0) => ({
   firstOffset,
@@ -16,6 +17,8 @@ const batch = (firstOffset: number, lastOffset: number, deliveryState: number, r
   deliveryState,
   deliveryCount: 2,
   retryAtMs,
+  ownWaitMs: 0,
+  error: '',
 })
 const update = {
   snapshotEpoch: 1,
@@ -23,31 +26,94 @@ const update = {
   startOffset: 10,
   deliveryCompleteCount: 3,
   stateBatches: [batch(10, 11, 0, 1_700_000_060_000), batch(12, 13, 2), batch(14, 14, 3), batch(20, 20, 4)],
-  totals: { redelivered: 9, archived: 2, deadLettered: 1 },
+  totals: { redelivered: 9, archived: 2, deadLettered: 1, skippedBelow: 0, uncopiedBelow: 0 },
+  locks: [],
 }
 const times = { createTimestamp: 1_700_000_000_000, writeTimestamp: 1_700_000_001_000 }
 const RECORDS: readonly ShareStateRecord[] = [
-  { id, type: 'snapshot', value: { ...update, ...times, stateEpoch: 7 } },
+  {
+    id,
+    type: 'snapshot',
+    value: { ...update, ...times, stateEpoch: 7, stateBatches: PackedBatches.of(update.stateBatches) },
+  },
   { id, type: 'update', value: update },
   { id, type: 'tombstone' },
 ]
 
-test('the record formats of feature level 10 are unchanged', () => {
-  const written = RECORDS.map(encodeShareStateRecord).map(({ key, value }) =>
-    [key, value].map((bytes) => bytes && Buffer.from(bytes).toString('hex')),
-  )
-  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'share-state') {
-    writeFileSync(FIXTURE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
+const hex = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString('hex')
+const unpacked = (record: ShareStateRecord | undefined) =>
+  record?.type === 'snapshot'
+    ? { ...record, value: { ...record.value, stateBatches: [...record.value.stateBatches] } }
+    : record
+
+function checkFixture(name: string, written: unknown): void {
+  const file = join(import.meta.dirname, 'fixtures', `${name}-v0.json`)
+  if (process.env['CHRONIK_WRITE_FIXTURE']?.split(',').includes(name) === true) {
+    writeFileSync(file, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
   }
-  const fixture = JSON.parse(readFileSync(FIXTURE, 'utf8')) as [string, string | null][]
-  const read = fixture.map(([key, value]) =>
-    decodeShareStateRecord({ key: Buffer.from(key, 'hex'), value: value === null ? null : Buffer.from(value, 'hex') }),
+  assert.deepEqual(written, JSON.parse(readFileSync(file, 'utf8')))
+}
+
+function checkRecords(name: string, records: readonly ShareStateRecord[], hasQueueFormats: boolean): void {
+  const written = records.map((record) => encodeShareStateRecord(record, hasQueueFormats))
+  checkFixture(
+    name,
+    written.map(({ key, value }) => [hex(key), hex(value)]),
   )
-  assert.deepEqual(read, RECORDS)
-  assert.deepEqual(written, fixture)
+  assert.deepEqual(written.map(decodeShareStateRecord).map(unpacked), records.map(unpacked))
+}
+
+test('the record formats of feature level 10 are unchanged', () => checkRecords('share-state', RECORDS, false))
+
+const ofQueue = {
+  ...update,
+  stateBatches: [
+    { ...batch(10, 11, 0, 1_700_086_400_000), ownWaitMs: 86_400_000 },
+    { ...batch(12, 12, 3), error: 'défaut' },
+  ],
+  totals: { ...update.totals, skippedBelow: 4, uncopiedBelow: 7 },
+  locks: [
+    {
+      firstOffset: 13,
+      lastOffset: 14,
+      leaderEpoch: 5,
+      memberId: 'm',
+      deliveryCount: 1,
+      attempts: 9,
+      backoff: 'fixed:5',
+    },
+  ],
+}
+const many = Array.from({ length: 130 }, (_, i) => batch(20 + 3 * i, 21 + 3 * i, 2))
+const large = {
+  ...ofQueue,
+  ...times,
+  stateEpoch: 7,
+  stateBatches: PackedBatches.of([...ofQueue.stateBatches, ...many]),
+}
+
+test('the record formats of feature level 22 are unchanged, and nothing is packed before', () => {
+  const snapshot = { id, type: 'snapshot', value: large } as const
+  checkRecords('share-queues', [snapshot, { id, type: 'update', value: ofQueue }], true)
+  assert.ok(encodeShareStateRecord(snapshot, false).value!.length > 20 * many.length)
+})
+
+test('a copied state keeps its format, ends with the copied log, and owes no dead letter', () => {
+  const { data } = exportShareState(large)
+  checkFixture('share-copy', hex(data))
+  const { stateBatches, totals } = importShareState({ data, endOffset: 21 }, 11)!
+  assert.deepEqual(
+    [...stateBatches],
+    [{ ...ofQueue.stateBatches[0], firstOffset: 11 }, { ...batch(12, 12, 0), deliveryCount: 1 }, batch(20, 20, 2)],
+  )
+  assert.partialDeepStrictEqual(totals, { skippedBelow: 4, uncopiedBelow: 7 })
+  assert.equal(importShareState({ data: data.subarray(0, 50), endOffset: 21 }, 11), undefined)
 })
 
 test('overlapping state batches are rejected', () => {
   const value = { ...update, stateBatches: [batch(10, 12, 0), batch(12, 13, 2)] }
-  assert.throws(() => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value })), ProtocolError)
+  assert.throws(
+    () => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value }, true)),
+    ProtocolError,
+  )
 })

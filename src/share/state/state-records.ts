@@ -3,13 +3,16 @@
 
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion, defineVersionedRecord } from '../../protocol/message.ts'
-import { array, field, int16, int32, int64, int8, string, struct, uuid } from '../../protocol/schema.ts'
+import { array, bytes, field, int16, int32, int64, int8, string, struct, uuid } from '../../protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
-import { type DeliveryProgress, DeliveryState, type StateBatch } from './share-state.ts'
+import { PackedBatches } from './packed-batches.ts'
+import { checkStoredBatches, type DeliveryProgress, type HandedOverLock, type StateBatch } from './share-state.ts'
 
 const SNAPSHOT = 0
 const UPDATE = 1
 const FIRST_OWN_TAG = 10_000
+/** A snapshot with more state batches stores them packed, instead of in Kafka's field. */
+const PLAIN_BATCHES_MAX = 128
 
 export const stateBatchSchema = struct([
   field('firstOffset', int64),
@@ -17,12 +20,26 @@ export const stateBatchSchema = struct([
   field('deliveryState', int8),
   field('deliveryCount', int16),
   field('retryAtMs', int64, { tag: FIRST_OWN_TAG }),
+  field('ownWaitMs', int64, { tag: FIRST_OWN_TAG + 1 }),
+  field('error', string, { tag: FIRST_OWN_TAG + 2 }),
+])
+
+export const lockSchema = struct([
+  field('firstOffset', int64),
+  field('lastOffset', int64),
+  field('leaderEpoch', int32),
+  field('memberId', string),
+  field('deliveryCount', int16),
+  field('attempts', int16),
+  field('backoff', string),
 ])
 
 export const deliveryTotalsSchema = struct([
   field('redelivered', int64),
   field('archived', int64),
   field('deadLettered', int64),
+  field('skippedBelow', int64, { tag: 0 }),
+  field('uncopiedBelow', int64, { tag: 1 }),
 ])
 
 const keyFormat = defineVersionedRecord({
@@ -45,6 +62,8 @@ const snapshotFormat = defineVersionedRecord({
     field('writeTimestamp', int64),
     field('stateBatches', array(stateBatchSchema)),
     field('totals', deliveryTotalsSchema, { tag: FIRST_OWN_TAG }),
+    field('locks', array(lockSchema), { tag: FIRST_OWN_TAG + 1 }),
+    field('packedBatches', bytes, { tag: FIRST_OWN_TAG + 2 }),
   ],
 })
 
@@ -59,6 +78,7 @@ const updateFormat = defineVersionedRecord({
     field('deliveryCompleteCount', int32, { tag: 0, default: -1 }),
     field('stateBatches', array(stateBatchSchema)),
     field('totals', deliveryTotalsSchema, { tag: FIRST_OWN_TAG }),
+    field('locks', array(lockSchema), { tag: FIRST_OWN_TAG + 1 }),
   ],
 })
 
@@ -68,9 +88,12 @@ export interface ShareUpdate extends DeliveryProgress {
   readonly leaderEpoch: number
   /** The number of finished offsets at or above the start offset. */
   readonly deliveryCompleteCount: number
+  /** Ascending. Each update replaces them. */
+  readonly locks: readonly HandedOverLock[]
 }
 
-export interface ShareSnapshot extends ShareUpdate {
+export interface ShareSnapshot extends Omit<ShareUpdate, 'stateBatches'> {
+  readonly stateBatches: PackedBatches
   readonly stateEpoch: number
   readonly createTimestamp: number
   readonly writeTimestamp: number
@@ -87,12 +110,32 @@ interface KeyAndValue {
   readonly value: Uint8Array | null
 }
 
-export function encodeShareStateRecord(record: ShareStateRecord): KeyAndValue {
+/** The state batches of a snapshot or a report are in one of these fields. */
+interface EncodedBatches {
+  readonly stateBatches: readonly StateBatch[]
+  readonly packedBatches: Uint8Array
+}
+
+export const NO_ENCODED_BATCHES: EncodedBatches = { stateBatches: [], packedBatches: new Uint8Array(0) }
+
+export function encodeBatches(batches: PackedBatches, hasQueueFormats: boolean): EncodedBatches {
+  return hasQueueFormats && batches.length > PLAIN_BATCHES_MAX
+    ? { stateBatches: [], packedBatches: batches.toBytes() }
+    : { ...NO_ENCODED_BATCHES, stateBatches: [...batches] }
+}
+
+/** Throws ProtocolError. */
+export function decodeBatches({ stateBatches, packedBatches }: EncodedBatches): PackedBatches {
+  checkStoredBatches(stateBatches)
+  return PackedBatches.fromBytes(packedBatches).merge(stateBatches)
+}
+
+export function encodeShareStateRecord(record: ShareStateRecord, hasQueueFormats: boolean): KeyAndValue {
   const key = encodeVersioned(keyFormat, record.type === 'update' ? UPDATE : SNAPSHOT, record.id)
   if (record.type === 'tombstone') return { key, value: null }
-  return record.type === 'snapshot'
-    ? { key, value: encodeVersioned(snapshotFormat, 0, record.value) }
-    : { key, value: encodeVersioned(updateFormat, 0, record.value) }
+  if (record.type === 'update') return { key, value: encodeVersioned(updateFormat, 0, record.value) }
+  const snapshot = { ...record.value, ...encodeBatches(record.value.stateBatches, hasQueueFormats) }
+  return { key, value: encodeVersioned(snapshotFormat, 0, snapshot) }
 }
 
 /** Returns undefined for an unknown record type. Throws ProtocolError on a malformed record. */
@@ -101,22 +144,11 @@ export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateR
   if (!keyFormat.isSupported(peekVersion(key))) return undefined
   const { version: type, value: id } = decodeVersioned(keyFormat, key)
   if (value === null) return type === SNAPSHOT ? { id, type: 'tombstone' } : undefined
-  return type === SNAPSHOT
-    ? { id, type: 'snapshot', value: checked(decodeVersioned(snapshotFormat, value).value) }
-    : { id, type: 'update', value: checked(decodeVersioned(updateFormat, value).value) }
-}
-
-function checked<Value extends { readonly stateBatches: readonly StateBatch[] }>(value: Value): Value {
-  let next = 0
-  for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of value.stateBatches) {
-    const isStored =
-      deliveryState >= DeliveryState.AVAILABLE &&
-      deliveryState <= DeliveryState.ARCHIVED &&
-      deliveryState !== DeliveryState.ACQUIRED
-    if (firstOffset < next || lastOffset < firstOffset || !isStored || deliveryCount < 0) {
-      throw new ProtocolError(`the state batch at offset ${firstOffset} is invalid`)
-    }
-    next = lastOffset + 1
+  if (type === SNAPSHOT) {
+    const { packedBatches, stateBatches, ...rest } = decodeVersioned(snapshotFormat, value).value
+    return { id, type: 'snapshot', value: { ...rest, stateBatches: decodeBatches({ packedBatches, stateBatches }) } }
   }
-  return value
+  const update = decodeVersioned(updateFormat, value).value
+  checkStoredBatches(update.stateBatches)
+  return { id, type: 'update', value: update }
 }

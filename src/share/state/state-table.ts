@@ -1,7 +1,7 @@
 // The share partition states in one partition of `__share_group_state`, built by replaying its records.
 
 import type { SharePartitionId } from '../ports.ts'
-import { mergeDeliveryProgress } from './share-state.ts'
+import { type DeliveryProgress, mergeTotals } from './share-state.ts'
 import type { ShareSnapshot, ShareStateRecord } from './state-records.ts'
 
 export interface StoredShareState {
@@ -25,15 +25,30 @@ export function applyShareStateRecord(
   }
   // Ignore an update whose snapshot was pruned. A later snapshot or a tombstone follows in the log.
   if (stored === undefined) return undefined
-  const { leaderEpoch, deliveryCompleteCount } = record.value
-  const progress = mergeDeliveryProgress(stored.state, record.value)
-  const state = { ...stored.state, ...progress, leaderEpoch, deliveryCompleteCount }
+  const { leaderEpoch, deliveryCompleteCount, locks } = record.value
+  const progress = progressAfter(stored.state, record.value)
+  const state = { ...stored.state, ...progress, leaderEpoch, deliveryCompleteCount, locks }
   return { ...stored, state, updateCount: stored.updateCount + 1 }
+}
+
+export function progressAfter(
+  state: ShareSnapshot,
+  update: DeliveryProgress,
+): Pick<ShareSnapshot, keyof DeliveryProgress> {
+  const startOffset = Math.max(state.startOffset, update.startOffset)
+  const stateBatches = state.stateBatches.merge(update.stateBatches, startOffset)
+  return { startOffset, stateBatches, totals: mergeTotals(state.totals, update.totals) }
 }
 
 export class ShareStateTable {
   readonly #groups = new Map<string, Map<string, StoredShareState>>()
   #size = 0
+  #batchBytes = 0
+
+  /** The memory of all state batches. */
+  get batchBytes(): number {
+    return this.#batchBytes
+  }
 
   get size(): number {
     return this.#size
@@ -47,6 +62,7 @@ export class ShareStateTable {
   set(id: SharePartitionId, stored: StoredShareState | undefined): void {
     const group = this.#groups.get(id.groupId) ?? new Map<string, StoredShareState>()
     this.#size -= group.size
+    this.#batchBytes += (stored?.state.stateBatches.bytes ?? 0) - (this.get(id)?.state.stateBatches.bytes ?? 0)
     if (stored === undefined) group.delete(keyInGroup(id))
     else group.set(keyInGroup(id), stored)
     this.#size += group.size

@@ -6,10 +6,13 @@ import { test } from 'node:test'
 import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
 import { ShareMember } from '../../../src/broker/testing/share-member.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 import { type SimTopicOptions, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
+import { ShareStateClient } from '../../../src/share/state/state-client.ts'
+import { emptyStateResult } from '../../../src/share/state/state-commands.ts'
 
 const { ACCEPT, RELEASE, REJECT } = AcknowledgeType
 const STATE = '__share_group_state'
@@ -17,7 +20,7 @@ const STATE = '__share_group_state'
 const CONFIG = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
-  // Disable leader rebalancing, because moving leadership back to a restarted node would release the record locks again.
+  // Disable leader rebalancing, because moving leadership back to a restarted node would redirect the members.
   'auto.leader.rebalance.enable': 'false',
   'share.coordinator.state.topic.num.partitions': '1',
   'share.coordinator.state.topic.prune.interval.ms': '500',
@@ -101,7 +104,7 @@ test('acknowledgements, back-offs and pending dead letters survive a coordinator
   await cluster.until('the lock has expired', () => total('in_flight_records') === 0, 15_100)
 })
 
-test('deferred acknowledgements succeed only through the share partition that applied them', async () => {
+test('deferred acknowledgements succeed only through the share partition that applied them', async (t) => {
   const { cluster, connect, member } = await queue({})
   const values = Array.from({ length: 10 }, (_, i) => `${i}`.repeat(300))
   await cluster.settle(produce(await connect(), 'jobs', batchOf(values)))
@@ -117,6 +120,10 @@ test('deferred acknowledgements succeed only through the share partition that ap
   })
   assert.equal(await confirm(), 'NONE')
   await next([1, 1, ACCEPT])
+  // The last write of this share partition is lost.
+  t.mock.method(ShareStateClient.prototype, 'send', async () => emptyStateResult(ErrorCode.FENCED_LEADER_EPOCH), {
+    times: 1,
+  })
   const leader = cluster.leaderOf('jobs')!
   for (const to of [(leader % 3) + 1, leader]) {
     await cluster.settle(cluster.node(leader).admin.transferLeader({ topic: 'jobs', partition: 0, to }))
@@ -216,8 +223,8 @@ test('a queue skips compacted records, and a coordinator that missed the pruned 
   }
   await cluster.until('it leads both', () => [STATE, 'jobs'].every((topic) => cluster.leaderOf(topic) === behind))
   const two = await member('two')
-  assert.equal(await cluster.settle(two.acquire()), '2-2#1')
-  await cluster.settle(two.acknowledge([[2, 2, ACCEPT]]))
+  assert.equal(await cluster.settle(two.acquire()), '')
+  await cluster.settle(one.acknowledge([[2, 2, ACCEPT]]))
   assert.equal(total('lag_records'), 0)
 })
 

@@ -180,6 +180,65 @@ test('a produce request is limited in bytes, records and JSON values, and must b
   assert.deepEqual(statuses, [200, 400, 400, 400, 200, 413])
 })
 
+test("a queue lists its jobs, takes a job back, and stores a job's error and headers in its dead letter", async () => {
+  const [topic, params] = ['mails', { id: 'mails-workers' }]
+  await api.call('createTopic', { body: { name: topic, configs: { 'chronik.queue.enable': 'true' } } })
+  const job = (key: string, value: string) => ({ value: 'job', headers: [{ key, value }] })
+  await add(topic, [
+    job('chronik-attempts', '1'),
+    job('chronik-backoff', 'fixed:86400000'),
+    { value: 'c' },
+    { value: 'd' },
+  ])
+  const [dead, later, untried] = (await receive(topic)).map(({ receipt }) => receipt)
+  assert.equal((await api.refused('acknowledge', asGroup(topic, { errors: { [dead!]: 'x' } }))).status, 400)
+  await api.call(
+    'acknowledge',
+    asGroup(topic, { release: [dead, later], handBack: [untried], errors: { [dead!]: 'no address' } }),
+  )
+  await eventually(() => node.metrics.sum('chronik_share_dead_lettered_records_total') === 1)
+  assert.partialDeepStrictEqual((await api.call('listQueues', {})).queues, [
+    { topic, records: 4, groups: [{ waiting: 1, active: 1, retrying: 1, deadLettered: 1 }] },
+  ])
+  for (const [state, offset] of [
+    ['retrying', 1],
+    ['active', 3],
+  ] as const) {
+    assert.partialDeepStrictEqual(await api.call('listJobs', { params, query: { topic, state } }), {
+      count: 1,
+      jobs: [{ offset, deliveryCount: 1 }],
+    })
+  }
+  assert.partialDeepStrictEqual(await api.call('deadLetters', { params }), {
+    topic: 'dlq.mails',
+    letters: [{ reason: 'no address' }],
+  })
+  assert.equal((await receive('dlq.mails'))[0]?.headers[0]?.key, 'chronik-attempts')
+  assert.partialDeepStrictEqual(await receive(topic), [{ offset: 2, deliveryCount: 1 }])
+
+  denied = params.id
+  assert.deepEqual((await api.call('listQueues', {})).queues[0]?.groups, [])
+  denied = topic
+  assert.deepEqual((await api.call('listQueues', {})).queues, [])
+  denied = 'dlq.other'
+  const refusals = await Promise.all([
+    api.refused('changeTopicConfigs', {
+      params: { name: topic },
+      body: { set: { 'chronik.queue.dead.letter.topic': denied } },
+    }),
+    api.refused('changeGroupConfigs', { params, body: { set: { 'errors.deadletterqueue.topic.name': denied } } }),
+    api.refused('changeGroupConfigs', {
+      params,
+      body: { set: { 'chronik.share.dead.letter.topics': `a:,b:${denied}` } },
+    }),
+  ])
+  denied = ''
+  assert.deepEqual(
+    refusals.map(({ status }) => status),
+    [403, 403, 403],
+  )
+})
+
 test('ACLs apply to both calls, also if they end during a long poll; a disconnect costs no attempt', async () => {
   await api.call('createTopic', { body: { name: 'guarded' } })
   await add('guarded', [{ value: 'a' }])

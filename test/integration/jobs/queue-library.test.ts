@@ -393,6 +393,8 @@ test('a worker reports an outage of the whole cluster, loses its locks, and goes
   await three.until(/^completed/, 26)
   for (const id of cluster.ids) cluster.kill(id)
   assert.ok((await three.until(/^retried .*lock is lost/, 4)) < 1000)
+  // Until the queue's own connections are reset, the outcome would be unknown.
+  await cluster.pass(100)
   await assert.rejects(three.settle(queue.add('refused')), { code: 'unavailable' })
   await cluster.pass(30_000)
   assert.ok(three.count(/^error unavailable/) >= 2 && three.count(/^error unavailable/) < 10)

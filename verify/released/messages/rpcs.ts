@@ -25,6 +25,7 @@ import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from '../../../src/share/leader-rpc.ts'
+import { FORWARD_ACKNOWLEDGEMENTS_RPC, HAND_OVER_RPC, LIST_JOBS_RPC } from '../../../src/share/queue-rpc.ts'
 import {
   ACKNOWLEDGE_RPC,
   ACQUIRE_RPC,
@@ -279,12 +280,34 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     ACKNOWLEDGE_RPC,
     {
       groupId: 'workers',
-      records: [{ topicId: queue.topicId, partition: 1, offset: 4, leaderEpoch: 2, holder: 'h', type: 1 }],
+      records: [
+        {
+          topicId: queue.topicId,
+          partition: 1,
+          offset: 4,
+          leaderEpoch: 2,
+          holder: 'h',
+          type: 1,
+          error: '',
+          isUnattempted: false,
+        },
+      ],
     },
     { results: [{ errorCode: 121, errorMessage: 'stale' }] },
   ),
   exchange(UNDO_ACQUIRE_RPC, { ...queue, holder: 'h', partitions: [{ partition: 1, fromOffset: 5 }] }, null),
   exchange(RECORDS_AVAILABLE_RPC, queue, null),
+  exchange(HAND_OVER_RPC, { partitions: [{ id: { ...queue, partition: 1 }, leaderEpoch: 2 }] }, null),
+  exchange(
+    FORWARD_ACKNOWLEDGEMENTS_RPC,
+    { id: { ...queue, partition: 1 }, memberId: 'm', acknowledgements: [{ firstOffset: 2, lastOffset: 3, type: 1 }] },
+    { errorCode: 121, errorMessage: 'stale' },
+  ),
+  exchange(
+    LIST_JOBS_RPC,
+    { id: { ...queue, partition: 1 }, isActive: true, limit: 2 },
+    { errorCode: 0, jobs: [{ offset: 3, deliveryCount: 4, memberId: 'm', dueAtMs: 5 }] },
+  ),
   exchange(SHARE_PAUSE_RPC, { groupId: 'workers', memberId: 'm', durationMs: 3000 }, { isIdle: true }),
   exchange(
     SCHEMA_REGISTRY_RPC,

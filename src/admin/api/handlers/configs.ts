@@ -1,5 +1,6 @@
 // Handlers that describe and alter configs.
 
+import { deadLetterTopicsIn } from '../../../base/config/queue-configs.ts'
 import { alterConfig, type ConfigResource } from '../../../client/admin/configs.ts'
 import { throwIfError } from '../../../client/client-error.ts'
 import type { BrokerConnection } from '../../../client/connection.ts'
@@ -9,8 +10,9 @@ import { ConfigSource, configTypeIds } from '../../../base/config/resolve.ts'
 import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import type { ResponseOf } from '../../../protocol/message.ts'
 import { describeConfigs } from '../../../protocol/messages/describe-configs.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
-import { requireAclsForConfigs } from '../access.ts'
+import { requireAclsForConfigs, requirePermission } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import type { OperationResponse } from '../operation.ts'
@@ -31,7 +33,10 @@ export const configHandlers: Handlers<typeof configOperations> = {
 
   groupConfigs: ({ params: { id } }, here) => ofGroup(here, id),
 
-  changeGroupConfigs: async ({ params: { id }, body }, here) => {
+  changeGroupConfigs: async ({ params: { id }, body }, here, may) => {
+    const entries = Object.entries(body.set ?? {}).map(([name, value]) => ({ name, value }))
+    for (const topic of deadLetterTopicsIn(entries))
+      requirePermission(may, AclOperation.write, AclResource.topic, topic)
     await alterConfig(here.kafka.cluster, { type: 'group', name: id }, changesOf(body))
     return ofGroup(here, id)
   },

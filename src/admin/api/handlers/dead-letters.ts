@@ -1,5 +1,7 @@
 // Handlers that count and redrive a group's dead letters. The node's client has every permission, so they check each topic themselves.
 
+import { QUEUE_CONFIG } from '../../../base/queue-terms.ts'
+import { deadLetterTopicsFor } from '../../../client/redrive/dead-letter-topics.ts'
 import type { RecordContent } from '../../../client/redrive/dead-letter.ts'
 import type { DeadLetter } from '../../../client/redrive/dead-letter-scan.ts'
 import { countPendingDeadLetters } from '../../../client/redrive/pending-dead-letters.ts'
@@ -36,7 +38,7 @@ const TOPIC_CONFIG = 'errors.deadletterqueue.topic.name'
 
 export const deadLetterHandlers: Handlers<Operations> = {
   deadLetters: async ({ params: { id: groupId }, query }, here, may, _visit, meter) => {
-    const topic = query.from ?? here.controller.groupConfigs(groupId)[TOPIC_CONFIG]
+    const topic = query.from ?? (await deadLetterTopicOf(here, may, groupId))
     if (topic !== '') requireReadOfDeadLetters(here, may, topic)
     if (query.from === undefined && here.admin.partitionCount(topic) === 0) {
       return { topic: null, count: 0, isComplete: true, letters: [] }
@@ -54,7 +56,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
 
   redrive: async ({ params: { id: groupId }, body }, here, may, visit, meter) => {
     const { to, execute, until } = body
-    const from = body.from ?? here.controller.groupConfigs(groupId)[TOPIC_CONFIG]
+    const from = body.from ?? (await deadLetterTopicOf(here, may, groupId))
     authorizeRedrive(here, may, { ...body, from })
     const filters = filtersOf(body)
     const [sent, failed] = [[] as RedriveResponse['letters'][number][], [] as RedriveResponse['letters'][number][]]
@@ -95,6 +97,22 @@ export const deadLetterHandlers: Handlers<Operations> = {
       ],
     }
   },
+}
+
+/** The group's own dead-letter topic, or else that of its queue. Empty if it has none. */
+async function deadLetterTopicOf(
+  { controller, kafka, admin }: ApiContext,
+  may: IsAuthorized,
+  groupId: string,
+): Promise<string> {
+  const all = await deadLetterTopicsFor(kafka.cluster, groupId, controller.image.groupConfigs.get(groupId) ?? new Map())
+  const existing = all.filter((topic) => admin.partitionCount(topic) > 0)
+  if (existing.length <= 1) return existing[0] ?? all[0] ?? ''
+  const shown = existing.filter((topic) => may(AclOperation.read, AclResource.topic, topic))
+  throw new ApiError(
+    'BAD_REQUEST',
+    `the group's queues have several dead-letter topics; give one as "from": ${shown.join(', ')}`,
+  )
 }
 
 function requireReadOfDeadLetters({ admin }: ApiContext, may: IsAuthorized, topic: string): void {
@@ -170,7 +188,12 @@ async function deliveryWarnings(
   groupId: string,
   targets: ReadonlySet<string>,
 ): Promise<string[]> {
+  const { topics, groupConfigs } = controller.image
+  const isQueue = (name: string): boolean =>
+    topics.has(name) && controller.topicConfigs(topics.get(name)!)[QUEUE_CONFIG]
+  const followsQueues = groupConfigs.get(groupId)?.has('share.isolation.level') !== true && [...targets].every(isQueue)
   const seesAborted =
+    !followsQueues &&
     controller.groupConfigs(groupId)['share.isolation.level'] === 'read_uncommitted' &&
     (await findGroup(kafka.cluster, groupId))?.type === 'share'
   const twice =

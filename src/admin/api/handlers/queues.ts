@@ -1,8 +1,11 @@
 // Handlers for receiving from share groups and acknowledging.
 
+import { FeatureLevel } from '../../../base/format-level.ts'
+import { activeFeatureLevelOf } from '../../../controller/metadata/metadata-image.ts'
 import { AcknowledgeType } from '../../../protocol/messages/share-acknowledge.ts'
 import { shareGroupIdProblem } from '../../../protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
+import { cutJobError } from '../../../share/delivery/acknowledgements.ts'
 import { ApiError, type ApiErrorCode } from '../../errors.ts'
 import type { AcknowledgedReceipt, AcknowledgeResult } from '../../queues/acknowledge.ts'
 import { ACKNOWLEDGED_RECEIPTS_MAX } from '../../queues/limits.ts'
@@ -19,6 +22,7 @@ const TYPES = {
   release: AcknowledgeType.RELEASE,
   reject: AcknowledgeType.REJECT,
   renew: AcknowledgeType.RENEW,
+  handBack: AcknowledgeType.RELEASE,
 } as const
 /** The error of a request is that of its first status here, so that a caller retries while that can help. */
 const ERROR_CODES: readonly (readonly [AcknowledgeResult['status'], ApiErrorCode])[] = [
@@ -54,6 +58,11 @@ export const queueHandlers: Handlers<Operations> = {
     if (body.renew?.length && !here.controller.groupConfigs(groupId)['share.renew.acknowledge.enable']) {
       throw bad(`group ${groupId} does not allow renewing locks (share.renew.acknowledge.enable)`)
     }
+    const needsQueues = records.some(({ error, isUnattempted }) => error !== '' || isUnattempted === true)
+    if (needsQueues && activeFeatureLevelOf(here.controller.image) < FeatureLevel.QUEUES) {
+      const message = `handBack and errors need feature level ${FeatureLevel.QUEUES}; run "chronik cluster upgrade"`
+      throw new ApiError('UPGRADE_BLOCKED', message)
+    }
     const existing = await withExistingPartitions(here, records)
     for (const topic of new Set(existing.values())) requirePermission(may, AclOperation.read, AclResource.topic, topic)
     const sent = [...existing.keys()]
@@ -82,11 +91,16 @@ function lockDurationMs({ controller }: ApiContext, groupId: string): number {
 type ParsedReceipt = AcknowledgedReceipt & { readonly receipt: string }
 
 function parseReceipts(body: OperationInput<Operations['acknowledge']>['body']): ParsedReceipt[] {
+  const failed = new Set([...(body.release ?? []), ...(body.reject ?? [])])
+  const given = Object.entries(body.errors ?? {})
+  if (given.some(([receipt]) => !failed.has(receipt)))
+    throw bad('errors: each key must be a receipt in release or reject')
+  const errors = new Map(given.map(([receipt, error]) => [receipt, cutJobError(error)]))
   const records = Object.entries(TYPES).flatMap(([action, type]) =>
     (body[action as keyof typeof TYPES] ?? []).map((receipt, i) => {
       const lock = decodeReceipt(receipt)
       if (lock === undefined) throw bad(`${action}.${i}: this is not a receipt`)
-      return { ...lock, type, receipt }
+      return { ...lock, type, receipt, error: errors.get(receipt) ?? '', isUnattempted: action === 'handBack' }
     }),
   )
   if (records.length > ACKNOWLEDGED_RECEIPTS_MAX) throw bad(`give at most ${ACKNOWLEDGED_RECEIPTS_MAX} receipts`)

@@ -72,7 +72,7 @@ export const configOperations = {
     path: '/groups/{id}/configs',
     quota: 'request',
     audit: { action: 'config.alter', input: ['set', 'unset'] },
-    needs: { named: { group: AclOperation.alterConfigs } },
+    needs: { named: { group: AclOperation.alterConfigs }, each: { topic: [AclOperation.write] } },
     subject: 'Configuration',
     summary: 'Changes configs of a group, all or none',
     body: z.strictObject(changes),

@@ -1,6 +1,7 @@
 // Operations with which a worker takes records from a share group, without a Kafka client.
 
 import * as z from 'zod/mini'
+import { JOB_ERROR_BYTES_MAX } from '../../../base/queue-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   ACKNOWLEDGED_RECEIPTS_MAX,
@@ -82,6 +83,13 @@ export const queueOperations = {
       release: receipts('Receipts of records to deliver again.'),
       reject: receipts('Receipts of records that can never be processed. They go to the dead-letter topic, if any.'),
       renew: receipts('Receipts of records whose lock starts again. The receipts stay valid.'),
+      handBack: receipts(
+        'Receipts of records that were not tried. They are available again at once, and keep the attempt.',
+      ),
+      errors: withDescription(
+        `By receipt: why a released or rejected record failed. Its dead letter gets the first ${JOB_ERROR_BYTES_MAX} bytes.`,
+        z.optional(z.record(z.string(), z.string())),
+      ),
     }),
     answer: z.strictObject({
       results: z.array(

@@ -88,6 +88,7 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
         topicId,
         topicName: topicsById.get(topicId)!.name,
         startOffsets: new Map(some.map(({ partition, offset }) => [partition, offset])),
+        shareStates: new Map(some.map(({ partition, shareState }) => [partition, shareState])),
       }),
     )
     const outcome = await callShareGroupCoordinator(this.services, groupId, (host) =>

@@ -54,7 +54,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
     const valid = validOffsets(checked)
     const isOfRestore = this.#isFromRestore(context, valid)
     const outcome = await callShareGroupCoordinator(services, groupId, (host) =>
-      alterShareOffsets(host, groupId, valid, { isOfRestore }),
+      alterShareOffsets(host, groupId, isOfRestore ? withShareStates(valid, checked) : valid, { isOfRestore }),
     )
     const errorOf = (topicId: string) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))
     const audited = valid.flatMap(({ topicId, topicName, startOffsets }) =>
@@ -108,6 +108,14 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
       allowsOnCluster(withoutDenialLogging(authorizer), context, AclOperation.alter)
     )
   }
+}
+
+function withShareStates(valid: readonly TopicStartOffsets[], checked: readonly CheckedTopic[]): TopicStartOffsets[] {
+  const asked = new Map(checked.map(({ topicId, partitions }) => [topicId, partitions]))
+  return valid.map((topic) => ({
+    ...topic,
+    shareStates: new Map(asked.get(topic.topicId)!.map((one) => [one.partitionIndex, one.shareState])),
+  }))
 }
 
 /** If the request names a partition twice, the last offset wins. */

@@ -26,7 +26,8 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
   readonly notes =
     "Any node responds. If a partition's leader is unavailable, its start offset is returned with a lag of -1. Tagged fields of " +
     'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003), ' +
-    'and say why dead letters cannot be written (10004).'
+    'and say why dead letters cannot be written (10004). Further ones give the offset below which the group skipped records (10005), ' +
+    'the records that await a retry (10006), the dead-letter topic (10007), and the state that backups and links copy (10008).'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Drop repeated requests for all topics of a group, so that a small request cannot produce a huge response.
@@ -40,7 +41,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     const groups: DescribedGroup[] = []
     for (let i = 0; i < asked.length; i += CONCURRENT_GROUPS) {
       const some = asked.slice(i, i + CONCURRENT_GROUPS)
-      groups.push(...(await Promise.all(some.map((group) => this.#describe(context, group)))))
+      groups.push(...(await Promise.all(some.map((group) => this.#describe(context, group, request.withShareState)))))
     }
     return { groups }
   }
@@ -49,19 +50,27 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     return { groups: request.groups.map(({ groupId }) => described(groupId, new GroupError(error))) }
   }
 
-  async #describe(context: RequestContext, { groupId, topics }: AskedGroup): Promise<DescribedGroup> {
+  async #describe(
+    context: RequestContext,
+    { groupId, topics }: AskedGroup,
+    withShareState: boolean,
+  ): Promise<DescribedGroup> {
     const refusal = shareGroupAccessError(this.services, context, AclOperation.describe, groupId)
     if (refusal !== undefined) return described(groupId, refusal)
     return described(
       groupId,
-      await (topics === null ? this.#all(context, groupId) : this.#named(context, groupId, topics)),
+      await (topics === null ? this.#all(context, groupId, withShareState) : this.#named(context, groupId, topics)),
     )
   }
 
   /** Leaves out the topics that the client may not describe. */
-  async #all(context: RequestContext, groupId: string): Promise<DescribedTopic[] | GroupError> {
+  async #all(
+    context: RequestContext,
+    groupId: string,
+    withShareState: boolean,
+  ): Promise<DescribedTopic[] | GroupError> {
     const { share, authorizer } = this.services
-    const { errorCode, partitions } = await share.describe(groupId)
+    const { errorCode, partitions } = await (withShareState ? share.export(groupId) : share.describe(groupId))
     if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
     return [...Map.groupBy(partitions, ({ topic }) => topic)]
       .filter(([name]) =>
@@ -113,6 +122,7 @@ function described(groupId: string, topics: readonly DescribedTopic[] | GroupErr
 function withState(figures: SharePartitionStats): DescribedPartition {
   const { partition, startOffset, leaderEpoch, lag, inFlight, redelivered, deadLettered, archived, deadLetterError } =
     figures
+  const { skippedBelow, retrying, deadLetterTopic, shareState } = figures
   return {
     partitionIndex: partition,
     startOffset,
@@ -124,5 +134,9 @@ function withState(figures: SharePartitionStats): DescribedPartition {
     deadLettered,
     archived,
     deadLetterError,
+    skippedBelow,
+    retrying,
+    deadLetterTopic,
+    shareState,
   }
 }

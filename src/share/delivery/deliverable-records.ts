@@ -1,0 +1,153 @@
+// The records that a share partition can deliver now: those that its window allows, and that its reader has in memory.
+
+import type { Env } from '../../env/env.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
+import type { ErrorCode } from '../../protocol/error-codes.ts'
+import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
+import type { Acquisition } from './acquisition.ts'
+import type { CachedBatch, DeliveredBatches } from './cached-read.ts'
+import { combineRetryOptions, type RetryOptions } from './delivery-rules.ts'
+import type { DeliveryWindow } from './delivery-window.ts'
+import { type JobSpan, jobSpansOf } from './job-spans.ts'
+import type { ShareReadCache } from './read-cache.ts'
+import { ShareReader } from './share-reader.ts'
+
+export interface DeliverableRecordsContext {
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly cache: ShareReadCache
+  readonly warnings: Pick<QuietLog, 'warn'>
+  /** See `DeliveryWindow.waitingMax`. */
+  readonly waitingMax: () => number
+}
+
+export interface DeliverableRecordsOptions extends DeliverableRecordsContext {
+  readonly id: SharePartitionId
+  readonly source: ShareSourceReplica
+  readonly window: DeliveryWindow
+  readonly readCommitted: boolean
+  /** Called when a read has ended. */
+  readonly onReady: () => void
+  /** Called when an acquisition has stopped only to let others run. */
+  readonly onYielded: () => void
+  /** Called when the window may have changes to write, or a new deadline. */
+  readonly onChanged: () => void
+}
+
+/** How many batches without deliverable records one fetch skips before it yields to the event loop. */
+const SKIPS_PER_TURN = 5000
+const DELETED_WARNING =
+  'a share group skips offsets that were deleted before it finished them; check the retention of the topic'
+const FULL_OF_RETRIES_WARNING =
+  'a share group gets no new records, because too many wait for a retry; fix their failures, or add partitions or memory'
+
+export class DeliverableRecords {
+  readonly #options: DeliverableRecordsOptions
+  readonly #reader: ShareReader
+
+  constructor(options: DeliverableRecordsOptions) {
+    this.#options = options
+    this.#reader = new ShareReader({ ...options, timers: options.env.timers })
+  }
+
+  get readCommitted(): boolean {
+    return this.#reader.readCommitted
+  }
+
+  /** The error of the latest read, or NONE. */
+  get errorCode(): ErrorCode {
+    return this.#reader.errorCode
+  }
+
+  close(): void {
+    this.#reader.close()
+  }
+
+  /** The first offset of the log that may be acquired. */
+  first(): number | undefined {
+    const { env, source, window, waitingMax, onChanged } = this.#options
+    const { logStartOffset } = source
+    const endOffset = source.endOffset(this.readCommitted)
+    if (logStartOffset > window.startOffset) {
+      const offsets = window.skip({ firstOffset: 0, lastOffset: logStartOffset - 1 })
+      if (offsets > 0) this.#warn(DELETED_WARNING, { offsets, logStartOffset })
+      onChanged()
+    }
+    if (window.waiting.length > 0) {
+      window.waitingMax = window.rules.hasQueueFormats ? waitingMax() : 0
+      window.admitRetries(env.clock.monotonicMs(), endOffset)
+      if (window.isFullOfRetries) this.#warn(FULL_OF_RETRIES_WARNING, { waiting: window.waiting.availableCount })
+      onChanged()
+    }
+    const offset = window.nextAvailable()
+    return offset < endOffset ? offset : undefined
+  }
+
+  /**
+   * Whether the next record to acquire is on its last delivery attempt. Returns false until the record's batch is in memory, so that
+   * a failing read never pauses a member.
+   */
+  isLastAttemptNext(worker: RetryOptions): boolean {
+    const offset = this.first()
+    const batch = offset === undefined ? undefined : this.#reader.batchAt(offset)
+    if (offset === undefined || batch === undefined) return false
+    return this.#options.window.isLastAttemptAt(offset, () =>
+      combineRetryOptions(this.#spansOf(batch).find(({ lastOffset }) => lastOffset >= offset)?.retry, worker),
+    )
+  }
+
+  bytes(): number {
+    const offset = this.first()
+    return offset === undefined ? 0 : this.#reader.bytesFrom(offset)
+  }
+
+  /** Acquires records from the batches in memory, and adds those batches to `delivered`. Stops at the first batch that `admit` rejects. */
+  acquire(acquisition: Acquisition, delivered: DeliveredBatches, admit: (bytes: number) => boolean): void {
+    let offset = this.first()
+    if (offset === undefined) return
+    const { env, source, window, onYielded, onChanged } = this.#options
+    const reader = this.#reader
+    const endOffset = source.endOffset(reader.readCommitted)
+    const nowMs = env.clock.monotonicMs()
+    for (let skips = 0; offset < endOffset && !acquisition.isFull;) {
+      const batch = reader.batchAt(offset)
+      if (batch === undefined) break
+      skipOffsetsWithoutRecords(window, batch)
+      let isRefused = false
+      const isTaken = window.acquire(acquisition, this.#spansOf(batch), nowMs, () => !(isRefused = !admit(batch.bytes)))
+      if (isTaken) delivered.add(batch, acquisition.spans)
+      else if (isRefused) break
+      else if (++skips === SKIPS_PER_TURN) {
+        onYielded()
+        break
+      }
+      offset = window.nextAvailable(batch.lastOffset + 1)
+    }
+    const next = window.nextAvailable()
+    // The next retries are probably in the read that had the last ones.
+    if (next < Infinity && window.waiting.retryAtMsMin > nowMs) reader.discardBelow(next)
+    // Read ahead for the next consumer.
+    if (next < endOffset) reader.batchAt(next)
+    // If all admitted retries were skipped, nothing else would offer the next ones to the waiting fetch.
+    if (acquisition.count === 0 && next >= endOffset && this.first() !== undefined) onYielded()
+    onChanged()
+  }
+
+  #spansOf(batch: CachedBatch): readonly JobSpan[] {
+    if (!this.#options.window.rules.isQueue) return batch.spans
+    return (batch.jobSpans ??= jobSpansOf(batch.chunk, batch.at, batch.spans))
+  }
+
+  #warn(message: string, fields: Readonly<Record<string, number>>): void {
+    const { id, source, warnings } = this.#options
+    warnings.warn(message, { group: id.groupId, topic: source.topic, partition: id.partition, ...fields })
+  }
+}
+
+function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: CachedBatch): void {
+  let next = batch.firstOffset
+  for (const { firstOffset, lastOffset } of batch.spans) {
+    if (firstOffset > next) window.skip({ firstOffset: next, lastOffset: firstOffset - 1 })
+    next = lastOffset + 1
+  }
+  if (next <= batch.lastOffset) window.skip({ firstOffset: next, lastOffset: batch.lastOffset })
+}

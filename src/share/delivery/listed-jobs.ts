@@ -1,0 +1,39 @@
+// A share partition's locked and retrying records, one by one, for operators.
+
+import { DeliveryState, type OffsetSpan } from '../state/share-state.ts'
+import type { DeliveryWindow } from './delivery-window.ts'
+import type { MonotonicAndWallTime } from './restore-window.ts'
+
+export interface ListedJob {
+  readonly offset: number
+  readonly deliveryCount: number
+  /** Empty unless the record is locked. */
+  readonly memberId: string
+  /** When its lock or its back-off ends, on the wall clock. */
+  readonly dueAtMs: number
+}
+
+/** Retrying records that are ready come before the waiting ones, and each kind in the order of offsets. */
+export function listJobs(
+  { ranges, waiting }: Pick<DeliveryWindow, 'ranges' | 'waiting'>,
+  { isActive, limit }: { readonly isActive: boolean; readonly limit: number },
+  now: MonotonicAndWallTime,
+): ListedJob[] {
+  const jobs: ListedJob[] = []
+  function add({ firstOffset, lastOffset }: OffsetSpan, deliveryCount: number, memberId: string, dueMs: number) {
+    const dueAtMs = Math.round(now.wallMs + dueMs - now.monotonicMs)
+    for (let offset = firstOffset; offset <= lastOffset && jobs.length < limit; offset++) {
+      jobs.push({ offset, deliveryCount, memberId, dueAtMs })
+    }
+  }
+  const wanted = isActive ? DeliveryState.ACQUIRED : DeliveryState.AVAILABLE
+  for (const range of ranges) {
+    const { state, count, memberId, dueMs } = range.delivery
+    if (state === wanted && count > 0) add(range, count, memberId, dueMs || now.monotonicMs)
+  }
+  for (const batch of isActive ? [] : waiting) {
+    if (jobs.length >= limit) break
+    add(batch, batch.deliveryCount, '', batch.retryAtMs)
+  }
+  return jobs
+}

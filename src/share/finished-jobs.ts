@@ -1,0 +1,52 @@
+// The proof that retention needs before it deletes records of a queue (law R10.25).
+
+import { assert } from '../base/assert.ts'
+import type { ShareSourceReplica } from './ports.ts'
+import { firstLostOffset } from './state/decide-state.ts'
+import type { ShareStateReport } from './state/state-commands.ts'
+
+export type QueueReader = Pick<ShareStateReport, 'groupId' | 'partition' | 'leaderEpoch' | 'startOffset' | 'totals'>
+
+export interface FinishedJobs {
+  /** Every job from the log start offset up to this offset has run, and every share group has finished it. */
+  readonly below: number
+  /** Why the next job is kept. */
+  readonly reason: string
+  /** True if workers alone will not get retention past that job. */
+  readonly needsOperator: boolean
+}
+
+/** `readers` must be the committed states of all share groups in all partitions of the topic. */
+export function finishedJobsOf(
+  readers: readonly QueueReader[],
+  partition: number,
+  { logStartOffset, eraStarts }: Pick<ShareSourceReplica, 'logStartOffset' | 'eraStarts'>,
+): FinishedJobs {
+  const none = (reason: string, needsOperator = false) => ({ below: logStartOffset, reason, needsOperator })
+  if (readers.length === 0) return none('no share group reads the queue')
+  const started = readers.filter((one) => one.partition === partition && one.startOffset >= 0)
+  const groups = new Set(started.map(({ groupId }) => groupId))
+  const absent = readers.find(({ groupId }) => !groups.has(groupId))
+  if (absent !== undefined) return none(`group ${absent.groupId} has not begun to read the partition`)
+  const skippedBelow = started.reduce((min, { totals }) => Math.min(min, totals.skippedBelow), Infinity)
+  if (skippedBelow > logStartOffset) {
+    return none(
+      `no group has run the jobs below offset ${skippedBelow}; reset a group's offsets, or delete those records`,
+      true,
+    )
+  }
+  const uncopied = started.find(({ totals }) => totals.uncopiedBelow > logStartOffset)
+  if (uncopied !== undefined) {
+    const job = `the job at offset ${uncopied.totals.uncopiedBelow - 1} failed in group ${uncopied.groupId}`
+    return none(`${job}, and no dead letter has a copy of it; redrive it, then delete the records up to it`, true)
+  }
+  const progressOf = ({ startOffset, leaderEpoch }: QueueReader): number =>
+    Math.min(startOffset, firstLostOffset(leaderEpoch, eraStarts) ?? Infinity)
+  const slowest = started.reduce((a, b) => (progressOf(b) < progressOf(a) ? b : a))
+  const below = progressOf(slowest)
+  assert(
+    started.every(({ startOffset }) => below <= startOffset),
+    'an unfinished job counts as finished',
+  )
+  return { below, reason: `group ${slowest.groupId} has not finished the job at offset ${below}`, needsOperator: false }
+}

@@ -1,0 +1,60 @@
+// The state that a backup or a link carries beside a start offset. One retry can hold the start offset back for days, so without it a
+// restore would run all jobs of those days again.
+
+import { ProtocolError } from '../../protocol/errors.ts'
+import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '../../protocol/message.ts'
+import { bytes, field, int64 } from '../../protocol/schema.ts'
+import { type CopiedShareState, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
+import { PackedBatches } from './packed-batches.ts'
+import { DeliveryState, NO_DELIVERY_TOTALS } from './share-state.ts'
+import type { ShareSnapshot } from './state-records.ts'
+
+type CopiedPart = Pick<ShareSnapshot, 'stateBatches' | 'totals'>
+
+/** More than a share partition can have, and less than a record of the coordinator. */
+const COPIED_BYTES_MAX = 8 * 1024 * 1024
+
+const format = defineVersionedRecord({
+  name: 'CopiedShareState',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: [field('skippedBelow', int64), field('uncopiedBelow', int64), field('packedBatches', bytes)],
+})
+
+export function exportShareState({ stateBatches, totals }: CopiedPart): CopiedShareState {
+  const { skippedBelow, uncopiedBelow } = totals
+  const endOffset = Math.max(stateBatches.endOffset, skippedBelow, uncopiedBelow)
+  if (endOffset === 0) return NO_COPIED_STATE
+  const packedBatches = withoutArchiving(stateBatches).toBytes()
+  return { endOffset, data: encodeVersioned(format, 0, { skippedBelow, uncopiedBelow, packedBatches }) }
+}
+
+/** Keeps only the state below `endOffset`, because later offsets will hold other records here. Returns undefined if it is malformed. */
+export function importShareState({ data, endOffset }: CopiedShareState, startOffset: number): CopiedPart | undefined {
+  if (data.length === 0) return { stateBatches: PackedBatches.EMPTY, totals: NO_DELIVERY_TOTALS }
+  if (data.length > COPIED_BYTES_MAX || startOffset < 0 || endOffset < 0) return undefined
+  try {
+    const { value } = decodeVersioned(format, data)
+    const skippedBelow = Math.min(value.skippedBelow, endOffset)
+    const uncopiedBelow = Math.min(value.uncopiedBelow, endOffset)
+    return {
+      stateBatches: PackedBatches.fromBytes(value.packedBatches).below(endOffset).merge([], startOffset),
+      totals: { ...NO_DELIVERY_TOTALS, skippedBelow, uncopiedBelow },
+    }
+  } catch (error) {
+    if (error instanceof ProtocolError) return undefined
+    throw error
+  }
+}
+
+/** A record that is owed a dead letter gets its last delivery back. A link's destination must write no dead letters of its own. */
+function withoutArchiving(batches: PackedBatches): PackedBatches {
+  if (batches.archivingCount === 0) return batches
+  return batches.map((batch) => {
+    if (batch.deliveryState !== DeliveryState.ARCHIVING) return batch
+    const deliveryCount = batch.deliveryCount - 1
+    return deliveryCount > 0
+      ? { ...batch, deliveryState: DeliveryState.AVAILABLE, deliveryCount, error: '' }
+      : undefined
+  })
+}
