@@ -6,6 +6,7 @@
 //
 // Index version 2 is written only if a chunk leaves a recopy unfinished. Versions up to 0.4.0 would restore a part of that partition.
 
+import type { GroupCommittedOffsets } from '../client/admin/all-offsets.ts'
 import {
   encodeVersioned,
   type EncodableMessageOf,
@@ -26,6 +27,7 @@ import {
   uuid,
   ZERO_UUID,
 } from '../protocol/schema.ts'
+import { copiedShareState } from '../protocol/share-state-port.ts'
 
 /** A byte range in this chunk or an earlier one. */
 const place = struct([
@@ -232,6 +234,8 @@ export const offsetsOfGroup = defineVersionedRecord({
                 field('leaderEpoch', int32),
                 /** The metadata string of the offset commit. */
                 field('metadata', nullable(string)),
+                /** Versions up to 0.4.0 skip the tag, and restore only the start offset. */
+                field('shareState', copiedShareState, { tag: 0 }),
               ]),
             ),
           ),
@@ -243,4 +247,6 @@ export const offsetsOfGroup = defineVersionedRecord({
   ],
 })
 
-export type OffsetsOfGroup = DecodedMessageOf<typeof offsetsOfGroup>
+export interface OffsetsOfGroup extends GroupCommittedOffsets {
+  readonly topics: readonly (GroupCommittedOffsets['topics'][number] & { readonly topicId: string })[]
+}

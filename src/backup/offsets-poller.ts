@@ -118,7 +118,7 @@ export class GroupOffsetsPoller {
       else if (error instanceof KafkaError) unread.set(group, error)
       else throw error
     }
-    const groups = await fetchAllGroupOffsets(cluster, { onFailure })
+    const groups = await fetchAllGroupOffsets(cluster, { onFailure, withShareState: true })
     const isListed = unlisted.length === 0
     const mayGoOn = groups.length > 0 && isTransient(unlisted[0]) && this.failingMs >= GROUP_RETRY_MS_MAX
     if (!isListed && !mayGoOn) throw unlisted[0]

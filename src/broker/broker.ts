@@ -298,6 +298,7 @@ export class Broker {
    * and the controller afterwards.
    */
   async close(): Promise<void> {
+    await this.share.handOver()
     const closing = [...this.#listeners, this.#internalListener].map((listener) => listener.close())
     // Long polls return the data they have.
     this.#services.longPolls.expire()

@@ -6,6 +6,7 @@ import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { filterInTurns, nextTurn } from '../env/turns.ts'
 import type { Partition } from '../partition/partition.ts'
+import type { FinishedJobsSource } from '../partition/retention/retention.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import { CompactionBacklog } from './compaction-backlog.ts'
 
@@ -43,6 +44,7 @@ interface HousekeepingServices {
     'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms'
   >
   readonly partitions: { all(): Iterable<MaintainedPartition> }
+  readonly share?: FinishedJobsSource
   readonly host: Pick<ReplicatedLogHost, 'storageFull' | 'peerStorageFull' | 'isShortOfDisk'>
 }
 
@@ -139,7 +141,7 @@ export class Housekeeping {
   }
 
   #applyRetention(): Promise<void> {
-    return this.#forEachPartition(this.#retaining, (partition) => partition.applyRetention())
+    return this.#forEachPartition(this.#retaining, (partition) => partition.applyRetention(this.#services.share))
   }
 
   async #freeDiskSpace(): Promise<void> {
@@ -150,7 +152,7 @@ export class Housekeeping {
     // Records that wait for an Iceberg table must go before the disk is full, which may be long before the next retention check.
     if (!this.#services.host.isShortOfDisk([])) return
     await this.#forEachPartition(this.#retaining, async (partition) => {
-      if (partition.heldMs !== undefined) await partition.applyRetention()
+      if (partition.heldMs !== undefined) await partition.applyRetention(this.#services.share)
     })
   }
 

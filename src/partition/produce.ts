@@ -19,6 +19,7 @@ import {
   STORED_UNCOMPRESSED_BYTES_MAX,
   UNCOMPRESSED_BYTES_MAX,
 } from '../records/codecs.ts'
+import { retryHeaderErrors } from '../records/retry-headers.ts'
 import { recompressBatch, setTimestamps } from '../records/rewrite.ts'
 import { validateOrRepairBatch } from '../records/repair.ts'
 import type { RecordError, ValidationRules, ValidBatch } from '../records/validate.ts'
@@ -166,7 +167,18 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
   if (tooLarge !== undefined) return tooLarge
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
-  return checkProducer(target, batch, request) ?? checkSchedules(target, stored) ?? append(target, batch, nowMs)
+  return (
+    checkProducer(target, batch, request) ??
+    checkSchedules(target, stored) ??
+    checkJobs(target, records) ??
+    append(target, batch, nowMs)
+  )
+}
+
+function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
+  if (!config['chronik.queue.enable']) return undefined
+  const recordErrors = retryHeaderErrors(records)
+  return recordErrors[0] && { ...refused(ErrorCode.INVALID_RECORD, recordErrors[0].message), recordErrors }
 }
 
 function checkSchedules({ schedules }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {

@@ -34,6 +34,7 @@ export const RpcMethodId = {
   SCHEDULE_COPY: 30,
   LIVE_PEERS: 31,
   PEER_CLAIMS: 32,
+  SHARE_QUEUES: 33,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

@@ -203,7 +203,7 @@ export class AdminHttp {
     const sqlMetrics = new SqlMetrics(options.metrics)
     this.#loadQueues = async () => {
       const { openHttpQueues } = await options.env.host.compute(() => import('./open-http-queues.ts'))
-      return openHttpQueues({ ...options, leaders: broker.share.receipts, memory: this.#state.memory })
+      return openHttpQueues({ ...options, share: broker.share, memory: this.#state.memory })
     }
     if (!this.#state.isWatched) return
     const queues = () => this.#queues()

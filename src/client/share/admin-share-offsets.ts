@@ -3,6 +3,7 @@
 import { alterShareGroupOffsets } from '../../protocol/messages/alter-share-group-offsets.ts'
 import { deleteShareGroupOffsets } from '../../protocol/messages/delete-share-group-offsets.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
+import { type CopiedShareState, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
@@ -65,7 +66,7 @@ export async function shareOffsetsAtCoordinator(
 export function resetShareOffsets(
   cluster: Cluster,
   groupId: string,
-  offsets: readonly CommittedOffset[],
+  offsets: readonly (CommittedOffset & { readonly shareState?: CopiedShareState })[],
 ): Promise<void> {
   const limits = { timeoutMs: cluster.requestTimeoutMs }
   return new Coordinator(cluster, groupId).call(limits, async (connection) => {
@@ -73,7 +74,11 @@ export function resetShareOffsets(
       groupId,
       topics: byTopic(offsets).map(([topicName, list]) => ({
         topicName,
-        partitions: list.map((one) => ({ partitionIndex: one.partition, startOffset: one.offset })),
+        partitions: list.map((one) => ({
+          partitionIndex: one.partition,
+          startOffset: one.offset,
+          shareState: one.shareState ?? NO_COPIED_STATE,
+        })),
       })),
     }))
     throwIfError(response.errorCode, `offsets of share group ${groupId}`, response.errorMessage)
