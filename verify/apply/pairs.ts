@@ -78,7 +78,9 @@ export class PairRun {
   }
 
   #apply(user: string, options: string, text: string, target: ApplyTarget = this.#target) {
-    return runClusterFileCommand(target, user, `apply a.yaml ${this.#prune} ${options}`, { 'a.yaml': text })
+    // In an open cluster, Kafka's superuser looks like everybody else.
+    const claim = user === 'admin' && this.#target.allowsEveryone ? '--superuser' : ''
+    return runClusterFileCommand(target, user, `apply a.yaml ${claim} ${this.#prune} ${options}`, { 'a.yaml': text })
   }
 
   async #change(before: State, after: State): Promise<void> {

@@ -35,7 +35,7 @@ async function stop(program: Program): Promise<void> {
   await program.ended
 }
 
-await test('chronik dev applies the file to its own cluster, and stops without a consent', async () => {
+void test('chronik dev applies the file to its own cluster, and stops without a consent', async () => {
   const port = await freePorts(3)
   const dev = `dev --nodes 1 --secure --data-dir dev --kafka-port ${port} --raft-port ${port + 1} --http-port ${port + 2} --apply`
   const running = await start(`${dev} cluster.yaml`, { CHRONIK_COMMAND_CONFIG: 'of-another-cluster' }).says(
@@ -47,7 +47,7 @@ await test('chronik dev applies the file to its own cluster, and stops without a
   assert.equal((await refused.ended).code, 2)
 })
 
-await test("three nodes with the development image's variables apply the file at once, before they report that they have started", async () => {
+void test("three nodes with the development image's variables apply the file at once, before they report that they have started", async () => {
   const port = await freePorts(9)
   const address = (id: number, offset: number): string => `127.0.0.1:${port + offset + id - 1}`
   const peers = [1, 2, 3].map((id) => `${id}@${address(id, 3)}`).join()
@@ -68,7 +68,7 @@ await test("three nodes with the development image's variables apply the file at
   await Promise.all(nodes.map(stop))
 })
 
-await test('startCluster applies the file at the start and after a reset', async () => {
+void test('startCluster applies the file at the start and after a reset', async () => {
   const { startCluster } = (await import(path.join(ROOT, 'dist/lib/testing.mjs'))) as typeof Testing
   await using cluster = await startCluster({ apply: path.join(cwd, 'cluster.yaml') })
   await cluster.produce('orders', { partition: 5, value: 'a' })

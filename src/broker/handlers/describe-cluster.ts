@@ -4,7 +4,7 @@ import { asNodeId } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeCluster } from '../../protocol/messages/describe-cluster.ts'
-import { principalText } from '../../security/principal.ts'
+import { type Principal, principalText, USER_GROUP_PREFIX } from '../../security/principal.ts'
 import { nodeFingerprint } from '../../security/node-fingerprint.ts'
 import { CLOSE_CONNECTION, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -15,6 +15,11 @@ type Response = ResponseInputOf<typeof describeCluster>
 
 const BROKERS = 1
 const CONTROLLERS = 2
+
+const principalsOf = (user: Principal): string[] => [
+  principalText(user),
+  ...(user.groups ?? []).map((name) => USER_GROUP_PREFIX + name),
+]
 
 export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -60,7 +65,7 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
       ),
       httpEndpoints: includeHttpEndpoints ? this.#httpEndpoints() : null,
       drainedBrokers: request.includeDrainedBrokers ? [...controller.image.draining] : null,
-      requesterPrincipals: request.includeRequester ? [principalText(context.principal)] : null,
+      requesterPrincipals: request.includeRequester ? principalsOf(context.principal) : null,
       requesterHost: request.includeRequester ? context.clientHost : null,
     }
   }

@@ -7,6 +7,7 @@
 import { type AclBinding, formatAclBinding, Permission } from '../../security/acl-binding.ts'
 import type { AclIndex } from '../../security/acl-index.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
+import { USER_GROUP_PREFIX } from '../../security/principal.ts'
 import {
   aclCoversName,
   type CallerAccess,
@@ -45,7 +46,7 @@ const isOnCluster = ({ resourceType }: AclBinding): boolean => resourceType === 
 
 /** Whether the ACL may apply to more than one user. */
 export const isSharedAcl = ({ principal }: AclBinding): boolean =>
-  principal === EVERY_USER || principal.startsWith('Group:')
+  principal === EVERY_USER || principal.startsWith(USER_GROUP_PREFIX)
 
 const shareResource = (a: AclBinding, b: AclBinding): boolean =>
   a.resourceType === b.resourceType && (aclCoversName(a, b.resourceName) || aclCoversName(b, a.resourceName))

@@ -70,6 +70,13 @@ export function presumedPrincipals({ requester, cluster }: PlanContext): readonl
   return login.mechanism === 'OAUTHBEARER' || login.isToken === true ? undefined : [`User:${login.user}`]
 }
 
+/** On Kafka, a superuser looks like any other caller whom the ACLs allow everything on the cluster. */
+export function mayBeHiddenSuperuser({
+  requester: { principals, clusterOperations = CLUSTER_OPERATIONS },
+}: PlanContext): boolean {
+  return principals === undefined && clusterOperations.length === CLUSTER_OPERATIONS.length
+}
+
 export class CallerAccess {
   /** Empty for a superuser. */
   readonly #callers: readonly PossibleCaller[]
@@ -122,6 +129,7 @@ function possibleCallers(context: PlanContext, before: AclIndex, acls: readonly 
   const presumed = presumedPrincipals(context)
   const superusers = parseSuperusers(brokerSetting(context, 'super.users') ?? '')
   if (presumed?.some((one) => superusers.includes(one) || one.startsWith('Node:')) === true) return []
+  if (context.claimsSuperuser === true && mayBeHiddenSuperuser(context)) return []
   const explains = (caller: PossibleCaller): boolean =>
     observed === undefined ||
     CLUSTER_OPERATIONS.every((one) => allows(before, caller, onCluster(one)) === observed.includes(one))

@@ -9,7 +9,14 @@ import { type AclBinding, formatAclBinding, Permission } from '../../security/ac
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { SCRAM_MECHANISMS } from '../../security/sasl/scram-credential.ts'
 import { type AclDifference, type AclOrder, type AclPhase, isSharedAcl, orderAclChanges } from './acl-order.ts'
-import { aclCoversName, CallerAccess, callerPermissionText, EVERY_USER, presumedPrincipals } from './caller-access.ts'
+import {
+  aclCoversName,
+  CallerAccess,
+  callerPermissionText,
+  EVERY_USER,
+  mayBeHiddenSuperuser,
+  presumedPrincipals,
+} from './caller-access.ts'
 import { planAcls } from './plan-acls.ts'
 import { type PlanContext, requireClusterOperation } from './plan-context.ts'
 import { type CredentialChange, planUsers } from './plan-users.ts'
@@ -45,18 +52,20 @@ export async function planAccess(
   const order = orderAclChanges(acls, new CallerAccess(context, acls.before, acls.added))
   const own = users.filter((change) => mayRevokeCaller(context, change))
   const others = users.filter((change) => !own.includes(change))
+  const unlessSuperuser = mayBeHiddenSuperuser(context) ? '; if you are in super.users, add --superuser' : ''
   const [lost] = order.lost
   if (lost !== undefined) {
     const who = presumedPrincipals(context)?.[0] ?? 'your principal'
     const more = order.lost.length > 1 ? ` and ${order.lost.length - 1} more permissions` : ''
     const verb = requester.principals === undefined ? 'may lose' : 'lose'
-    plan.needs('lockout', `you (${who}) ${verb} ${callerPermissionText(lost)}${more}`)
+    plan.needs('lockout', `you (${who}) ${verb} ${callerPermissionText(lost)}${more}${unlessSuperuser}`)
   }
   for (const { user } of own) plan.needs('lockout', `the credentials of ${user}, which this command uses, stop working`)
   const obstacle = order.obstacle ?? lockoutObstacle(order, acls, { own, others, created })
   if (obstacle !== undefined) {
     plan.problems.push(
-      `this plan is a lockout that has no safe order: ${obstacle}; apply it as another administrator, or in two steps`,
+      `this plan is a lockout that has no safe order: ${obstacle}; ` +
+        `apply it as another administrator, or in two steps${unlessSuperuser}`,
     )
   }
   const [early, late]: [ApplyStep[], ApplyStep[]] = [[], []]

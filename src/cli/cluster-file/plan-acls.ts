@@ -1,6 +1,5 @@
 // Finds the differences in the section `acls`. No request validates an ACL without storing it, so this checks what the cluster would.
 
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
 import { readAcls } from '../../client/admin/acls.ts'
 import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import {
@@ -18,6 +17,7 @@ import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '../../security/acl-oper
 import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '../../security/subnet-acls.ts'
 import { parseSubnet } from '../../security/subnet.ts'
 import { unmatchableAclProblem } from '../../security/unmatchable-acl.ts'
+import { aclLevelProblem, isUserGroupAcl } from '../../security/user-group-acls.ts'
 import { aclIdentity } from './acl-entries.ts'
 import { type AclDifference, aclIndexAfter } from './acl-order.ts'
 import { possibleAllowEveryone } from './caller-access.ts'
@@ -86,8 +86,7 @@ const resourceText = ({ resourceType, resourceName, patternType }: AclBinding): 
 
 /** An inactive ACL is meant to match nothing. */
 export function declaredAclProblems({ at, acl }: DeclaredAcl): string[] {
-  const isInactive = [acl.host, acl.principal].some((part) => part.startsWith(INACTIVE_HOST_PREFIX))
-  const problem = isInactive ? undefined : unmatchableAclProblem(acl)
+  const problem = acl.host.startsWith(INACTIVE_HOST_PREFIX) ? undefined : unmatchableAclProblem(acl)
   return problem === undefined ? [] : [`${at}: ${problem}`]
 }
 
@@ -98,11 +97,9 @@ async function checkAdditions(
   const level = requester.isChronik ? await fetchClusterFeatureLevel(cluster) : Infinity
   for (const { at, acl } of additions) {
     plan.problems.push(...declaredAclProblems({ at, acl }))
-    const isOfGroup = acl.principal.startsWith('Group:')
-    const needed = isOfGroup ? FeatureLevel.USER_GROUPS : isSubnetAcl(acl) ? FeatureLevel.SUBNET_ACLS : 0
-    if (level < needed)
-      plan.problems.push(`${at}: this ACL needs ${CHRONIK_FEATURE_NAME} ${needed}: run "chronik cluster upgrade"`)
-    if (isOfGroup && !requester.isChronik)
+    const tooEarly = aclLevelProblem(acl, level)
+    if (tooEarly !== undefined) plan.problems.push(`${at}: ${tooEarly}`)
+    if (isUserGroupAcl(acl) && !requester.isChronik)
       plan.warnings.add("Kafka's standard authorizer matches no client with a Group: principal")
     if (isSubnetAcl(acl) && !requester.isChronik) plan.warnings.add('Kafka before 4.4 matches no client with a subnet')
     const doubt = likelyMistakeIn(acl)

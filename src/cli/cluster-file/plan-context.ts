@@ -19,6 +19,8 @@ export interface ApplyRequest {
   readonly prune: PruneScopes
   /** Fits the files to a development cluster, with a warning for each difference. */
   readonly isDevelopment: boolean
+  /** The user's word that the caller is a superuser. It counts only where the cluster hides `super.users`. */
+  readonly claimsSuperuser?: boolean
   /** With `set`, a password that can't be compared counts as changed. With `skip`, none is compared. */
   readonly passwords: 'compare' | 'set' | 'skip'
 }

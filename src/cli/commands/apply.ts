@@ -25,6 +25,7 @@ interface Given extends RecordRegistryOptions {
   readonly prune?: readonly string[]
   readonly allow?: readonly string[]
   readonly setPasswords?: boolean
+  readonly superuser?: boolean
   readonly dev?: boolean
   readonly json?: boolean
 }
@@ -61,6 +62,7 @@ export function command(getWorld: () => ClusterFileCliContext = realClusterFileC
     )
     .option('--allow <consents>', `comma-separated, from ${APPLY_CONSENTS.join(', ')}`, collectRepeatedOption)
     .option('--set-passwords', "set the passwords that can't be compared, because the listener has no SCRAM")
+    .option('--superuser', 'you are in super.users, which Kafka does not reveal, so no ACL can lock you out')
     .option('--dev', 'fit the files to a development cluster with fewer nodes, or without ACLs or passwords')
     .option('--json', 'print the plan as JSON')
   return addClusterFileConnectionOptions(own)
@@ -98,7 +100,16 @@ async function apply(world: ClusterFileCliContext, paths: readonly string[], giv
       throw usageError('Apache Kafka has no schema registry of its own; give the URL of yours with --registry')
     }
     const passwords = given.setPasswords === true ? 'set' : 'compare'
-    const prepared = await prepareApply({ cluster, openRegistry, spec, prune, isDevelopment, passwords })
+    const claimsSuperuser = given.superuser === true
+    const prepared = await prepareApply({
+      cluster,
+      openRegistry,
+      spec,
+      prune,
+      isDevelopment,
+      passwords,
+      claimsSuperuser,
+    })
     const { plan } = prepared
     await world.output.write(given.json === true ? plan.json() : plan.text())
     for (const warning of plan.warnings) world.say(`warning: ${warning}`)
