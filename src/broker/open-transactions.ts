@@ -61,6 +61,7 @@ function transactionCluster(parts: Parts): TransactionCluster {
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
     isEnabled: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
     hasCuts: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.CUTS,
+    hasEarlyExpiry: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.EARLY_EXPIRY,
     hasBuildWithoutCuts: () =>
       [...controller.image.members.keys()].some(
         (node) => (parts.buildOf?.(node)?.levels.max ?? Infinity) < FeatureLevel.CUTS,

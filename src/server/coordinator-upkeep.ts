@@ -84,6 +84,7 @@ async function runUpkeep(parts: UpkeepParts, signal: AbortSignal): Promise<void>
       const message = 'coordinator state is near its limit; see ChronikStateNearLimit in docs/operations/alerts.md'
       warnings.write('warn', state, message, { state, percent: Math.round(fill * 100) })
     }
+    await broker.transactions.expireIfNearLimit()
   }
 }
 

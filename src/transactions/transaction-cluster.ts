@@ -27,6 +27,8 @@ export interface TransactionCluster {
   isEnabled(): boolean
   /** Whether the active feature level supports stamps and cuts (law R13). */
   hasCuts(): boolean
+  /** Whether the active feature level ensures that every coordinator fences by the expiry guard (law R12). */
+  hasEarlyExpiry(): boolean
   /** Whether this node or a connected one runs a build that does not support that level, which therefore is not active. */
   hasBuildWithoutCuts(): boolean
   clusterId(): string

@@ -6,6 +6,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import { BoundLog } from '../env/bound-log.ts'
 import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
+import { nextTurn } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import {
@@ -46,6 +47,11 @@ export interface TransactionCoordinatorOptions {
   readonly metrics: Metrics
 }
 
+/** The parts of the limit on ids from which they expire early, and down to which. */
+const EARLY_EXPIRY_FILL = { from: 0.9, to: 0.85 }
+/** A flood of refused ids makes the node search for idle ones at most this often. */
+const FUTILE_EXPIRY_INTERVAL_MS = 1_000
+
 export class TransactionCoordinator implements AddPartitionToTxnPort {
   readonly #options: TransactionCoordinatorOptions
   readonly #router: CoordinatorRouter<TransactionPartition>
@@ -58,6 +64,10 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   readonly #holds: CutHolds
   readonly #cuts: CutCollector
   readonly #sendOrphanCheck: BatchedRpcSender<number, boolean>
+  /** The running round of early expiry. */
+  #expiring: Promise<void> | undefined
+  /** Monotonic time at which a round last expired nothing. */
+  #futileExpiryMs = -Infinity
 
   constructor(options: TransactionCoordinatorOptions) {
     const { env, configs, cluster, calls } = options
@@ -132,6 +142,31 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     return this.weight / this.#options.idsMax()
   }
 
+  /** Call periodically. Expires the longest idle ids of the partitions that this node leads, if its limit is near. */
+  expireIfNearLimit(): Promise<void> {
+    return (this.#expiring ??= this.#expireEarly().finally(() => (this.#expiring = undefined)))
+  }
+
+  async #expireEarly(): Promise<void> {
+    const { env, configs, cluster } = this.#options
+    const { fill } = this
+    if (fill < EARLY_EXPIRY_FILL.from || !cluster.hasEarlyExpiry()) return
+    const usedBeforeMs = env.clock.nowMs() - configs()['chronik.transactional.id.expiration.min.ms']
+    // The partitions commit side by side, so that one without a quorum delays no other.
+    const counts: Promise<number>[] = []
+    for (const statePartition of this.#serving()) {
+      counts.push(statePartition.expireEarly({ fraction: 1 - EARLY_EXPIRY_FILL.to / fill, usedBeforeMs }))
+      await nextTurn(env.timers)
+    }
+    if ((await Promise.all(counts)).every((count) => count === 0)) this.#futileExpiryMs = env.clock.monotonicMs()
+  }
+
+  /** A burst of new ids can reach the limit between two periodic rounds of expiry. */
+  #shouldMakeRoom(statePartition: TransactionPartition, id: string): boolean {
+    const sinceMs = this.#options.env.clock.monotonicMs() - this.#futileExpiryMs
+    return sinceMs >= FUTILE_EXPIRY_INTERVAL_MS && statePartition.lacksRoomFor(id)
+  }
+
   /** Starts following a partition of `__transaction_state` that now has a replica on this node. */
   addPartition(partition: number, log: ReplicatedLog): void {
     this.#router.add(partition, log)
@@ -159,7 +194,9 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     }
     if (timeoutMs > max || timeoutMs <= 0) return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT }
     const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
-    return statePartition?.init(id, request) ?? { errorCode }
+    if (statePartition === undefined) return { errorCode }
+    if (this.#shouldMakeRoom(statePartition, id)) await this.expireIfNearLimit()
+    return statePartition.init(id, request)
   }
 
   /** `connectedAtMs` is when the client's connection was accepted. */

@@ -17,6 +17,7 @@ export interface TransactionMetrics {
   readonly committed: Counter
   readonly aborted: Counter
   readonly forcedAborts: Readonly<Record<ForcedAbortReason, Counter>>
+  readonly expiredEarly: Counter
   readonly markerSeconds: Histogram
   readonly cuts: { readonly seconds: Histogram; readonly failures: Counter }
 }
@@ -58,6 +59,10 @@ export function declareTransactionMetrics(
       operator: forced.of('operator'),
       orphan: forced.of('orphan'),
     },
+    expiredEarly: metrics.counter({
+      name: 'chronik_transactional_ids_expired_early_total',
+      help: 'Idle transactional ids that expired before transactional.id.expiration.ms to make room for new ones',
+    }),
     markerSeconds: metrics.histogram(
       {
         name: 'chronik_transaction_markers_seconds',

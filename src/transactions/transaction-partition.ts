@@ -10,6 +10,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { truncateForAudit } from '../security/audit.ts'
+import { type EarlyExpiry, expireIdleIds, expireUnlessChanged } from './early-expiry.ts'
 import { MarkerGate, type MarkerGateOptions, type MarkerHold } from './marker-gate.ts'
 import type { PendingTransactionMarkers, MarkerSender } from './marker-sender.ts'
 import { packPartitions, unpackPartitions } from './partition-set.ts'
@@ -132,7 +133,21 @@ export class TransactionPartition {
   }
 
   rows(): Iterable<TransactionRow> {
-    return this.#table.all()
+    return this.#table.ofClients()
+  }
+
+  /** Resolves with the number of ids that have expired. */
+  async expireEarly(expiry: EarlyExpiry): Promise<number> {
+    const { env, metrics } = this.#options
+    const count = await expireIdleIds({ table: this.#table, queue: this.#queue, timers: env.timers }, expiry)
+    metrics.expiredEarly.add(count)
+    return count
+  }
+
+  /** Whether the id is new, and would exceed the node's limit. */
+  lacksRoomFor(id: string): boolean {
+    const { idsMax, totalWeight } = this.#options
+    return this.#table.get(id) === undefined && totalWeight() + transactionalIdWeight(id) > idsMax()
   }
 
   counts(): TransactionCounts {
@@ -143,7 +158,7 @@ export class TransactionPartition {
       open++
       oldestOpenMs = Math.max(oldestOpenMs, ageOf(row))
     }
-    return { ids: this.#table.size, open, oldestOpenMs }
+    return { ids: this.#table.size - Number(this.#table.hasExpiryGuard), open, oldestOpenMs }
   }
 
   /** As in Kafka, a prepared transaction lists only the partitions that still need a marker. */
@@ -156,9 +171,12 @@ export class TransactionPartition {
   }
 
   init(id: string, request: InitProducerIdCommand): Promise<TransitionResult> {
-    const { idsMax, totalWeight, bounds, metrics } = this.#options
+    const { idsMax, bounds, metrics } = this.#options
     return this.#queue.submit(id, (current, context) => {
-      if (current === undefined && totalWeight() + transactionalIdWeight(id) > idsMax()) {
+      if (current === undefined && request.expected !== undefined && this.#table.hasExpiryGuard) {
+        return responseOnlyTransition(ErrorCode.PRODUCER_FENCED)
+      }
+      if (current === undefined && this.lacksRoomFor(id)) {
         bounds.refused('a transactional id', 'chronik.transactional.ids.max', idsMax(), { transactionalId: id })
         return responseOnlyTransition(ErrorCode.POLICY_VIOLATION)
       }
@@ -324,9 +342,13 @@ export class TransactionPartition {
     const epoch = this.#partition.serving
     const scan = async (): Promise<void> => {
       const turns = new Turns(this.#options.env.timers)
+      let steps = 0
       // Iterate over a copy, because a rewritten row moves to the end of its map.
       for (const row of Array.from(rows())) {
-        await turns.take(visit(row) === undefined ? STEPS_PER_ROW : 1)
+        steps += visit(row) === undefined ? STEPS_PER_ROW : 1
+        if (steps < 1) continue
+        await turns.take(steps)
+        steps = 0
         if (this.#partition.serving !== epoch) return
       }
       this.#scannedMs[name] = clock.monotonicMs()
@@ -356,15 +378,12 @@ export class TransactionPartition {
     })
   }
 
-  #expireIfUnused({ transactionalId, metadata }: TransactionRow): Promise<unknown> | undefined {
+  #expireIfUnused(row: TransactionRow): Promise<unknown> | undefined {
     const { env, configs } = this.#options
+    const { metadata } = row
     const expiresMs = metadata.updatedMs + configs()['transactional.id.expiration.ms']
     if (isUnfinished(metadata) || env.clock.nowMs() < expiresMs) return undefined
-    return this.#queue.submit(transactionalId, (current) =>
-      current === metadata
-        ? { kind: 'respond', errorCode: ErrorCode.NONE, next: null }
-        : responseOnlyTransition(ErrorCode.NONE),
-    )
+    return expireUnlessChanged(this.#queue, row)
   }
 
   /**

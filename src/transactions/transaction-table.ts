@@ -13,6 +13,9 @@ export interface TransactionRow {
   readonly seenAtMs: number
 }
 
+/** The id of the row that `early-expiry.ts` writes. No client can use it. */
+export const EXPIRY_GUARD_ID = ''
+
 const ID_CHARACTERS_PER_UNIT = 256
 
 /** How much an id counts against `chronik.transactional.ids.max`. Long ids count more than once. */
@@ -49,6 +52,20 @@ export class TransactionTable {
 
   all(): Iterable<TransactionRow> {
     return this.#rows.values()
+  }
+
+  get hasExpiryGuard(): boolean {
+    return this.#rows.has(EXPIRY_GUARD_ID)
+  }
+
+  /** All rows but the expiry guard. */
+  ofClients(): TransactionRow[] {
+    return [...this.all()].filter(({ transactionalId }) => transactionalId !== EXPIRY_GUARD_ID)
+  }
+
+  /** The ids that have no unfinished transaction, and were last used before this wall-clock time. */
+  idleSince(ms: number): TransactionRow[] {
+    return this.ofClients().filter(({ metadata }) => metadata.updatedMs < ms && !isUnfinished(metadata))
   }
 
   unfinished(): Iterable<TransactionRow> {

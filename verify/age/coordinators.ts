@@ -23,6 +23,7 @@ const cluster = await SimCluster.start({
   config: {
     'chronik.memory.bytes': String(768 * 2 ** 20),
     'transactional.id.expiration.ms': String(7 * DAY_MS),
+    'chronik.transactional.id.expiration.min.ms': String(DAY_MS),
     'transaction.remove.expired.transaction.cleanup.interval.ms': String(HOUR_MS),
     'offsets.retention.minutes': '7',
     'offsets.retention.check.interval.ms': String(HOUR_MS),
@@ -39,5 +40,6 @@ for (let hour = 1; hour <= 24 * days; hour++) {
   assert.ok(leftMs > -DAY_MS, 'the load has fallen behind the simulated calendar')
   await cluster.pass(Math.max(0, leftMs))
   if (hour % (24 * 30) !== 0 && hour !== 24 * days) continue
-  console.log(`day ${hour / 24}: no refusal; ${metrics.sum('chronik_transactional_ids')} ids`)
+  const early = metrics.sum('chronik_transactional_ids_expired_early_total')
+  console.log(`day ${hour / 24}: no refusal; ${metrics.sum('chronik_transactional_ids')} ids, ${early} expired early`)
 }

@@ -5,6 +5,7 @@ import { shuffled } from './faults/cluster-faults.ts'
 import { backup } from './features/backup/feature.ts'
 import { compaction } from './features/compaction/feature.ts'
 import { consumers } from './features/consumers/feature.ts'
+import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
@@ -47,6 +48,7 @@ export const FEATURES: readonly Feature[] = [
   shards,
   scrub,
   compaction,
+  expiry,
   sick,
   scale,
 ]
@@ -125,6 +127,7 @@ export const PROFILES = {
   shards: { faults: 'own', features: [shards] },
   scrub: { faults: 'own', features: [scrub] },
   compaction: { faults: 'own', features: [compaction] },
+  expiry: { faults: 'own', features: [expiry] },
   iceberg: { faults: 'own', features: [iceberg] },
   'iceberg-takeover': { faults: 'own', features: [icebergTakeover] },
   sick: { faults: 'short', features: [sick] },

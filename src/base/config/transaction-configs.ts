@@ -38,6 +38,14 @@ export const transactionConfigs = {
       "How long a transaction stays open in a partition before the partition's leader asks the coordinators about it, and " +
       'how often it asks again. A transaction that no coordinator holds is aborted.',
   }),
+  'chronik.transactional.id.expiration.min.ms': intConfig({
+    default: 86_400_000,
+    min: 1,
+    dynamic: 'cluster-wide',
+    documentation:
+      'How long the coordinator keeps an unused transactional id once the ids fill 90% of their limit. Set it to ' +
+      'transactional.id.expiration.ms to have new ids refused instead.',
+  }),
   'chronik.transactional.ids.max': intConfig({
     default: 1_000_000,
     min: 1,

@@ -71,6 +71,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     nodes: () => [nodeId],
     isEnabled: () => true,
     hasCuts: () => metadata.hasCuts,
+    hasEarlyExpiry: () => true,
     hasBuildWithoutCuts: () => metadata.hasBuildWithoutCuts,
     clusterId: () => 'east',
     stateTopicId: () => STATE_TOPIC_ID,

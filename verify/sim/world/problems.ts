@@ -40,6 +40,8 @@ export const problemMeanings = {
   'newest-lost': 'Compaction lost the newest record of a key.',
   'deleted-key-back': 'A deleted key reappeared after compaction.',
   'not-compacted': 'A superseded record, an expired tombstone or an expired producer outlasted compaction.',
+  'not-expired': 'A new transactional id was refused although idle ones could have expired.',
+  'wrongly-expired': 'Early expiry removed an open transaction or a recent id, or let a fenced producer return.',
   'compacted-again': 'A restart made a node compact a clean log.',
   'aborted-read': 'A `read_committed` consumer received a record of an aborted transaction.',
   'unstable-read':
