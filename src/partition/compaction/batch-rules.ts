@@ -3,7 +3,7 @@
 
 import { asOffset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
-import { isFillerAt } from '../../records/filler.ts'
+import { isExpiryFillerAt, isFillerAt } from '../../records/filler.ts'
 import {
   type CompactionCandidateRecord,
   deleteHorizonAt,
@@ -24,11 +24,12 @@ export function compactBatch(chunk: Uint8Array, at: number, pass: Pass): Compact
   const isTransactional = header.isTransactionalAt(chunk, at)
   let batch = compactRecords(chunk, at, pass)
   if (batch.bytes === undefined && producerId >= 0) {
-    const isNeeded = isTransactional ? cleaner.isRemembered(chunk, at) : sequences.isNeeded(producerId, batch.base)
+    const fate = isTransactional ? undefined : sequences.fateOf(producerId, batch.base)
+    const isNeeded = isTransactional ? cleaner.isRemembered(chunk, at) : fate === 'needed'
     if (isNeeded) batch = batch.records === 0 ? unchanged(chunk, at) : { ...batch, bytes: emptiedBatch(chunk, at) }
+    else if (fate === 'expired') batch = { ...batch, isExpiry: true }
   }
   if (isTransactional) cleaner.noteBatch(producerId, batch.bytes !== undefined)
-  else if (producerId >= 0 && batch.bytes !== undefined) sequences.noteRetained(producerId)
   return batch
 }
 
@@ -88,6 +89,7 @@ export function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
     last: header.lastOffsetAt(chunk, at),
     epoch: header.leaderEpochAt(chunk, at),
     bytes: isFillerAt(chunk, at) ? undefined : chunk.subarray(at, at + header.batchBytesAt(chunk, at)),
+    isExpiry: isExpiryFillerAt(chunk, at),
     records,
     kept: records,
     tombstonesRemovedBelow: asOffset(0),

@@ -14,6 +14,8 @@ export interface CompactedBatch {
   readonly epoch: LeaderEpoch
   /** Undefined if the batch was removed, so that a filler must cover its offsets. */
   readonly bytes: Uint8Array | undefined
+  /** Whether that must be an expiry filler. */
+  readonly isExpiry: boolean
   readonly records: number
   readonly kept: number
   /** The offset after the last removed tombstone; 0 if none was removed. */
@@ -31,6 +33,8 @@ export class CompactionOutput {
   #pending = 0
   /** The current run of removed offsets, for which no filler has been written yet. */
   #run: { readonly from: Offset; to: Offset; epoch: LeaderEpoch } | undefined
+  /** Removed offsets below this one get an expiry filler. */
+  #expiredBelow = 0
   #next: Offset
   bytes = 0
   tombstonesRemovedBelow = asOffset(0)
@@ -50,6 +54,7 @@ export class CompactionOutput {
     }
     if (batch.bytes === undefined) {
       this.#skip(batch.base, batch.last, batch.epoch)
+      if (batch.isExpiry) this.#expiredBelow = this.#next
       return
     }
     this.#endRun()
@@ -80,8 +85,11 @@ export class CompactionOutput {
     const { from, to, epoch } = this.#run
     this.#run = undefined
     // Write several fillers if needed, because the gap at the start of a linked or restored segment can exceed what one filler spans.
-    for (let base = from; base <= to; base = asOffset(base + FILLER_BATCH_OFFSET_SPAN_MAX)) {
-      this.#push(fillerBatch(base, asOffset(Math.min(to, base + FILLER_BATCH_OFFSET_SPAN_MAX - 1)), epoch))
+    for (let base = from; base <= to;) {
+      const isExpiry = base < this.#expiredBelow
+      const next = Math.min(isExpiry ? this.#expiredBelow : to + 1, base + FILLER_BATCH_OFFSET_SPAN_MAX)
+      this.#push(fillerBatch(base, asOffset(next - 1), epoch, isExpiry))
+      base = asOffset(next)
     }
   }
 

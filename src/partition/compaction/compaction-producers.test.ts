@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
-import { fillerBatch } from '../../records/filler.ts'
+import { fillerBatch, isExpiryFillerAt } from '../../records/filler.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { compactOnce } from './compaction.ts'
 import {
@@ -45,11 +45,11 @@ test("a producer's last batches keep their sequences when compaction resumes aft
   assert.deepEqual(await sequences(), [2, 3, 4, 5, 6])
 })
 
-/** Compacts batches of [producer id, key], and returns the offsets of those that still name their producer. */
+/** Compacts batches of [producer id, key], and returns the offsets of those that still name their producer, and the expiry fillers. */
 async function retained(
   batches: readonly (readonly [number, string])[],
-  { expiredTo = 0, committedTo = Infinity, savesSnapshot = true, unsealed = [] as number[] },
-): Promise<number[]> {
+  { expiredTo = 0, committedTo = Infinity, unsealed = [] as number[], readFrom = 0 },
+): Promise<(number | string)[]> {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   const state = new ProducerState()
@@ -66,27 +66,24 @@ async function retained(
   await sealSegments(machine, log)
   const producers = {
     sequencesNeededFrom: (id: number) => state.sequencesNeededFrom(id, asOffset(Math.min(committedTo, 2_000))),
-    ensureSnapshotCovers: () => Promise.resolve(savesSnapshot),
   }
   const below = log.end.offset
   await machine.do(
     compactOnce(log, { upTo: below, now: 0, deleteRetentionMs: 0, segmentBytes: 1e6, memoryBytesMax: 1, producers }),
   )
-  const read = await machine.do((async () => log.read({ from: asOffset(0), below, maxBytes: 1e6 }))())
+  const read = await machine.do((async () => log.read({ from: asOffset(readFrom), below, maxBytes: 1e6 }))())
   const bytes = Buffer.concat(read.chunks)
-  const named = [...header.batchPositionsIn(bytes)].filter((at) => header.producerIdAt(bytes, at) >= 0)
-  return named.map((at) => header.baseOffsetAt(bytes, at))
+  return [...header.batchPositionsIn(bytes)].flatMap<number | string>((at) => {
+    if (isExpiryFillerAt(bytes, at)) return `expired to ${header.lastOffsetAt(bytes, at)}`
+    return header.producerIdAt(bytes, at) >= 0 ? header.baseOffsetAt(bytes, at) : []
+  })
 }
 
 const overwrites = (...ids: number[]) => ids.map((id) => [id, 'last'] as const)
 
-test('an expired producer leaves no batch, once a snapshot has passed it', async () => {
-  assert.deepEqual(await retained(overwrites(1, 2, 3), { expiredTo: 2 }), [2])
-  assert.deepEqual(await retained(overwrites(1, 2, 3), { expiredTo: 2, savesSnapshot: false }), [0, 1, 2])
-})
-
-test('an expired producer with a live record keeps its last sequence', async () => {
-  assert.deepEqual(await retained([[1, 'live'], ...overwrites(1, 2)], { expiredTo: 3 }), [0, 1])
+test('expired producers leave an expiry filler, also for a reader that starts inside it', async () => {
+  assert.deepEqual(await retained(overwrites(1, 2, 3), { expiredTo: 2, readFrom: 1 }), ['expired to 1', 2])
+  assert.deepEqual(await retained([[1, 'live'], ...overwrites(1, 2)], { expiredTo: 3 }), [0, 'expired to 2'])
 })
 
 test("only committed batches take the place of a producer's earlier ones", async () => {
@@ -95,17 +92,30 @@ test("only committed batches take the place of a producer's earlier ones", async
   assert.deepEqual(await retained(overwrites(1, 1), { unsealed, committedTo: 1_004 }), [0, 1])
 })
 
-test('a snapshot omits an expired producer whose later batches may have reached this replica as a filler', () => {
+/** The offsets 1 to 2 in epoch 1, as of feature level 22. These bytes must never change. */
+const EXPIRY_FILLER = Buffer.from(
+  'AAAAAAAAAAEAAAAxAAAAAQLtyOiRAAAAAAAB//////////////////////////////////7/////AAAAAA==',
+  'base64',
+)
+
+test('an expiry filler ends the earlier sequences, whether their entries are active, packed or expired', () => {
+  const batchOf = (producerId: number, baseSequence: number) =>
+    buildBatch([{ key: null, value: null, timestampMs: 0 }], {
+      producer: { producerId, producerEpoch: 0, baseSequence },
+    })
   const state = new ProducerState()
-  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
-  state.observe(buildBatch([{ key: null, value: null, timestampMs: 0 }], { producer }), 0, 0)
-  state.expire(1, 1)
-  assert.equal([...state.snapshotEntries()].length, 1)
-  state.observe(fillerBatch(asOffset(1), asOffset(1), asLeaderEpoch(1)), 0, 0)
-  assert.equal([...state.snapshotEntries()].length, 0)
+  for (const id of [1, 2, 3]) state.observe(batchOf(id, 0), 0, id)
+  state.expire(2, 1)
+  state.pack(1)
+  const verdicts = () => [2, 3].map((id) => state.check(batchOf(id, 2), 0).kind)
+  state.observe(fillerBatch(asOffset(1), asOffset(2), asLeaderEpoch(1)), 0, 3)
+  assert.deepEqual(verdicts(), ['out-of-order', 'out-of-order'])
+  state.observe(EXPIRY_FILLER, 0, 3)
+  assert.deepEqual(verdicts(), ['next', 'next'])
+  assert.deepEqual([...state.snapshotEntries()], [])
 })
 
 test('a producer keeps five batches, however many producers came before it', async () => {
   const batches = overwrites(...Array(40).keys(), ...Array<number>(20).fill(99))
-  assert.deepEqual(await retained(batches, { expiredTo: 40, committedTo: 0 }), [55, 56, 57, 58, 59])
+  assert.deepEqual(await retained(batches, { expiredTo: 40, committedTo: 0 }), ['expired to 39', 55, 56, 57, 58, 59])
 })

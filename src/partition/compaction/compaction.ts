@@ -168,7 +168,7 @@ async function rewriteGroup(pass: Pass, group: readonly SegmentInfo[], totals: T
     totals.bytesBefore += bytesOfSegments(group)
     totals.bytesAfter += rewriter === undefined ? bytesOfSegments(group) : output.bytes
     if (rewriter === undefined) return true
-    if (!(await pass.sequences.prepareReplacement(pass.sealedTo)) || pass.options.isCurrent?.() === false) return false
+    if (pass.options.isCurrent?.() === false) return false
     return await rewriter.commit({ tombstonesRemovedBelow: output.tombstonesRemovedBelow })
   } finally {
     await rewriter?.abandon()

@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLocalLogStartOffset, asOffset, type Offset } from '../../base/brand.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
+import { isExpiryFillerAt } from '../../records/filler.ts'
 import { dataRecordsIn } from '../../records/read.ts'
 import { type CleanerFiles, type StoredLog, StoreError } from '../../storage/store.ts'
 import { compactOnce, type CompactionResult } from './compaction.ts'
@@ -63,8 +65,7 @@ async function rig(machine = new CompactionTestMachine()): Promise<Rig> {
     },
     abortedIn: () => [],
     isRemembered: () => false,
-    sequencesNeededFrom: () => asOffset(0),
-    ensureSnapshotCovers: () => Promise.resolve(true),
+    sequencesNeededFrom: () => undefined,
     onCompacted: () => {},
   })
   const run = (changed: Partial<typeof CONFIG> = {}) =>
@@ -324,4 +325,17 @@ test('a tombstone at the log end stays until a record follows it, and does not k
   replica.highWatermark = log.end.offset
   await world.run()
   assert.equal(log.tombstonesRemovedBelow, end)
+})
+
+test('an expiry filler is written only from its feature level on, and outlasts later passes', async () => {
+  const world = await rig()
+  const { machine, log, level } = world
+  append(log, [{ key: 'k0', value: 'v' }], { producer: { producerId: 1, producerEpoch: 0, baseSequence: 0 } })
+  for (const isActive of [false, true, true]) {
+    level.inForce = FeatureLevel.EARLY_EXPIRY - Number(!isActive)
+    await write(world, 3)
+    await world.run({ 'min.cleanable.dirty.ratio': 0, 'segment.bytes': 1e6 })
+    const read = await machine.do((async () => log.read({ from: asOffset(0), below: log.end.offset, maxBytes: 1e6 }))())
+    assert.equal(isExpiryFillerAt(read.chunks[0]!, 0), isActive)
+  }
 })

@@ -113,7 +113,8 @@ export class Compactor {
       tombstonesUpTo: this.#isDiskShort ? asOffset(0) : this.#tombstonesUpTo(),
       lastOffset: asOffset(Math.max(0, this.#log.highWatermark - 1)),
       transactions: this.#transactions,
-      producers: this.#transactions,
+      // Older releases would take an expiry filler for a plain one, and keep an outdated sequence.
+      producers: this.#formatLevel() >= FeatureLevel.EARLY_EXPIRY ? this.#transactions : undefined,
       pause,
       memoryBytesMax,
       isDiskShort: this.#isDiskShort,

@@ -32,7 +32,7 @@ export interface CompactionOptions {
   /** Absent only for a log without transactional batches. */
   readonly transactions?: CompactionTransactionState
   /** Without it, no producer counts as expired. */
-  readonly producers?: CompactionProducerState
+  readonly producers?: CompactionProducerState | undefined
   /** The approximate memory limit of the pass. */
   readonly memoryBytesMax?: number | undefined
   /** If true, the scan ends when its memory is full, and so needs next to no scratch space. */

@@ -1,5 +1,5 @@
 // Decides which batches of idempotent producers keep their header when compaction removes all their records. Any replica may rebuild
-// its producer state from this log, and must then find either a producer's true next sequence, or no trace of it (law R12).
+// its producer state from this log, and must then find either a producer's true next sequence, or an expiry filler (law R12).
 
 import type { Offset } from '../../base/brand.ts'
 import { BATCHES_PER_PRODUCER } from '../producers/producer-entry.ts'
@@ -8,13 +8,10 @@ import { Mark, type OffsetMarks } from './offset-marks.ts'
 /** The estimated memory per tracked producer. */
 const PRODUCER_BYTES = 256
 const TRACKED_PRODUCERS = { min: 16, max: 50_000 }
-const SURVIVOR_SLOTS_PER_TRACKED = 32
 
 export interface CompactionProducerState {
   /** See `ProducerState.sequencesNeededFrom`. */
   sequencesNeededFrom(producerId: number): Offset | undefined
-  /** See `ProducerTracker.ensureSnapshotCovers`. */
-  ensureSnapshotCovers(offset: Offset): Promise<boolean>
 }
 
 export class ProducerSequences {
@@ -23,9 +20,6 @@ export class ProducerSequences {
   readonly #trackedMax: number
   /** The base offsets of each producer's last scanned batches, ascending. */
   readonly #lastBatches = new Map<number, Offset[]>()
-  /** 1 for each producer with a retained batch, by its id modulo the length. A collision only retains some more headers. */
-  #survivors: Uint8Array | undefined
-  #snapshot: 'unneeded' | 'needed' | 'saved' = 'unneeded'
 
   /** Without `state`, no producer counts as expired. */
   constructor(state: CompactionProducerState | undefined, marks: OffsetMarks, bytesMax: number) {
@@ -49,29 +43,12 @@ export class ProducerSequences {
     if (last.length > BATCHES_PER_PRODUCER) this.#marks.add(Mark.OLD_SEQUENCE, last.shift()!)
   }
 
-  /** Call for each batch that the rewrite retains, with or without records. */
-  noteRetained(producerId: number): void {
-    this.#survivors ??= new Uint8Array(this.#trackedMax * SURVIVOR_SLOTS_PER_TRACKED + 1)
-    this.#survivors[producerId % this.#survivors.length] = 1
-  }
-
-  /** Whether a batch without records must stay. Call it in offset order. */
-  isNeeded(producerId: number, base: Offset): boolean {
-    if (this.#marks.count(Mark.OLD_SEQUENCE, base) > 0) return false
+  /** Whether a batch without records must stay, or why it may go. Call it in offset order. */
+  fateOf(producerId: number, base: Offset): 'needed' | 'unneeded' | 'expired' {
+    // The state never holds an id above 2^53, so its absence proves no expiry.
+    if (this.#marks.count(Mark.OLD_SEQUENCE, base) > 0 || !Number.isSafeInteger(producerId)) return 'unneeded'
     const neededFrom = this.#state === undefined ? 0 : this.#state.sequencesNeededFrom(producerId)
-    if (neededFrom !== undefined) return base >= neededFrom
-    // A rebuild would take an earlier batch of this expired producer for its last, and refuse its next one as out of order.
-    if (this.#survivors?.[producerId % this.#survivors.length] === 1) return true
-    if (this.#snapshot === 'unneeded') this.#snapshot = 'needed'
-    return false
-  }
-
-  /**
-   * Call before segments below `end` are replaced, and replace them only if it returns true. An older snapshot may hold an earlier
-   * sequence of an expired producer, which a replay would no longer correct.
-   */
-  async prepareReplacement(end: Offset): Promise<boolean> {
-    if (this.#snapshot === 'needed' && (await this.#state!.ensureSnapshotCovers(end))) this.#snapshot = 'saved'
-    return this.#snapshot !== 'needed'
+    if (neededFrom === undefined) return 'expired'
+    return base >= neededFrom ? 'needed' : 'unneeded'
   }
 }

@@ -38,7 +38,6 @@ export function compactorStateOf(replica: Replica, index: AbortedTxnIndex): Comp
     isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
     sequencesNeededFrom: (producerId) =>
       producers.isLoaded ? producers.state.sequencesNeededFrom(producerId, log.highWatermark) : asOffset(0),
-    ensureSnapshotCovers: async (offset) => (await producers.ensureSnapshotCovers(offset)) && producers.isLoaded,
     onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
   }
 }

@@ -24,7 +24,7 @@ import {
   recordCountAt,
   incrementSequence,
 } from '../../records/batch-header.ts'
-import { isFillerAt } from '../../records/filler.ts'
+import { isExpiryFillerAt } from '../../records/filler.ts'
 import { markerAt } from '../../records/markers.ts'
 import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
 import { EvictedProducers } from './evicted-producers.ts'
@@ -64,8 +64,6 @@ export class ProducerState {
   /** Expired producers, oldest first, each with its last batch. */
   readonly #expired = new SparseMap<number, ProducerEntry>()
   #forgottenBelow = 0
-  /** The end of the last filler observed. It may stand for later batches of producers that have expired. */
-  #fillersEnd = 0
 
   get size(): number {
     return this.#entries.size + this.packed.size
@@ -93,7 +91,6 @@ export class ProducerState {
   *snapshotEntries(): Iterable<ProducerEntry> {
     yield* this.#entries.values()
     for (const [producerId, entry] of this.#expired) {
-      if ((entry.batches[0]?.lastOffset ?? 0) < this.#fillersEnd) continue
       if (this.get(producerId) === undefined && !this.evicted.mayInclude(producerId)) yield entry
     }
   }
@@ -179,8 +176,8 @@ export class ProducerState {
     const isTransactional = isTransactionalAt(bytes, at)
     if (!isTransactional && recordCountAt(bytes, at) > 0) {
       this.ledger.addRecords(nextOffsetAt(bytes, at))
-    } else if (isFillerAt(bytes, at)) {
-      this.#fillersEnd = Math.max(this.#fillersEnd, nextOffsetAt(bytes, at))
+    } else if (isExpiryFillerAt(bytes, at)) {
+      this.expireBelow(nextOffsetAt(bytes, at))
     }
     // Skip batches without a producer id, and ids above 2^53. Those occur only in restored or linked batches, because Produce rejects them.
     if (producerId < 0 || producerId > Number.MAX_SAFE_INTEGER) return
@@ -260,6 +257,23 @@ export class ProducerState {
     this.packed.rewrite(unlessIdle, ({ oldestMs }) => oldestMs <= seenUpToMs)
     for (const [producerId, entry] of this.#entries) {
       if (unlessIdle(entry) === undefined) this.#entries.delete(producerId)
+    }
+  }
+
+  /**
+   * Applies an expiry filler that ends at `offset`. It may stand for later batches of any producer that has not written since, so
+   * their next sequences are unknown.
+   */
+  expireBelow(offset: Offset): void {
+    const stays = (entry: ProducerEntry): boolean =>
+      Math.max(entry.batches.at(-1)?.lastOffset ?? -1, entry.marker?.offset ?? -1) >= offset ||
+      this.#hasOpenTransaction(entry)
+    this.packed.rewrite(
+      (entry) => (stays(entry) ? entry : undefined),
+      () => true,
+    )
+    for (const entries of [this.#entries, this.#expired]) {
+      for (const [producerId, entry] of entries) if (!stays(entry)) entries.delete(producerId)
     }
   }
 

@@ -2,8 +2,8 @@
 
 import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { baseOffsetAt, batchBytesAt, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
-import { fillerBatch, isFillerAt } from '../../records/filler.ts'
+import { baseOffsetAt, batchBytesAt, lastOffsetAt } from '../../records/batch-header.ts'
+import { isFillerAt, trimmedFiller } from '../../records/filler.ts'
 import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { Log } from './log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
@@ -395,7 +395,7 @@ function cutSince(log: Log, segment: SegmentState): () => boolean {
 function fillerFrom(from: Offset, read: LogReadResult): LogReadResult {
   const first = read.chunks[0]
   if (first === undefined || baseOffsetAt(first, 0) >= from || !isFillerAt(first, 0)) return read
-  const filler = fillerBatch(from, lastOffsetAt(first, 0), leaderEpochAt(first, 0))
+  const filler = trimmedFiller(first, 0, from, lastOffsetAt(first, 0))
   const rest = first.subarray(batchBytesAt(first, 0))
   const chunks = [filler, ...(rest.length > 0 ? [rest] : []), ...read.chunks.slice(1)]
   return { ...read, chunks }

@@ -13,7 +13,7 @@ import {
   recordCountAt,
   type BatchSummary,
 } from '../../records/batch-header.ts'
-import { fillerBatch, isFillerAt } from '../../records/filler.ts'
+import { fillerBatch, isFillerAt, trimmedFiller } from '../../records/filler.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import { isDiskError } from '../files.ts'
 import type { Log } from '../log/log.ts'
@@ -205,7 +205,7 @@ function upTo(
   if (last.lastOffset < to || last.baseOffset >= to || !isFillerAt(batches, at)) {
     return { bytes: batches, summary }
   }
-  const filler = fillerBatch(last.baseOffset, asOffset(to - 1), leaderEpochAt(batches, at))
+  const filler = trimmedFiller(batches, at, last.baseOffset, asOffset(to - 1))
   const bytes = Buffer.concat([batches.subarray(0, at), filler])
   return { bytes, summary: [...summary.slice(0, -1), { ...last, lastOffset: asOffset(to - 1) }] }
 }

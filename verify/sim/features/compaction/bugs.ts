@@ -3,7 +3,6 @@
 import { asOffset } from '../../../../src/base/brand.ts'
 import { KeyOffsets } from '../../../../src/partition/compaction/key-offsets.ts'
 import { KeyScan } from '../../../../src/partition/compaction/key-scan.ts'
-import { ProducerSequences } from '../../../../src/partition/compaction/producer-sequences.ts'
 import { ProducerState } from '../../../../src/partition/producers/producer-state.ts'
 import { TxnIndexFiles } from '../../../../src/storage/indexes/txnindex-files.ts'
 import { CleanerCheckpoints } from '../../../../src/storage/segments/cleaner-checkpoints.ts'
@@ -27,6 +26,11 @@ export const COMPACTION_BUGS: readonly Bug[] = [
     plant: () => replaceGetter(TxnIndexFiles.prototype, 'generation', () => 0),
   },
   {
+    name: 'checkpoint-outlives-repair',
+    what: 'the saved progress of compaction applies to segments that a repair has replaced',
+    plant: () => replaceMethod(CleanerCheckpoints.prototype, 'fingerprintOf', () => 0),
+  },
+  {
     name: 'tombstone-trusts-checkpoint',
     what: 'R10: a tombstone is removed without a search for older values in the clean part',
     plant: () =>
@@ -46,7 +50,7 @@ export const COMPACTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'compaction-leaves-old-sequence',
-    what: 'R12: compaction removes the last batch of an expired producer, but keeps an earlier one',
-    plant: () => replaceMethod(ProducerSequences.prototype, 'noteRetained', () => {}),
+    what: 'R12: a replica ignores expiry fillers, and keeps the earlier sequence of an expired producer',
+    plant: () => replaceMethod(ProducerState.prototype, 'expireBelow', () => {}),
   },
 ]

@@ -27,6 +27,7 @@ const TOPIC_CONFIGS = {
   'delete.retention.ms': '500',
   'min.cleanable.dirty.ratio': '0',
 }
+const MISSED_PRODUCER_ID = 999
 const ROUNDS = 4
 const ATTEMPTS_MAX = 20
 
@@ -73,6 +74,7 @@ class CompactingCluster {
     await cluster.create(TOPIC, { replicas: 3, configs: TOPIC_CONFIGS })
     const steps = [
       () => this.#repairFromUncompactedLeader(),
+      () => this.#missLastBatch(),
       ...Array.from({ length: ROUNDS }, () => () => this.#loseNode()),
       () => this.#expireProducers(),
       () => this.#restartClean(),
@@ -82,14 +84,28 @@ class CompactingCluster {
     for (const id of cluster.up) await cluster.stop(id)
   }
 
-  /** The repair brings superseded records back into the part of a follower's log that was clean. */
+  /** A repair brings superseded records back into the part of a follower's log that was clean. */
   async #repairFromUncompactedLeader(): Promise<void> {
     const cluster = this.#cluster
     this.#compacts = 'followers'
     for (const value of ['old', 'new']) await this.#write(0, [['repaired', value]])
     await this.#writeSome({ deletes: 0 })
     await cluster.pass(SETTLE_MS)
-    const id = this.#chance.pick(cluster.ids.filter((one) => one !== cluster.leaderOf(TOPIC)))
+    const [early, late] = this.#followers()
+    // The replay of the producer state finds this damage at startup, before the compactor loads its checkpoint.
+    await this.#damage(early!)
+    this.#replicas.clear()
+    await cluster.pass(1_000)
+    // With a snapshot there is no replay, so a compaction pass finds it.
+    for (const { producers, log } of this.#replicas)
+      await cluster.settle(producers.ensureSnapshotCovers(log.highWatermark))
+    await this.#damage(late!)
+    this.#compacts = 'all'
+    await this.#check()
+  }
+
+  async #damage(id: number): Promise<void> {
+    const cluster = this.#cluster
     cluster.kill(id)
     const isOldest = ({ path }: { path: string }) =>
       path.includes(`/${TOPIC}-0.`) && path.endsWith(`/${'0'.repeat(20)}.log`)
@@ -98,8 +114,25 @@ class CompactingCluster {
     await cluster.boot(id)
     await this.#writeLast()
     await cluster.pass(SETTLE_MS)
-    this.#compacts = 'all'
-    await this.#check()
+  }
+
+  /** No tombstone has been removed yet, so the follower is not reset. It gets a filler in place of a producer's last batch. */
+  async #missLastBatch(): Promise<void> {
+    const cluster = this.#cluster
+    await this.#write(MISSED_PRODUCER_ID, [['last', 'seen']])
+    await cluster.pass(100)
+    const id = this.#chance.pick(this.#followers())
+    cluster.kill(id)
+    await this.#write(MISSED_PRODUCER_ID, [['last', 'missed']])
+    await cluster.pass(EXPIRATION_MS)
+    await this.#writeLast()
+    await cluster.pass(SETTLE_MS)
+    await cluster.boot(id)
+    await this.#check({ isClean: false })
+  }
+
+  #followers(): number[] {
+    return this.#cluster.ids.filter((one) => one !== this.#cluster.leaderOf(TOPIC))
   }
 
   async #loseNode(): Promise<void> {

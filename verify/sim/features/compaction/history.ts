@@ -2,6 +2,7 @@
 
 import type { Partition } from '../../../../src/partition/partition.ts'
 import * as header from '../../../../src/records/batch-header.ts'
+import { isExpiryFillerAt } from '../../../../src/records/filler.ts'
 import { recordsOf } from '../../../../src/records/read.ts'
 import type { ProblemName } from '../../world/problems.ts'
 
@@ -21,18 +22,21 @@ export interface Expectations {
 }
 
 export async function problemsOfReplica(
-  { log }: Partition,
+  { log, producers }: Partition,
   history: History,
   { liveSinceMs, expiredBeforeMs, isClean }: Expectations,
 ): Promise<[ProblemName, string][]> {
   const problems: [ProblemName, string][] = []
   const values: History['values'] = new Map()
   const lastSequences = new Map<number, number>()
+  const withBatches = new Set<number>()
   const withRecords = new Set<number>()
   for (let from = log.logStart; from < log.highWatermark;) {
     const { chunks, next } = await log.read({ from, below: log.highWatermark, maxBytes: 1 << 20 })
     const bytes = Buffer.concat(chunks)
     for (const at of header.batchPositionsIn(bytes)) {
+      if (isExpiryFillerAt(bytes, at)) lastSequences.clear()
+      withBatches.add(header.producerIdAt(bytes, at))
       lastSequences.set(header.producerIdAt(bytes, at), header.lastSequenceAt(bytes, at))
       for (const record of recordsOf(bytes, at)) {
         const key = Buffer.from(record.key!).toString()
@@ -48,9 +52,12 @@ export async function problemsOfReplica(
   }
   for (const [id, { lastSequence, sentMs }] of history.producers) {
     const found = lastSequences.get(id)
+    const known = producers.state.get(id)?.batches.at(-1)?.lastSequence ?? lastSequence
     if (found === undefined ? sentMs >= liveSinceMs : found !== lastSequence) {
       problems.push(['sequence-forgotten', `producer ${id} ends at sequence ${found}, not ${lastSequence}`])
-    } else if (found !== undefined && sentMs < expiredBeforeMs && !withRecords.has(id)) {
+    } else if (known !== lastSequence) {
+      problems.push(['sequence-forgotten', `the state of producer ${id} is at sequence ${known}, not ${lastSequence}`])
+    } else if (withBatches.has(id) && sentMs < expiredBeforeMs && !withRecords.has(id)) {
       problems.push(['not-compacted', `producer ${id} has expired`])
     }
   }
