@@ -1,5 +1,5 @@
-// Finds the records whose key has a later record, within a memory limit and in linear time (a hybrid hash join). A hash table holds
-// the newest offset of as many keys as fit. Further keys go to buckets by their hash, and the buckets pass through the table one at a
+// Finds the records whose key has a later record, within a memory limit and in linear time (a Grace hash join). A hash table holds
+// the newest offset of each key. If it overflows, all keys go to buckets by their hash, and the buckets pass through the table one at a
 // time afterwards. The order in which records are added does not matter.
 
 import { digestKey, KEY_DIGEST_WORDS } from '../../records/key-digest.ts'
@@ -65,20 +65,25 @@ export class KeyOffsets {
 
   /** Reports the superseded records among those that overflowed. Call it once, after the last `add`. `pause` must spill full lists. */
   async finish(pause: () => Promise<void>): Promise<void> {
-    const waiting = this.#buckets
+    const waiting: SpillList[] = []
     let words = 0
-    for (let bucket = waiting.pop(); bucket !== undefined; bucket = waiting.pop()) {
-      if (bucket.length <= ENTRY_WORDS) continue
-      this.#clear(bucket.length / ENTRY_WORDS)
-      for await (const block of this.#lists.drain(bucket)) {
-        for (let at = 0; at < block.length; at += STEP_WORDS) {
-          words += this.#addEntries(block.subarray(at, at + STEP_WORDS))
-          if (words < STEP_WORDS) continue
-          words = 0
-          await pause()
-        }
+    const addBlock = async (block: Int32Array): Promise<void> => {
+      for (let at = 0; at < block.length; at += STEP_WORDS) {
+        words += this.#addEntries(block.subarray(at, at + STEP_WORDS))
+        if (words < STEP_WORDS) continue
+        words = 0
+        await pause()
       }
-      waiting.push(...this.#buckets)
+    }
+    for (;;) {
+      // A table that has overflowed is no longer probed, so its entries must meet the later ones in the buckets.
+      if (this.#buckets.length > 0)
+        await addBlock(this.#entries.subarray(0, (this.#slotCount / SLOTS_PER_KEY) * ENTRY_WORDS))
+      waiting.push(...this.#buckets.filter(({ length }) => length > ENTRY_WORDS))
+      const bucket = waiting.pop()
+      if (bucket === undefined) return
+      this.#clear(bucket.length / ENTRY_WORDS)
+      for await (const block of this.#lists.drain(bucket)) await addBlock(block)
     }
   }
 
@@ -105,6 +110,7 @@ export class KeyOffsets {
     const entries = this.#entries
     const slots = this.#slots
     const hash = hashAt(words, at, this.#seed)
+    if (this.#buckets.length > 0) return this.#addToBucket(words, at, hash)
     const tag = hash << INDEX_BITS
     let slot = Math.floor(((hash >>> 0) / TWO_32) * slotCount) | 0
     for (; slots[slot] !== 0; slot = slot + 1 === slotCount ? 0 : slot + 1) {
@@ -116,13 +122,17 @@ export class KeyOffsets {
       if (offset !== known) this.#onSuperseded(Math.min(offset, known))
       return true
     }
-    if (onlyIfKnown && this.#buckets.length === 0) return false
+    if (onlyIfKnown) return false
     if (this.#room > 0) {
       slots[slot] = tag | this.#room--
       copyEntry(words, at, entries, this.#room * ENTRY_WORDS)
       return true
     }
     while (this.#buckets.length < BUCKETS) this.#buckets.push(new SpillList())
+    return this.#addToBucket(words, at, hash)
+  }
+
+  #addToBucket(words: Int32Array, at: number, hash: number): true {
     const bucket = this.#buckets[hash & (BUCKETS - 1)]!
     const to = this.#lists.reserve(bucket, ENTRY_WORDS)
     copyEntry(words, at, bucket.words, to)
