@@ -57,8 +57,7 @@ test('in whichever order the shares fill, they stay within their sum, and each g
         share,
         Math.max(
           used.get(share)!,
-          (share === 'schemas' ? Math.min(budget.bytesOf(share), budget.limitOf(share)) : budget.limitOf(share)) *
-            (i < 2 ? 0.6 : 1),
+          (share === 'schemas' ? budget.bytesOf(share) >> 1 : budget.limitOf(share)) * (i < 2 ? 0.6 : 1),
         ),
       )
     }
@@ -78,4 +77,11 @@ test('a share borrows from idle shares, but not from a half full or a fixed one'
   budget.fixWhile('shareState', () => true)
   used.set('shareState', 256 * MIB)
   assert.equal(percent(), '11.5')
+})
+
+test("other state does not lower the registry's limit", () => {
+  const { budget, used } = pooledBudget()
+  for (const share of POOLED) used.set(share, budget.limitOf(share))
+  assert.equal(Math.floor(budget.limitOf('schemas') / MIB), 76)
+  assert.equal(budget.hasOversizedRegistry, false)
 })

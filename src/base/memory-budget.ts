@@ -106,6 +106,8 @@ const POOL: ReadonlyMap<MemoryShare, ShareRule['pool']> = new Map(
 )
 /** A loan can't be recalled, so a lender keeps a part of its share, and room for its use to grow. */
 const LENDER_KEEPS = { fractionOfShare: 1 / 2, timesUse: 2 }
+/** A full registry still accepts a few small records, such as a global mode. */
+const REGISTRY_OVERSHOOT_MAX = 1.01
 
 export type MemoryShare = keyof typeof RULES | 'runtime'
 export type MemoryShares = Readonly<Record<MemoryShare, number>>
@@ -142,7 +144,7 @@ export class MemoryBudget {
 
   /**
    * How large the share may grow now: its size, plus what it can borrow, or minus what it has lent. While each share grows only
-   * within this limit, the shares together stay within the sum of their sizes.
+   * within this limit, the shares together stay within the sum of their sizes, apart from schemas.
    */
   limitOf(share: MemoryShare): number {
     const size = this.shares[share]
@@ -154,13 +156,20 @@ export class MemoryBudget {
       const otherSize = this.shares[other]
       // A share that only lends exceeds its size by rules of its own, and not at the expense of the others.
       // Nor do schemas: a registry may predate its share, and must not lower the limits of running applications.
-      const used = Math.min(this.#usedBytes(other), role === 'lends' || other === 'schemas' ? otherSize : Infinity)
+      const counted = Math.min(this.#usedBytes(other), role === 'lends' || other === 'schemas' ? otherSize : Infinity)
+      // In turn, a flood of other state must not push the limit of a registry below what it already holds.
+      const used = share === 'schemas' ? 0 : counted
       const taken = Math.max(used, otherSize * LENDER_KEEPS.fractionOfShare)
       unused += otherSize - taken
       lendable += otherSize - Math.max(taken, Math.min(otherSize, used * LENDER_KEEPS.timesUse))
     }
     if (unused < 0) return Math.floor(Math.max(size + unused, size * LENDER_KEEPS.fractionOfShare))
     return POOL.get(share) === 'borrows' ? Math.floor(size + Math.max(0, lendable)) : size
+  }
+
+  /** True for a registry that can't have grown under this budget: it was filled by an older release, or with more memory. */
+  get hasOversizedRegistry(): boolean {
+    return this.#isPooled('schemas') && this.#usedBytes('schemas') > this.limitOf('schemas') * REGISTRY_OVERSHOOT_MAX
   }
 
   /** The share neither lends nor borrows while `isFixed` returns true, because a config sets its limit. */

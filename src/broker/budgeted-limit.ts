@@ -32,6 +32,7 @@ export function openBudgetedLimit(
   const min = share === 'shareState' ? Math.floor((2 * memory.bytesOf(share)) / bytesEach) : 1
   return (uncounted = 0) => {
     const max = controller.brokerConfigs()[config]
-    return isSet() ? max : Math.min(max, Math.max(min, Math.floor(memory.limitOf(share) / bytesEach) - uncounted))
+    if (isSet() || (share === 'schemas' && memory.hasOversizedRegistry)) return max
+    return Math.min(max, Math.max(min, Math.floor(memory.limitOf(share) / bytesEach) - uncounted))
   }
 }

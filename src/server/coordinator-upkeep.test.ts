@@ -18,7 +18,7 @@ async function smallNode(config: Readonly<Record<string, string>> = {}) {
     config: { 'chronik.memory.bytes': String(MEMORY_BUDGET_BYTES_MIN), ...config },
     log: (line) => void lines.push(line),
   })
-  const warnings = (): string => lines.filter((line) => line.includes('near its limit')).join()
+  const warnings = (): string => lines.filter((line) => line.includes('WARN')).join()
   return { cluster, load: await CoordinatorLoad.open(cluster), warnings }
 }
 
@@ -30,11 +30,23 @@ test('transactional ids borrow memory, draw a warning before they are refused, a
   assert.equal(cluster.node(1).metrics.sum('chronik_state_fill_ratio').toFixed(2), '0.75')
   assert.equal(await load.initIds(`${LONG_ID}b`, 120), 'NONE,POLICY_VIOLATION')
   assert.equal(await load.commit('group', 10), 'NONE')
+})
+
+test('the budget limits a registry, unless it was larger before', async () => {
+  const { cluster, warnings } = await smallNode()
   const registry = new RegistryClient(cluster)
-  const schema = JSON.stringify({ type: 'record', name: 'R', doc: 'd'.repeat(300_000), fields: [] })
-  await registry.register('a', { schema })
-  const refused = await cluster.settle(registry.begin('POST /subjects/b/versions', { schema }))
+  const body = { schema: JSON.stringify({ type: 'record', name: 'R', doc: 'd'.repeat(900_000), fields: [] }) }
+  for (let i = 0; i < 15; i++) await registry.register(`fits-${i}`, body)
+  const refused = await cluster.settle(registry.begin('POST /subjects/beyond/versions', body))
   assert.match(String(refused.json['message']), /chronik\.memory\.bytes/)
+  for (const times of [2, 1]) {
+    await cluster.stop(1)
+    cluster.configs.set(1, { 'chronik.memory.bytes': String(times * MEMORY_BUDGET_BYTES_MIN) })
+    await cluster.boot(1)
+    await registry.register(`beyond-${times}`, body)
+  }
+  await cluster.pass(10_000)
+  assert.match(warnings(), /larger than its part/)
 })
 
 test('an explicit limit holds beyond the budget, and offsets still borrow', async () => {
@@ -75,6 +87,16 @@ test("the coordinators' logs shrink to the live state, but only after a backup h
     await cluster.pass(30_000)
     assert.deepEqual(await counts(), [200, 1])
   }
+})
+
+test("the registry's log shrinks to its live state", async () => {
+  const { cluster } = await smallNode()
+  const registry = new RegistryClient(cluster)
+  for (let i = 0; i < 20; i++) {
+    await registry.ok('PUT /config', { defaultMetadata: { properties: { note: `${i}`.repeat(4_000) } } })
+  }
+  await cluster.pass(60_000)
+  assert.equal(await countRecords(cluster, '__chronik_schemas'), 1)
 })
 
 test('a restarted node is not ready before its groups are loaded', async () => {

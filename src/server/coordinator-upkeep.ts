@@ -84,20 +84,25 @@ async function runUpkeep(parts: UpkeepParts, signal: AbortSignal): Promise<void>
       const message = 'coordinator state is near its limit; see ChronikStateNearLimit in docs/operations/alerts.md'
       warnings.write('warn', state, message, { state, percent: Math.round(fill * 100) })
     }
+    if (memory.hasOversizedRegistry) {
+      const message = 'the schema registry is larger than its part of the memory budget; raise chronik.memory.bytes'
+      warnings.write('warn', 'registry', message, {
+        bytes: broker.registry.bytes,
+        budgetBytes: memory.limitOf('schemas'),
+      })
+    }
     await broker.transactions.expireIfNearLimit()
   }
 }
 
 function rollGrownLogs({ env, controller, broker }: UpkeepParts): void {
-  // Cuts read the offsets topic only in a cluster with transactions.
+  // Backups copy the registry's records. Cuts read the offsets topic only in a cluster with transactions.
   const hasTransactions = controller.image.topics.has(TRANSACTIONS_TOPIC)
   for (const { id, name } of internalTopicsIn(controller.image)) {
-    // A backup copies this topic's records, and would report compacted ones as lost.
-    if (name === SCHEMAS_TOPIC) continue
     for (const partition of broker.partitions.ofTopic(id) ?? []) {
       if (partition === undefined || !partition.isCompacted) continue
       partition.earlyRoll ??= new EarlyRoll(partition.log, env.clock)
-      partition.earlyRoll.rollIfDue(name === OFFSETS_TOPIC && hasTransactions)
+      partition.earlyRoll.rollIfDue(name === SCHEMAS_TOPIC || (name === OFFSETS_TOPIC && hasTransactions))
     }
   }
 }
