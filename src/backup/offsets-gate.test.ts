@@ -19,6 +19,7 @@ function gateWith(
         skipped: [],
         beganMs: readMs,
         age: { readMs, listedMs, staleGroups: [] },
+        hasAllReadable: true,
       },
       readMs,
     )

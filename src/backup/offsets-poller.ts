@@ -26,6 +26,8 @@ export interface OffsetsReading extends EncodedOffsets {
   readonly age: OffsetsAge
   /** When the first request was sent, on the monotonic clock. */
   readonly beganMs: number
+  /** False if it lacks groups that a later reading may get, such as those of a coordinator that is loading. */
+  readonly hasAllReadable: boolean
   /** Names the groups that could not be read. */
   readonly skipped: readonly BackupProblem[]
 }
@@ -141,7 +143,8 @@ export class GroupOffsetsPoller {
         : `the backup can't read the ${error.message}`,
       isLasting: true,
     }))
-    this.#last = { ...encodeOffsets(groups, topicIds, retained), age, beganMs, skipped }
+    const hasAllReadable = isListed && ![...unread.values()].some(({ retriable }) => retriable)
+    this.#last = { ...encodeOffsets(groups, topicIds, retained), age, beganMs, hasAllReadable, skipped }
     if (isListed) this.#failure = undefined
     else this.#failed(unlisted[0])
     this.#options.take(this.#last)

@@ -52,6 +52,8 @@ export class CutPoller {
   #hasCaughtUp = false
   /** When the last reading of all groups' offsets began. */
   #completeReadingMs = -Infinity
+  /** The same, but for the groups that the backup can read at all. */
+  #allReadableMs = -Infinity
   /** Set while every attempt fails. `sinceMs` is monotonic. */
   #failure: (CutFailure & { readonly sinceMs: number }) | undefined
   #isClosed = false
@@ -140,7 +142,10 @@ export class CutPoller {
     // Until the backup has caught up, it reads compacted batches, for which the gate would drop the cut.
     this.#hasCaughtUp ||= this.#options.fetchedUpToMs() >= this.#startedMs
     const reading = offsets.last
-    if (reading === undefined || reading.beganMs < this.#taker.startedMs!) {
+    // The taker knows no commit from before its start, so a group that was last read earlier would get an offset behind the cut.
+    // A group that can never be read is reported as stale instead, so that it does not keep all others from their cuts.
+    if (reading?.hasAllReadable === true) this.#allReadableMs = reading.beganMs
+    if (reading === undefined || this.#allReadableMs < this.#taker.startedMs!) {
       return offsets.isFailing ? this.#failed({ kind: 'failed', reason: "the groups' offsets can't be read" }) : WAIT_MS
     }
     if (!this.#hasCaughtUp || this.#isClosed) return WAIT_MS
