@@ -96,7 +96,7 @@ test("the registry's log shrinks to its live state", async () => {
     await registry.ok('PUT /config', { defaultMetadata: { properties: { note: `${i}`.repeat(4_000) } } })
   }
   await cluster.pass(60_000)
-  assert.equal(await countRecords(cluster, '__chronik_schemas'), 1)
+  assert.equal(await countRecords(cluster, '__chronik_schemas'), 2, 'the id floors and the last config')
 })
 
 test('a restarted node is not ready before its groups are loaded', async () => {

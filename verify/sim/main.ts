@@ -8,6 +8,7 @@
 //                 iceberg (writers of Iceberg tables), iceberg-takeover (a table that passes from cluster to cluster),
 //                 schedules (scheduled delivery under clock jumps and compaction), responses (their order, leaders and epochs),
 //                 recovery (an exactly-once pipeline with a backup, a link and Iceberg tables),
+//                 compaction (little memory, expiring producers), expiry (transactional ids at their limit),
 //                 sick (nodes that hang, crawl or flap), scale (49,000 partitions on nodes with
 //                 a finite CPU), or combined (transactions, consumer and share groups, moves, tiered storage, registry, backup,
 //                 Iceberg and link in one cluster)
