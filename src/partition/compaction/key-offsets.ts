@@ -15,6 +15,8 @@ const KEYS_MIN = 3
 const BUCKETS = 64
 /** The work between two calls of `pause`, which takes under a millisecond. */
 const STEP_WORDS = 8_192 * ENTRY_WORDS
+/** Entries are added in groups, so that the CPU waits for their cache misses together. */
+const GROUP_WORDS = 64 * ENTRY_WORDS
 const TWO_32 = 2 ** 32
 
 export class KeyOffsets {
@@ -22,6 +24,10 @@ export class KeyOffsets {
   readonly #lists: SpillLists
   readonly #onSuperseded: (offset: number) => void
   readonly #entry = new Int32Array(ENTRY_WORDS)
+  readonly #group = new Int32Array(GROUP_WORDS)
+  #groupWords = 0
+  /** What `#prefetch` has read. It is stored so that the compiler keeps the reads. */
+  readonly #prefetched = new Int32Array(GROUP_WORDS)
   /** 0 for a free slot, or else an entry's index plus one, below some bits of its hash. Probing then rarely touches an entry. */
   #slots = new Int32Array(0)
   #slotCount = 0
@@ -48,6 +54,7 @@ export class KeyOffsets {
 
   /** The number of further keys that fit into the table. */
   get room(): number {
+    this.#flush()
     return this.#room
   }
 
@@ -60,11 +67,16 @@ export class KeyOffsets {
     digestKey(bytes, entry, at, length)
     entry[KEY_DIGEST_WORDS] = Math.floor(offset / TWO_32)
     entry[KEY_DIGEST_WORDS + 1] = offset
-    return this.#addEntry(entry, 0, onlyIfKnown)
+    if (onlyIfKnown || this.#groupWords >= Math.min(GROUP_WORDS, this.#keysMax * ENTRY_WORDS)) this.#flush()
+    if (onlyIfKnown) return this.#addEntry(entry, 0, true)
+    copyEntry(entry, 0, this.#group, this.#groupWords)
+    this.#groupWords += ENTRY_WORDS
+    return true
   }
 
   /** Reports the superseded records among those that overflowed. Call it once, after the last `add`. `pause` must spill full lists. */
   async finish(pause: () => Promise<void>): Promise<void> {
+    this.#flush()
     const waiting: SpillList[] = []
     let words = 0
     const addBlock = async (block: Int32Array): Promise<void> => {
@@ -100,9 +112,31 @@ export class KeyOffsets {
     this.#buckets = []
   }
 
-  #addEntries(words: Int32Array): number {
-    for (let at = 0; at < words.length; at += ENTRY_WORDS) this.#addEntry(words, at, false)
-    return words.length
+  #flush(): void {
+    this.#addEntries(this.#group, this.#groupWords)
+    this.#groupWords = 0
+  }
+
+  #addEntries(words: Int32Array, length = words.length): number {
+    for (let from = 0; from < length; from += GROUP_WORDS) {
+      const to = Math.min(length, from + GROUP_WORDS)
+      if (this.#buckets.length === 0) this.#prefetch(words, from, to)
+      for (let at = from; at < to; at += ENTRY_WORDS) this.#addEntry(words, at, false)
+    }
+    return length
+  }
+
+  /** Reads each entry's first slot, and what that points to, in loops whose reads do not depend on each other. */
+  #prefetch(words: Int32Array, from: number, to: number): void {
+    const read = this.#prefetched
+    let count = 0
+    for (let at = from; at < to; at += ENTRY_WORDS) read[count++] = this.#slotOf(hashAt(words, at, this.#seed))
+    for (let i = 0; i < count; i++) read[i] = this.#slots[read[i]!]! & INDEX_MASK
+    for (let i = 0; i < count; i++) read[i] = this.#entries[Math.max(0, read[i]! - 1) * ENTRY_WORDS]!
+  }
+
+  #slotOf(hash: number): number {
+    return Math.floor(((hash >>> 0) / TWO_32) * this.#slotCount) | 0
   }
 
   #addEntry(words: Int32Array, at: number, onlyIfKnown: boolean): boolean {
@@ -112,7 +146,7 @@ export class KeyOffsets {
     const hash = hashAt(words, at, this.#seed)
     if (this.#buckets.length > 0) return this.#addToBucket(words, at, hash)
     const tag = hash << INDEX_BITS
-    let slot = Math.floor(((hash >>> 0) / TWO_32) * slotCount) | 0
+    let slot = this.#slotOf(hash)
     for (; slots[slot] !== 0; slot = slot + 1 === slotCount ? 0 : slot + 1) {
       const knownAt = ((slots[slot]! & INDEX_MASK) - 1) * ENTRY_WORDS
       if ((slots[slot]! & ~INDEX_MASK) !== tag || !isSameKey(words, at, entries, knownAt)) continue
