@@ -80,7 +80,7 @@ export const FeatureLevel = {
   CUTS: 20,
   /** Topics may have the configs of scheduled delivery (law R14). */
   SCHEDULES: 21,
-  /** `__transaction_state` may hold the guard that fences transactional ids that have expired early (law R12). */
+  /** `__transaction_state` may hold the guard of ids that have expired early, and any compacted log expiry fillers (law R12). */
   EARLY_EXPIRY: 22,
   /** ACLs may name a group of users. Activating this level deactivates the Allow ACLs for groups that are already stored. */
   USER_GROUPS: 22,
