@@ -12,6 +12,7 @@ const ms = (title: string): BenchMetricDefinition => ({ title, unit: 'ms', bette
 export const benchMetricDefinitions = {
   megabytesPerSecond: { title: 'produce throughput', unit: 'MB/s', better: 'more', digits: 1 },
   recordsPerSecond: { title: 'produce throughput', unit: 'records/s', better: 'more', digits: 0 },
+  neighborRecordsPerSecond: { title: 'throughput of the other work', unit: 'records/s', better: 'more', digits: 0 },
   diskPercent: { title: 'produce throughput relative to the raw disk', unit: '%', better: 'more', digits: 0 },
   readMegabytesPerSecond: { title: 'consume throughput', unit: 'MB/s', better: 'more', digits: 1 },
   readMegabytesPerCpuSecond: { title: 'read efficiency', unit: 'MB per CPU second', better: 'more', digits: 0 },

@@ -22,7 +22,8 @@ import { probePartitions } from './generator/producer.ts'
 import type { Measurement, PinnedWorkload } from './workloads/workload.ts'
 
 export const PINNED_SYSTEMS = ['chronik', 'release', 'kafka'] as const
-export type PinnedSystem = (typeof PINNED_SYSTEMS)[number]
+/** `kafka-flush` is the same warm Kafka, with topics that fsync each append. */
+export type PinnedSystem = (typeof PINNED_SYSTEMS)[number] | 'kafka-flush'
 
 /** Kafka keeps the files of a deleted topic for a minute by default. These configs free the disk at once, and change nothing else. */
 const KAFKA_SETTINGS = ['log.segment.delete.delay.ms=200', 'log.initial.task.delay.ms=200']
@@ -75,7 +76,7 @@ export class PinnedBroker {
   #passes = 0
   #compilerThreads: readonly string[] = []
 
-  constructor(options: PinnedBrokerOptions) {
+  constructor(options: PinnedBrokerOptions, running?: ClusterProcesses | KafkaProcesses) {
     const { system, nodes, checkout, portBase } = options
     const place = { directory: path.join(options.directory, system), nodes, portBase }
     const tlsListeners = nodes === 1 ? [`SSL://127.0.0.1:${securedPort(portBase)}`] : []
@@ -83,7 +84,8 @@ export class PinnedBroker {
     this.system = system
     this.#options = options
     this.#processes =
-      system === 'kafka'
+      running ??
+      (system === 'kafka'
         ? new KafkaProcesses({ ...place, moreListeners: tlsListeners, settings: [...KAFKA_SETTINGS, ...tlsConfigs] })
         : new ClusterProcesses({
             ...place,
@@ -92,7 +94,7 @@ export class PinnedBroker {
               ...tlsListeners.flatMap((one) => ['--kafka', one]),
               ...tlsConfigs.flatMap((one) => ['--set', one]),
             ],
-          })
+          }))
   }
 
   /** Starts the broker on its core, so that it sizes its thread pools for one core. Leaves this process on the generator's core. */
@@ -108,6 +110,14 @@ export class PinnedBroker {
       process.env['NODE_OPTIONS'] = inherited
     }
     this.#compilerThreads = this.#pids.flatMap(findCompilerThreads)
+  }
+
+  /** Returns this running Kafka as a further system, which needs no start or stop. */
+  withFsync(): PinnedBroker {
+    const view = new PinnedBroker({ ...this.#options, system: 'kafka-flush' }, this.#processes)
+    view.#compilerThreads = this.#compilerThreads
+    view.#passes = this.#passes
+    return view
   }
 
   /** Chronik shuts down cleanly, because Node.js writes a CPU profile on exit. */
@@ -150,6 +160,7 @@ export class PinnedBroker {
         load,
         endOffsets: await probePartitions(load),
         isWarmUp: options.isWarmUp,
+        withCluster: (use) => this.#withCluster(use),
         measure: async (act) => {
           const measured = await this.#measure(load, options, act)
           conditions = measured.conditions
@@ -203,10 +214,11 @@ export class PinnedBroker {
   async ensureTopic(workload: PinnedWorkload): Promise<LoadTarget> {
     if (this.#target !== undefined) return this.#target
     const { partitions } = workload
-    const topic = `${workload.name}-${this.#topics++}`
+    const topic = `${workload.name}-${this.system}-${this.#topics++}`
+    const configs: Record<string, string> = this.system === 'kafka-flush' ? { 'flush.messages': '1' } : {}
     const { nodes, directory, portBase } = this.#options
     this.#target = await this.#withCluster(async (cluster) => {
-      const { topicId } = await createTopic(cluster, { name: topic, partitions, replicationFactor: nodes })
+      const { topicId } = await createTopic(cluster, { name: topic, partitions, replicationFactor: nodes, configs })
       const leaders = await waitForPreferredLeaders(cluster, topic)
       if (workload.usesTls !== true) {
         return { topic, topicId, leaderPorts: leaders.map((id) => this.#processes.kafkaPort(id)) }

@@ -47,8 +47,9 @@ function resultTable(
   metricsOf: (workload: PinnedWorkload, systems: readonly SystemRounds[]) => readonly BenchMetricName[],
 ): string {
   const measured = measuredWorkloads(results)
+  const columns = [...new Set(measured.flatMap(({ systems }) => systems.map(titleOf)))]
   const rows = measured.flatMap(({ workload, systems }) => {
-    const rounds = systems.map((system) => system.rounds)
+    const rounds = columns.map((title) => systems.find((system) => titleOf(system) === title)?.rounds ?? [])
     return metricsOf(workload, systems).map((metric) => comparisonRow(workload.title, metric, rounds))
   })
   const note = (text: string, applies: (system: SystemRounds) => boolean): string[] => {
@@ -58,7 +59,7 @@ function resultTable(
     return cases.length === 0 ? [] : [`${text}: ${cases.join('; ')}.`]
   }
   return [
-    comparisonTable(measured[0]?.systems.map(titleOf) ?? [], rows),
+    comparisonTable(columns, rows),
     ...note('The generator was saturated or late in at least one round of', ({ rounds }) =>
       rounds.some(({ conditions }) => wasGeneratorLimiting(conditions)),
     ),

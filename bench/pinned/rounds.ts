@@ -106,5 +106,5 @@ function formatPass(label: string, { system }: PinnedBroker, { figures, conditio
     ...(generatorLateMs > 0 ? [`${generatorLateMs.toFixed(1)} ms late`] : []),
     ...(wasGeneratorLimiting(conditions) ? ['LIMITED BY THE GENERATOR'] : []),
   ]
-  return `  ${label} ${system.padEnd(7)} ${formatBenchMetrics(figures).join('; ')} (${notes.join(', ')})`
+  return `  ${label} ${system.padEnd(11)} ${formatBenchMetrics(figures).join('; ')} (${notes.join(', ')})`
 }

@@ -17,7 +17,7 @@ import { parseProgramArguments } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
-import { RELEASE_0_3 } from '../../harness/released/releases.ts'
+import { RELEASE_0_4 } from '../../harness/released/releases.ts'
 import { PORTS_PER_CLUSTER } from '../../src/chaos/processes/nodes.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { describeHardware, formatMachineStatus, killChildren } from '../machine.ts'
@@ -124,14 +124,16 @@ async function measureOnNodes(
   await makeCertificate(directory)
   const brokers = chosenSystems().map((system, i) => {
     const portBase = Number(given.port) + i * PORTS_PER_CLUSTER
-    const checkout = system === 'release' ? path.resolve(given.baseline ?? buildRelease(RELEASE_0_3)) : undefined
+    const checkout = system === 'release' ? path.resolve(given.baseline ?? buildRelease(RELEASE_0_4)) : undefined
     return new PinnedBroker({ system, nodes, checkout, directory, portBase, cores, nodeOptions: profilingFlags() })
   })
   for (const broker of brokers) await broker.start()
   const results: PinnedResults = {}
   for (const [i, workload] of workloads.entries()) {
     console.log(`\n${workload.name}: ${workload.title} (at ${Math.round(process.uptime())} s)`)
-    const measured = await tryMeasure(workload, brokers, warmUpSecondsMax(results, workloads.length - i - 1))
+    const kafka = workload.isDiskBound === true ? brokers.find(({ system }) => system === 'kafka') : undefined
+    const compared = kafka === undefined ? brokers : [...brokers, kafka.withFsync()]
+    const measured = await tryMeasure(workload, compared, warmUpSecondsMax(results, workloads.length - i - 1))
     if (measured === undefined) continue
     const result = { ...about, systems: measured }
     results[workload.name] = result

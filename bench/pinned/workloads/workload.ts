@@ -1,5 +1,6 @@
 // The interface of a pinned workload.
 
+import type { Cluster } from '../../../src/client/cluster.ts'
 import type { BenchMetricName, BenchMetricValues } from '../../figures.ts'
 import type { Load } from '../generator/load.ts'
 
@@ -24,6 +25,7 @@ export interface Pass {
   readonly endOffsets: readonly number[]
   /** A workload with a low fixed rate raises it during the warm-up, because JIT compilers count calls. */
   readonly isWarmUp: boolean
+  withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T>
   /** Measures for the duration of the pass after a short lead-in, or else while `act` runs. Then it drains the load. */
   measure(act?: () => Promise<unknown>): Promise<Measurement>
 }
@@ -37,6 +39,8 @@ export interface PinnedWorkload {
   readonly isReplicated?: true
   /** Set if the generator connects with TLS. Single node only. */
   readonly usesTls?: true
+  /** Set if the disk is the limit. Only then is Kafka with fsync measured too. */
+  readonly isDiskBound?: true
   /** The default duration of a round. */
   readonly seconds: number
   /** The metrics of the summary table. */

@@ -10,6 +10,7 @@ import {
   keyedProduceWorkload,
   manyProducersWorkload,
 } from './produce.ts'
+import { besideCatchUpWorkload, besideDiskWorkload, besideGzipWorkload, besideKeyedWorkload } from './mixed.ts'
 import { type PinnedWorkload, REPLICAS } from './workload.ts'
 
 /** The workload on three nodes, each of which leads the same number of partitions. */
@@ -31,11 +32,18 @@ export const pinnedWorkloads: readonly PinnedWorkload[] = [
   tailWorkload,
   commitsWorkload,
   keyedWorkload,
+  besideGzipWorkload,
+  besideKeyedWorkload,
+  besideDiskWorkload,
   ...[
     batchWorkload('lz4'),
     batchWorkload('none'),
     produceAndConsumeWorkload,
     keyedProduceWorkload,
     manyProducersWorkload,
+    besideGzipWorkload,
+    besideKeyedWorkload,
+    besideDiskWorkload,
+    besideCatchUpWorkload,
   ].map(replicated),
 ]
