@@ -105,8 +105,23 @@ test('V8 recognizes the flags', () => {
   }
 })
 
+function growthOf({ budgetMiB = 4096, freeMiB = 3500, heapMiB = 100, externalMiB = 0, isBusy = true }): number {
+  const MIB = 1024 * 1024
+  const bytes = { budgetBytes: budgetMiB * MIB, residentBytes: (budgetMiB - freeMiB) * MIB }
+  return heapGrowthPercent({ ...bytes, heapBytes: heapMiB * MIB, externalBytes: externalMiB * MIB, isBusy })
+}
+
+test('a busy node spends free budget on garbage, and gives it back as the budget fills', () => {
+  assert.deepEqual(
+    [3500, 400, 100, 0].map((freeMiB) => growthOf({ freeMiB })),
+    [300, 200, 50, 32],
+  )
+  assert.equal(growthOf({ externalMiB: 412 }), 100, 'at most an eighth of the budget, buffers included')
+  assert.equal(growthOf({ budgetMiB: 256, freeMiB: 100, heapMiB: 50, externalMiB: 30 }), 40)
+})
+
 test('the heap grows less when the budget is nearly used, unless it is small', () => {
-  const percentOf = (freeMiB: number, heapMiB: number): number => heapGrowthPercent(freeMiB << 20, heapMiB << 20)
+  const percentOf = (freeMiB: number, heapMiB: number): number => growthOf({ freeMiB, heapMiB, isBusy: false })
   assert.deepEqual(
     [percentOf(1000, 150), percentOf(90, 150), percentOf(-20, 100), percentOf(-20, 700), percentOf(-20, 80)],
     [40, 30, 32, 20, 40],

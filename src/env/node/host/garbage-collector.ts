@@ -5,7 +5,11 @@ import { realTime } from '../real-time.ts'
 import { heapUsedBytes, residentBytes } from './memory-usage.ts'
 import { nodeSupports } from './runtime.ts'
 
-const GROWTH_PERCENT = { min: 20, max: 40 }
+const GROWTH_PERCENT = { min: 20, usual: 40, max: 300 }
+/** Half of what the budget reserves for garbage, so that it still fits if every share fills up before the next full GC. */
+const GARBAGE_SHARE_MAX = 1 / 8
+/** A node is busy for this many checks after it has used this share of a core. An idle one gains nothing from more garbage. */
+const BUSY = { cpuShare: 0.1, checks: 60 }
 /** With half as much garbage between them, full GCs take a quarter of the CPU time of an overloaded node with 5,000 replicas. */
 const GARBAGE_BYTES_MIN = 32 * 1024 * 1024
 const BUDGET_CHECK_MS = 1_000
@@ -19,7 +23,7 @@ export const FLAGS = [
   // Let the heap grow by 40% between full GCs. V8's adaptive limit allows only 8 MB under steady load, so GC pauses dominate
   // p99 latency, and allows far too much at full load. 40% is affordable only because storage reuses its buffers
   // (`storage/cache/memory-pool.ts`).
-  `--heap-growing-percent=${GROWTH_PERCENT.max}`,
+  `--heap-growing-percent=${GROWTH_PERCENT.usual}`,
   // Few objects survive a young-generation GC, so coordinating several threads costs more than it saves.
   '--no-parallel-scavenge',
   // With many requests in flight, most of their objects survive one young-generation GC, so V8 would allocate them in the old
@@ -52,20 +56,46 @@ export function tuneWhenHeapIsLarge(): () => void {
   return stop
 }
 
-/** Garbage may take half of what is left of the budget. V8 keeps the pages that it has used, so a peak stays resident. */
-export function heapGrowthPercent(freeBytes: number, heapBytes: number): number {
-  const percent = Math.round((100 * Math.max(freeBytes / 2, GARBAGE_BYTES_MIN)) / heapBytes)
-  return Math.min(Math.max(percent, GROWTH_PERCENT.min), GROWTH_PERCENT.max)
+export interface HeapState {
+  readonly budgetBytes: number
+  readonly residentBytes: number
+  readonly heapBytes: number
+  /** Buffers, which grow by the same percentage as the heap. */
+  readonly externalBytes: number
+  readonly isBusy: boolean
 }
 
-/** Makes full GCs more frequent while the process is close to its memory budget. Returns a function that stops that. */
+/** Garbage may take half of what is left of the budget. V8 keeps the pages that it has used, so a peak stays resident. */
+export function heapGrowthPercent(state: HeapState): number {
+  const { min, usual, max } = GROWTH_PERCENT
+  const spareBytes = (state.budgetBytes - state.residentBytes) / 2
+  const frugal = Math.min((100 * Math.max(spareBytes, GARBAGE_BYTES_MIN)) / state.heapBytes, usual)
+  const garbageBytes = state.isBusy ? Math.min(spareBytes, state.budgetBytes * GARBAGE_SHARE_MAX) : 0
+  const generous = Math.min((100 * garbageBytes) / (state.heapBytes + state.externalBytes), max)
+  return Math.round(Math.max(min, frugal, generous))
+}
+
+/** Lets a busy node spend free budget on fewer full GCs, and collects more often near the budget. Returns a function that stops that. */
 export function fitHeapToBudget(budgetBytes: number): () => void {
   if (!nodeSupports('garbage collector tuning')) return () => undefined
   const { getHeapStatistics, setFlagsFromString } = process.getBuiltinModule('node:v8')
-  let current = GROWTH_PERCENT.max
+  let current = GROWTH_PERCENT.usual
+  let cpuBefore = process.cpuUsage()
+  let busyChecks = 0
   const timer = realTime
     .setInterval(() => {
-      const percent = heapGrowthPercent(budgetBytes - residentBytes(), getHeapStatistics().used_heap_size)
+      const { user, system } = process.cpuUsage(cpuBefore)
+      cpuBefore = process.cpuUsage()
+      busyChecks = (user + system) / 1000 > BUSY.cpuShare * BUDGET_CHECK_MS ? BUSY.checks : busyChecks - 1
+      const { used_heap_size: heapBytes, external_memory: externalBytes } = getHeapStatistics()
+      const isBusy = busyChecks > 0
+      const percent = heapGrowthPercent({
+        budgetBytes,
+        residentBytes: residentBytes(),
+        heapBytes,
+        externalBytes,
+        isBusy,
+      })
       if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
       current = percent
     }, BUDGET_CHECK_MS)
