@@ -164,6 +164,7 @@ export class Broker {
       network: env.network,
       clock: env.clock,
       timers: env.timers,
+      scheduler: env.scheduler,
       dispatcher,
       memory: this.#memory,
       endLongPolls: () => this.#services.longPolls.expire(),
@@ -269,11 +270,6 @@ export class Broker {
   /** Shared with the HTTP API, so that a user has one quota on this node across both protocols. */
   get quotas(): ClientQuotas {
     return this.#throttling.forClients.quotas
-  }
-
-  /** True while requests are waiting to complete, such as produces that are not yet durable. Long polls do not count. */
-  get isBusy(): boolean {
-    return this.#services.deadlines.size > 0
   }
 
   /** Current counts, for operators. */

@@ -2,18 +2,17 @@
 
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
+import { BACKGROUND_SHARES } from '../env/scheduler/background-shares.ts'
 import type { CompactionResult } from '../partition/compaction/compaction.ts'
 import { COMPACTION_READ_BYTES } from '../partition/compaction/pass.ts'
 
-const PAUSE_MS = 5
-/** Up to this backlog, compaction pauses after every read. A larger one gets the same number of pauses, a few seconds in all. */
-const RELAXED_BYTES_MAX = 32 * 1024 * 1024
+/** Compaction's share of a busy event loop grows with its backlog, up to this. */
+const URGENT = { bytes: 1024 * 1024 * 1024, share: 0.4 }
 
 export class CompactionBacklog<Log> {
   readonly #clock: Clock
   #due = new Map<Log, { readonly bytes: number; readonly sinceMs: number }>()
-  #readsPerPause = 1
-  #reads = 0
+  #share: number = BACKGROUND_SHARES.compaction
   readonly #totals = { passes: 0, failures: 0, readBytes: 0, writtenBytes: 0 }
 
   constructor(clock: Clock) {
@@ -30,12 +29,12 @@ export class CompactionBacklog<Log> {
       this.#due.set(log, { bytes, sinceMs: before.get(log)?.sinceMs ?? nowMs })
       work += Math.max(bytes, COMPACTION_READ_BYTES)
     }
-    this.#readsPerPause = Math.ceil(work / RELAXED_BYTES_MAX)
+    this.#share = Math.max(BACKGROUND_SHARES.compaction, URGENT.share * Math.min(1, work / URGENT.bytes))
   }
 
-  /** How long to pause after a read. 0 means until the next event loop turn. */
-  nextPauseMs(): number {
-    return ++this.#reads % this.#readsPerPause === 0 ? PAUSE_MS : 0
+  /** The share of the event loop that compaction may take from clients in this round. */
+  get share(): number {
+    return this.#share
   }
 
   onResult(log: Log, result: CompactionResult | undefined): void {

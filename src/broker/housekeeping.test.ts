@@ -37,15 +37,20 @@ function rig({ writesSnapshots = false, dueBytes = 1 } = {}) {
   }
   const host = { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false }
   const all = [partition('a'), partition('kept whole'), partition('b')]
+  const shares = new Set<number | undefined>()
+  const pace = (_kind: string, _bytes: number, share?: number) => {
+    shares.add(share)
+    return new Promise<void>((resolve) => time.after(5, resolve))
+  }
   const housekeeping = new Housekeeping({
-    env: { clock: time, timers: time.timers, log },
+    env: { clock: time, timers: time.timers, scheduler: { pace }, log },
     config,
     partitions: { all: () => all },
     host,
   })
   housekeeping.start()
   const compactWith = (body: typeof compacts): void => void (compacts = body)
-  return { time, done, log, config, host, housekeeping, compactWith }
+  return { time, done, log, config, host, housekeeping, shares, compactWith }
 }
 
 const count = (done: readonly string[], what: string): number => done.filter((one) => one === what).length
@@ -119,17 +124,18 @@ test('logs are compacted one after the other, with pauses, and never twice at on
   assert.equal(count(done, 'compact a'), 2)
 })
 
-test('a larger backlog is compacted with fewer pauses', async () => {
-  const { time, housekeeping, compactWith } = rig({ dueBytes: 160 * 1024 * 1024 })
-  const pausedMs: number[] = []
-  compactWith(async (pause) => {
-    const startMs = time.monotonicMs()
-    for (let i = 0; i < 40; i++) await pause()
-    pausedMs.push(time.monotonicMs() - startMs)
-  })
-  await time.advance(16_000)
-  assert.deepEqual(pausedMs, [20, 20])
-  housekeeping.close()
+test('a larger backlog gets a larger share of the event loop', async () => {
+  for (const [dueMiB, share] of [
+    [1, 0.1],
+    [256, 0.2],
+    [9_000, 0.4],
+  ] as const) {
+    const { time, housekeeping, shares, compactWith } = rig({ dueBytes: dueMiB * 1024 * 1024 })
+    compactWith((pause) => pause().then(() => undefined))
+    await time.advance(16_000)
+    assert.deepEqual([...shares], [share])
+    housekeeping.close()
+  }
 })
 
 test('a log that fails to be compacted stays in the backlog, and its delay grows', async () => {
@@ -228,7 +234,7 @@ test('slow or failing retention on one partition does not block the others', asy
     partition('fine', () => Promise.resolve(true)),
   ]
   const housekeeping = new Housekeeping({
-    env: { clock: time, timers: time.timers, log },
+    env: { scheduler: time.scheduler, clock: time, timers: time.timers, log },
     config: {
       'log.cleaner.backoff.ms': HOUR_MS,
       'log.retention.check.interval.ms': 10_000,
@@ -267,7 +273,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
     return time.timers.soon(callback)
   }
   const housekeeping = new Housekeeping({
-    env: { clock: time, timers: { after: time.timers.after.bind(time.timers), soon }, log },
+    env: { scheduler: time.scheduler, clock: time, timers: { after: time.timers.after.bind(time.timers), soon }, log },
     config: {
       'log.cleaner.backoff.ms': HOUR_MS,
       'log.retention.check.interval.ms': 1_000,

@@ -4,7 +4,8 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
-import { filterInTurns, nextTurn } from '../env/turns.ts'
+import { filterInTurns } from '../env/turns.ts'
+import { COMPACTION_READ_BYTES } from '../partition/compaction/pass.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { FinishedJobsSource } from '../partition/retention/retention.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
@@ -37,7 +38,7 @@ type MaintainedPartition = Pick<
 > & { readonly producers: Pick<Partition['producers'], 'expire'>; readonly earlyRoll?: Partition['earlyRoll'] }
 
 interface HousekeepingServices {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'> & { readonly scheduler: Pick<Env['scheduler'], 'pace'> }
   /** The active configs, some of which can change at runtime. */
   readonly config: Pick<
     BrokerConfigs,
@@ -212,8 +213,9 @@ export class Housekeeping {
     }
     await this.#visit((partition) => (partition.isCompacted ? measure(partition).catch(fail) : undefined))
     backlog.begin(due)
-    // Compaction shares the event loop with requests and heartbeats.
-    const pause = (): Promise<void> => this.#pause(backlog.nextPauseMs())
+    const { scheduler } = this.#services.env
+    const pause = (): Promise<void> =>
+      this.#unlessClosed(scheduler.pace('compaction', COMPACTION_READ_BYTES, backlog.share))
     // The coordinators' logs go first, because their length decides how long a restart takes.
     const rank = ({ earlyRoll }: MaintainedPartition): number => (earlyRoll === undefined ? 1 : 0)
     for (const partition of [...due.keys()].toSorted((a, b) => rank(a) - rank(b))) {
@@ -227,9 +229,8 @@ export class Housekeeping {
     if (failures.length > 0) throw failures[0]
   }
 
-  async #pause(ms: number): Promise<void> {
-    const { timers } = this.#services.env
-    await (ms === 0 ? nextTurn(timers) : sleepFor(timers, ms))
+  async #unlessClosed(wait: Promise<unknown>): Promise<void> {
+    await wait
     if (this.#closed) throw new Error('the broker was closed')
   }
 
@@ -242,6 +243,7 @@ export class Housekeeping {
   }
 
   async #saveSnapshots(): Promise<void> {
-    await this.#visit((partition) => (partition.checkpoint() ? this.#pause(SNAPSHOT_PAUSE_MS) : undefined))
+    const pause = (): Promise<void> => this.#unlessClosed(sleepFor(this.#services.env.timers, SNAPSHOT_PAUSE_MS))
+    await this.#visit((partition) => (partition.checkpoint() ? pause() : undefined))
   }
 }

@@ -131,7 +131,6 @@ class World {
       register: { stateOf, change },
       partitions: () => here({ topic: 'payments', log: replica, transactions: replica, copies: true }),
       bytesPerSecond: () => 1e6,
-      isBusy: () => false,
     })
     const cleaner = new TierCleaner({
       env,

@@ -6,11 +6,14 @@ import type { ProcessActivity } from './activity.ts'
 import type { Disk } from './disk.ts'
 import type { Network } from './network.ts'
 import type { OutgoingHttp } from './outgoing-http.ts'
+import type { LoopScheduler } from './scheduler/loop-scheduler.ts'
 import type { Workers } from './workers.ts'
 
 export interface Env {
   readonly clock: Clock
   readonly timers: Timers
+  /** Not a port: the same code runs on the real and on the simulated clock and timers. */
+  readonly scheduler: LoopScheduler
   readonly random: Random
   readonly disk: Disk
   readonly network: Network

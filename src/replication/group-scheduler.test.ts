@@ -34,7 +34,7 @@ class Group {
 }
 
 const newScheduler = (time: FakeClock, onPumped = (): void => {}) =>
-  new RaftGroupScheduler<Group>({ env: { clock: time, timers: time }, priorityOf: () => 'preferred', onPumped })
+  new RaftGroupScheduler<Group>({ env: time, priorityOf: () => 'preferred', onPumped })
 
 test('overdue groups are woken in deadline order, a limited number per tick', async () => {
   const time = new FakeClock()

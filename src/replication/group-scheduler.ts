@@ -2,7 +2,8 @@
 // deadline has passed get a `tick`, a bounded number at a time. A group with neither costs nothing here.
 
 import { Heap } from '../base/heap.ts'
-import type { Clock, Timer, Timers } from '../env/env.ts'
+import type { Env, Timer } from '../env/env.ts'
+import { RoundBatch } from '../env/scheduler/round-batch.ts'
 import { forEachInTurns } from '../env/turns.ts'
 import { type ElectionPriority, ElectionQueue } from './election-queue.ts'
 import type { RaftGroup } from './group/group.ts'
@@ -31,7 +32,7 @@ export interface ScheduledGroup extends Pick<RaftGroup, 'deadlineMs' | 'pump' | 
 }
 
 export interface GroupSchedulerOptions<Group> {
-  readonly env: { readonly clock: Clock; readonly timers: Timers }
+  readonly env: Pick<Env, 'clock' | 'timers' | 'scheduler'>
   /** The queue for the group's due election, or undefined if it must not wait. */
   readonly priorityOf: (group: Group) => ElectionPriority | undefined
   readonly onPumped: () => void
@@ -46,6 +47,8 @@ export class RaftGroupScheduler<Group extends ScheduledGroup> {
   readonly elections: ElectionQueue<Group>
   readonly #options: GroupSchedulerOptions<Group>
   #dirty = new Set<Group>()
+  /** Groups that become dirty at the end of the event loop scheduler's round. */
+  readonly #bulk: RoundBatch<Group>
   /** Groups whose frames were refused because a lane was full. */
   readonly #blocked = new Set<Group>()
   /** An entry is stale unless `#deadlines` has the same deadline for its group. */
@@ -62,6 +65,12 @@ export class RaftGroupScheduler<Group extends ScheduledGroup> {
   constructor(options: GroupSchedulerOptions<Group>) {
     this.#options = options
     this.elections = new ElectionQueue(options.env.clock)
+    this.#bulk = new RoundBatch(options.env.scheduler, (groups) => {
+      if (this.#closed) return
+      for (const group of groups) this.#dirty.add(group)
+      this.#pumping?.cancel()
+      this.#pump()
+    })
   }
 
   /** How many groups wait for a deadline that has not passed yet. */
@@ -69,8 +78,9 @@ export class RaftGroupScheduler<Group extends ScheduledGroup> {
     return this.#deadlines.size
   }
 
-  /** Schedules the group's `pump` for the end of this event loop turn. */
+  /** Schedules the group's `pump` for the end of this event loop turn, or of the round if a bulk client has appended. */
   markDirty(group: Group): void {
+    if (this.#bulk.defer(group)) return
     this.#dirty.add(group)
     this.#pumping ??= this.#options.env.timers.soon(this.#pump)
   }
@@ -143,6 +153,7 @@ export class RaftGroupScheduler<Group extends ScheduledGroup> {
 
   shut(group: Group): void {
     this.#dirty.delete(group)
+    this.#bulk.delete(group)
     this.#blocked.delete(group)
     this.#deadlines.delete(group)
     this.#delayedCommits.delete(group)

@@ -12,7 +12,7 @@ import type { PeerEncryptionMode } from '../peers/transport/encryption.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
 
 export interface StandaloneRaftOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host'> & Partial<Pick<Env, 'log'>>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'scheduler' | 'random' | 'host'> & Partial<Pick<Env, 'log'>>
   readonly nodeId: NodeId
   readonly store: Store
   readonly timing: MultiRaftTiming

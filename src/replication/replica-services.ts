@@ -53,7 +53,7 @@ export class ReplicaServices implements RaftGroupServices {
   readonly clock: Clock
   readonly jitter: () => number
   readonly timing: RaftTiming
-  readonly diskReads = new CatchUpReadScheduler()
+  readonly diskReads: CatchUpReadScheduler
   readonly gains = new FollowerGains()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
@@ -94,6 +94,7 @@ export class ReplicaServices implements RaftGroupServices {
       () => this.#scheduler.timerCount,
     )
     this.observer = observer
+    this.diskReads = new CatchUpReadScheduler(env.scheduler)
     this.#host = env.host
     this.cluster = cluster
     this.#scheduler = new RaftGroupScheduler({
@@ -183,6 +184,10 @@ export class ReplicaServices implements RaftGroupServices {
     if (leader !== undefined || comparePositions(message.end, end) >= 0) return
     this.#outdatedVoters.set(group, from)
     if (this.#electionPriorityOf(group) === 'preferred') elections.promote(group, 'preferred')
+  }
+
+  hasBacklog(to: NodeId): boolean {
+    return this.cluster.queueTo(to, 'data')?.isBlocked === true
   }
 
   hasRoom(to: NodeId): boolean {

@@ -109,7 +109,7 @@ export class ObjectStorage {
   }
 
   /** Starts uploading and cleaning for the broker's partitions. */
-  serve(broker: Pick<Broker, 'partitions' | 'isBusy'>): TierAdmin {
+  serve(broker: Pick<Broker, 'partitions'>): TierAdmin {
     const { env, nodeId, controller, metrics, closing, bounds } = this.#options
     this.#fence.start()
     const copying = new TierUploader({
@@ -122,7 +122,6 @@ export class ObjectStorage {
       clusterId: controller.image.clusterId,
       partitions: () => copied(broker.partitions, this.#tiers),
       bytesPerSecond: () => controller.brokerConfigs()['remote.log.manager.copy.max.bytes.per.second'],
-      isBusy: () => broker.isBusy,
     })
     closing.add('copying to the object store', () => copying.close())
     this.#copying = copying

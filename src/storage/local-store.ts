@@ -6,6 +6,7 @@ import { InternPool } from '../base/intern-pool.ts'
 import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
 import { JournalCommitter } from './journal/committer.ts'
+import { BulkWrites } from './segments/bulk-writes.ts'
 import { FileCache } from './segments/file-cache.ts'
 import { IdentityFile } from './directory/identity-file.ts'
 import type { ScrubTarget } from './scrub/scrub-target.ts'
@@ -120,7 +121,8 @@ export class LocalStore implements Store {
     this.#writer = new JournalWriter(this.#slots, host, recovered, journalMetrics(options, clock))
     this.#files = new FileCache(disk, options.maxOpenFiles)
     this.#indexes = new IndexStore(disk, this.#files, env.log, options)
-    this.#segments = new SegmentWriter(disk, this.#files, this.#logsDirectory)
+    const bulk = new BulkWrites(clock)
+    this.#segments = new SegmentWriter(disk, this.#files, this.#logsDirectory, bulk)
     this.#cache = new TailCache(host, options.tailCacheBytes, options.bufferScale)
     this.#rewrites = new CompactionRewrites(disk, (bytes) => this.#space.admitRewrite(bytes, 'compaction'))
     this.#cleaned = new CleanerCheckpoints(env, options.directory, (incarnation) => this.#state.logs.has(incarnation))
@@ -178,7 +180,7 @@ export class LocalStore implements Store {
       rolls: this.#rolls,
       committer: () => this.#committer,
     })
-    this.#committer = this.#newCommitter(options, onError)
+    this.#committer = this.#newCommitter(options, bulk, onError)
     this.#host = this.#newOwner()
     for (const state of this.#state.logs.values()) {
       this.#adopt(state, recovered)
@@ -413,11 +415,9 @@ export class LocalStore implements Store {
     })
   }
 
-  #newCommitter(options: StoreOptions, onError: (error: unknown) => void): JournalCommitter {
-    const { clock, timers } = this.#env
+  #newCommitter(options: StoreOptions, bulk: BulkWrites, onError: (error: unknown) => void): JournalCommitter {
     return new JournalCommitter({
-      clock,
-      timers,
+      env: this.#env,
       writer: this.#writer,
       slots: this.#slots,
       state: this.#state,
@@ -436,7 +436,10 @@ export class LocalStore implements Store {
         },
         woken: (log) => this.#flushes.changed(log),
         holdsBackAppends: () => this.#writebacks.holdsBackAppends(),
-        committed: (commits) => this.#maintenance.committed(commits),
+        committed: ({ frame, commits }, syncMs) => {
+          bulk.onJournaled(frame.blobs, syncMs)
+          this.#maintenance.committed(commits)
+        },
       },
     })
   }

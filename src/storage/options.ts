@@ -6,7 +6,7 @@ import type { Env } from '../env/env.ts'
 import type { JournalDamageError, LogPriority } from './store.ts'
 
 /** The parts of the environment that a store uses. */
-export type StoreEnv = Pick<Env, 'clock' | 'timers' | 'random' | 'disk' | 'log' | 'host'>
+export type StoreEnv = Pick<Env, 'clock' | 'timers' | 'scheduler' | 'random' | 'disk' | 'log' | 'host'>
 
 export interface StoreOptions {
   /** Absolute path of the data directory; created when missing. */

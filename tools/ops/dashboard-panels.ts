@@ -376,6 +376,12 @@ const processes: Row = {
       'How long due work waits for the event loop.',
       ...quantiles('chronik_event_loop_delay_seconds', 'instance'),
     ),
+    chart(
+      'Scheduler delay',
+      's',
+      'How long queued requests and background work wait for their turn.',
+      ...quantiles('chronik_scheduler_delay_seconds', 'kind'),
+    ),
     chart('File descriptors', 'percentunit', 'Open file descriptors, as a share of the limit.', {
       expr: `process_open_fds{${at}} / process_max_fds`,
       legend: '{{instance}} {{shard}}',

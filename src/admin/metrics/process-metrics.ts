@@ -6,7 +6,7 @@ import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
 import { FlightRecorder } from './flight-recorder.ts'
 
-export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }: Env): void {
+export function declareProcessMetrics(metrics: Metrics, { clock, timers, scheduler, host }: Env): void {
   const startSeconds = clock.nowMs() / 1000
   const descriptors = new Measured(timers, () => host.descriptors())
   metrics.beforeReading(() => descriptors.refresh())
@@ -21,6 +21,16 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
     { name: 'process_cpu_seconds_total', help: 'CPU time of the process, across all threads' },
     () => host.cpuSeconds(),
   )
+  const delays = metrics.histograms(
+    {
+      name: 'chronik_scheduler_delay_seconds',
+      help: 'Time that queued work waited for the event loop. `kind` is `client`, `catch_up`, `compaction`, `tiering` or `scrub`',
+      labels: ['kind'],
+    },
+    SECONDS_BUCKETS,
+  )
+  const ofClients = delays.of('client')
+  scheduler.onDelay = (kind, ms) => (kind === 'client' ? ofClients : delays.of(kind)).observe(ms / 1000)
 }
 
 /** Samples the event loop delay and runs the flight recorder, until the returned function is called. */

@@ -4,8 +4,10 @@
 //
 // A request starts when all earlier ones have been answered. Only a Produce request may start earlier, behind other Produce requests
 // that are accepted (handler.ts, law R15). While none can start, the socket is not read, so TCP applies backpressure. When the client
-// closes, its queued acks=0 requests still start (closed-connection-backlog.ts).
+// closes, its queued acks=0 requests still start (closed-connection-backlog.ts). The node's scheduler decides which connection's
+// request starts next.
 
+import { ScheduledClient } from '../../env/scheduler/client-shares.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { type ConnectionReply, EMPTY_CONNECTION_REPLY, type DispatchResult } from '../dispatcher.ts'
 import type { ConnectionMute } from '../quotas/mute.ts'
@@ -28,6 +30,8 @@ const FAILED_AUTHENTICATION_DELAY_MS = 500
 /** A paused socket reads ahead by about `bytes`. It probably does if the connection already has `fromInputBytes` waiting. */
 const READ_AHEAD = { bytes: 64 * 1024, fromInputBytes: 16 * 1024 }
 
+/** A connection that waits for the scheduler reads on up to this much, because a paused socket copies what it reads ahead. */
+const SCHEDULED_INPUT_BYTES_MAX = 512 * 1024
 const BACKLOG_FULL =
   'acks=0 requests were dropped: their connection closed, and too many requests from closed connections are already queued'
 
@@ -39,6 +43,7 @@ export class ClientConnection implements InputHolder {
   readonly #responses: ResponseQueue
   readonly #backpressure: Backpressure
   readonly #coalescer: ProduceCoalescer
+  readonly #scheduled: ScheduledClient
   readonly #misrouted = new MisroutedClientDetector()
   readonly #longPoll = new LongPollSlot()
   /** Throttles a client that has exceeded its quota. */
@@ -54,6 +59,9 @@ export class ClientConnection implements InputHolder {
   #releaseBacklog: (() => void) | undefined
   #lastActiveMs: number
   #inputBytes = 0
+  #heldBackBytes = 0
+  /** True if the next request has had its turn, and found no memory. It keeps its place among those that wait for memory. */
+  #lacksBudget = false
   #hasProduced = false
 
   constructor(options: ClientConnectionOptions) {
@@ -61,6 +69,7 @@ export class ClientConnection implements InputHolder {
     this.#options = options
     this.remoteHost = connection.remote.host
     this.#lastActiveMs = clock.monotonicMs()
+    this.#scheduled = new ScheduledClient(this.#pump)
     const holdMsMax = limits.coalesceMsMax
     this.#coalescer = new ProduceCoalescer({ clock, timers, holdMsMax, onTimeout: this.#pump })
     this.#responses = new ResponseQueue(options, {
@@ -94,7 +103,8 @@ export class ClientConnection implements InputHolder {
       onData: (chunk, isBorrowed) => {
         this.#receive(chunk, isBorrowed)
         const inFlight = this.#responses.requests.length
-        if (this.#hasCapacity) this.#coalescer.onData(chunk.length, this.#requests, inFlight)
+        if (this.#hasCapacity && !this.#scheduled.isWaiting)
+          this.#coalescer.onData(chunk.length, this.#requests, inFlight)
         else this.#coalescer.release()
         this.#pump()
       },
@@ -109,7 +119,7 @@ export class ClientConnection implements InputHolder {
 
   /** Monotonic time of the last activity; undefined while a request is in flight or the client is throttled. */
   get idleSinceMs(): number | undefined {
-    return this.#responses.isEmpty && !this.#isMuted ? this.#lastActiveMs : undefined
+    return this.#responses.isEmpty && !this.#isMuted && !this.#scheduled.isWaiting ? this.#lastActiveMs : undefined
   }
 
   /** Monotonic time at which bytes of an incomplete large frame last arrived; undefined if no large frame is arriving. */
@@ -139,6 +149,10 @@ export class ClientConnection implements InputHolder {
   }
 
   onInputEvicted(): void {
+    if (this.#scheduled.isWaiting && !this.#responses.hasBacklog) {
+      this.#pause()
+      return this.#chargeInput()
+    }
     this.evict(this.#responses.hasBacklog ? 'unread_responses' : 'incomplete_request')
   }
 
@@ -180,27 +194,45 @@ export class ClientConnection implements InputHolder {
 
   /** Starts the requests that may start, then pauses or resumes the socket. */
   readonly #pump = (): void => {
-    // Ignore re-entrant calls from requests that complete synchronously: the running loop below starts the next request.
+    // Ignore re-entrant calls from requests that complete synchronously: the running loop starts the next request.
     if (this.#isPumping || this.#coalescer.isHolding) return
-    this.#isPumping = true
-    const requests = this.#requests
-    for (let frame = requests.next; frame !== undefined; frame = requests.next) {
-      if (this.#awaitsEarlier(frame) || !this.#hasCapacity) break
-      if (!this.#responses.admits(frame, requests.arrivedMs)) break
-      const budget = requests.dequeue(frame)
-      if (budget === undefined) break
-      this.#start(frame, budget)
-      requests.release(frame)
-    }
-    this.#isPumping = false
+    this.#startRequests('scheduled')
     if (!this.#isOpen) return
+    const requests = this.#requests
     if (requests.next !== undefined) {
-      if (this.#longPoll.onBlocked(requests)) this.#backpressure.resume()
+      if (this.#scheduled.isWaiting ? this.#mayBufferInput : this.#longPoll.onBlocked(requests))
+        this.#backpressure.resume()
       else this.#pause()
     } else if (this.#releaseBacklog !== undefined) this.#end()
     else if (this.#hasCapacity && requests.reserveArriving()) this.#backpressure.resume()
     else this.#pause()
     this.#chargeInput()
+  }
+
+  #startRequests(when: 'scheduled' | 'at-once'): void {
+    this.#isPumping = true
+    const requests = this.#requests
+    for (let frame = requests.next; frame !== undefined; frame = requests.next) {
+      if (this.#awaitsEarlier(frame) || !this.#hasCapacity) break
+      if (!this.#responses.admits(frame, requests.arrivedMs)) break
+      const scheduler = when === 'at-once' || this.#lacksBudget ? undefined : this.#options.scheduler
+      if (scheduler?.begin(this.#scheduled) === false) break
+      try {
+        const budget = requests.dequeue(frame)
+        this.#lacksBudget = budget === undefined
+        if (budget === undefined) break
+        this.#start(frame, budget)
+        requests.release(frame)
+      } finally {
+        scheduler?.end(this.#scheduled)
+      }
+    }
+    this.#isPumping = false
+  }
+
+  get #mayBufferInput(): boolean {
+    const { input } = this.#options.memory
+    return this.#hasProduced && input.hasSpare && this.#requests.unbudgetedBytes < SCHEDULED_INPUT_BYTES_MAX
   }
 
   /** Whether the next request, if there is one, must wait for those in flight. */
@@ -212,9 +244,12 @@ export class ClientConnection implements InputHolder {
 
   #chargeInput(): void {
     const { isPaused } = this.#backpressure
-    // A producer that the node holds back is never closed for that, because backpressure must not cost it its connection.
-    const isHeldBack = isPaused && this.#hasProduced && !this.#responses.hasBacklog
+    // A client that the node holds back is never closed for that, because backpressure must not cost it its connection.
+    const isHeldBack = isPaused && (this.#hasProduced || this.#scheduled.isWaiting) && !this.#responses.hasBacklog
     const isExempt = isHeldBack || this.#state === 'closed' || this.#releaseBacklog !== undefined
+    const heldBackBytes = isHeldBack && this.#state !== 'closed' ? this.#requests.unbudgetedBytes : 0
+    this.#options.memory.input.heldBackBytes += heldBackBytes - this.#heldBackBytes
+    this.#heldBackBytes = heldBackBytes
     let bytes = isExempt ? 0 : this.#requests.unbudgetedBytes
     if (isPaused && bytes >= READ_AHEAD.fromInputBytes) bytes += READ_AHEAD.bytes
     if (bytes === this.#inputBytes) return
@@ -222,9 +257,11 @@ export class ClientConnection implements InputHolder {
     this.#options.memory.input.set(this, bytes)
   }
 
+  /** Starts the requests that wait only for the coalescer or the scheduler, before the connection stops starting any. */
   #startHeldRequests(): void {
-    if (!this.#coalescer.isHolding) return
+    if (this.#isPumping || !(this.#coalescer.isHolding || this.#scheduled.isWaiting)) return
     this.#coalescer.release()
+    this.#startRequests('at-once')
     this.#pump()
   }
 
@@ -233,6 +270,7 @@ export class ClientConnection implements InputHolder {
     const isQueueing =
       this.#intake !== 'serving' ||
       this.#isMuted ||
+      this.#scheduled.isWaiting ||
       this.#awaitsEarlier(this.#requests.next) ||
       this.#responses.isAtRequestLimit
     this.#backpressure.pause(isQueueing ? 'queueing' : 'memory')

@@ -4,6 +4,7 @@ import { assert } from '../../base/assert.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Connection, NetAddress, NetListener, Network } from '../../env/network.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
+import type { LoopScheduler } from '../../env/scheduler/loop-scheduler.ts'
 import { failedLoginFields } from '../../security/audit.ts'
 import { ANONYMOUS, type Principal } from '../../security/principal.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -51,6 +52,7 @@ export interface ClientListenerOptions {
   readonly network: Network
   readonly clock: Clock
   readonly timers: Timers
+  readonly scheduler: LoopScheduler
   readonly dispatcher: Dispatcher
   /** Absent: the listener has no SASL. */
   readonly beginLogin?: LoginFactory | undefined

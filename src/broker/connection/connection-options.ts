@@ -3,6 +3,7 @@
 import type { Clock, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
+import type { LoopScheduler } from '../../env/scheduler/loop-scheduler.ts'
 import type { Principal } from '../../security/principal.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientMemory, EvictionReason } from './client-memory.ts'
@@ -38,6 +39,7 @@ export interface ClientConnectionOptions {
   readonly quotas?: ClientQuotas | undefined
   readonly clock: Clock
   readonly timers: Timers
+  readonly scheduler: LoopScheduler
   readonly quietLog: QuietLog
   /** Reports how long a memory limit kept the socket paused. */
   readonly onThrottled: (ms: number) => void

@@ -3,7 +3,7 @@
 // clients, so at the limit the connections that have been silent for longest are closed.
 
 export interface InputHolder {
-  /** Closes the connection at once, which must set its bytes to 0. */
+  /** Must set the holder's bytes to 0, usually by closing the connection at once. */
   onInputEvicted(): void
 }
 
@@ -12,6 +12,8 @@ export class InputMemory {
   /** Least recently active first. */
   readonly #holders = new Map<InputHolder, number>()
   #bytes = 0
+  /** The input of connections that the node holds back. They are never evicted, so it counts only against `hasSpare`. */
+  heldBackBytes = 0
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
@@ -19,6 +21,11 @@ export class InputMemory {
 
   get bytes(): number {
     return this.#bytes
+  }
+
+  /** Whether connections may buffer input that they could also leave in their sockets. */
+  get hasSpare(): boolean {
+    return this.#bytes + this.heldBackBytes < this.#bytesMax / 2
   }
 
   /** Records the holder as the most recently active one, and evicts others if the limit is exceeded. */

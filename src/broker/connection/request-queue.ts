@@ -36,6 +36,8 @@ export class RequestQueue {
   /** The memory of the frames from `#head` on. */
   #queuedBytes = 0
   #arrivedMs = 0
+  /** The frames that arrived later than the one before them, oldest first. */
+  #laterArrivals: { readonly frame: Uint8Array; readonly atMs: number }[] = []
   #reservation: Reservation | undefined
   /** True once this client has sent a valid large request. Later ones are not examined before they are complete. */
   #isTrusted = false
@@ -99,6 +101,7 @@ export class RequestQueue {
     for (const frame of frames) this.#queuedBytes += queuedBytesOf(frame)
     const isEmpty = this.next === undefined
     if (isEmpty) this.#arrivedMs = nowMs
+    else if (frames[0] !== undefined) this.#laterArrivals.push({ frame: frames[0], atMs: nowMs })
     this.#frames = isEmpty ? frames : this.queued.concat(frames)
     this.#head = 0
   }
@@ -116,6 +119,8 @@ export class RequestQueue {
   /** Call once the request of a dequeued frame has started. The frame's memory may then be reused. */
   release(frame: Uint8Array): void {
     this.#starting = undefined
+    const later = this.#laterArrivals
+    if (later.length > 0 && later[0]!.frame === this.next) this.#arrivedMs = later.shift()!.atMs
     const memory = this.#borrowed?.get(frame)
     if (memory === undefined) return
     this.#borrowed?.delete(frame)
@@ -145,6 +150,7 @@ export class RequestQueue {
   /** After the socket has closed, drops the incomplete frame and all queued frames except `frames`. */
   retain(frames: Uint8Array[]): void {
     this.#frames = frames
+    this.#laterArrivals = []
     this.#queuedBytes = frames.reduce((sum, frame) => sum + queuedBytesOf(frame), 0)
     this.#head = 0
     this.#returnBorrowedExcept(new Set([...frames, this.#starting]))

@@ -1,6 +1,7 @@
 // The real environment: all ports implemented with Node.js.
 
 import type { Env } from '../env.ts'
+import { LoopScheduler } from '../scheduler/loop-scheduler.ts'
 import { HostNames } from './network/host-names.ts'
 import { createLogger, type LogOptions } from './logger.ts'
 import { ActivityMeter } from './host/node-activity.ts'
@@ -18,9 +19,10 @@ export interface NodeEnvOptions {
 export function nodeEnv(options: NodeEnvOptions = {}): Env {
   const names = new HostNames()
   const meter = new ActivityMeter()
+  const time = { clock: new NodeClock(), timers: new NodeTimers() }
   return {
-    clock: new NodeClock(),
-    timers: new NodeTimers(),
+    ...time,
+    scheduler: new LoopScheduler(time),
     random: new NodeRandom(),
     disk: new NodeDisk(meter),
     network: new NodeNetwork(names),

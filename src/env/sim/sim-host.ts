@@ -4,6 +4,7 @@ import { NO_ACTIVITY } from '../activity.ts'
 import { assert } from '../../base/assert.ts'
 import type { Env, Host, LogFields, Logger, LogLevel } from '../env.ts'
 import { formatLine } from '../log-line.ts'
+import { LoopScheduler, SLICE_MS } from '../scheduler/loop-scheduler.ts'
 import type { DutyCycle } from '../sickness.ts'
 import type { SimEvent } from './event-queue.ts'
 import type { Prng } from './prng.ts'
@@ -85,9 +86,12 @@ export class SimHost {
     const state = new SimProcess(this.#boots, this.cpu && new SimCpu(scheduler, this.cpu))
     const disk = new SimDisk(this.#diskHost, state, scheduler, chance.split('disk'))
     this.#process = { state, disk }
+    const time = { clock: new SimClock(scheduler, this, state.cpu), timers: new SimTimers(scheduler, state) }
+    // Without a finite CPU a task takes no time, so nothing would ever queue. Some processes fit only one task into a slice.
+    const taskMsMin = state.cpu === undefined ? SLICE_MS / 4 ** chance.split('scheduler').below(3) : undefined
     return {
-      clock: new SimClock(scheduler, this, state.cpu),
-      timers: new SimTimers(scheduler, state),
+      ...time,
+      scheduler: new LoopScheduler(time, taskMsMin),
       random: chance.split('random'),
       disk,
       network: new SimNetworkPort(network, this.#net, state),

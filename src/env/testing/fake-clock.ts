@@ -3,6 +3,7 @@
 
 import { NO_ACTIVITY } from '../activity.ts'
 import type { Clock, Host, Timer, Timers } from '../env.ts'
+import { LoopScheduler } from '../scheduler/loop-scheduler.ts'
 
 interface Scheduled {
   readonly dueMs: number
@@ -21,7 +22,7 @@ export interface FakeClockOptions {
 /** The default number of microtasks to flush, which exceeds the length of any promise chain in the tests. */
 const MICROTASKS = 200
 
-/** Implements `Clock` and `Timers`, and also serves as an env with `clock`, `timers` and `host`. */
+/** Implements `Clock` and `Timers`, and also serves as an env with `clock`, `timers`, `scheduler` and `host`. */
 export class FakeClock implements Clock, Timers {
   readonly #microtasks: number
   /** The pending timers in creation order, which breaks ties between timers that are due together. */
@@ -46,6 +47,7 @@ export class FakeClock implements Clock, Timers {
 
   readonly clock: Clock = this
   readonly timers: Timers = this
+  readonly scheduler: LoopScheduler = new LoopScheduler(this)
   /** A fake `Host` whose `fatal` throws instead of exiting, so that the test sees the error. */
   readonly host: Host = {
     fatal(message: string, cause?: unknown): never {

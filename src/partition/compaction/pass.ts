@@ -95,10 +95,10 @@ export class Pass {
       const read = await this.log.read({ from, below: range.to, maxBytes: COMPACTION_READ_BYTES })
       if (read.bytes === 0) throw new StoreError('offset-out-of-range', `nothing at offset ${from}`)
       this.readBytes += read.bytes
+      await this.options.pause?.()
       yield { from, read }
       from = read.next
       read.release?.()
-      await this.options.pause?.()
     }
   }
 

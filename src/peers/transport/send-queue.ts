@@ -19,7 +19,7 @@ export interface SendQueueOptions {
   readonly onDrain: () => void
 }
 
-export type FrameEntryQueue = Pick<SendQueue, 'addEntry' | 'flush' | 'hasRoom'>
+export type FrameEntryQueue = Pick<SendQueue, 'addEntry' | 'flush' | 'hasRoom' | 'isBlocked'>
 
 export class SendQueue {
   readonly #options: SendQueueOptions
@@ -46,6 +46,11 @@ export class SendQueue {
   get pendingBytes(): number {
     if (this.#ended) return 0
     return this.#bytes + this.#builder.openBytes + this.#options.connection.pendingBytes
+  }
+
+  /** True while the connection applies backpressure. */
+  get isBlocked(): boolean {
+    return this.#blocked
   }
 
   /** The total number of bytes that the OS has taken. */

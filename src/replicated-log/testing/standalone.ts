@@ -16,7 +16,7 @@ export function standaloneLogHost(
   const time = options.time ?? new FakeClock()
   const host: Host = { ...time.host, ...(options.fatal === undefined ? {} : { fatal: options.fatal }) }
   const node = MultiRaft.standalone({
-    env: { clock: time.clock, timers: time.timers, random: NOT_RANDOM, host },
+    env: { clock: time.clock, timers: time.timers, scheduler: time.scheduler, random: NOT_RANDOM, host },
     nodeId: asNodeId(options.nodeId ?? 1),
     store,
     timing: DEFAULT_TIMING,

@@ -2,8 +2,12 @@
 // behind normally goes first. Every few reads the longest-waiting one goes first instead, so that a replica with little lag is not
 // starved.
 
+import type { LoopScheduler } from '../../env/scheduler/loop-scheduler.ts'
+
 const CONCURRENT_MAX = 2
 const LONGEST_WAITING_EVERY = 4
+/** Smaller reads bypass the event loop's scheduler, because thousands of replicas may each need one after a restart. */
+const PACED_BYTES_MIN = 64 * 1024
 
 interface PendingRead {
   readonly behindBytes: number
@@ -11,15 +15,25 @@ interface PendingRead {
 }
 
 export class CatchUpReadScheduler {
+  readonly #scheduler: Pick<LoopScheduler, 'pace'>
   #running = 0
   /** Counts the times that a read was picked from several waiting ones. */
   #chosen = 0
   readonly #waiting: PendingRead[] = []
 
+  constructor(scheduler: Pick<LoopScheduler, 'pace'>) {
+    this.#scheduler = scheduler
+  }
+
   /** Runs `read` when a slot is free. `behindBytes` is the replica's lag, in any consistent unit. */
-  run<T>(behindBytes: number, read: () => Promise<T>): Promise<T> {
+  run<T extends { readonly bytes: number }>(behindBytes: number, read: () => Promise<T>): Promise<T> {
+    const pacedRead = async (): Promise<T> => {
+      const result = await read()
+      if (result.bytes >= PACED_BYTES_MIN) await this.#scheduler.pace('catch_up', result.bytes)
+      return result
+    }
     return new Promise<T>((resolve, reject) => {
-      this.#waiting.push({ behindBytes, start: () => read().then(resolve, reject) })
+      this.#waiting.push({ behindBytes, start: () => pacedRead().then(resolve, reject) })
       this.#next()
     })
   }

@@ -59,6 +59,8 @@ export interface RaftGroupServices {
   preVoteReceived(group: RaftGroup, from: NodeId, message: PreVoteRequest | PreVoteReply): void
   /** False if the data lane would refuse a frame now. The caller must then `awaitDrain`. */
   hasRoom(to: NodeId): boolean
+  /** True while the socket of the data lane takes no more bytes. */
+  hasBacklog(to: NodeId): boolean
   /** The number of changes of any peer's liveness so far. See `PeerEvents`. */
   readonly peerEventCount: number
   /** Calls the group's `peerUp` and `peerDown` for the changes that it has not seen yet. Never call this within a Raft step. */

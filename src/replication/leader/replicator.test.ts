@@ -36,6 +36,25 @@ function withFullWindow(): RaftGroupHarness {
 
 // The in-flight window
 
+test('on a lane with a backlog, bulk records wait in the log, and small appends do not', () => {
+  const group = new RaftGroupHarness().established()
+  group.backlogged.add(2)
+  for (const offset of [6, 7]) {
+    group.write(100)
+    group.group.pump()
+    assert.deepEqual(takeSentTo(group, 2), [`${offset} + 1`])
+  }
+  for (let i = 0; i < 6; i++) group.write(MIB / 4)
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['8 + 1'])
+  group.ack(2, { durable: at(2, 9) })
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['9 + 1'])
+  group.backlogged.clear()
+  group.group.pump()
+  assert.notDeepEqual(takeSentTo(group, 2), [])
+})
+
 test('a follower has at most 8 MB in flight, and acknowledgements free the window', () => {
   const group = withFullWindow()
   const first = ['6 + 1', '7 + 1', '8 + 1', '9 + 1', '10 + 1', '11 + 1', '12 + 1', '13 + 1']
@@ -451,4 +470,17 @@ test('a follower that has caught up with an older epoch gets the start of the ne
   const [sent] = group.takeSent()
   assert.ok(sent?.message.kind === 'append')
   assert.deepEqual([sent.message.starts.length, sent.message.probe], [1, false])
+})
+
+test("an acknowledgement leaves a round's batches waiting, unless the follower lacks earlier ones", () => {
+  for (const earlier of [1, 12]) {
+    const group = new RaftGroupHarness({ commitMayWait: true, up: [2] }).established()
+    for (let i = 0; i < earlier; i++) group.write(MIB)
+    group.group.pump()
+    group.takeTrace()
+    group.write()
+    assert.ok(group.takeTrace().includes('dirty'))
+    group.ack(2, { durable: at(2, 7) })
+    assert.equal(group.takeTrace().includes('dirty'), earlier > 1)
+  }
 })

@@ -19,6 +19,11 @@ import { SendWindow } from './send-window.ts'
 
 /** The size limit of one append. A single batch that exceeds it is still sent. */
 const MESSAGE_BYTES_MAX = 1 << 20
+/**
+ * While a lane has a backlog, a group with this much in flight waits for an acknowledgement. Its records then queue in its own log, and
+ * not ahead of other groups' small appends.
+ */
+const BACKLOGGED_WINDOW_BYTES = 128 << 10
 
 interface Peer {
   reading: boolean
@@ -65,6 +70,8 @@ export class Replicator {
    */
   readonly #frames: AppendFrame[] = []
   #fresh: UnsentBatches | undefined
+  /** True if the followers had been sent everything before `#fresh`. */
+  #isOnlyFreshUnsent = false
   #sendsCommitsPromptly = false
 
   constructor(options: ReplicatorOptions) {
@@ -86,7 +93,16 @@ export class Replicator {
   /** Keeps the batches that the leader has just appended until the next `pump`, so that they can be sent without reading the log. */
   appended(batches: Uint8Array, from: Offset, end: Position): void {
     if (this.#fresh !== undefined) this.#fresh.add(batches, end)
-    else if (this.#raft.followers.size > 0) this.#fresh = new UnsentBatches(batches, from, end)
+    else if (this.#raft.followers.size > 0) {
+      this.#fresh = new UnsentBatches(batches, from, end)
+      this.#isOnlyFreshUnsent = this.#raft.hasSentAllButCommit
+    }
+    if (this.#awaitsOwnPump) this.#schedulePump()
+  }
+
+  /** True if only appends schedule the next `pump`. One for each acknowledgement would split a round's batches into small messages. */
+  get #awaitsOwnPump(): boolean {
+    return this.#fresh !== undefined && this.#isOnlyFreshUnsent && this.#commitDelay !== undefined
   }
 
   /**
@@ -94,6 +110,7 @@ export class Replicator {
    * `pump`.
    */
   wake(): void {
+    if (this.#awaitsOwnPump) return
     // Never skip the `pump` while `#fresh` holds batches, because only a `pump` frees them, even if every follower is down.
     const commitWaits = this.#fresh === undefined ? this.#commitDelay : undefined
     if (commitWaits !== undefined && this.#raft.hasSentAllButCommit) commitWaits()
@@ -167,6 +184,7 @@ export class Replicator {
       peer.snapshotAsked = false
     }
     while (!peer.reading && !peer.window.isFull) {
+      if (peer.window.bytes >= BACKLOGGED_WINDOW_BYTES && this.#node.hasBacklog(node)) return
       const plan = this.#next(node)
       if (plan === undefined) return
       if (plan.kind === 'install') {
@@ -227,7 +245,7 @@ export class Replicator {
       this.#options.awaitDrain()
       return false
     }
-    const maxBytes = permit?.maxBytes ?? MESSAGE_BYTES_MAX
+    const maxBytes = permit?.maxBytes ?? (this.#node.hasBacklog(node) ? BACKLOGGED_WINDOW_BYTES : MESSAGE_BYTES_MAX)
     const read = () => this.#stored.read({ from, below, maxBytes })
     let bytes: LogReadResult | Promise<LogReadResult>
     try {

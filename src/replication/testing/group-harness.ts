@@ -81,6 +81,9 @@ export class RaftGroupHarness {
   /** The result of the listener's `remoteEnd`. */
   remoteEnd: Offset | undefined
 
+  /** The followers whose data lane has a backlog. */
+  readonly backlogged = new Set<number>()
+
   constructor(options: RaftGroupHarnessOptions = {}) {
     const tell = (what: string): void => void this.trace.push(what)
     const { voters = 3, up = [2, 3], started = true, level = SUPPORTED_FEATURE_LEVELS.max } = options
@@ -226,6 +229,7 @@ export class RaftGroupHarness {
       roleChanged: () => {},
       preVoteReceived: () => {},
       hasRoom: () => true,
+      hasBacklog: (to) => this.backlogged.has(to),
       peerEventCount: 0,
       deliverPeerEvents: () => {},
       awaitDrain: () => tell('awaits drain'),
@@ -234,7 +238,7 @@ export class RaftGroupHarness {
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       jitter: () => 0.5,
       timing: DEFAULT_TIMING,
-      diskReads: new CatchUpReadScheduler(),
+      diskReads: new CatchUpReadScheduler({ pace: () => Promise.resolve() }),
       gains: new FollowerGains(),
       installs: this.installs,
       observer: { stepped: () => {}, closed: () => tell('closed') },

@@ -1,6 +1,7 @@
 // The most recent batches of one log, cached in memory as contiguous chunks up to the log end. Appends are copied into the chunks, so
 // that network buffers can be freed early and many small batches share one allocation. Bytes in a chunk never change.
 
+import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { pushTightly } from '../../base/push-tightly.ts'
 import {
@@ -49,11 +50,29 @@ export class LogTail {
     const end = asOffset(batches[batches.length - 1]!.lastOffset + 1)
     let maxTimestampMs = -1
     for (const batch of batches) maxTimestampMs = Math.max(maxTimestampMs, batch.maxTimestampMs)
-    const chunk = this.#chunkFor(data, base)
+    const chunk = this.#openChunkFor(data) ?? this.#newChunkFor(data, base)
     if (chunk.isPooled) chunk.memory.set(data, chunk.to)
     const piece = newTailAppend({ base, end, bytes: data.length, maxTimestampMs }, chunk.memory, chunk.to)
     this.#extend(chunk, piece)
     return piece
+  }
+
+  /**
+   * Adds a batch to `piece`, the log's last append, which no write may have seen yet. Returns false and does nothing unless it fits
+   * directly behind that append in memory.
+   */
+  merge(piece: TailAppend, data: Uint8Array, batch: BatchSummary): boolean {
+    const chunk = this.#openChunkFor(data)
+    if (chunk?.memory !== piece.memory) return false
+    assert(piece.blobBytes === 0 && piece.at + piece.bytes === chunk.to, 'only the last, unwritten append may grow')
+    chunk.memory.set(data, chunk.to)
+    piece.maxTimestampMs = Math.max(piece.maxTimestampMs, batch.maxTimestampMs)
+    piece.end = asOffset(batch.lastOffset + 1)
+    piece.bytes += data.length
+    chunk.to += data.length
+    chunk.end = piece.end
+    this.#newBytes += data.length
+    return true
   }
 
   /** Adds an append that recovery loaded, without copying it. Consecutive appends that share a buffer must fill it from its start. */
@@ -70,10 +89,14 @@ export class LogTail {
     this.#cache.appended(chunk)
   }
 
-  #chunkFor(data: Uint8Array, base: Offset): TailChunk {
+  /** The last chunk, if it can take `data`. */
+  #openChunkFor(data: Uint8Array): TailChunk | undefined {
     const last = this.#chunks.at(-1)
     const isOpen = last?.state === 'held' && last.isPooled
-    if (isOpen && last.to + data.length <= last.memory.length) return last
+    return isOpen && last.to + data.length <= last.memory.length ? last : undefined
+  }
+
+  #newChunkFor(data: Uint8Array, base: Offset): TailChunk {
     const isPooled = data.length <= COPIED_APPEND_BYTES_MAX
     const memory = isPooled ? this.#cache.poolFor(data.length).take(this.#chunkSizeFor(data.length)) : data
     return this.#addChunk(base, { memory, isPooled })

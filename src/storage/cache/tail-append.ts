@@ -18,7 +18,7 @@ export interface TailAppend {
   /** Exclusive. */
   end: Offset
   bytes: number
-  readonly maxTimestampMs: number
+  maxTimestampMs: number
   /** The batches begin at index `at`. Empty until recovery has loaded them. */
   memory: Uint8Array
   at: number

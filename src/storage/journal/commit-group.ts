@@ -27,10 +27,12 @@ export class CommitGroup {
   /** Each log appears once, because all of its records are added together. */
   readonly commits: CommitGroupLogChanges[] = []
   readonly markers: (() => void)[] = []
+  readonly beganMs: number
   readonly #state: JournaledNodeState
   #current: CommitGroupLogChanges | undefined
 
-  constructor(frame: JournalFrameBuilder, state: JournaledNodeState) {
+  constructor(frame: JournalFrameBuilder, state: JournaledNodeState, beganMs: number) {
+    this.beganMs = beganMs
     this.frame = frame
     this.#state = state
   }

@@ -14,7 +14,8 @@ import { assert } from '../../base/assert.ts'
 import { asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Env } from '../../env/env.ts'
-import { CommitGroup, type CommitGroupLogChanges } from './commit-group.ts'
+import { RoundBatch } from '../../env/scheduler/round-batch.ts'
+import { CommitGroup } from './commit-group.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import { JOURNAL_RECORD_BYTES_MAX } from './journal-record.ts'
 import { truncationFrameBytes, OP_CHANGES_FILES, areReplacedSegmentsUnchanged, journalBytesOfOp } from './op-rules.ts'
@@ -44,8 +45,8 @@ export interface JournalCommitterHooks {
   holdsBackAppends(): boolean
   /** Called for each `wake`. */
   woken(log: Log): void
-  /** After each group. */
-  committed(commits: readonly CommitGroupLogChanges[]): void
+  /** After each group, with the time that its write took. */
+  committed(group: CommitGroup, syncMs: number): void
 }
 
 export class JournalCommitter {
@@ -58,6 +59,8 @@ export class JournalCommitter {
   readonly #groupBytesMax: number
   readonly #directBytesMin: number
   #ready: Log[] = []
+  /** Logs that become ready at the end of the scheduler's round. */
+  readonly #bulk: RoundBatch<Log>
   /** Logs whose changes are waiting for journal space or memory. */
   readonly #stalled = new Set<Log>()
   #scheduled = false
@@ -65,8 +68,7 @@ export class JournalCommitter {
   readonly #onError: (error: unknown) => void
 
   constructor(deps: {
-    readonly clock: Env['clock']
-    readonly timers: Env['timers']
+    readonly env: Pick<Env, 'clock' | 'timers' | 'scheduler'>
     readonly writer: JournalWriter
     readonly slots: JournalSlots
     readonly state: JournaledNodeState
@@ -75,8 +77,12 @@ export class JournalCommitter {
     readonly directBytesMin: number
     readonly onError: (error: unknown) => void
   }) {
-    this.#clock = deps.clock
-    this.#timers = deps.timers
+    this.#clock = deps.env.clock
+    this.#timers = deps.env.timers
+    this.#bulk = new RoundBatch(deps.env.scheduler, (logs) => {
+      for (const log of logs) if (log.queue.schedule()) this.#ready.push(log)
+      this.#run().catch(this.#onError)
+    })
     this.#writer = deps.writer
     this.#slots = deps.slots
     this.#state = deps.state
@@ -88,6 +94,7 @@ export class JournalCommitter {
 
   wake(log: Log): void {
     this.#hooks.woken(log)
+    if (this.#bulk.defer(log)) return
     if (log.queue.schedule()) this.#ready.push(log)
     if (this.#running || this.#scheduled) return
     this.#scheduled = true
@@ -122,7 +129,7 @@ export class JournalCommitter {
   }
 
   #gather(): CommitGroup {
-    const group = new CommitGroup(this.#writer.frame(), this.#state)
+    const group = new CommitGroup(this.#writer.frame(), this.#state, this.#clock.monotonicMs())
     const isHeldBack = this.#hooks.holdsBackAppends()
     const logs = this.#ready
     this.#ready = logs.length > GROUP_LIMITS.logs ? logs.splice(GROUP_LIMITS.logs) : []
@@ -399,6 +406,6 @@ export class JournalCommitter {
       if (commit.changesFiles) this.#hooks.filesMayFollow(commit.log)
     }
     for (const reached of group.markers) reached()
-    this.#hooks.committed(group.commits)
+    this.#hooks.committed(group, nowMs - group.beganMs)
   }
 }

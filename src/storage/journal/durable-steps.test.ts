@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { BulkWrites } from '../segments/bulk-writes.ts'
 import { FileCache } from '../segments/file-cache.ts'
 import { writeFileAtomically } from '../files.ts'
 import { IndexStore } from '../indexes/index-store.ts'
@@ -123,7 +125,7 @@ const SCENARIOS: readonly Scenario[] = [
       await world.do(disk.makeDirectory('/logs/a'))
       const left = await world.do(disk.open(`/logs/a/${LOG_FILE}.log`, 'create'))
       await world.do(left.write([new Uint8Array(9000)], 0))
-      const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
+      const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs', new BulkWrites(new FakeClock()))
       await world.do(writer.ensureDirectory('/logs/a'))
       return () => writer.write('/logs/a', planSegmentWrites(undefined, [piece()], SMALL_LOG_CONFIG))
     },
@@ -134,7 +136,7 @@ const SCENARIOS: readonly Scenario[] = [
     prepare: async (world) => {
       const { disk } = world
       await world.do(disk.makeDirectory('/logs'))
-      const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
+      const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs', new BulkWrites(new FakeClock()))
       const parts = planSegmentWrites(undefined, [piece()], SMALL_LOG_CONFIG)
       await world.do(writer.write('/logs/a', parts))
       return () => writer.truncateFailedWrite('/logs/a', parts)

@@ -1,6 +1,22 @@
-// Splits an append into parts no larger than a segment.
+// A segment can roll only between two appends. So a large append is split, and small ones are merged only within limits.
 
 import type { BatchSummary } from '../../records/batch-header.ts'
+import type { TailAppend } from '../cache/tail-append.ts'
+import { RELATIVE_OFFSET_MAX } from '../indexes/segment-index.ts'
+import type { LogConfig } from '../store.ts'
+
+/** A merged append has at most this share of a segment's bytes and offsets. A chunk of the tail limits it to 64 KiB anyway. */
+const MERGED_SHARE_MAX = 1 / 2
+/** A batch is not merged if it is later than the append by this share of `segment.ms`. */
+const LATER_SHARE_MAX = 1 / 256
+
+/** Whether the batch may be merged into the append before it, which puts both into the same segment. */
+export function sharesSegment(earlier: TailAppend, batch: BatchSummary, config: LogConfig): boolean {
+  const spanMs = batch.maxTimestampMs - earlier.maxTimestampMs
+  const bytes = earlier.bytes + batch.bytes
+  const isDense = batch.lastOffset - earlier.base < RELATIVE_OFFSET_MAX * MERGED_SHARE_MAX
+  return isDense && bytes <= config.segmentBytes * MERGED_SHARE_MAX && spanMs <= config.segmentMs * LATER_SHARE_MAX
+}
 
 /** Splits batches into parts of at most `bytesMax`, or of a single batch, so that no segment is larger than necessary. */
 export function splitBatches(

@@ -32,7 +32,9 @@ export interface CreateOp extends AcceptedOp {
 
 export interface AppendOp extends AcceptedOp, DurablePositionUpdate {
   readonly kind: 'append'
+  /** Both grow while this is the last operation in the queue, as later appends are merged into it. */
   readonly piece: TailAppend
+  after: Position
   /** See `AppendOptions.checked`. */
   readonly checked: boolean
 }

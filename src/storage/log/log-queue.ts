@@ -23,6 +23,10 @@ export class LogQueue {
     return this.#first?.op
   }
 
+  get last(): QueuedOp | undefined {
+    return this.#last?.op
+  }
+
   *[Symbol.iterator](): Generator<QueuedOp> {
     for (let link = this.#first; link !== undefined; link = link.next) yield link.op
   }

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import type { Log } from './log.ts'
 
 /** Epoch 1 from 0 to 4, epoch 3 from 4 to 6, epoch 5 from 6 to 7, all durable. */
 async function logOfThreeEpochs(world: StoreTestMachine) {
@@ -157,4 +159,18 @@ test('listeners are notified of a vote, and only once of a vote and a truncation
     [6, 7],
     [7, 5],
   ])
+})
+
+test('the appends of one turn are one entry of the tail, which can be truncated at any batch and survives a power cut', async () => {
+  const world = new StoreTestMachine()
+  const store = await world.open()
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 20 })
+  const batches = Array.from({ length: 20 }, () => appendTestBatch(log, 10))
+  log.truncate(position(1, 19))
+  batches[19] = appendTestBatch(log, 11)
+  await world.do(store.flush())
+  const { tail } = (log as Log).state
+  assert.ok(tail.length < 10 && tail.at(-2)!.blobBytes > tail.at(-2)!.bytes, `${tail.length} entries`)
+  world.host.powerCut()
+  assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(batches))
 })

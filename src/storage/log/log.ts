@@ -11,7 +11,7 @@ import { type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary } from '../../records/batch-header.ts'
 import { LogStartOffsets } from './start-offsets.ts'
-import { splitBatches } from './append-parts.ts'
+import { sharesSegment, splitBatches } from './append-parts.ts'
 import { copyEpochs, type JournaledLogState } from '../journal/log-state.ts'
 import { JournalOrderChecker } from '../journal/journal-order.ts'
 import { SegmentFileWorkState } from '../segments/file-work.ts'
@@ -195,6 +195,17 @@ export class Log implements StoredLog {
   }
 
   #appendPiece(batches: Uint8Array, summary: readonly BatchSummary[], checked: boolean): void {
+    const { last } = this.queue
+    const mayMerge = summary.length === 1 && last?.kind === 'append' && last.checked === checked
+    if (
+      mayMerge &&
+      sharesSegment(last.piece, summary[0]!, this.#config) &&
+      this.tail.merge(last.piece, batches, summary[0]!)
+    ) {
+      this.#end = last.after = { epoch: this.#end.epoch, offset: last.piece.end }
+      this.#host.queued(batches.length)
+      return this.#host.wake(this)
+    }
     const piece = this.tail.append(batches, summary)
     this.#end = { epoch: this.#end.epoch, offset: piece.end }
     this.#host.queued(piece.bytes)

@@ -5,6 +5,7 @@ import { crc32c } from '../../base/crc32c.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
 import type { Clock } from '../../env/env.ts'
 import { backoffMs, Deadline } from '../../env/retry.ts'
+import type { LoopScheduler } from '../../env/scheduler/loop-scheduler.ts'
 import { isDiskError, openUncached } from '../files.ts'
 import { REREAD_BACKOFF, UNREADABLE_REPAIR_MS } from '../recovery/unreadable.ts'
 
@@ -20,6 +21,7 @@ export type ScrubbedFile = Pick<DiskFile, 'read' | 'size'>
 export interface ScrubReaderOptions {
   readonly disk: Disk
   readonly clock: Clock
+  readonly scheduler: LoopScheduler
   /** A file that always exists. If it can't be read either, the whole disk is out. */
   readonly canary: string
   readonly bytesPerSecond: () => number
@@ -104,6 +106,7 @@ export class ScrubReader {
       await this.#awaitTurn()
       const bytes = await file.read(target, position)
       this.#charge(Math.max(0, bytes - OPERATION_BYTES))
+      await this.#options.scheduler.pace('scrub', bytes)
       return bytes
     }
     try {

@@ -4,7 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
+import { BulkWrites } from './bulk-writes.ts'
 import { FileCache } from './file-cache.ts'
 import { TxnIndexFiles } from '../indexes/txnindex-files.ts'
 import { IndexStore } from '../indexes/index-store.ts'
@@ -86,7 +88,7 @@ async function oneSegment(world: StoreTestMachine) {
     files,
     indexes,
     reader,
-    writer: new SegmentWriter(disk, files, '/logs'),
+    writer: new SegmentWriter(disk, files, '/logs', new BulkWrites(new FakeClock())),
     state: new JournaledNodeState(),
     logsDirectory: '/logs',
     hooks: { wake() {}, unqueued() {}, noteFull() {}, wrote() {}, durableLsn: () => 0 },

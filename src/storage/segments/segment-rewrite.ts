@@ -10,6 +10,9 @@ import { segmentFile, swapFile } from './segment-files.ts'
 
 const COPY_BYTES = 1024 * 1024
 
+/** A single fsync at the end would send a whole segment to the disk at once, and journal writes would wait behind it. */
+const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024
+
 export class SegmentRewrite {
   readonly #disk: Disk
   readonly #directory: string
@@ -17,6 +20,7 @@ export class SegmentRewrite {
   readonly #file: DiskFile
   readonly revision: number
   #closed = false
+  #syncedBytes = 0
   bytes = 0
   crc = 0
 
@@ -46,6 +50,9 @@ export class SegmentRewrite {
       this.crc = crc32c(chunk, this.crc)
       this.bytes += chunk.length
     }
+    if (this.bytes - this.#syncedBytes < UNSYNCED_BYTES_MAX) return
+    this.#syncedBytes = this.bytes
+    await this.#file.sync()
   }
 
   /** Copies bytes `from` up to `to` of the existing segment file. Returns false if that file is too short. */

@@ -6,6 +6,7 @@ import { crc32c, crc32cCombine } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
 import { ATTRIBUTES_FIELD_POS, batchBytesAt, batchPositionsIn, crcAt } from '../../records/batch-header.ts'
+import type { BulkWrites } from './bulk-writes.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
 import type { SegmentExtentRecord } from '../journal/journal-record.ts'
@@ -73,13 +74,15 @@ export class SegmentWriter {
   readonly #disk: Disk
   readonly #files: FileCache
   readonly #logsDirectory: string
+  readonly #bulk: BulkWrites
   /** The log directories that are known to exist durably. */
   readonly #directories = new Set<string>()
   /** The most recently started fsync of the logs directory, and the next one, which has not started. */
   #lastSync: Promise<void> | undefined
   #nextSync: Promise<void> | undefined
 
-  constructor(disk: Disk, files: FileCache, logsDirectory: string) {
+  constructor(disk: Disk, files: FileCache, logsDirectory: string, bulk: BulkWrites) {
+    this.#bulk = bulk
     this.#disk = disk
     this.#files = files
     this.#logsDirectory = logsDirectory
@@ -93,7 +96,7 @@ export class SegmentWriter {
       const path = segmentFile(directory, part.segment, 'log')
       const chunks = coalesceAppendBuffers(part.pieces)
       if (part.position > 0) {
-        await this.#files.use(path, (file) => file.writeDurably(chunks, part.position))
+        await this.#files.use(path, (file) => this.#bulk.write(file, chunks, part.position))
         continue
       }
       await this.#createSegment(path, chunks)
@@ -125,7 +128,7 @@ export class SegmentWriter {
   }
 
   async #createSegment(path: string, chunks: readonly Uint8Array[]): Promise<void> {
-    const write = (file: DiskFile): Promise<void> => file.writeDurably(chunks, 0)
+    const write = (file: DiskFile): Promise<void> => this.#bulk.write(file, chunks, 0)
     try {
       await this.#files.create(path, write)
     } catch (error) {

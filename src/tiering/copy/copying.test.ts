@@ -34,7 +34,6 @@ class CopyingNode {
   readonly groups: readonly TieredReplicas[]
   readonly copying: TierUploader
   copies: boolean
-  isBusy = false
   readonly #segmentBytes: number
 
   constructor({ partitions = 1, segmentBytes = 1000, copies = true, ...options }: NodeOptions = {}) {
@@ -53,7 +52,6 @@ class CopyingNode {
       register: this.register.node(),
       partitions: () => this.#partitions(),
       bytesPerSecond: () => options.bytesPerSecond ?? Number.MAX_SAFE_INTEGER,
-      isBusy: () => this.isBusy,
       metrics: this.metrics,
       limits: { ...TIER_LIMITS, batchBytes: 64_000 },
     })
@@ -125,15 +123,18 @@ test("uploads stay within the node's rate limit for any number of partitions", a
   await node.copying.close()
 })
 
-test('uploads slow down but continue while producers are waiting', async () => {
+test('every uploaded byte is charged to the scheduler', async () => {
   const node = new CopyingNode({ segmentBytes: 10_000 })
-  node.isBusy = true
-  node.fill(300)
-  await node.time.advance(3000)
-  const [soon] = [node.metrics.sum('chronik_remote_copy_segments_total')]
-  assert.ok(soon > 50 && soon < 150, `${soon} in 3 s`)
+  let pacedBytes = 0
+  const pace = node.time.scheduler.pace.bind(node.time.scheduler)
+  node.time.scheduler.pace = (kind, bytes) => {
+    if (kind === 'tiering') pacedBytes += bytes
+    return pace(kind, bytes)
+  }
+  node.fill(30)
   await node.time.advance(20_000)
-  assert.equal(node.copied(), 300)
+  assert.equal(node.copied(), 30)
+  assert.equal(pacedBytes, 30 * 10_000)
   await node.copying.close()
 })
 

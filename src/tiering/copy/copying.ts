@@ -40,7 +40,7 @@ export interface UploadablePartition {
 }
 
 export interface TierUploaderOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'scheduler' | 'random' | 'log'>
   readonly clusterId: string
   /** Object names are relative to the cluster's folder. */
   readonly store: ObjectStore
@@ -48,8 +48,6 @@ export interface TierUploaderOptions {
   readonly register: TierStateStore
   readonly partitions: () => Iterable<UploadablePartition>
   readonly bytesPerSecond: () => number
-  /** Whether produce requests are waiting at the moment. */
-  readonly isBusy: () => boolean
   readonly metrics: Metrics
   readonly limits?: TierLimits
   readonly pace?: TierIntervals
@@ -86,10 +84,10 @@ export class TierUploader {
 
   constructor(options: TierUploaderOptions) {
     this.#options = options
-    const { env, store, lists, register, bytesPerSecond, isBusy, metrics } = options
+    const { env, store, lists, register, bytesPerSecond, metrics } = options
     this.#turns = new Turns(env.timers)
     this.#pace = options.pace ?? TIER_INTERVALS
-    this.#budget = new TierUploadThrottle({ env, bytesPerSecond, isBusy })
+    this.#budget = new TierUploadThrottle({ env, bytesPerSecond })
     this.#outage = new StoreOutageBackoff(env, this.#pace)
     this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
     this.#workedMs = env.clock.monotonicMs()

@@ -1,18 +1,10 @@
-// Throttles a node's uploads to tiered storage. All partitions share one byte rate, and uploads slow down while producers are waiting.
+// Throttles a node's uploads to tiered storage. All partitions share one byte rate, and one share of the event loop.
 
-import { type Clock, type Timer, TIMER_MS_MAX, type Timers } from '../../env/env.ts'
-
-/**
- * The pause after each read while producers are waiting. It is short, because uploads that fall behind would fill the disk and block
- * producers entirely.
- */
-const BUSY_PAUSE_MS = 25
+import { type Env, type Timer, TIMER_MS_MAX } from '../../env/env.ts'
 
 export interface TierUploadThrottleOptions {
-  readonly env: { readonly clock: Clock; readonly timers: Timers }
+  readonly env: Pick<Env, 'clock' | 'timers' | 'scheduler'>
   readonly bytesPerSecond: () => number
-  /** Whether produce requests are waiting at the moment. */
-  readonly isBusy: () => boolean
 }
 
 export class TierUploadThrottle {
@@ -27,13 +19,17 @@ export class TierUploadThrottle {
 
   /** Charges `bytes` that were just read to the budget. Resolves when more may be read. */
   async take(bytes: number): Promise<void> {
-    const { env, bytesPerSecond, isBusy } = this.#options
+    const { env, bytesPerSecond } = this.#options
     const nowMs = env.clock.monotonicMs()
-    const waitMs = Math.max(this.#freeAtMs - nowMs, isBusy() ? BUSY_PAUSE_MS : 0)
+    const waitMs = this.#freeAtMs - nowMs
     this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + (bytes / bytesPerSecond()) * 1000
-    if (waitMs <= 0) return
-    await new Promise<void>((resolve) => {
-      const timer = env.timers.after(Math.min(waitMs, TIMER_MS_MAX), () => {
+    if (waitMs > 0) await this.#sleep(waitMs)
+    await env.scheduler.pace('tiering', bytes)
+  }
+
+  #sleep(waitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#options.env.timers.after(Math.min(waitMs, TIMER_MS_MAX), () => {
         this.#waiting.delete(resolve)
         resolve()
       })

@@ -63,7 +63,6 @@ export class TierUploadSimulation {
       register,
       partitions: () => [{ topic: 'payments', log: replica, transactions: replica, copies: true }],
       bytesPerSecond: () => 1e6,
-      isBusy: () => this.#random.chance(0.1),
       metrics: new Metrics(),
       limits: LIMITS,
     })

@@ -5,6 +5,7 @@ import { messageOfError, stackOfError } from '../../../base/error-text.ts'
 import type { Disk, DiskFile } from '../../disk.ts'
 import type { Env, Halted, Timer } from '../../env.ts'
 import type { Connection, ConnectionHandlers, NetListener, Network } from '../../network.ts'
+import { LoopScheduler } from '../../scheduler/loop-scheduler.ts'
 import type { Workers } from '../../workers.ts'
 
 const halted = (): Promise<never> => new Promise(() => undefined)
@@ -38,12 +39,14 @@ export class HaltingEnv {
     const { promise, resolve } = Promise.withResolvers<Error>()
     this.halted = promise
     this.#onHalted = resolve
+    const timers: Env['timers'] = {
+      after: (delayMs, callback) => this.#timer((fire) => real.timers.after(delayMs, fire), callback),
+      soon: (callback) => this.#timer((fire) => real.timers.soon(fire), callback),
+    }
     this.env = {
       ...real,
-      timers: {
-        after: (delayMs, callback) => this.#timer((fire) => real.timers.after(delayMs, fire), callback),
-        soon: (callback) => this.#timer((fire) => real.timers.soon(fire), callback),
-      },
+      timers,
+      scheduler: new LoopScheduler({ clock: real.clock, timers }),
       disk: this.#disk(real.disk),
       network: this.#network(real.network),
       outgoingHttp: { send: (request) => this.#gated(() => real.outgoingHttp.send(request)) },

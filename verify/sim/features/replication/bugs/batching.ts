@@ -4,6 +4,7 @@ import { FrameKind } from '../../../../../src/peers/frame-kinds.ts'
 import { UnsentBatches } from '../../../../../src/replication/batched/unsent-batches.ts'
 import { GroupIndex } from '../../../../../src/replication/batched/group-index.ts'
 import { ReplicaServices } from '../../../../../src/replication/replica-services.ts'
+import { LogTail } from '../../../../../src/storage/cache/log-tail.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replaceMethod } from '../../../world/replace.ts'
 
@@ -18,6 +19,14 @@ export const BATCHING_BUGS: readonly Bug[] = [
         self.bytes = 0
         original(...args)
       }),
+  },
+  {
+    name: 'merged-batch-altered',
+    what: "a batch that is merged into the log's last append is stored with a wrong byte",
+    plant: () =>
+      replaceMethod(LogTail.prototype, 'merge', (_self, original, [piece, data, batch]) =>
+        original(piece, data.with(-1, data.at(-1)! ^ 1), batch),
+      ),
   },
   {
     name: 'entry-for-other-group',

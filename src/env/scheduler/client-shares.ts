@@ -1,0 +1,76 @@
+// The clients that wait for the event loop, in the order in which they get it, and which clients count as bulk.
+
+import { Heap } from '../../base/heap.ts'
+import { RecentUsage } from './recent-usage.ts'
+
+/** Longer than a bulk producer waits for its responses, so that it does not look quiet after each wait. */
+const WINDOW_MS = 1_000
+/** Differences well below this share of the CPU are noise, so such clients are served in the order of their arrival. */
+export const NEGLIGIBLE_SHARE = 0.002
+/** A client that has used e times as much as another is queued as if it had arrived this much later. */
+const HANDICAP_MS = 100
+/** A client is quiet if it uses less than this fraction of what a typical one does. */
+const QUIET_FRACTION = 1 / 4
+/** The CPU time over which the typical client is averaged. */
+const TYPICAL_OVER_MS = 20
+/** A request is charged at most this, the client's usage and its previous request, because a GC pause may have struck it. */
+const FIRST_CHARGE_MS_MAX = 0.5
+
+/** One connection's place in the scheduler. Only the scheduler changes its fields. */
+export class ScheduledClient extends RecentUsage {
+  readonly resume: () => void
+  isWaiting = false
+  waitingSinceMs = 0
+  rankMs = 0
+  previousRequestMs = 0
+
+  /** `resume` is called when it is the client's turn, after `LoopScheduler.begin` has failed. It need not use the turn. */
+  constructor(resume: () => void) {
+    super(WINDOW_MS)
+    this.resume = resume
+  }
+}
+
+export class ClientShares {
+  readonly #waiting = new Heap<ScheduledClient>((a, b) => a.rankMs < b.rankMs)
+  /** The average share of the clients, weighted by the time that they take. */
+  #typicalShare = 0
+
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0
+  }
+
+  isQuiet(share: number): boolean {
+    return this.#typicalShare > NEGLIGIBLE_SHARE && share < QUIET_FRACTION * this.#typicalShare
+  }
+
+  /** Whether a client with this share that arrives now goes before all that wait. */
+  isFirst(share: number, nowMs: number): boolean {
+    const { first } = this.#waiting
+    return first === undefined || rankOf(share, nowMs) < first.rankMs
+  }
+
+  add(client: ScheduledClient, nowMs: number): void {
+    client.isWaiting = true
+    client.waitingSinceMs = nowMs
+    client.rankMs = rankOf(client.share(nowMs), nowMs)
+    this.#waiting.push(client)
+  }
+
+  take(): ScheduledClient | undefined {
+    const client = this.#waiting.pop()
+    if (client !== undefined) client.isWaiting = false
+    return client
+  }
+
+  charge(client: ScheduledClient, ms: number, nowMs: number): void {
+    const share = client.share(nowMs)
+    const chargedMs = Math.min(ms, FIRST_CHARGE_MS_MAX + share * WINDOW_MS + client.previousRequestMs)
+    client.previousRequestMs = ms
+    client.add(chargedMs, nowMs)
+    this.#typicalShare += (share - this.#typicalShare) * Math.min(1, chargedMs / TYPICAL_OVER_MS)
+  }
+}
+
+/** The handicap is at most about 600 ms, so no stream of other clients can starve a busy one. */
+const rankOf = (share: number, nowMs: number): number => nowMs + HANDICAP_MS * Math.log1p(share / NEGLIGIBLE_SHARE)

@@ -1,0 +1,144 @@
+// Tests the scheduler with clients and background work whose tasks take a given time.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FakeClock } from '../testing/fake-clock.ts'
+import type { BackgroundKind } from './background-shares.ts'
+import { ScheduledClient } from './client-shares.ts'
+import { ROUND_MS } from './loop-scheduler.ts'
+import { RoundBatch } from './round-batch.ts'
+
+const newTime = () => new FakeClock({ microtasks: 3 })
+
+function clientOf(time: FakeClock, requestMs: number, onRequest = (): void => {}) {
+  const pump = (): void => {
+    while (client.queued > 0 && time.scheduler.begin(scheduled)) {
+      client.queued--
+      client.usedMs += requestMs
+      onRequest()
+      time.stall(requestMs)
+      time.scheduler.end(scheduled)
+    }
+  }
+  const scheduled = new ScheduledClient(pump)
+  const client = {
+    queued: 0,
+    usedMs: 0,
+    send(requests: number) {
+      client.queued += requests
+      pump()
+      return client
+    },
+  }
+  return client
+}
+
+function backgroundOf(time: FakeClock, kind: BackgroundKind, { stepMs = 0.5, bytes = 0 } = {}) {
+  const work = { usedMs: 0, bytes: 0 }
+  const step = (): void => {
+    time.stall(stepMs)
+    work.usedMs += stepMs
+    work.bytes += bytes
+    void time.scheduler.pace(kind, bytes).then(step)
+  }
+  step()
+  return work
+}
+
+function assertNear(actual: number, expected: number): void {
+  assert.ok(Math.abs(actual - expected) <= 0.15 * expected, `${actual} is not about ${expected}`)
+}
+
+test('clients get equal time, whatever their requests cost', async () => {
+  const time = newTime()
+  const clients = [0.05, 1, 8].map((requestMs) => clientOf(time, requestMs).send(Infinity))
+  await time.advance(3_000)
+  for (const { usedMs } of clients) assertNear(usedMs, 1_000)
+})
+
+test('a quiet client starts at once beside busy ones, and only their work waits for the round', async () => {
+  const time = newTime()
+  const flushed: string[] = []
+  const batch = new RoundBatch<string>(time.scheduler, (items) => flushed.push(...items))
+  clientOf(time, 1, () => batch.defer('busy')).send(Infinity)
+  const quiet = clientOf(time, 0.05, () => assert.equal(batch.defer('quiet'), false))
+  for (let i = 0; i < 20; i++) {
+    await time.advance(ROUND_MS)
+    assert.equal(quiet.send(1).queued, 0)
+  }
+  assertNear(flushed.length, 20)
+  assert.equal(batch.defer('outside a request'), false)
+})
+
+test('on an idle node nothing queues, and the round ends with the turn', async () => {
+  const time = newTime()
+  time.scheduler.onDelay = () => assert.fail('a request has waited')
+  let rounds = 0
+  const client = clientOf(time, 0.2, () => time.scheduler.afterRound(() => rounds++))
+  for (let i = 1; i <= 10; i++) {
+    client.send(1)
+    await time.settle()
+    assert.deepEqual([rounds, time.timerCount], [i, 0])
+  }
+})
+
+test('one slow request is forgiven, and repeated ones are not', async () => {
+  const time = newTime()
+  clientOf(time, 1).send(Infinity)
+  const wasBulk: boolean[] = []
+  const rare = clientOf(time, 800, () => wasBulk.push(time.scheduler.isBulk))
+  for (let i = 0; i < 3; i++) {
+    await time.advance(500)
+    rare.send(1)
+  }
+  await time.advance(1_000)
+  assert.deepEqual(wasBulk, [false, false, true])
+})
+
+test('a stream of new clients does not starve a busy one', async () => {
+  const time = newTime()
+  const busy = clientOf(time, 1).send(Infinity)
+  await time.advance(1_000)
+  const arrive = (): void => void clientOf(time, 1, arrive).send(1)
+  arrive()
+  const { usedMs } = busy
+  await time.advance(700)
+  assert.ok(busy.usedMs > usedMs)
+})
+
+test('long turns of unscheduled work do not starve the clients', async () => {
+  const time = newTime()
+  const client = clientOf(time, 0.1).send(Infinity)
+  const hog = (): void => {
+    time.stall(20)
+    time.soon(hog)
+  }
+  hog()
+  await time.advance(2_000)
+  assertNear(client.usedMs, 400)
+})
+
+test('background work gets its share beside any number of clients, and all of an idle node', async () => {
+  for (const count of [1, 50]) {
+    const time = newTime()
+    const clients = Array.from({ length: count }, () => clientOf(time, 0.5).send(Infinity))
+    const [compaction, catchUp] = [backgroundOf(time, 'compaction'), backgroundOf(time, 'catch_up')]
+    await time.advance(2_000)
+    assertNear(compaction.usedMs, 200)
+    assertNear(catchUp.usedMs, 500)
+    for (const client of clients) client.queued = 0
+    await time.advance(1_000)
+    assertNear(compaction.usedMs + catchUp.usedMs, 1_700)
+  }
+})
+
+test('background work is charged for its bytes, and its delays are reported', async () => {
+  const time = newTime()
+  const delayed = new Set<string>()
+  time.scheduler.onDelay = (kind, ms) => void (ms > 0 && delayed.add(kind))
+  for (const requestMs of [1, 1]) clientOf(time, requestMs).send(Infinity)
+  const uploads = backgroundOf(time, 'tiering', { stepMs: 0, bytes: 1 << 20 })
+  await time.advance(2_000)
+  assertNear(uploads.bytes >> 20, 200)
+  assert.deepEqual([...delayed].toSorted(), ['client', 'tiering'])
+})

@@ -1,0 +1,22 @@
+// The CPU time that a client or a kind of background work has used lately. It decays exponentially, so nothing has to reset it.
+
+export class RecentUsage {
+  readonly #windowMs: number
+  #share = 0
+  #atMs = -Infinity
+
+  /** Usage falls to 1/e in `windowMs`. */
+  constructor(windowMs: number) {
+    this.#windowMs = windowMs
+  }
+
+  /** As a fraction of the CPU. */
+  share(nowMs: number): number {
+    return this.#share * Math.exp((this.#atMs - nowMs) / this.#windowMs)
+  }
+
+  add(ms: number, nowMs: number): void {
+    this.#share = this.share(nowMs) + ms / this.#windowMs
+    this.#atMs = nowMs
+  }
+}

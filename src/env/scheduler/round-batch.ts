@@ -1,0 +1,35 @@
+// Collects what the requests of bulk clients have changed, and hands it on at the end of the scheduler's round.
+
+import type { LoopScheduler } from './loop-scheduler.ts'
+
+export class RoundBatch<T> {
+  readonly #scheduler: LoopScheduler
+  readonly #flush: (items: ReadonlySet<T>) => void
+  #items: Set<T> | undefined
+
+  constructor(scheduler: LoopScheduler, flush: (items: ReadonlySet<T>) => void) {
+    this.#scheduler = scheduler
+    this.#flush = flush
+  }
+
+  /** Takes the item and returns true if a bulk client's request is running. Otherwise the caller must handle the item itself. */
+  defer(item: T): boolean {
+    if (!this.#scheduler.isBulk) return false
+    if (this.#items === undefined) {
+      this.#items = new Set()
+      this.#scheduler.afterRound(this.#endRound)
+    }
+    this.#items.add(item)
+    return true
+  }
+
+  delete(item: T): void {
+    this.#items?.delete(item)
+  }
+
+  readonly #endRound = (): void => {
+    const items = this.#items!
+    this.#items = undefined
+    this.#flush(items)
+  }
+}
