@@ -7,7 +7,7 @@ import { asOffset } from '../../base/brand.ts'
 import { FormatError } from '../byte-io.ts'
 import { decodeCleanerCheckpoints, encodeCleanerCheckpoints } from './cleaner-checkpoints.ts'
 
-const FIXTURE = readFileSync(new URL('../fixtures/cleaner-checkpoint-v1.bin', import.meta.url))
+const FIXTURE = readFileSync(new URL('./fixtures/cleaner-checkpoint-v1.bin', import.meta.url))
 const ENTRIES = new Map([
   [3, { cleanedTo: asOffset(2 ** 40), deleteHorizonMs: 1_700_000_000_000, fingerprint: 0xdead_beef }],
   [9, { cleanedTo: asOffset(17), deleteHorizonMs: Infinity, fingerprint: 1 }],
