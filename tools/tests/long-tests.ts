@@ -17,6 +17,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/iceberg/convert/duckdb/rewrite.test.ts',
   'src/query/engine/execute.test.ts',
   'src/query/typing/queries.test.ts',
+  'src/server/coordinator-upkeep.test.ts',
   'src/server/initial-sync-watch.test.ts',
   'test/integration/backup/backup.test.ts',
   'test/integration/backup/restore-cut.test.ts',
