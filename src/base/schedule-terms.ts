@@ -8,6 +8,49 @@ export const DELIVER_AT_HEADER = 'chronik-deliver-at'
 /** The key of the copy. Without it, the copy has no key. */
 export const TARGET_KEY_HEADER = 'chronik-target-key'
 
+/** The headers that make a schedule repeat, by the field of `RepeatRule` that each holds. */
+export const REPEAT_HEADERS = {
+  everyMs: 'chronik-repeat-every',
+  pattern: 'chronik-repeat-pattern',
+  tz: 'chronik-repeat-tz',
+  limit: 'chronik-repeat-limit',
+  startMs: 'chronik-repeat-start',
+  endMs: 'chronik-repeat-end',
+} as const satisfies Record<keyof RepeatRule, string>
+/** Set by the leader on a repeating schedule and on its copy: the number of the occurrence, from 1. */
+export const REPEAT_COUNT_HEADER = 'chronik-repeat-count'
+
+/** It has either `everyMs` or `pattern`. */
+export interface RepeatRule {
+  readonly everyMs?: number | undefined
+  readonly pattern?: string | undefined
+  readonly tz?: string | undefined
+  /** The most occurrences. */
+  readonly limit?: number | undefined
+  /** No occurrence is due before `startMs` or after `endMs`. */
+  readonly startMs?: number | undefined
+  readonly endMs?: number | undefined
+}
+
+export const REPEAT_EVERY_MS_MIN = 100
+/** The most different cron patterns in one batch. Each takes the leader about 0.3 ms. */
+export const BATCH_PATTERNS_MAX = 250
+
+/** A schedule is dropped if one with the same value of this header was accepted within that one's TTL. */
+export const DEDUPLICATION_ID_HEADER = 'chronik-deduplication-id'
+export const DEDUPLICATION_TTL_HEADER = 'chronik-deduplication-ttl'
+/** Set by the leader: the end of the window, in epoch milliseconds as text. */
+export const DEDUPLICATION_UNTIL_HEADER = 'chronik-deduplication-until'
+export const DEDUPLICATION_ID_BYTES_MAX = 512
+
+/** Every record that is meant for a schedule topic has one of these, unless it is a cancellation. */
+export const SCHEDULING_HEADERS: readonly string[] = [
+  DELIVER_AT_HEADER,
+  REPEAT_HEADERS.everyMs,
+  REPEAT_HEADERS.pattern,
+  DEDUPLICATION_ID_HEADER,
+]
+
 /** On a copy: the key of its schedule. */
 export const SCHEDULE_ID_HEADER = 'chronik-schedule-id'
 /** On a copy: `topic/partition/offset` of its schedule. Duplicates have the same value. */
@@ -60,5 +103,7 @@ function parseRfc3339(text: string): TimeParseResult | undefined {
 
 const quoted = (text: string): string => JSON.stringify(text.slice(0, SHOWN_LENGTH_MAX))
 
+export const SCHEDULE_TOPIC_SUFFIX = '-scheduled'
+
 /** The schedule topic that Chronik's own clients use for `target`. */
-export const scheduleTopicOf = (target: string): string => derivedTopicName(target, '-scheduled')
+export const scheduleTopicOf = (target: string): string => derivedTopicName(target, SCHEDULE_TOPIC_SUFFIX)

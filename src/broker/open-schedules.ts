@@ -1,16 +1,18 @@
 // Connects scheduled delivery (`src/schedule`) with this node's partitions and the cluster's metadata.
 
 import { isRestoring } from '../base/config/topic-configs.ts'
+import { messageOfError } from '../base/error-text.ts'
 import { type MemoryBudget, schedulesMaxOf } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { isLinked } from '../base/topic-link.ts'
-import { logIdOf } from '../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
 import { commitErrorCode } from '../partition/errors.ts'
 import { onProduceCommitOutcome } from '../partition/produce.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
+import { CopySearch } from '../schedule/copy-search.ts'
 import { COPY_COMMIT_TIMEOUT_MS } from '../schedule/copy-sender.ts'
-import type { CopyBatch, CopyOutcome, ScheduleCluster, TargetTopic } from '../schedule/ports.ts'
+import type { CopyBatch, CopyOutcome, CopySearchResult, ScheduleCluster, TargetTopic } from '../schedule/ports.ts'
 import { ScheduleService } from '../schedule/schedule-service.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
 import { SchemaIdChecks, schemaIdValidationError } from './produce/schema-ids.ts'
@@ -35,6 +37,7 @@ export function openScheduleService(options: ScheduleServiceOptions): ScheduleSe
     calls: options.calls,
     dataCalls: options.dataCalls ?? options.calls,
     nodePendingMax: configured === -1 ? schedulesMaxOf(memory.bytes) : configured,
+    featureLevel: () => activeFeatureLevelOf(controller.image),
     target: (name) => targetOf(options, name),
     partitionCountOf: (name) => controller.image.topics.get(name)?.partitions.length ?? 1,
     leaderOf: (topicId, partition) => {
@@ -66,9 +69,9 @@ function targetOf({ controller }: ScheduleServiceOptions, name: string): TargetT
 
 async function appendCopies(
   options: ScheduleServiceOptions,
-  { topicId, partition, batch }: CopyBatch,
+  { topicId, partition, batch, search }: CopyBatch,
 ): Promise<CopyOutcome> {
-  const { partitions, cluster, deadlines, registry } = options
+  const { env, partitions, cluster, deadlines, registry } = options
   const failed = (errorCode: ErrorCode, errorMessage: string | null = null): CopyOutcome => ({
     errorCode,
     errorMessage,
@@ -80,13 +83,34 @@ async function appendCopies(
   checks.begin(target, batch)
   const { answered } = checks
   if (answered !== undefined) await withTimeout(deadlines, COPY_COMMIT_TIMEOUT_MS / 4, answered, () => undefined)
-  if (partitions.getById(topicId, partition) !== target) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  const result =
-    schemaIdValidationError(target, batch, checks) ??
-    target.produce({ records: batch, acks: -1, inSyncReplicas: cluster.inSyncCount(target), zstdAllowed: true })
-  if (result.kind === 'refused') return failed(result.error, result.message)
-  const committed = new Promise<CommitOutcome>((resolve) => onProduceCommitOutcome(target.log, result, resolve))
-  const late = (): ErrorCode => ErrorCode.REQUEST_TIMED_OUT
-  const errorCode = await withTimeout(deadlines, COPY_COMMIT_TIMEOUT_MS, committed.then(commitErrorCode), late)
-  return { errorCode, errorMessage: null, baseOffset: result.baseOffset ?? -1 }
+  const { log } = target
+  const leaderEpoch = (): number | undefined =>
+    partitions.getById(topicId, partition) === target && log.role.kind === 'leader' ? log.role.epoch : undefined
+  const epoch = leaderEpoch()
+  if (epoch === undefined) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  const errorOf = (commit: Promise<CommitOutcome>): Promise<ErrorCode> =>
+    withTimeout(
+      deadlines,
+      COPY_COMMIT_TIMEOUT_MS,
+      commit.then(commitErrorCode),
+      (): ErrorCode => ErrorCode.REQUEST_TIMED_OUT,
+    )
+  const conclude = async (searched?: CopySearchResult): Promise<CopyOutcome> => {
+    if (leaderEpoch() !== epoch) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (searched !== undefined) {
+      return { errorCode: await errorOf(log.whenCommitted(log.logEnd)), errorMessage: null, baseOffset: -1, searched }
+    }
+    const result =
+      schemaIdValidationError(target, batch, checks) ??
+      target.produce({ records: batch, acks: -1, inSyncReplicas: cluster.inSyncCount(target), zstdAllowed: true })
+    if (result.kind === 'refused') return failed(result.error, result.message)
+    const errorCode = await errorOf(new Promise((resolve) => onProduceCommitOutcome(log, result, resolve)))
+    return { errorCode, errorMessage: null, baseOffset: result.baseOffset ?? -1 }
+  }
+  if (search === undefined) return conclude()
+  return new CopySearch(log, batch)
+    .run(env.timers, search, conclude)
+    .catch((error: unknown) =>
+      failed(ErrorCode.KAFKA_STORAGE_ERROR, `the search for earlier copies failed: ${messageOfError(error)}`),
+    )
 }

@@ -5,6 +5,7 @@ import { isRestoring, effectiveMinIsr, type TopicConfigs } from '../base/config/
 import type { Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { majorityOf } from '../base/voter-set.ts'
+import type { Logger } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {
   BATCH_BYTES_MAX,
@@ -27,6 +28,7 @@ import { assert, unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog, ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
+import { checkMisplacedSchedules } from './misplaced-schedules.ts'
 import type { TopicTraffic } from './partition.ts'
 import { endOfBatch } from './producers/producer-state.ts'
 import type { ProducerTracker } from './producers/producer-tracker.ts'
@@ -62,12 +64,14 @@ export interface ProduceRequest {
 export interface PartitionSchedules {
   /** Compaction stops here. */
   readonly appliedTo: Offset
-  /** Returns undefined if this valid batch, which is not a duplicate, may be appended. */
-  check(batch: Uint8Array): Omit<ProduceRefused, 'kind'> | undefined
+  /** For a valid batch that is not a duplicate. Returns the batch to append, which may be a new one with the same sequences. */
+  admit(batch: Uint8Array): Uint8Array | Omit<ProduceRefused, 'kind'>
   close(): void
 }
 
 export interface ProduceTarget {
+  readonly topic?: string
+  readonly logger?: Logger
   readonly schedules?: PartitionSchedules | undefined
   readonly log: ReplicatedLog
   readonly config: TopicConfigs
@@ -167,12 +171,7 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
   if (tooLarge !== undefined) return tooLarge
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
-  return (
-    checkProducer(target, batch, request) ??
-    checkSchedules(target, stored) ??
-    checkJobs(target, records) ??
-    append(target, batch, nowMs)
-  )
+  return checkProducer(target, batch, request) ?? checkJobs(target, records) ?? admitAndAppend(target, batch, nowMs)
 }
 
 function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
@@ -181,9 +180,18 @@ function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefus
   return recordErrors[0] && { ...refused(ErrorCode.INVALID_RECORD, recordErrors[0].message), recordErrors }
 }
 
-function checkSchedules({ schedules }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
-  const refusal = schedules?.check(records)
-  return refusal && { kind: 'refused', ...refusal }
+function admitAndAppend(target: ProduceTarget, batch: NewBatch, nowMs: number): ProduceResult {
+  if (target.schedules === undefined) {
+    const problem = checkMisplacedSchedules(target, batch.records)
+    return problem === undefined ? append(target, batch, nowMs) : refused(ErrorCode.INVALID_RECORD, problem)
+  }
+  const records = target.schedules.admit(batch.records)
+  if ('error' in records) return { kind: 'refused', ...records }
+  if (records === batch.records) return append(target, batch, nowMs)
+  const valid = { ...batch.valid, maxTimestampRight: true }
+  // The producer can't know what the leader adds, so that does not count towards max.message.bytes.
+  const tooLarge = sizeProblem(records, target.config, BATCH_BYTES_MAX)
+  return tooLarge ?? append(target, { ...batch, records, valid }, nowMs)
 }
 
 function rulesFor(
@@ -222,8 +230,11 @@ function withTopicCompression(records: Uint8Array, valid: ValidBatch, config: To
 }
 
 /** Checks the size again, because recompression may have grown the batch. */
-function sizeProblem({ length }: Uint8Array, config: TopicConfigs): ProduceRefused | undefined {
-  const batchBytesMax = Math.min(config['max.message.bytes'], BATCH_BYTES_MAX)
+function sizeProblem(
+  { length }: Uint8Array,
+  config: TopicConfigs,
+  batchBytesMax = Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
+): ProduceRefused | undefined {
   if (length > batchBytesMax) {
     const stored = `with compression.type=${config['compression.type']} the batch has ${length} bytes`
     return refused(ErrorCode.MESSAGE_TOO_LARGE, `${stored}, which exceeds max.message.bytes (${batchBytesMax})`)

@@ -1,5 +1,5 @@
-// The header of the tombstone that ends a delivered schedule. It says where the copy is, so that a restore or a failover can tell
-// whether the copy has survived too (law R14).
+// The header of the tombstone, or of the next occurrence, that ends a delivered schedule. It says where the copy is, so that a restore
+// or a failover can tell whether the copy has survived too (law R14).
 
 import type { RecordHeader } from './record-cursor.ts'
 
@@ -12,7 +12,10 @@ export interface DeliveryReceipt {
   readonly offset: number
 }
 
-const NAME = Buffer.from('chronik-delivered')
+export const RECEIPT_HEADER_NAME = 'chronik-delivered'
+export const REDELIVERY_HEADER_NAME = 'chronik-redelivery'
+
+const NAME = Buffer.from(RECEIPT_HEADER_NAME)
 
 export function receiptHeader({ scheduleOffset, topicId, partition, offset }: DeliveryReceipt): RecordHeader {
   return { key: NAME, value: Buffer.from(`${scheduleOffset} ${topicId}/${partition}/${offset}`) }
@@ -20,8 +23,11 @@ export function receiptHeader({ scheduleOffset, topicId, partition, offset }: De
 
 export const isReceiptHeader = ({ key }: RecordHeader): boolean => NAME.equals(key)
 
-/** Marks a schedule that is appended again because its copy is missing. A leader refuses it while its id is pending. */
-export const REDELIVERY_HEADER = { key: Buffer.from('chronik-redelivery'), value: null }
+/**
+ * Marks a schedule that is appended again because its copy is missing. A leader refuses it while its id is pending, unless the value
+ * is the offset of that pending record, as text.
+ */
+export const REDELIVERY_HEADER = { key: Buffer.from(REDELIVERY_HEADER_NAME), value: null }
 
 export const isRedeliveryHeader = ({ key }: RecordHeader): boolean =>
   key.length === REDELIVERY_HEADER.key.length && REDELIVERY_HEADER.key.equals(key)

@@ -25,6 +25,8 @@ interface Missing {
   /** In latin1. */
   readonly id: string
   readonly offset: number
+  /** For a repeating schedule: the offset of its next occurrence, which it replaces. */
+  readonly nextOffset: number | undefined
   /** Set once it is known that the schedule can't be pending again. */
   reason?: string
 }
@@ -73,16 +75,18 @@ async function findMissing(cluster: Cluster, place: TopicPartition, endOf: Copie
   const [start] = await findOffsets(cluster, [{ ...place, at: 'beginning' }])
   const newest = new Map<string, Missing>()
   const superseded: Missing[] = []
-  for await (const { key, value, headers } of committedRecords(cluster, place, start!.offset)) {
+  for await (const { key, value, headers, offset } of committedRecords(cluster, place, start!.offset)) {
     const id = Buffer.from(key ?? []).toString('latin1')
     const earlier = newest.get(id)
     newest.delete(id)
-    if (earlier !== undefined && !headers.some(isRedeliveryHeader)) {
+    const receipt = receiptIn(headers)
+    // A later occurrence stands for the missed ones.
+    const hasRepeated = earlier?.nextOffset !== undefined && receipt !== undefined
+    if (earlier !== undefined && !hasRepeated && !headers.some(isRedeliveryHeader)) {
       superseded.push({ ...earlier, reason: 'its id has been used again' })
     }
-    const receipt = value === null ? receiptIn(headers) : undefined
     if (receipt === undefined || receipt.offset < (endOf(receipt.topicId, receipt.partition) ?? Infinity)) continue
-    newest.set(id, { id, offset: receipt.scheduleOffset })
+    newest.set(id, { id, offset: receipt.scheduleOffset, nextOffset: value === null ? undefined : offset })
   }
   return [...superseded, ...newest.values()]
 }
@@ -92,19 +96,23 @@ async function reschedule(cluster: Cluster, place: TopicPartition, missing: read
   const wanted = new Map(missing.filter(({ reason }) => reason === undefined).map((one) => [one.offset, one]))
   if (wanted.size === 0) return
   const producer = new Producer(cluster, { lingerMs: 0, autoCreateTopics: false, requestBytes: 16 * 1024 * 1024 })
-  const send = async ({ key, value, headers }: LogRecord): Promise<unknown> =>
+  const send = async ({ nextOffset }: Missing, { key, value, headers }: LogRecord): Promise<unknown> =>
     producer.send({
       ...place,
       key,
       value,
-      headers: [...headers.filter((one) => !isRedeliveryHeader(one)), REDELIVERY_HEADER],
+      headers: [
+        ...headers.filter((one) => !isRedeliveryHeader(one)),
+        { ...REDELIVERY_HEADER, value: nextOffset === undefined ? null : Buffer.from(String(nextOffset)) },
+      ],
     })
   let [found, bytes] = [[] as [Missing, LogRecord][], 0]
   const flush = async (): Promise<void> => {
-    const outcomes = await Promise.allSettled(found.map(([, record]) => send(record)))
+    const outcomes = await Promise.allSettled(found.map(([one, record]) => send(one, record)))
     // One refused record fails its whole batch, so send those again one by one.
     for (const [i, [one, record]] of found.entries()) {
-      if (outcomes[i]!.status === 'rejected') await send(record).catch((error) => (one.reason = messageOfError(error)))
+      if (outcomes[i]!.status === 'rejected')
+        await send(one, record).catch((error) => (one.reason = messageOfError(error)))
     }
     found = []
     bytes = 0

@@ -9,7 +9,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RecordToAppend } from '../records/build.ts'
 import type { CopyBatch, CopyOutcome, ScheduleCluster, TargetTopic } from './ports.ts'
 import { batchBytesMaxOf, splitBySize } from './schedule-record.ts'
-import { SCHEDULE_COPY_RPC } from './schedule-rpc.ts'
+import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC } from './schedule-rpc.ts'
 
 /** How long the target's leader waits for the commit. */
 export const COPY_COMMIT_TIMEOUT_MS = 4000
@@ -31,6 +31,11 @@ interface TargetLoad {
 
 type TargetPartition = Omit<CopyBatch, 'batch'>
 
+/** Where one schedule partition sends its next keyless copies. With a shared one, two targets could keep each other on one partition. */
+export interface KeylessTurn {
+  partition: number
+}
+
 const keyOf = ({ topicId, partition }: TargetPartition): string => `${topicId} ${partition}`
 
 export class CopySender {
@@ -39,23 +44,27 @@ export class CopySender {
   readonly #peers = new Map<NodeId, { readonly calls: Limiter; readonly large: Limiter }>()
   /** Only the partitions that have a batch in flight, or have stalled. */
   readonly #loads = new Map<string, TargetLoad>()
-  #turn = 0
 
   constructor(clock: Clock, cluster: ScheduleCluster) {
     this.#clock = clock
     this.#cluster = cluster
   }
 
-  /** Keeps the order of each partition's copies. A copy with a key goes where Java's producer would send it. */
-  batchesOf<Item extends { readonly copy: RecordToAppend; readonly bytes: number }>(
+  /**
+   * Keeps the order of each partition's copies. A copy with a key goes where Java's producer would send it. `route` stands in for the
+   * key of a copy that every attempt must send to the same partition.
+   */
+  batchesOf<Item extends { readonly copy: RecordToAppend; readonly bytes: number; readonly route?: Uint8Array }>(
     items: readonly Item[],
     target: TargetTopic,
+    turn: KeylessTurn,
   ): { partition: number; items: Item[] }[] {
-    let [keyless, current] = [0, 0]
-    const byPartition = Map.groupBy(items, ({ copy: { key } }) => {
-      if (key !== null) return partitionOfKey(key, target.partitionCount)
-      if (keyless++ % KEYLESS_RUN === 0) current = this.#nextPartition(target)
-      return current
+    let keyless = 0
+    const byPartition = Map.groupBy(items, ({ copy, route }) => {
+      const key = copy.key ?? route
+      if (key !== undefined) return partitionOfKey(key, target.partitionCount)
+      if (keyless++ % KEYLESS_RUN === 0) this.#advance(turn, target)
+      return turn.partition
     })
     return [...byPartition].flatMap(([partition, all]) =>
       splitBySize(all, batchBytesMaxOf(target.config)).map((some) => ({ partition, items: some })),
@@ -95,7 +104,7 @@ export class CopySender {
   }
 
   async #sendToLeader(
-    { topicId, partition }: TargetPartition,
+    { topicId, partition, search }: TargetPartition,
     bytes: number,
     build: () => Uint8Array | undefined,
   ): Promise<CopyOutcome | undefined> {
@@ -106,8 +115,11 @@ export class CopySender {
     const call = async (): Promise<CopyOutcome | undefined> => {
       const batch = build()
       if (batch === undefined) return undefined
-      if (isLocal) return this.#cluster.append({ topicId, partition, batch })
-      const outcome = await SCHEDULE_COPY_RPC.tryCall(dataCalls, leader, { topicId, partition, batch }, CALL_TIMEOUT_MS)
+      const copy = { topicId, partition, batch }
+      if (isLocal) return this.#cluster.append({ ...copy, search })
+      const outcome = await (search === undefined
+        ? SCHEDULE_COPY_RPC.tryCall(dataCalls, leader, copy, CALL_TIMEOUT_MS)
+        : SCHEDULE_COPY_ONCE_RPC.tryCall(dataCalls, leader, { ...copy, search }, CALL_TIMEOUT_MS))
       const errorMessage = `node ${leader} did not respond`
       return (
         (outcome as CopyOutcome | undefined) ?? { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage, baseOffset: -1 }
@@ -122,11 +134,10 @@ export class CopySender {
   }
 
   /** Prefers a partition that has a leader and is not stalled. */
-  #nextPartition({ topicId, partitionCount }: TargetTopic): number {
+  #advance(turn: KeylessTurn, { topicId, partitionCount }: TargetTopic): void {
     for (let tried = 0; tried < partitionCount; tried++) {
-      const partition = (this.#turn = (this.#turn + 1) % partitionCount)
+      const partition = (turn.partition = (turn.partition + 1) % partitionCount)
       if (this.#cluster.leaderOf(topicId, partition) !== undefined && this.allowance({ topicId, partition }) > 0) break
     }
-    return this.#turn
   }
 }

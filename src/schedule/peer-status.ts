@@ -50,6 +50,15 @@ export class PeerStatus {
     return this.#isInMajority(this.#cluster.nodeId, voters)
   }
 
+  /** Like `agrees`, but by samples of any age, so that an idle partition need not wait. If it returns false, it asks for new ones. */
+  agreesWithLastSamples(voters: VoterSet): boolean {
+    const isClose = (node: NodeId): boolean =>
+      Math.abs(this.#aheadMs(node, this.#samples.get(node)) ?? Infinity) <= CLOCK_SKEW_MS_MAX
+    if (voters.hasQuorum(isClose)) return true
+    this.refresh(voters, 0)
+    return false
+  }
+
   /** Like `agrees`, but takes new samples before it concludes anything else. */
   async check(voters: VoterSet): Promise<ClockVerdict> {
     if (!this.agrees(voters)) {
@@ -76,9 +85,8 @@ export class PeerStatus {
   }
 
   /** How far the node's wall clock is ahead of this node's. */
-  #aheadMs(node: NodeId): number | undefined {
+  #aheadMs(node: NodeId, sample = this.#fresh(node)): number | undefined {
     if (node === this.#cluster.nodeId) return 0
-    const sample = this.#fresh(node)
     return sample && sample.wallMs + (this.#clock.monotonicMs() - sample.monotonicMs) - this.#clock.nowMs()
   }
 

@@ -37,6 +37,27 @@ export interface CopyBatch {
   readonly topicId: string
   readonly partition: number
   readonly batch: Uint8Array
+  /** If set, the batch is appended only if the partition has none of its copies yet. */
+  readonly search?: CopySearchRange | undefined
+}
+
+/** Where an earlier attempt may have put a copy. Both bounds hold. */
+export interface CopySearchRange {
+  readonly fromOffset: number
+  readonly sinceMs: number
+}
+
+export interface FoundCopy {
+  /** The place of the same copy in the batch. */
+  readonly index: number
+  readonly offset: number
+  readonly timestampMs: number
+}
+
+/** Below `nextOffset`, the partition has the `found` copies of the batch, and no others. */
+export interface CopySearchResult {
+  readonly found: readonly FoundCopy[]
+  readonly nextOffset: number
 }
 
 export interface CopyOutcome {
@@ -44,6 +65,8 @@ export interface CopyOutcome {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly baseOffset: number
+  /** If set, nothing was appended, because the search found copies or is not finished. What it says is committed. */
+  readonly searched?: CopySearchResult | null
 }
 
 export interface ScheduleCluster {
@@ -54,6 +77,7 @@ export interface ScheduleCluster {
   readonly dataCalls: RpcTransport | undefined
   /** The most schedules that this node's replicas may hold together. */
   readonly nodePendingMax: number
+  featureLevel(): number
   /** Undefined if there is no such topic. */
   target(name: string): TargetTopic | undefined
   partitionCountOf(topic: string): number

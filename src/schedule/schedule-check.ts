@@ -1,7 +1,9 @@
 // Checks a producer's batch before it enters a schedule topic, so that a schedule which could never be delivered is refused at once.
 
+import { retryHeaderProblem } from '../base/queue-terms.ts'
 import {
   DELIVER_AT_HEADER,
+  REPEAT_HEADERS,
   SCHEDULE_DELAY_MAX_CONFIG,
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_TARGET_CONFIG,
@@ -9,23 +11,35 @@ import {
 } from '../base/schedule-terms.ts'
 import { partitionOfKey } from '../records/partitioner.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { BATCH_HEADER_BYTES, isTransactionalAt, recordCountAt } from '../records/batch-header.ts'
-import { BatchBuilder } from '../records/build.ts'
-import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
-import { isReceiptHeader, isRedeliveryHeader } from '../records/delivery-receipt.ts'
+import {
+  baseSequenceAt,
+  BATCH_HEADER_BYTES,
+  codecIdAt,
+  isTransactionalAt,
+  producerEpochAt,
+  producerIdAt,
+  recordCountAt,
+} from '../records/batch-header.ts'
+import { BatchBuilder, buildBatch } from '../records/build.ts'
+import { codecOf, STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
+import { isReceiptHeader, REDELIVERY_HEADER_NAME } from '../records/delivery-receipt.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
 import { type LogRecord, recordsOf, TooManyPartsError } from '../records/read.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '../records/validate.ts'
-import type { ScheduleReplica, TargetTopic } from './ports.ts'
-import type { ScheduleIndex } from './schedule-index.ts'
+import type { TargetTopic } from './ports.ts'
+import { InvalidScheduleError, ScheduleHeaders } from './schedule-headers.ts'
+import { digestOfId, type ScheduleIndex } from './schedule-index.ts'
 import {
   batchBytesMaxOf,
   bytesInBatch,
   COPY_BYTES_MAX,
   copyOfSchedule,
   dueTimeOf,
+  hasFurtherHeaders,
+  type ScheduleRecord,
   targetKeyOf,
 } from './schedule-record.ts'
+import { type ResolverRules, ScheduleResolver } from './schedule-resolver.ts'
 
 export interface ScheduleRefusal {
   readonly error: ErrorCode
@@ -33,13 +47,21 @@ export interface ScheduleRefusal {
   readonly recordErrors: readonly RecordError[]
 }
 
-export interface ScheduleRules {
-  readonly replica: Pick<ScheduleReplica, 'topic' | 'index' | 'config'>
-  readonly partitionCount: number
+export interface ScheduleRules extends ResolverRules {
   readonly target: TargetTopic | undefined
-  readonly nowMs: number
-  readonly isPending: (id: Uint8Array) => boolean
 }
+
+export interface CheckedSchedules {
+  /** What to append: the producer's own batch, unless a record had to be resolved. */
+  readonly batch: Uint8Array
+  /** Without cancellations and duplicates. */
+  readonly schedules: number
+  readonly duplicates: number
+  readonly newWindows: number
+}
+
+/** The refusal of a redelivery. It holds only if the index is complete. */
+export const REUSED_ID = 'its id has been used again'
 
 type RecordProblem = Omit<ScheduleRefusal, 'recordErrors'>
 
@@ -47,33 +69,80 @@ type RecordProblem = Omit<ScheduleRefusal, 'recordErrors'>
 const BATCH_PARTS_MAX = 100_000
 /** An upper bound on what a batch and a copy add to the parts of a schedule, and on the length prefixes of one header. */
 const OVERHEAD_BYTES_MAX = { copy: 1024, header: 10 }
+/** An upper bound on what a batch and the leader's headers add to a later occurrence. */
+const OCCURRENCE_BYTES_MAX = 256
 
 const recordsIn = (batch: Uint8Array, bytesMax = STORED_UNCOMPRESSED_BYTES_MAX): Iterable<LogRecord> =>
   recordsOf(batch, 0, bytesMax, BATCH_PARTS_MAX)
 const invalid = (message: string): RecordProblem => ({ error: ErrorCode.INVALID_RECORD, message })
 
-/** `batch` must be a valid record batch. Returns the number of its schedules, which excludes cancellations, or a refusal. */
-export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): number | ScheduleRefusal {
+/** `batch` must be a valid record batch. */
+export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): CheckedSchedules | ScheduleRefusal {
+  const resolver = new ScheduleResolver(rules, isTransactionalAt(batch, 0))
+  const resolved = new Map<number, ScheduleRecord>()
   const recordErrors: RecordError[] = []
   let first: RecordProblem | undefined
   let [index, schedules] = [0, 0]
   try {
     for (const record of recordsIn(batch)) {
-      const problem =
-        idProblem(record, rules) ?? (record.value === null ? cancelProblem : scheduleProblem)(record, rules)
-      first ??= problem
-      if (problem !== undefined && recordErrors.push({ index, message: problem.message }) >= RECORD_ERRORS_MAX) break
-      if (record.value !== null) schedules++
+      const checked = idProblem(record, rules) ?? checkRecord(record, rules, resolver)
+      if ('error' in checked) {
+        first ??= checked
+        if (recordErrors.push({ index, message: checked.message }) >= RECORD_ERRORS_MAX) break
+      } else {
+        if (checked !== record) resolved.set(index, checked)
+        if (checked.value !== null) schedules++
+      }
       index++
     }
   } catch (error) {
     if (!(error instanceof TooManyPartsError)) throw error
     return { ...invalid(`the batch has more than ${BATCH_PARTS_MAX} records and headers`), recordErrors: [] }
   }
-  if (first === undefined) return schedules
+  if (first === undefined) return { batch: withRecords(batch, resolved, rules.nowMs), schedules, ...resolver.counts }
   // On MESSAGE_TOO_LARGE, Java's producer would split a batch of several records by its own batch.size, and may never get it smaller.
   const error = recordCountAt(batch, 0) === 1 ? first.error : ErrorCode.INVALID_RECORD
   return { error, message: first.message, recordErrors }
+}
+
+/** Replaces records by their index. The batch keeps its producer and sequences, and takes the time of the leader's decisions. */
+function withRecords(
+  batch: Uint8Array,
+  replaced: ReadonlyMap<number, ScheduleRecord>,
+  timestampMs: number,
+): Uint8Array {
+  if (replaced.size === 0) return batch
+  const records = Array.from(recordsIn(batch), (record, index) => ({ ...(replaced.get(index) ?? record), timestampMs }))
+  return buildBatch(records, {
+    codec: codecOf(codecIdAt(batch, 0))!,
+    transactional: isTransactionalAt(batch, 0),
+    producer: {
+      producerId: producerIdAt(batch, 0),
+      producerEpoch: producerEpochAt(batch, 0),
+      baseSequence: baseSequenceAt(batch, 0),
+    },
+  })
+}
+
+/** Returns the record to store. */
+function checkRecord(
+  record: LogRecord,
+  rules: ScheduleRules,
+  resolver: ScheduleResolver,
+): ScheduleRecord | RecordProblem {
+  const headers = hasFurtherHeaders(record) ? new ScheduleHeaders(record.headers) : undefined
+  const problem =
+    record.value === null
+      ? cancelProblem(record)
+      : (delayProblem(record, rules) ?? (headers && headersProblem(record, headers, rules)))
+  if (problem !== undefined) return problem
+  try {
+    const stored = headers === undefined ? record : resolver.resolve(record, headers)
+    return stored.value === null ? stored : (copyProblem(stored, rules) ?? stored)
+  } catch (error) {
+    if (error instanceof InvalidScheduleError) return invalid(error.message)
+    throw error
+  }
 }
 
 function idProblem({ key }: LogRecord, { replica, partitionCount }: ScheduleRules): RecordProblem | undefined {
@@ -95,19 +164,38 @@ function cancelProblem(record: LogRecord): RecordProblem | undefined {
   return invalid(`a null value cancels a schedule: give the record a value, or remove its ${DELIVER_AT_HEADER} header`)
 }
 
-function scheduleProblem(
-  record: LogRecord,
-  { replica, target, nowMs, isPending }: ScheduleRules,
-): RecordProblem | undefined {
-  if (record.headers.some(isRedeliveryHeader) && isPending(record.key!)) return invalid('its id has been used again')
+function delayProblem(record: LogRecord, { replica, nowMs }: ScheduleRules): RecordProblem | undefined {
   const due = dueTimeOf(record)
-  if (due === undefined) return invalid(`a schedule needs the header ${DELIVER_AT_HEADER}, with its due time`)
-  if (!due.ok) return invalid(`header ${DELIVER_AT_HEADER}: ${due.message}`)
+  if (due?.ok === false) return invalid(`header ${DELIVER_AT_HEADER}: ${due.message}`)
   const delayMsMax = replica.config[SCHEDULE_DELAY_MAX_CONFIG]
-  if (due.timeMs - nowMs > delayMsMax) {
-    const limit = `${SCHEDULE_DELAY_MAX_CONFIG} (${delayMsMax})`
-    return invalid(`header ${DELIVER_AT_HEADER}: the time is ${due.timeMs - nowMs} ms ahead, which exceeds ${limit}`)
+  if (due === undefined || due.timeMs - nowMs <= delayMsMax) return undefined
+  const limit = `${SCHEDULE_DELAY_MAX_CONFIG} (${delayMsMax})`
+  return invalid(`header ${DELIVER_AT_HEADER}: the time is ${due.timeMs - nowMs} ms ahead, which exceeds ${limit}`)
+}
+
+function headersProblem(
+  record: LogRecord,
+  headers: ScheduleHeaders,
+  { replica, index }: ScheduleRules,
+): RecordProblem | undefined {
+  const replaces = headers.text(REDELIVERY_HEADER_NAME)
+  if (replaces !== undefined && replaces !== String(index.newestOf(digestOfId(record.key!))?.offset ?? '')) {
+    return invalid(REUSED_ID)
   }
+  for (const name of headers.names) {
+    const problem = retryHeaderProblem(name, headers.text(name)!)
+    if (problem !== undefined) return invalid(problem)
+  }
+  if (!headers.has(REPEAT_HEADERS.everyMs) && !headers.has(REPEAT_HEADERS.pattern)) return undefined
+  const bytesMax = batchBytesMaxOf(replica.config) - OCCURRENCE_BYTES_MAX
+  if (replaces !== undefined || bytesInBatch(record) <= bytesMax) return undefined
+  const message = `a repeating schedule in topic ${replica.topic} may have at most ${bytesMax} bytes uncompressed`
+  return { error: ErrorCode.MESSAGE_TOO_LARGE, message }
+}
+
+function copyProblem(record: ScheduleRecord, { replica, target, nowMs }: ScheduleRules): RecordProblem | undefined {
+  const due = dueTimeOf(record)
+  if (due?.ok !== true) return invalid(`a schedule needs the header ${DELIVER_AT_HEADER}, with its due time`)
   const name = replica.config[SCHEDULE_TARGET_CONFIG]
   if (target?.config['cleanup.policy'].includes('compact') === true && targetKeyOf(record) === null) {
     return invalid(`topic ${name} is compacted, so a schedule needs the header ${TARGET_KEY_HEADER}`)
@@ -125,7 +213,7 @@ function scheduleProblem(
 }
 
 /** Much cheaper than building the copy. */
-function copyBytesAtMost({ key, value, headers }: LogRecord): number {
+function copyBytesAtMost({ key, value, headers }: ScheduleRecord): number {
   let bytes = OVERHEAD_BYTES_MAX.copy + key!.length + value!.length
   for (const header of headers) bytes += OVERHEAD_BYTES_MAX.header + header.key.length + (header.value?.length ?? 0)
   return bytes

@@ -1,24 +1,37 @@
 // Delivers the due schedules of one partition during one leadership (law R14). A round takes due schedules from the index, reads
 // their records and passes a read barrier. Each batch of copies then goes its own way: it is appended to the target, and once that
-// is acknowledged, a tombstone ends every schedule that is still the newest record of its id.
+// is acknowledged, a tombstone or the next occurrence ends every schedule that is still the newest record of its id.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch } from '../base/brand.ts'
 import { isRestoring } from '../base/config/topic-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG, type SchedulePartitionState } from '../base/schedule-terms.ts'
 import type { Env, Timer } from '../env/env.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { backoffMs, RetryLoop } from '../env/retry.ts'
+import { Turns } from '../env/turns.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../protocol/error-codes.ts'
-import { buildBatch, type RecordToAppend } from '../records/build.ts'
-import { receiptHeader } from '../records/delivery-receipt.ts'
-import type { CopySender } from './copy-sender.ts'
+import { buildBatch } from '../records/build.ts'
+import type { CopySender, KeylessTurn } from './copy-sender.ts'
+import type { CronTimes } from './cron-times.ts'
+import { windowKeyOfDigest, windowTombstoneOf } from './deduplication.ts'
+import {
+  type ConditionalRecord,
+  conditionalRecord,
+  type DueSchedule,
+  dueScheduleOf,
+  keptWindowOf,
+  successorOf,
+} from './due-schedule.ts'
 import { CLOCK_SKEW_MS_MAX, type PeerStatus } from './peer-status.ts'
-import type { ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
+import type { CopySearchRange, FoundCopy, ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
 import { readSchedules } from './read-schedules.ts'
+import { InvalidScheduleError } from './schedule-headers.ts'
 import type { ScheduleIndex, ScheduleRef } from './schedule-index.ts'
-import { batchBytesMaxOf, bytesInBatch, copyOfSchedule, splitBySize } from './schedule-record.ts'
+import { batchBytesMaxOf, splitBySize } from './schedule-record.ts'
+import { SearchBounds } from './search-bounds.ts'
 
 /** Counted from the start of a round to the commit of the tombstone, so it bounds the duplicates of one leader change. */
 export const COPIES_IN_FLIGHT_MAX = 1000
@@ -31,6 +44,10 @@ const PAUSE_MS = 50
 const BACKOFF = { transient: { firstMs: 50, maxMs: 5000 }, refused: { firstMs: 1000, maxMs: 60_000 } }
 /** The most failed schedules whose error message is kept. The others keep their error code. */
 const REASONS_MAX = 1000
+/** Above the copies in flight, so that windows end at least as fast as they open. */
+const EXPIRED_WINDOWS_MAX = 2000
+/** The work of finding a pattern's next time. */
+const CRON_STEPS = 20
 /** These errors may be the fault of one record in the batch. */
 const RECORD_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.INVALID_RECORD,
@@ -45,6 +62,7 @@ export interface DeliveryServices {
   readonly cluster: ScheduleCluster
   readonly peers: PeerStatus
   readonly sender: CopySender
+  readonly cron: CronTimes
   readonly inFlight: { bytes: number }
 }
 
@@ -52,23 +70,19 @@ export interface DeliveryOptions {
   readonly services: DeliveryServices
   readonly replica: ScheduleReplica
   readonly index: ScheduleIndex
+  readonly windows: ScheduleIndex
+  readonly turn: KeylessTurn
   readonly epoch: LeaderEpoch
   /** Whether the index knows the newest record of every id. */
   readonly isIndexComplete: () => boolean
   readonly counts: { delivered: number; failed: number }
 }
 
-interface Due {
-  readonly ref: ScheduleRef
-  readonly id: Uint8Array
-  readonly copy: RecordToAppend
-  readonly bytes: number
-}
-
 interface Destination {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
+  readonly search: CopySearchRange | undefined
 }
 
 export class ScheduleDelivery {
@@ -84,10 +98,14 @@ export class ScheduleDelivery {
   /** True while a round is being prepared. */
   #isBusy = false
   #isSkewed = false
+  /** True until the tombstones of ended windows are committed. */
+  #isExpiring = false
   /** As of the last round, to notice what may end a back-off. */
   #targetConfig: TargetTopic['config'] | undefined
   /** The latest wall-clock time at which a back-off began, since all were last ended. */
   #backedOffAtMs = -Infinity
+  /** Set in the first round with a sound clock. */
+  #bounds: SearchBounds | undefined
 
   constructor(options: DeliveryOptions) {
     this.epoch = options.epoch
@@ -119,14 +137,19 @@ export class ScheduleDelivery {
 
   /** Sets the timer for the next round. It only reads, so a log's observer may call it. */
   wake(delayMsMin = 0): void {
-    const { index } = this.#options
+    const { index, windows, replica } = this.#options
+    const isEmpty = index.size + windows.size === 0
     // Clocks are compared only while there are schedules.
-    if (index.size === 0) this.#isSkewed = false
-    if (this.#isBusy || this.#isStopped || index.size === 0) return
+    if (isEmpty) this.#isSkewed = false
+    if (this.#isBusy || this.#isStopped || isEmpty) return
     const { clock, timers } = this.#services.env
     const mayDeliver =
       this.state === 'active' && this.#inFlight.count < COPIES_IN_FLIGHT_MAX && this.targetProblem === undefined
-    const delayMs = Math.max(delayMsMin, Math.min(mayDeliver ? index.nextWakeMs - clock.nowMs() : Infinity, CHECK_MS))
+    const wakeMs = Math.min(
+      mayDeliver ? index.nextWakeMs : Infinity,
+      replica.isReadOnly || this.#isExpiring ? Infinity : windows.nextWakeMs + CHECK_MS,
+    )
+    const delayMs = Math.max(delayMsMin, Math.min(wakeMs - clock.nowMs(), CHECK_MS))
     const atMs = clock.monotonicMs() + delayMs
     if (this.#timer !== undefined && this.#timer.atMs <= atMs + 1) return
     this.#timer?.timer.cancel()
@@ -157,10 +180,12 @@ export class ScheduleDelivery {
 
   /** Resolves to the least delay before the next round. */
   async #round(): Promise<number> {
-    const { replica, isIndexComplete } = this.#options
-    const { cluster, inFlight } = this.#services
+    const { replica, isIndexComplete, turn } = this.#options
+    const { cluster, inFlight, env } = this.#services
     if (!(await this.#hasSoundClock())) return this.#isSkewed ? CHECK_MS : PAUSE_MS
+    if (!this.#isStopped && !replica.isReadOnly) this.#expireWindows()
     if (this.#isStopped || this.state !== 'active') return 0
+    this.#bounds ??= new SearchBounds({ logEnd: replica.log.logEnd.offset, nowMs: env.clock.nowMs() })
     const name = replica.config[SCHEDULE_TARGET_CONFIG]
     const target = cluster.target(name)
     this.#endBackoffsIfChanged(target)
@@ -169,9 +194,11 @@ export class ScheduleDelivery {
     if (!isIndexComplete()) return PAUSE_MS
     const taken = this.#takeDue()
     if (taken.length === 0) return 0
+    // A restore or a link can bring such schedules into a cluster whose other nodes can't search.
+    const searchOf = cluster.featureLevel() >= FeatureLevel.REPEATING_JOBS ? this.#bounds.forRound(target) : undefined
     // Reserve the round's memory while it reads, because many partitions may begin a round at once.
     this.#count(taken.length, BYTES_MAX.round)
-    let due: Due[] = []
+    let due: DueSchedule[] = []
     try {
       // The barrier begins after the due times, so no other leader has acknowledged a cancellation before them.
       const barrier = replica.log.readBarrier()
@@ -190,8 +217,8 @@ export class ScheduleDelivery {
     } finally {
       this.#count(-taken.length, -BYTES_MAX.round)
     }
-    for (const { partition, items } of this.#services.sender.batchesOf(due, target)) {
-      const to = { topic: name, topicId: target.topicId, partition }
+    for (const { partition, items } of this.#services.sender.batchesOf(due, target, turn)) {
+      const to = { topic: name, topicId: target.topicId, partition, search: searchOf?.(items, partition) }
       const sent = items.splice(0, this.#services.sender.allowance(to))
       const reason = `${name}-${partition}: earlier copies have not been committed in time`
       for (const { ref } of items) this.#retryLater(ref, ErrorCode.REQUEST_TIMED_OUT, reason)
@@ -230,6 +257,25 @@ export class ScheduleDelivery {
     return CHECK_MS
   }
 
+  /** Ended windows collect for `CHECK_MS`, so that their tombstones share a batch. */
+  #expireWindows(): void {
+    const { windows } = this.#options
+    const nowMs = this.#services.env.clock.nowMs()
+    if (windows.nextWakeMs + CHECK_MS > nowMs || this.#isExpiring) return
+    const tombstones: ConditionalRecord[] = []
+    while (tombstones.length < EXPIRED_WINDOWS_MAX && windows.nextWakeMs <= nowMs) {
+      const ref = windows.take(nowMs)!
+      tombstones.push(conditionalRecord(windows, ref, windowTombstoneOf(windowKeyOfDigest(ref.digest)), nowMs))
+    }
+    this.#isExpiring = true
+    void this.#append(tombstones)
+      .catch((error: unknown) => this.#logBug(error))
+      .finally(() => {
+        this.#isExpiring = false
+        this.wake()
+      })
+  }
+
   #takeDue(): ScheduleRef[] {
     const nowMs = this.#services.env.clock.nowMs()
     const taken: ScheduleRef[] = []
@@ -242,9 +288,9 @@ export class ScheduleDelivery {
   }
 
   /** Returns the copies in due order, and releases the schedules that could not be read or did not fit into the round. */
-  async #read(taken: readonly ScheduleRef[]): Promise<Due[]> {
+  async #read(taken: readonly ScheduleRef[]): Promise<DueSchedule[]> {
     const { replica, index } = this.#options
-    const due = new Map<ScheduleRef, Due | undefined>()
+    const due = new Map<ScheduleRef, DueSchedule | undefined>()
     let roundBytes = 0
     await readSchedules(replica.log, this.#services.env.timers, taken, (ref, read) => {
       if (this.#isStopped) return false
@@ -254,11 +300,9 @@ export class ScheduleDelivery {
         due.set(ref, undefined)
         return true
       }
-      const source = { topic: replica.topic, partition: replica.index, offset: ref.offset, dueMs: ref.dueMs }
-      const copy = copyOfSchedule(read, source, 0)
-      const bytes = bytesInBatch(copy)
-      due.set(ref, { ref, id: read.key, copy, bytes })
-      return (roundBytes += bytes) < BYTES_MAX.round
+      const one = this.#unlessInvalid(ref, () => dueScheduleOf(replica, ref, read))
+      due.set(ref, one)
+      return (roundBytes += one?.bytes ?? 0) < BYTES_MAX.round
     })
     if (this.#isStopped) return []
     for (const ref of taken) if (!due.has(ref)) index.release(ref)
@@ -266,21 +310,33 @@ export class ScheduleDelivery {
   }
 
   /** Resolves when no schedule of the batch is in flight any more. */
-  async #deliver(batch: readonly Due[], to: Destination): Promise<void> {
+  async #deliver(batch: readonly DueSchedule[], to: Destination): Promise<void> {
     const { sender, env } = this.#services
-    const fail = (failed: readonly Due[], errorCode: ErrorCode, message: string | null): void => {
+    const fail = (failed: readonly DueSchedule[], errorCode: ErrorCode, message: string | null): void => {
       const reason = `${to.topic}-${to.partition}: ${message ?? errorMessage(errorCode)}`
       for (const { ref } of failed) this.#retryLater(ref, errorCode, reason)
     }
-    let items = batch
+    let [items, timestampMs] = [batch, 0]
     try {
       const outcome = await sender.send(to, bytesOf(batch), () => {
-        const timestampMs = env.clock.nowMs()
+        timestampMs = env.clock.nowMs()
         items = this.#stillDue(batch, to, timestampMs)
         return items.length === 0 ? undefined : buildBatch(items.map(({ copy }) => ({ ...copy, timestampMs })))
       })
       if (outcome === undefined) return
-      if (outcome.errorCode === ErrorCode.NONE) return await this.#finish(items, to, outcome.baseOffset)
+      if (outcome.errorCode === ErrorCode.NONE) {
+        const { searched, baseOffset } = outcome
+        if (to.search !== undefined) this.#bounds!.noteCommitted(to, searched?.nextOffset ?? baseOffset + items.length)
+        const copies = searched?.found ?? items.map((_, index) => ({ index, offset: baseOffset + index, timestampMs }))
+        await this.#finish(items, to, copies)
+        if (!searched || copies.length === items.length) return
+        const found = new Set(copies.map(({ index }) => index))
+        const search = { ...to.search!, fromOffset: searched.nextOffset }
+        return await this.#deliver(
+          items.filter((_, index) => !found.has(index)),
+          { ...to, search },
+        )
+      }
       if (items.length === 1 || !RECORD_ERRORS.has(outcome.errorCode))
         return fail(items, outcome.errorCode, outcome.errorMessage)
     } catch (error) {
@@ -292,7 +348,7 @@ export class ScheduleDelivery {
   }
 
   /** The last check before a copy is sent. It puts back the schedules that fail it. */
-  #stillDue(batch: readonly Due[], to: Destination, nowMs: number): Due[] {
+  #stillDue(batch: readonly DueSchedule[], to: Destination, nowMs: number): DueSchedule[] {
     const { replica, index, isIndexComplete } = this.#options
     const mayDeliver =
       !this.#isStopped &&
@@ -307,23 +363,49 @@ export class ScheduleDelivery {
     })
   }
 
-  /** Appends the tombstones of delivered schedules. They stay in flight until then, or a full disk would repeat their copies. */
-  async #finish(items: readonly Due[], to: Destination, baseOffset: number): Promise<void> {
-    const { replica, counts } = this.#options
-    const { env } = this.#services
-    assert(baseOffset >= 0, 'an acknowledged copy has an offset')
-    counts.delivered += items.length
-    const tombstones = items.map((one, i) => {
+  /** Ends the schedules that have `copies`. They stay in flight until then, or a full disk would repeat their copies. */
+  async #finish(items: readonly DueSchedule[], to: Destination, copies: readonly FoundCopy[]): Promise<void> {
+    const { index, windows, counts } = this.#options
+    const { env, cron } = this.#services
+    const [turns, nowMs] = [new Turns(env.timers), env.clock.nowMs()]
+    const records: ConditionalRecord[] = []
+    counts.delivered += copies.length
+    for (const { index: i, offset, timestampMs } of copies) {
+      assert(offset >= 0, 'an acknowledged copy has an offset')
+      const one = items[i]!
+      if (one.occurrence?.rule.pattern !== undefined) await turns.take(CRON_STEPS)
       this.#reasons.delete(one.ref.offset)
-      const receipt = { ...to, scheduleOffset: one.ref.offset, offset: baseOffset + i }
-      const record = { key: one.id, value: null, headers: [receiptHeader(receipt)], timestampMs: env.clock.nowMs() }
-      return { ref: one.ref, record, bytes: bytesInBatch(record) }
-    })
+      const receipt = { ...to, scheduleOffset: one.ref.offset, offset }
+      const successor = this.#unlessInvalid(one.ref, () =>
+        successorOf(one, receipt, cron, Math.min(timestampMs, nowMs)),
+      )
+      const window = keptWindowOf(one, windows, nowMs)
+      if (window !== undefined) records.push(window)
+      if (successor !== undefined) records.push(conditionalRecord(index, one.ref, successor, nowMs))
+    }
+    await this.#append(records)
+  }
+
+  /** The leader that accepted a rule may have known a time zone that this node lacks. */
+  #unlessInvalid<T>(ref: ScheduleRef, work: () => T): T | undefined {
+    try {
+      return work()
+    } catch (error) {
+      if (!(error instanceof InvalidScheduleError)) throw error
+      this.#retryLater(ref, ErrorCode.INVALID_RECORD, error.message)
+      return undefined
+    }
+  }
+
+  /** Resolves once the records are committed, or this leadership has ended. */
+  async #append(records: readonly ConditionalRecord[]): Promise<void> {
+    const { replica } = this.#options
+    const { env } = this.#services
     const commits: Promise<unknown>[] = []
-    for (const batch of splitBySize(tombstones, batchBytesMaxOf(replica.config))) {
+    for (const batch of splitBySize(records, batchBytesMaxOf(replica.config))) {
       const loop = new RetryLoop(env, { delay: PAUSE_MS, signal: this.#stop.signal })
-      let committed = this.#appendTombstones(batch)
-      while (committed === undefined && (await loop.again())) committed = this.#appendTombstones(batch)
+      let committed = this.#appendIfNewest(batch)
+      while (committed === undefined && (await loop.again())) committed = this.#appendIfNewest(batch)
       if (committed !== undefined) commits.push(committed)
     }
     await Promise.all(commits)
@@ -333,14 +415,14 @@ export class ScheduleDelivery {
    * Synchronous, so that no record comes between the check and the append. A tombstone behind a newer record of its id would erase
    * that record. Returns the commit, or undefined if the append must be repeated.
    */
-  #appendTombstones(batch: readonly { ref: ScheduleRef; record: RecordToAppend }[]): Promise<unknown> | undefined {
-    const { replica, index, isIndexComplete } = this.#options
+  #appendIfNewest(batch: readonly ConditionalRecord[]): Promise<unknown> | undefined {
+    const { replica, isIndexComplete } = this.#options
     if (this.#isStopped || !isIndexComplete()) return undefined
-    const records = batch.filter(({ ref }) => index.isNewest(ref)).map(({ record }) => record)
+    const records = batch.filter(({ index, ref }) => index.isNewest(ref)).map(({ record }) => record)
     const result =
       records.length === 0 ? undefined : replica.log.append(buildBatch(records), { expectedEpoch: this.epoch })
     if (result?.kind === 'rejected') return undefined
-    for (const { ref } of batch) index.release(ref)
+    for (const { index, ref } of batch) index.release(ref)
     return result === undefined ? Promise.resolve() : replica.log.whenCommitted(result.end)
   }
 
@@ -361,11 +443,11 @@ export class ScheduleDelivery {
     if (delayMs >= CHECK_MS) this.#warn(reason)
   }
 
-  #putBack(one: Due): void {
+  #putBack(one: DueSchedule): void {
     if (!this.#isStopped) this.#options.index.release(one.ref)
   }
 
-  #settle(items: readonly Due[]): void {
+  #settle(items: readonly DueSchedule[]): void {
     this.#count(-items.length, -bytesOf(items))
     this.wake()
   }
@@ -388,4 +470,4 @@ export class ScheduleDelivery {
   }
 }
 
-const bytesOf = (items: readonly Due[]): number => items.reduce((sum, { bytes }) => sum + bytes, 0)
+const bytesOf = (items: readonly DueSchedule[]): number => items.reduce((sum, { bytes }) => sum + bytes, 0)

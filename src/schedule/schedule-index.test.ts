@@ -50,7 +50,7 @@ test('a newer record holds a schedule back until it is applied or aborted', () =
   index.note(id, 1, undefined, true)
   index.note(digestOf(2), 2, 50, true)
   assert.equal(index.isNewest(taken), false)
-  assert.deepEqual(index.totals(100), { pending: 1, overdue: 1, retrying: 0, oldestDueMs: 50 })
+  assert.deepEqual(index.totals(100), { pending: 1, overdue: 1, retrying: 0, repeating: 0, oldestDueMs: 50 })
   index.skip(id, 1)
   index.skip(digestOf(2), 2)
   assert.equal(index.size, 1)

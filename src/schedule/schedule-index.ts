@@ -2,7 +2,7 @@
 // min-heap by wake time, and a hash table with linear probing finds them by the digest of their key.
 
 import { assert } from '../base/assert.ts'
-import { KEY_DIGEST_WORDS } from '../records/key-digest.ts'
+import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
 
 const FLOATS = 7
 const INTS = 2 * FLOATS
@@ -22,6 +22,8 @@ const FAILURES_MAX = 0xff
 const IN_FLIGHT = 1 << 24
 /** The id's newest record is an unapplied tombstone outside any transaction. */
 const ENDING = 1 << 25
+/** The applied schedule repeats. */
+const REPEATS = 1 << 26
 
 const NONE = -1
 const ARITY = 4
@@ -50,8 +52,15 @@ export interface ScheduleTotals {
   readonly pending: number
   readonly overdue: number
   readonly retrying: number
+  readonly repeating: number
   /** Infinity if there is none. Unlike the counts, it includes schedules that a transaction holds back. */
   readonly oldestDueMs: number
+}
+
+export function digestOfId(id: Uint8Array): Int32Array {
+  const digest = new Int32Array(KEY_DIGEST_WORDS)
+  digestKey(id, digest)
+  return digest
 }
 
 export class ScheduleIndex {
@@ -65,6 +74,8 @@ export class ScheduleIndex {
   #buckets = new Int32Array(bucketsFor(ROWS_MIN))
   #size = 0
   #ending = 0
+  /** Leader only. By offset, the due times of unapplied newest records whose row holds that of an earlier one. */
+  readonly #notedDueMs = new Map<number, number>()
 
   /** A random `seed` keeps clients from choosing ids that collide. */
   constructor(seed: number, node: { rows: number }) {
@@ -94,8 +105,17 @@ export class ScheduleIndex {
     return row !== NONE && (this.#ints[row * INTS + STATUS]! & ENDING) === 0
   }
 
+  /** The id's newest record, applied or not. Undefined unless the id is live. */
+  newestOf(digest: Int32Array): { readonly offset: number; readonly dueMs: number } | undefined {
+    if (!this.isLive(digest)) return undefined
+    const at = this.#find(digest) * FLOATS
+    const offset = this.#floats[at + NEWEST]!
+    return { offset, dueMs: this.#notedDueMs.get(offset) ?? this.#floats[at + DUE]! }
+  }
+
   /** Applies a committed record. `dueMs` is undefined for a tombstone. */
-  apply(digest: Int32Array, offset: number, dueMs: number | undefined): void {
+  apply(digest: Int32Array, offset: number, dueMs: number | undefined, repeats = false): void {
+    this.#notedDueMs.delete(offset)
     let row = this.#find(digest)
     if (dueMs === undefined) {
       if (row === NONE) return
@@ -106,11 +126,13 @@ export class ScheduleIndex {
     this.#floats[at + NEWEST] = Math.max(this.#floats[at + NEWEST]!, offset)
     if (dueMs !== undefined) this.#floats[at + DUE] = dueMs
     this.#ints[row * INTS + STATUS]! &= ENDING
+    if (repeats) this.#ints[row * INTS + STATUS]! |= REPEATS
     this.#arm(row)
   }
 
   /** Passes over a record of an aborted transaction. */
   skip(digest: Int32Array, offset: number): void {
+    this.#notedDueMs.delete(offset)
     const row = this.#find(digest)
     if (row === NONE || this.#floats[row * FLOATS + NEWEST] !== offset) return
     const applied = this.#floats[row * FLOATS + OFFSET]!
@@ -126,6 +148,9 @@ export class ScheduleIndex {
       if (dueMs === undefined) return
       row = this.#add(digest)
       this.#floats[row * FLOATS + DUE] = dueMs
+    } else {
+      this.#notedDueMs.delete(this.#floats[row * FLOATS + NEWEST]!)
+      if (dueMs !== undefined) this.#notedDueMs.set(offset, dueMs)
     }
     this.#floats[row * FLOATS + NEWEST] = offset
     this.#setEnding(row, dueMs === undefined && !isTransactional)
@@ -160,7 +185,8 @@ export class ScheduleIndex {
     this.#ints[at]! &= ~IN_FLIGHT
     if (failure !== undefined) {
       const failures = Math.min(ref.failures + 1, FAILURES_MAX)
-      this.#ints[at] = (this.#ints[at]! & ENDING) | (failures << FAILURES_SHIFT) | (failure.errorCode & 0xffff)
+      this.#ints[at] =
+        (this.#ints[at]! & (ENDING | REPEATS)) | (failures << FAILURES_SHIFT) | (failure.errorCode & 0xffff)
     }
     this.#arm(row, failure?.retryAtMs)
   }
@@ -182,8 +208,9 @@ export class ScheduleIndex {
       const at = kept * FLOATS
       this.#floats[at + WAKE] = this.#floats[at + DUE]!
       this.#floats[at + NEWEST] = this.#floats[at + OFFSET]!
-      this.#ints[kept++ * INTS + STATUS] = 0
+      this.#ints[kept++ * INTS + STATUS]! &= REPEATS
     }
+    this.#notedDueMs.clear()
     this.#ending = 0
     this.#setSize(kept)
     this.#rehash(this.#buckets.length)
@@ -191,6 +218,7 @@ export class ScheduleIndex {
   }
 
   clear(): void {
+    this.#notedDueMs.clear()
     this.#ending = 0
     this.#setSize(0)
     this.#resize()
@@ -198,7 +226,7 @@ export class ScheduleIndex {
   }
 
   totals(nowMs: number): ScheduleTotals {
-    const totals = { pending: 0, overdue: 0, retrying: 0, oldestDueMs: Infinity }
+    const totals = { pending: 0, overdue: 0, retrying: 0, repeating: 0, oldestDueMs: Infinity }
     for (let row = 0; row < this.#size; row++) {
       const status = this.#ints[row * INTS + STATUS]!
       if ((status & ENDING) !== 0) continue
@@ -208,6 +236,7 @@ export class ScheduleIndex {
       totals.pending++
       if (dueMs <= nowMs) totals.overdue++
       if ((status & 0xffff) !== 0) totals.retrying++
+      if ((status & REPEATS) !== 0) totals.repeating++
     }
     return totals
   }
@@ -218,7 +247,11 @@ export class ScheduleIndex {
   }
 
   /** The first `limit` pending schedules after `after`, by due time and offset. */
-  list(after: { readonly dueMs: number; readonly offset: number }, limit: number): ListedSchedule[] {
+  list(
+    after: { readonly dueMs: number; readonly offset: number },
+    limit: number,
+    onlyRepeating = false,
+  ): ListedSchedule[] {
     const floats = this.#floats
     const compare = (row: number, dueMs: number, offset: number): number =>
       floats[row * FLOATS + DUE]! - dueMs || floats[row * FLOATS + OFFSET]! - offset
@@ -227,6 +260,7 @@ export class ScheduleIndex {
     let rows: number[] = []
     let last = NONE
     for (let row = 0; row < this.#size; row++) {
+      if (onlyRepeating && (this.#ints[row * INTS + STATUS]! & REPEATS) === 0) continue
       if (last !== NONE && inOrder(row, last) > 0) continue
       if (compare(row, after.dueMs, after.offset) <= 0 || !this.#isPending(row)) continue
       if (rows.push(row) < 2 * limit) continue

@@ -3,8 +3,13 @@
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { TimeParseResult } from '../base/point-in-time.ts'
 import {
+  DEDUPLICATION_ID_HEADER,
+  DEDUPLICATION_TTL_HEADER,
+  DEDUPLICATION_UNTIL_HEADER,
   DELIVER_AT_HEADER,
   parseDeliverAt,
+  REPEAT_COUNT_HEADER,
+  REPEAT_HEADERS,
   SCHEDULE_DUE_HEADER,
   SCHEDULE_ID_HEADER,
   SCHEDULE_SOURCE_HEADER,
@@ -12,7 +17,7 @@ import {
 } from '../base/schedule-terms.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../records/build.ts'
-import { REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
+import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
 import type { RecordCursor, RecordHeader } from '../records/record-cursor.ts'
 
 export interface ScheduleRecord {
@@ -38,8 +43,22 @@ const TARGET_KEY = Buffer.from(TARGET_KEY_HEADER)
 const ID = Buffer.from(SCHEDULE_ID_HEADER)
 const SOURCE = Buffer.from(SCHEDULE_SOURCE_HEADER)
 const DUE = Buffer.from(SCHEDULE_DUE_HEADER)
+const REPEAT_COUNT = Buffer.from(REPEAT_COUNT_HEADER)
+const DEDUPLICATION_ID = Buffer.from(DEDUPLICATION_ID_HEADER)
+const UNTIL = Buffer.from(DEDUPLICATION_UNTIL_HEADER)
+const INDEXED = [DELIVER_AT, REPEAT_COUNT, DEDUPLICATION_ID, UNTIL]
 /** A copy that is scheduled again has the copy's own headers already. */
-const NOT_COPIED = [DELIVER_AT, TARGET_KEY, ID, SOURCE, DUE, REDELIVERY_HEADER.key]
+const NOT_COPIED = [
+  DELIVER_AT,
+  TARGET_KEY,
+  ID,
+  SOURCE,
+  DUE,
+  REDELIVERY_HEADER.key,
+  DEDUPLICATION_ID,
+  UNTIL,
+  ...[RECEIPT_HEADER_NAME, DEDUPLICATION_TTL_HEADER, ...Object.values(REPEAT_HEADERS)].map((name) => Buffer.from(name)),
+]
 
 function isNameAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): boolean {
   if (length !== name.length) return false
@@ -67,32 +86,56 @@ function parseTimeAt(bytes: Uint8Array, at: number, length: number): TimeParseRe
   return parseDeliverAt(Buffer.from(bytes.subarray(at, at + Math.min(length, TIME_BYTES_MAX))).toString())
 }
 
-/** Like `dueTimeOf`, without decoding the headers, because every replica reads every schedule. */
-export class DueTimeReader {
+/** Whether the record has a header other than its due time and its target key. Most have none, and need no further look. */
+export const hasFurtherHeaders = ({ headers }: ScheduleRecord): boolean =>
+  headers.some((one) => !isNamed(one, DELIVER_AT) && !isNamed(one, TARGET_KEY))
+
+/** Reads what the indexes hold without decoding the headers, because every replica reads every schedule. An invalid time is undefined. */
+export class IndexedHeaders {
+  dueMs: number | undefined
+  repeats = false
+  untilMs: number | undefined
+  /** A view of the cursor's bytes. */
+  deduplicationId: Uint8Array | undefined
   readonly #cursor: RecordCursor
-  #part: 'key' | 'time' | 'other value' = 'key'
-  #dueMs: number | undefined
+  #isAtName = true
+  #name: Uint8Array | undefined
 
   constructor(cursor: RecordCursor) {
     this.#cursor = cursor
   }
 
-  /** The due time of the cursor's record. Undefined if it has no valid one. */
-  read(): number | undefined {
-    this.#dueMs = undefined
-    this.#cursor.visitHeaders(this.#visit)
-    return this.#dueMs
+  /** Sets the fields from the cursor's record. A tombstone has none of them. */
+  read(): void {
+    this.dueMs = this.untilMs = this.deduplicationId = undefined
+    this.repeats = false
+    if (this.#cursor.valueBytes >= 0) this.#cursor.visitHeaders(this.#visit)
   }
 
   readonly #visit = (at: number, length: number): void => {
     const { bytes } = this.#cursor
-    if (this.#part === 'time') {
-      const due = parseTimeAt(bytes, at, Math.max(0, length))
-      this.#dueMs = due.ok ? due.timeMs : undefined
+    if (this.#isAtName) this.#name = INDEXED.find((name) => isNameAt(bytes, at, length, name))
+    else if (this.#name === REPEAT_COUNT) this.repeats = true
+    else if (this.#name === DEDUPLICATION_ID) this.deduplicationId = bytes.subarray(at, at + Math.max(0, length))
+    else if (this.#name !== undefined) {
+      const time = parseTimeAt(bytes, at, Math.max(0, length))
+      this[this.#name === UNTIL ? 'untilMs' : 'dueMs'] = time.ok ? time.timeMs : undefined
     }
-    if (this.#part === 'key') this.#part = isNameAt(bytes, at, length, DELIVER_AT) ? 'time' : 'other value'
-    else this.#part = 'key'
+    this.#isAtName = !this.#isAtName
   }
+}
+
+/**
+ * Equal for two copies of one schedule, and undefined for a record that is no copy. An occurrence keeps its identity when a client
+ * writes its rule again, at another offset.
+ */
+export function copyIdentityOf(headers: readonly RecordHeader[]): string | undefined {
+  const [source, due, id] = [SOURCE, DUE, ID].map((name) => {
+    const value = headers.findLast((one) => isNamed(one, name))?.value
+    return value ? Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1') : undefined
+  })
+  if (source === undefined) return undefined
+  return `${headers.some((one) => isNamed(one, REPEAT_COUNT)) ? source.split('/', 1)[0] : source} ${due} ${id}`
 }
 
 export function targetKeyOf({ headers }: Pick<ScheduleRecord, 'headers'>): Uint8Array | null {

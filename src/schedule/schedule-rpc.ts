@@ -3,7 +3,7 @@
 import { FeatureLevel } from '../base/format-level.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
 import { emptyBody, structBody } from '../peers/rpc-bodies.ts'
-import { bool, bytes, field, int16, int32, int64, nullable, string, uuid } from '../protocol/schema.ts'
+import { array, bool, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
 
 export const SCHEDULE_STATUS_RPC = defineRpc({
   name: 'SCHEDULE_STATUS',
@@ -28,5 +28,31 @@ export const SCHEDULE_COPY_RPC = defineRpc({
     field('errorCode', int16),
     field('errorMessage', nullable(string)),
     field('baseOffset', int64),
+  ]),
+})
+
+/** Like `SCHEDULE_COPY_RPC`, with a search. */
+export const SCHEDULE_COPY_ONCE_RPC = defineRpc({
+  name: 'SCHEDULE_COPY_ONCE',
+  since: FeatureLevel.REPEATING_JOBS,
+  request: structBody('ScheduleCopyOnceRequest', [
+    field('topicId', uuid),
+    field('partition', int32),
+    field('batch', bytes),
+    field('search', struct([field('fromOffset', int64), field('sinceMs', int64)])),
+  ]),
+  response: structBody('ScheduleCopyOnceResponse', [
+    field('errorCode', int16),
+    field('errorMessage', nullable(string)),
+    field('baseOffset', int64),
+    field(
+      'searched',
+      nullable(
+        struct([
+          field('found', array(struct([field('index', int32), field('offset', int64), field('timestampMs', int64)]))),
+          field('nextOffset', int64),
+        ]),
+      ),
+    ),
   ]),
 })

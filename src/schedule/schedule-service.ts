@@ -5,10 +5,11 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { CopySender } from './copy-sender.ts'
+import { CronTimes } from './cron-times.ts'
 import { PeerStatus } from './peer-status.ts'
 import type { ScheduleCluster, ScheduleReplica } from './ports.ts'
 import type { DeliveryServices } from './schedule-delivery.ts'
-import { SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from './schedule-rpc.ts'
+import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from './schedule-rpc.ts'
 import { ScheduledPartition } from './scheduled-partition.ts'
 
 const LOG_INTERVAL_MS = 60_000
@@ -27,6 +28,7 @@ export class ScheduleService {
       log: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       peers: new PeerStatus(env.clock, cluster),
       sender: new CopySender(env.clock, cluster),
+      cron: new CronTimes(),
       inFlight: { bytes: 0 },
     }
     SCHEDULE_STATUS_RPC.serve(cluster.calls, () => ({
@@ -35,6 +37,10 @@ export class ScheduleService {
     }))
     // Copy the batch out of the RPC frame, because the log takes ownership of the bytes.
     SCHEDULE_COPY_RPC.serve(cluster.calls, (copy) => cluster.append({ ...copy, batch: new Uint8Array(copy.batch) }))
+    SCHEDULE_COPY_ONCE_RPC.serve(cluster.calls, async (copy) => ({
+      searched: null,
+      ...(await cluster.append({ ...copy, batch: new Uint8Array(copy.batch) })),
+    }))
     if (metrics !== undefined) this.#declareMetrics(metrics)
   }
 
@@ -95,16 +101,26 @@ export class ScheduleService {
       'Failed attempts to deliver a schedule, which is then retried',
       (sum, { counts }) => sum + counts.failed,
     )
+    byTopic(
+      'counter',
+      'chronik_schedule_duplicates_total',
+      'Schedules that were dropped, because their deduplication id was taken',
+      (sum, { counts }) => sum + counts.duplicates,
+    )
     const { cluster } = this.#services
     const node = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
-    node('chronik_schedule_entries', 'Pending schedules in all replicas of this node', () => this.#node.rows)
+    node(
+      'chronik_schedule_entries',
+      'Pending schedules and deduplication windows in all replicas of this node',
+      () => this.#node.rows,
+    )
     node(
       'chronik_schedule_entries_max',
       'The pending schedules beyond which this node refuses new ones',
       () => cluster.nodePendingMax,
     )
     node('chronik_schedule_memory_bytes', "The memory of this node's pending schedules", () =>
-      [...this.#partitions.values()].reduce((sum, { index }) => sum + index.bytes, 0),
+      [...this.#partitions.values()].reduce((sum, { index, windows }) => sum + index.bytes + windows.bytes, 0),
     )
   }
 }

@@ -19,9 +19,10 @@ import {
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
 import { BadBatchError, openRecordCursor } from '../records/read.ts'
+import { WINDOW_KEY_BYTES, windowKeyOf } from './deduplication.ts'
 import type { ScheduleReplica } from './ports.ts'
 import type { ScheduleIndex } from './schedule-index.ts'
-import { DueTimeReader } from './schedule-record.ts'
+import { IndexedHeaders } from './schedule-record.ts'
 
 const READ_BYTES_MAX = 256 * 1024
 /** The delay before a failed read is repeated, which gives a repair time to finish. */
@@ -32,13 +33,14 @@ export interface ScheduleTrackerOptions {
   readonly log: QuietLog
   readonly replica: ScheduleReplica
   readonly index: ScheduleIndex
+  readonly windows: ScheduleIndex
   /** The index or `leaderEpoch` has changed. It may be called in the middle of a log's update. */
   readonly onChanged: () => void
   /** The index has forgotten what only a leader knows. */
   readonly onResigned: () => void
 }
 
-type Visit = (digest: Int32Array, offset: number, dueMs: number | undefined) => void
+type Visit = (index: ScheduleIndex, digest: Int32Array, offset: number, dueMs?: number, repeats?: boolean) => void
 
 export class ScheduleTracker {
   readonly #options: ScheduleTrackerOptions
@@ -149,7 +151,7 @@ export class ScheduleTracker {
   }
 
   async #applyNext(below: Offset): Promise<number> {
-    const { index, replica } = this.#options
+    const { replica } = this.#options
     const [from, generation] = [this.#appliedTo, this.#generation]
     const read = await replica.log.read({ from, below, maxBytes: READ_BYTES_MAX })
     try {
@@ -157,8 +159,8 @@ export class ScheduleTracker {
       if (this.#lacksTombstones) this.#reset()
       if (generation !== this.#generation) return read.bytes
       if (read.next <= from) throw new Error(`there is nothing to read at offset ${from}, below ${below}`)
-      const apply: Visit = (digest, offset, dueMs) => index.apply(digest, offset, dueMs)
-      const skip: Visit = (digest, offset) => index.skip(digest, offset)
+      const apply: Visit = (index, digest, offset, dueMs, repeats) => index.apply(digest, offset, dueMs, repeats)
+      const skip: Visit = (index, digest, offset) => index.skip(digest, offset)
       for (const chunk of read.chunks) {
         for (const at of batchPositionsIn(chunk))
           this.#visit(chunk, at, from, aborted.isAborted(chunk, at) ? skip : apply)
@@ -200,10 +202,9 @@ export class ScheduleTracker {
   }
 
   #note(leading: { notedTo: Offset }, batches: Uint8Array): void {
-    const { index } = this.#options
     for (const at of batchPositionsIn(batches)) {
       const isTransactional = isTransactionalAt(batches, at)
-      this.#visit(batches, at, leading.notedTo, (digest, offset, dueMs) =>
+      this.#visit(batches, at, leading.notedTo, (index, digest, offset, dueMs) =>
         index.note(digest, offset, dueMs, isTransactional),
       )
       leading.notedTo = nextOffsetAt(batches, at)
@@ -216,17 +217,25 @@ export class ScheduleTracker {
    */
   #visit(bytes: Uint8Array, at: number, from: Offset, visit: Visit): void {
     if (isControlAt(bytes, at)) return
+    const { index, windows } = this.#options
     const baseOffset = baseOffsetAt(bytes, at)
     try {
       const cursor = openRecordCursor(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
-      const dueTimes = new DueTimeReader(cursor)
+      const headers = new IndexedHeaders(cursor)
       while (cursor.next()) {
         const offset = baseOffset + cursor.offsetDelta
         if (offset < from || cursor.keyBytes < 0) continue
-        const dueMs = cursor.valueBytes < 0 ? undefined : dueTimes.read()
-        if (cursor.valueBytes >= 0 && dueMs === undefined) this.#warnInvalid(offset, 'it has no valid due time')
-        digestKey(cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes), this.#digest)
-        visit(this.#digest, offset, dueMs)
+        headers.read()
+        const { dueMs, untilMs, deduplicationId } = headers
+        digestKey(cursor.bytes, this.#digest, cursor.keyAt, cursor.keyBytes)
+        visit(index, this.#digest, offset, dueMs, headers.repeats)
+        if (dueMs === undefined) {
+          if (cursor.keyBytes === WINDOW_KEY_BYTES) visit(windows, this.#digest, offset, untilMs)
+          if (cursor.valueBytes >= 0 && untilMs === undefined) this.#warnInvalid(offset, 'it has no valid due time')
+        } else if (deduplicationId !== undefined && untilMs !== undefined) {
+          digestKey(windowKeyOf(deduplicationId), this.#digest)
+          visit(windows, this.#digest, offset, untilMs)
+        }
       }
       if (cursor.fault !== undefined) this.#warnInvalid(baseOffset, cursor.fault)
     } catch (error) {
@@ -245,16 +254,18 @@ export class ScheduleTracker {
     if (this.#leading === undefined) return
     this.#leading = undefined
     this.#options.index.forgetLeaderState()
+    this.#options.windows.forgetLeaderState()
     this.#options.onResigned()
     this.#changed()
     this.advance()
   }
 
   #reset(): void {
-    const { index, replica } = this.#options
+    const { index, windows, replica } = this.#options
     this.#generation++
     this.#leading = undefined
     index.clear()
+    windows.clear()
     this.#options.onResigned()
     this.#appliedTo = replica.log.logStart
     this.#tombstonesRemovedBelow = replica.log.tombstonesRemovedBelow

@@ -3,6 +3,8 @@
 
 import type { Offset } from '../base/brand.ts'
 import {
+  REPEAT_COUNT_HEADER,
+  REPEAT_HEADERS,
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_PENDING_MAX_CONFIG,
   SCHEDULE_TARGET_CONFIG,
@@ -11,12 +13,13 @@ import {
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../protocol/message.ts'
 import type { describeSchedulesApi } from '../protocol/messages/schedules.ts'
-import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
+import type { KeylessTurn } from './copy-sender.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { readSchedules, type ScheduleRead } from './read-schedules.ts'
-import { checkSchedules, growthBy, type ScheduleRefusal } from './schedule-check.ts'
+import { checkSchedules, growthBy, REUSED_ID, type ScheduleRefusal } from './schedule-check.ts'
 import { type DeliveryServices, ScheduleDelivery } from './schedule-delivery.ts'
-import { type ListedSchedule, ScheduleIndex } from './schedule-index.ts'
+import { ScheduleHeaders } from './schedule-headers.ts'
+import { digestOfId, type ListedSchedule, ScheduleIndex } from './schedule-index.ts'
 import { targetKeyOf } from './schedule-record.ts'
 import { ScheduleTracker } from './schedule-tracker.ts'
 
@@ -38,12 +41,16 @@ const LOADING: ScheduleRefusal = {
   message: 'the schedules are still being loaded',
   recordErrors: [],
 }
+const SKEWED: ScheduleRefusal = { ...LOADING, message: "the leader's clock is not known to agree with the majority's" }
 
 export class ScheduledPartition {
   readonly replica: ScheduleReplica
   readonly index: ScheduleIndex
+  /** The deduplication windows. */
+  readonly windows: ScheduleIndex
   /** Since this replica was opened. */
-  readonly counts = { delivered: 0, failed: 0 }
+  readonly counts = { delivered: 0, failed: 0, duplicates: 0 }
+  readonly #turn: KeylessTurn
   readonly #options: ScheduledPartitionOptions
   readonly #tracker: ScheduleTracker
   #delivery: ScheduleDelivery | undefined
@@ -55,11 +62,14 @@ export class ScheduledPartition {
     this.#options = options
     this.replica = replica
     this.index = new ScheduleIndex(options.seed, options.node)
+    this.windows = new ScheduleIndex(options.seed, options.node)
+    this.#turn = { partition: options.seed }
     this.#tracker = new ScheduleTracker({
       env: services.env,
       log: services.log,
       replica,
       index: this.index,
+      windows: this.windows,
       onChanged: () => this.#onChanged(),
       onResigned: () => {
         this.#delivery?.stop()
@@ -93,23 +103,33 @@ export class ScheduledPartition {
     this.#options.onClosed()
   }
 
-  /** Leader only. Returns undefined if a producer's valid batch may be appended. */
-  check(batch: Uint8Array): ScheduleRefusal | undefined {
-    const { replica } = this
-    const { cluster, env } = this.#options.services
-    const checked = checkSchedules(batch, {
+  /** Leader only. Returns what to append for a producer's valid batch, which must happen in the same step. */
+  admit(produced: Uint8Array): Uint8Array | ScheduleRefusal {
+    const { replica, index, windows } = this
+    const { cluster, env, cron, peers } = this.#options.services
+    const checked = checkSchedules(produced, {
       replica,
       partitionCount: cluster.partitionCountOf(replica.topic),
       target: cluster.target(replica.config[SCHEDULE_TARGET_CONFIG]),
       nowMs: env.clock.nowMs(),
-      isPending: (id) => this.index.isLive(digestOf(id)),
+      featureLevel: cluster.featureLevel(),
+      cron,
+      index,
+      windows,
     })
-    if (typeof checked !== 'number') return checked
-    if (checked === 0) return undefined
+    if ('error' in checked)
+      return checked.message === REUSED_ID && this.#tracker.leaderEpoch === undefined ? LOADING : checked
+    const { batch, schedules, duplicates, newWindows } = checked
+    if (schedules + duplicates === 0) return batch
     if (this.#tracker.leaderEpoch === undefined) return LOADING
-    if (this.#limitPassedBy({ added: checked, net: checked }) === undefined) return undefined
-    const limit = this.#limitPassedBy(growthBy(batch, this.index))
-    if (limit === undefined) return undefined
+    if (batch !== produced && !peers.agreesWithLastSamples(replica.log.voterSet)) return SKEWED
+    const limit =
+      this.#limitPassedBy({ added: schedules, net: schedules }, newWindows) &&
+      this.#limitPassedBy(growthBy(batch, index), newWindows)
+    if (limit === undefined) {
+      this.counts.duplicates += duplicates
+      return batch
+    }
     const message = `${limit}; new ids are refused until some are delivered or cancelled`
     return { error: ErrorCode.POLICY_VIOLATION, message, recordErrors: [] }
   }
@@ -149,24 +169,32 @@ export class ScheduledPartition {
   }
 
   /** Returns one more than the limit if there are more. */
-  #select({ id, limit, afterDueMs, afterOffset }: ListRequest): ListedSchedule[] {
+  #select({ id, limit, afterDueMs, afterOffset, onlyRepeating }: ListRequest): ListedSchedule[] {
     if (limit === 0) return []
-    if (id === null) return this.index.list({ dueMs: afterDueMs, offset: afterOffset }, limit + 1)
-    const found = this.index.get(digestOf(id))
+    if (id === null) return this.index.list({ dueMs: afterDueMs, offset: afterOffset }, limit + 1, onlyRepeating)
+    const found = this.index.get(digestOfId(id))
     return found === undefined ? [] : [found]
   }
 
   /** A cancelled id counts no longer towards the partition's limit, but keeps its memory until its tombstone is applied. */
-  #limitPassedBy({ added, net }: { readonly added: number; readonly net: number }): string | undefined {
+  #limitPassedBy(
+    { added, net }: { readonly added: number; readonly net: number },
+    newWindows: number,
+  ): string | undefined {
     const { services, node } = this.#options
     const { cluster, peers } = services
     const pendingMax = this.replica.config[SCHEDULE_PENDING_MAX_CONFIG]
     if (net > 0 && this.index.liveCount + net > pendingMax) {
       return `the partition would have more than ${pendingMax} pending schedules (${SCHEDULE_PENDING_MAX_CONFIG})`
     }
-    if (added === 0) return undefined
+    if (newWindows > 0 && this.windows.liveCount + newWindows > pendingMax) {
+      return `the partition would have more than ${pendingMax} deduplication windows (${SCHEDULE_PENDING_MAX_CONFIG})`
+    }
+    if (added + newWindows === 0) return undefined
     const full =
-      node.rows + added > cluster.nodePendingMax ? cluster.nodeId : peers.fullVoter(this.replica.log.voterSet)
+      node.rows + added + newWindows > cluster.nodePendingMax
+        ? cluster.nodeId
+        : peers.fullVoter(this.replica.log.voterSet)
     if (full === undefined) return undefined
     return `node ${full} has no memory for more pending schedules (chronik.schedule.node.pending.max)`
   }
@@ -178,6 +206,8 @@ export class ScheduledPartition {
         services: this.#options.services,
         replica: this.replica,
         index: this.index,
+        windows: this.windows,
+        turn: this.#turn,
         epoch,
         isIndexComplete: () => this.#tracker.leaderEpoch === epoch,
         counts: this.counts,
@@ -185,12 +215,6 @@ export class ScheduledPartition {
     }
     this.#delivery?.wake()
   }
-}
-
-function digestOf(id: Uint8Array): Int32Array {
-  const digest = new Int32Array(KEY_DIGEST_WORDS)
-  digestKey(id, digest)
-  return digest
 }
 
 /** A schedule that can't be read is listed without its id, so that it hides no other. */
@@ -207,6 +231,8 @@ function describe(
   else if (failure !== null) state = 'retrying'
   else if (one.isInFlight) state = 'delivering'
   const targetKey = record && targetKeyOf(record)
+  const headers = new ScheduleHeaders(record?.headers ?? [])
+  const repeatNames = headers.has(REPEAT_COUNT_HEADER) ? [REPEAT_COUNT_HEADER, ...Object.values(REPEAT_HEADERS)] : []
   return {
     id: record?.key ?? new Uint8Array(0),
     offset: one.offset,
@@ -215,5 +241,8 @@ function describe(
     reason,
     targetKey: targetKey?.slice(0, SCHEDULE_ID_BYTES_MAX) ?? null,
     valueBytes: record?.value?.length ?? 0,
+    repeatHeaders: repeatNames
+      .filter((name) => headers.has(name))
+      .map((name) => ({ name, value: headers.text(name)!.slice(0, SCHEDULE_ID_BYTES_MAX) })),
   }
 }

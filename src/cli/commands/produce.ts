@@ -81,8 +81,8 @@ A file is validated first: if any line is invalid, nothing is written.
 With --transaction, read_committed consumers get all of the input or none of it, even after an invalid line, Ctrl-C or a crash. The
 input must end within the transaction timeout, and those consumers wait for it meanwhile.
 
-With --delay or --at, the records wait in the topic TOPIC-scheduled, which is created if necessary. A record with the id of a pending
-one replaces it. "chronik schedule" lists and cancels them.
+With --delay, --at, --every, --cron or --deduplicate, the records pass through the topic TOPIC-scheduled, which is created if necessary.
+A record with the id of a pending one replaces it. "chronik schedule" lists and cancels them.
 
 Exits with 0 if all input was read and every record was acknowledged. Otherwise it exits with 1, and reports how many records were
 written, were not written, and may have been written.
@@ -127,10 +127,14 @@ export function command(world: () => CliContext = realCliContext): Command {
     )
     .addOption(new Option('--delay <duration>', 'deliver the records after this time, such as 10m').conflicts('at'))
     .option('--at <date>', 'deliver the records at this time')
+    .addOption(new Option('--every <duration>', 'deliver the records again at this interval').conflicts('cron'))
+    .option('--cron <pattern>', 'deliver the records at the times of this cron pattern')
+    .option('--tz <zone>', 'the time zone of --cron, such as Europe/Berlin (default: UTC)')
+    .option('--deduplicate <duration>', 'drop further records with the same id for this long')
     .addOption(
-      new Option('--id <id>', 'with --delay or --at: the id of one record (default: random)').conflicts('keyAsId'),
+      new Option('--id <id>', 'the id of one scheduled or deduplicated record (default: random)').conflicts('keyAsId'),
     )
-    .option('--key-as-id', "with --delay or --at: use each record's key as its id")
+    .option('--key-as-id', "use each record's key as that id")
     .option('--transaction', 'write all of the input or nothing')
     .option(
       '--transactional-id <id>',

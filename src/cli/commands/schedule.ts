@@ -4,6 +4,7 @@ import { Command } from 'commander'
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
+import { repeatText } from '../../base/repeat-text.ts'
 import { SCHEDULE_LIST_MAX } from '../../base/schedule-terms.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { scheduleWarnings } from '../../client/admin/schedule-warnings.ts'
@@ -32,6 +33,7 @@ import { textTable } from '../terminal/text-table.ts'
 interface Given extends KafkaConnectionOptions {
   readonly json?: boolean
   readonly max?: string
+  readonly repeating?: boolean
   readonly base64?: boolean
 }
 
@@ -63,16 +65,24 @@ function list(world: () => CliContext): Command {
     .description("Lists a topic's pending schedules in due order, or without a topic, all schedule topics.")
     .argument('[topic]', TOPIC_HELP)
     .option('-n, --max <count>', `list at most this many (default: ${TABLE_ROWS_DEFAULT}; all with --json)`)
+    .option('--repeating', "list only the topic's repeating schedules")
     .option('--json', 'print JSON lines')
     .action(async (name: string | undefined, given: Given) => {
       const here = world()
+      if (given.repeating === true && name === undefined) throw usageError('--repeating needs a topic')
       const defaultMax = given.json === true ? Infinity : TABLE_ROWS_DEFAULT
       const max = given.max === undefined ? defaultMax : parseWholeNumber(given.max, '--max', 1)
       await withCluster(here, given, async (cluster) => {
         if (name === undefined) return listTopics(here, cluster, given)
         const topics = await scheduleTopicsOf(cluster, name)
         if (topics.length === 0) here.say(`nothing is scheduled for ${name}`)
-        for (const topic of topics) await listPending(here, cluster, { topic, max, isJson: given.json === true })
+        for (const topic of topics)
+          await listPending(here, cluster, {
+            topic,
+            max,
+            isJson: given.json === true,
+            onlyRepeating: given.repeating === true,
+          })
       })
     })
 }
@@ -106,28 +116,48 @@ async function listTopics(world: CliContext, cluster: Cluster, given: Given): Pr
 async function listPending(
   world: CliContext,
   cluster: Cluster,
-  { topic, max, isJson }: { readonly topic: string; readonly max: number; readonly isJson: boolean },
+  {
+    topic,
+    max,
+    isJson,
+    onlyRepeating,
+  }: { readonly topic: string; readonly max: number; readonly isJson: boolean; readonly onlyRepeating: boolean },
 ): Promise<void> {
+  const repeating = new Set<string>()
   let listed = 0
   for (let after: ScheduleCursor | undefined; ;) {
-    const page = await listSchedules(cluster, topic, { limit: Math.min(max - listed, SCHEDULE_LIST_MAX), after })
-    const { schedules } = page
+    const page = await listSchedules(cluster, topic, {
+      limit: Math.min(max - listed, SCHEDULE_LIST_MAX),
+      after,
+      onlyRepeating,
+    })
+    // A schedule that repeats between two pages is on both.
+    const schedules = page.schedules.filter(({ id, repeat }) => repeat === undefined || !repeating.has(base64Of(id)))
+    for (const { id, repeat } of schedules) if (repeat !== undefined) repeating.add(base64Of(id))
     listed += schedules.length
     if (isJson) await world.output.write(schedules.map((one) => jsonLineOf(topic, one)).join(''))
-    else if (schedules.length > 0)
-      await world.output.write(textTable(['id', 'due', 'state', 'key', 'bytes'], schedules.map(rowOf)))
+    else if (schedules.length > 0) await world.output.write(tableOf(schedules))
     after = page.next
     if (after !== undefined && listed < max && !world.output.isClosed) continue
     for (const warning of scheduleWarnings(page)) world.say(`warning: ${escapeControlCharacters(warning)}`)
-    world.say(
-      `${plural(page.pending, 'schedule')} pending in ${topic}${after === undefined ? '' : `, of which ${listed} are listed`}`,
-    )
+    const total = onlyRepeating ? plural(page.repeating, 'repeating schedule') : plural(page.pending, 'schedule')
+    world.say(`${total} pending in ${topic}${after === undefined ? '' : `, of which ${listed} are listed`}`)
     return
   }
 }
 
 const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 const shown = (bytes: Uint8Array): string => plainTextOf(bytes) ?? `${base64Of(bytes)} (base64)`
+
+function tableOf(schedules: readonly PendingSchedule[]): string {
+  const columns = ['id', 'due', 'state', 'key', 'bytes']
+  if (schedules.every(({ repeat }) => repeat === undefined)) return textTable(columns, schedules.map(rowOf))
+  const rows = schedules.map((one) => [
+    ...rowOf(one),
+    one.repeat === undefined ? '' : repeatText(one.repeat, formatLocalTime),
+  ])
+  return textTable([...columns, 'repeats'], rows)
+}
 
 function rowOf({ id, dueMs, state, reason, targetKey, valueBytes }: PendingSchedule): (string | number)[] {
   return [

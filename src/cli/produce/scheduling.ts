@@ -1,9 +1,16 @@
-// `chronik produce --delay` and `--at`: turns each record into a schedule for its topic.
+// `chronik produce --delay`, `--at`, `--every`, `--cron` and `--deduplicate`: turns each record into a schedule for its topic.
 
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseDuration } from '../../base/point-in-time.ts'
-import { scheduleTopicOf } from '../../base/schedule-terms.ts'
-import { randomScheduleId, scheduleRecordOf } from '../../client/admin/schedule-records.ts'
+import { repeatText } from '../../base/repeat-text.ts'
+import { type RepeatRule, scheduleTopicOf } from '../../base/schedule-terms.ts'
+import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
+import {
+  randomScheduleId,
+  scheduleRecordOf,
+  type ScheduleTiming,
+  timingLevelProblem,
+} from '../../client/admin/schedule-records.ts'
 import { noDeliveryWarning } from '../../client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic, listScheduleTopics } from '../../client/admin/schedules.ts'
 import { ClientError } from '../../client/client-error.ts'
@@ -16,16 +23,28 @@ import { parseTimeOptionMs } from '../connect/cluster-access.ts'
 export interface SchedulingOptions {
   readonly delay?: string
   readonly at?: string
+  readonly every?: string
+  readonly cron?: string
+  readonly tz?: string
+  readonly deduplicate?: string
   readonly id?: string
   readonly keyAsId?: boolean
   readonly partition?: string
+}
+
+function durationMsOf(text: string | undefined, option: string): number | undefined {
+  const duration = text === undefined ? undefined : parseDuration(text)
+  if (duration?.ok === false) throw usageError(`${option}: ${duration.message}`)
+  return duration?.timeMs
 }
 
 export class InputScheduler {
   readonly #world: CliContext
   readonly #given: SchedulingOptions
   readonly #target: string
-  readonly #dueMs: () => number
+  readonly #dueMs: () => number | undefined
+  readonly #repeat: RepeatRule | undefined
+  readonly #ttlMs: number | undefined
   #topic: string
 
   private constructor(world: CliContext, given: SchedulingOptions, target: string) {
@@ -34,21 +53,29 @@ export class InputScheduler {
     this.#given = given
     this.#target = target
     this.#topic = scheduleTopicOf(target)
-    if (given.delay === undefined) {
-      const atMs = parseTimeOptionMs(given.at!, '--at', world)
+    const { every, cron: pattern, tz } = given
+    this.#repeat =
+      (every ?? pattern) === undefined ? undefined : { everyMs: durationMsOf(every, '--every'), pattern, tz }
+    this.#ttlMs = durationMsOf(given.deduplicate, '--deduplicate')
+    if (given.at !== undefined) {
+      const atMs = parseTimeOptionMs(given.at, '--at', world)
       if (atMs < clock.nowMs()) world.say(`warning: ${formatLocalTime(atMs)} has passed, so the records are due now`)
       this.#dueMs = () => atMs
     } else {
-      const delay = parseDuration(given.delay)
-      if (!delay.ok) throw usageError(`--delay: ${delay.message}`)
-      this.#dueMs = () => Math.ceil(clock.nowMs()) + delay.timeMs
+      const delayMs = durationMsOf(given.delay, '--delay')
+      this.#dueMs = () => (delayMs === undefined ? undefined : Math.ceil(clock.nowMs()) + delayMs)
     }
   }
 
   /** Returns undefined if the options schedule nothing. Throws a usage error. */
   static of(world: CliContext, given: SchedulingOptions, topic: string): InputScheduler | undefined {
-    if ((given.delay ?? given.at) === undefined) {
-      if ((given.id ?? given.keyAsId) !== undefined) throw usageError('--id and --key-as-id need --delay or --at')
+    const needsId = (given.every ?? given.cron ?? given.deduplicate) !== undefined
+    if (given.tz !== undefined && given.cron === undefined) throw usageError('--tz needs --cron')
+    if (needsId && (given.id ?? given.keyAsId) === undefined)
+      throw usageError('--every, --cron and --deduplicate need --id or --key-as-id')
+    if ((given.delay ?? given.at) === undefined && !needsId) {
+      if ((given.id ?? given.keyAsId) !== undefined)
+        throw usageError('--id and --key-as-id need --delay or --at, or else --every, --cron or --deduplicate')
       return undefined
     }
     if (given.partition !== undefined)
@@ -57,12 +84,29 @@ export class InputScheduler {
   }
 
   get dueText(): string {
-    return this.#given.delay === undefined ? `due at ${formatLocalTime(this.#dueMs())}` : `due in ${this.#given.delay}`
+    const { delay, at, deduplicate } = this.#given
+    return [
+      ...(at === undefined ? [] : [`due at ${formatLocalTime(this.#dueMs()!)}`]),
+      ...(delay === undefined ? [] : [`due in ${delay}`]),
+      ...(this.#repeat === undefined ? [] : [`repeating ${repeatText(this.#repeat, formatLocalTime)}`]),
+      ...(deduplicate === undefined ? [] : [`deduplicated for ${deduplicate}`]),
+    ].join(', ')
+  }
+
+  #timingOf(id: Uint8Array): ScheduleTiming {
+    const ttlMs = this.#ttlMs
+    return {
+      dueMs: this.#dueMs(),
+      repeat: this.#repeat,
+      deduplication: ttlMs === undefined ? undefined : { id, ttlMs },
+    }
   }
 
   /** Finds the schedule topic, and creates it if necessary. The named topic may itself be one. */
   async open(cluster: Cluster): Promise<void> {
     const known = await listScheduleTopics(cluster)
+    const problem = timingLevelProblem(this.#timingOf(new Uint8Array(0)), await fetchClusterFeatureLevel(cluster))
+    if (problem !== undefined) throw new Failure(problem)
     const isScheduleTopic = known.some(({ topic }) => topic === this.#target)
     await cluster.refresh([this.#target], { autoCreate: true })
     this.#topic = isScheduleTopic ? this.#target : await ensureScheduleTopic(cluster, this.#target)
@@ -92,8 +136,10 @@ export class InputScheduler {
             ? record.key!
             : randomScheduleId(this.#world.env.random)
           : Buffer.from(givenId)
+      // The record of a later window must not replace one that is still pending.
+      const scheduleId = this.#ttlMs === undefined ? id : randomScheduleId(this.#world.env.random)
       try {
-        return scheduleRecordOf({ topic: this.#topic, id }, this.#dueMs(), record)
+        return scheduleRecordOf({ topic: this.#topic, id: scheduleId }, this.#timingOf(id), record)
       } catch (error) {
         throw error instanceof ClientError ? wrong(error.message) : error
       }

@@ -1,6 +1,15 @@
-// The records that schedule and cancel a delivery, for the command line and the HTTP API.
+// The records that schedule and cancel a delivery, for the command line, the HTTP API and `chronik/queue`.
 
-import { DELIVER_AT_HEADER, SCHEDULE_ID_BYTES_MAX, TARGET_KEY_HEADER } from '../../base/schedule-terms.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
+import {
+  DEDUPLICATION_ID_HEADER,
+  DEDUPLICATION_TTL_HEADER,
+  DELIVER_AT_HEADER,
+  REPEAT_HEADERS,
+  type RepeatRule,
+  SCHEDULE_ID_BYTES_MAX,
+  TARGET_KEY_HEADER,
+} from '../../base/schedule-terms.ts'
 import type { Random } from '../../env/env.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import { ClientError } from '../client-error.ts'
@@ -18,25 +27,53 @@ export interface SchedulePlace {
   readonly id: Uint8Array
 }
 
+/** At least one field is set. */
+export interface ScheduleTiming {
+  readonly dueMs?: number | undefined
+  readonly repeat?: RepeatRule | undefined
+  readonly deduplication?: { readonly id: string | Uint8Array; readonly ttlMs: number } | undefined
+}
+
+/** An older leader would deliver the record once, and each duplicate too. */
+export function timingLevelProblem({ repeat, deduplication }: ScheduleTiming, level: number): string | undefined {
+  if ((repeat ?? deduplication) === undefined || level >= FeatureLevel.REPEATING_JOBS) return undefined
+  const needs = `${CHRONIK_FEATURE_NAME} ${FeatureLevel.REPEATING_JOBS}`
+  return `repeating and deduplication need ${needs}: upgrade all nodes, and run "chronik cluster upgrade"`
+}
+
+export function timingHeaders({ dueMs, repeat, deduplication }: ScheduleTiming): { key: Buffer; value: Buffer }[] {
+  const values: (readonly [string, string | number | Uint8Array | undefined])[] = [
+    [DELIVER_AT_HEADER, dueMs],
+    ...Object.entries(repeat ?? {}).map(
+      ([field, value]) => [REPEAT_HEADERS[field as keyof RepeatRule], value] as const,
+    ),
+    [DEDUPLICATION_ID_HEADER, deduplication?.id],
+    [DEDUPLICATION_TTL_HEADER, deduplication?.ttlMs],
+  ]
+  return values.flatMap(([name, value]) =>
+    value === undefined
+      ? []
+      : { key: Buffer.from(name), value: Buffer.from(typeof value === 'number' ? String(value) : value) },
+  )
+}
+
 export function randomScheduleId(random: Pick<Random, 'bytes'>): Uint8Array {
   return Buffer.from(Buffer.from(random.bytes(16)).toString('hex'))
 }
 
-/** The schedule that delivers `record` at `dueMs`. Throws ClientError `invalid`. */
+/** The schedule that delivers `record`. Throws ClientError `invalid`. */
 export function scheduleRecordOf(
   place: SchedulePlace,
-  dueMs: number,
+  timing: ScheduleTiming,
   { key, value, headers = [] }: Pick<ProducerRecord, 'key' | 'value' | 'headers'>,
 ): ProducerRecord {
   if (value === null) throw new ClientError('invalid', 'a record without a value cannot be scheduled')
-  const reserved = [DELIVER_AT_HEADER, TARGET_KEY_HEADER].find((name) =>
+  const times = timingHeaders(timing)
+  const reserved = [DELIVER_AT_HEADER, TARGET_KEY_HEADER, ...times.map((one) => one.key.toString())].find((name) =>
     headers.some((one) => Buffer.from(name).equals(one.key)),
   )
   if (reserved !== undefined) throw new ClientError('invalid', `the record already has the header ${reserved}`)
-  const added = [
-    { key: Buffer.from(DELIVER_AT_HEADER), value: Buffer.from(String(dueMs)) },
-    ...(key === null ? [] : [{ key: Buffer.from(TARGET_KEY_HEADER), value: key }]),
-  ]
+  const added = [...times, ...(key === null ? [] : [{ key: Buffer.from(TARGET_KEY_HEADER), value: key }])]
   return { ...cancellationRecordOf(place), value, headers: [...headers, ...added] }
 }
 

@@ -2,6 +2,10 @@
 // transient failures, and throw KafkaError, RequestError or ClientError.
 
 import {
+  parseDeliverAt,
+  REPEAT_COUNT_HEADER,
+  REPEAT_HEADERS,
+  type RepeatRule,
   SCHEDULE_LIST_MAX,
   SCHEDULE_TARGET_CONFIG,
   type SchedulePartitionState,
@@ -39,12 +43,15 @@ export interface PendingSchedule extends ScheduleCursor {
   /** Cut to `SCHEDULE_ID_BYTES_MAX`. */
   readonly targetKey: Uint8Array | null
   readonly valueBytes: number
+  /** Present if it repeats. `count` is the number of the pending occurrence, from 1. */
+  readonly repeat?: RepeatRule & { readonly count: number }
 }
 
 export interface ScheduleCounts {
   readonly pending: number
   readonly overdue: number
   readonly retrying: number
+  readonly repeating: number
 }
 
 export interface SchedulePartitionStatus extends ScheduleCounts {
@@ -73,6 +80,7 @@ export interface ListSchedulesOptions {
   readonly after?: ScheduleCursor | undefined
   /** Lists only the schedule with this id. */
   readonly id?: Uint8Array | undefined
+  readonly onlyRepeating?: boolean | undefined
 }
 
 const LIMIT_DEFAULT = 100
@@ -156,6 +164,7 @@ export async function listSchedules(
     pending: sum('pending'),
     overdue: sum('overdue'),
     retrying: sum('retrying'),
+    repeating: sum('repeating'),
     partitions,
     schedules,
     next: last && { dueMs: last.dueMs, partition: last.partition, offset: last.offset },
@@ -168,7 +177,7 @@ const inDueOrder = (a: ScheduleCursor, b: ScheduleCursor): number =>
 async function listPartition(
   cluster: Cluster,
   { topic, partition }: { readonly topic: string; readonly partition: number },
-  { limit, after, id }: ListSchedulesOptions & { readonly limit: number },
+  { limit, after, id, onlyRepeating = false }: ListSchedulesOptions & { readonly limit: number },
 ): Promise<{ status: SchedulePartitionStatus; schedules: PendingSchedule[]; hasMore: boolean }> {
   const request = {
     topic,
@@ -177,6 +186,7 @@ async function listPartition(
     afterDueMs: after?.dueMs ?? -1,
     afterOffset: offsetAfter(after, partition),
     id: id ?? null,
+    onlyRepeating,
   }
   const response = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     await cluster.refresh([topic])
@@ -193,13 +203,36 @@ async function listPartition(
     pending,
     overdue,
     retrying,
+    repeating: response.repeating,
     oldestDueMs: oldestDueMs < 0 ? null : oldestDueMs,
     heldBackFrom: heldBackFrom < 0 ? null : heldBackFrom,
     heldBackOffsets,
     problem,
   }
-  const schedules = response.schedules.map((one) => ({ ...one, partition, state: one.state as ScheduleState }))
+  // An older leader ignores `onlyRepeating`.
+  if (onlyRepeating && response.repeating === 0) return { status, schedules: [], hasMore: false }
+  const schedules = response.schedules.map(({ repeatHeaders, ...one }) => ({
+    ...one,
+    partition,
+    state: one.state as ScheduleState,
+    ...(repeatHeaders.length > 0 && { repeat: repeatOf(repeatHeaders) }),
+  }))
   return { status, schedules, hasMore }
+}
+
+function repeatOf(
+  headers: readonly { readonly name: string; readonly value: string }[],
+): NonNullable<PendingSchedule['repeat']> {
+  const fields = Object.entries({ ...REPEAT_HEADERS, count: REPEAT_COUNT_HEADER }).flatMap(
+    ([field, header]): [string, unknown][] => {
+      const text = headers.find(({ name }) => name === header)?.value
+      if (text === undefined) return []
+      if (field === 'pattern' || field === 'tz') return [[field, text]]
+      const time = parseDeliverAt(text)
+      return [[field, time.ok ? time.timeMs : Number(text)]]
+    },
+  )
+  return { count: 1, ...Object.fromEntries(fields) }
 }
 
 /** Schedules with the cursor's due time are ordered by partition, and then by offset. */

@@ -35,6 +35,7 @@ export const describeSchedulesApi = defineApi({
     field('afterOffset', int64),
     /** Lists only the schedule with this id. */
     field('id', nullable(bytes)),
+    field('onlyRepeating', bool, { tag: 0, default: false }),
   ]),
   response: struct([
     THROTTLE,
@@ -62,8 +63,14 @@ export const describeSchedulesApi = defineApi({
           field('reason', nullable(string)),
           field('targetKey', nullable(bytes)),
           field('valueBytes', int32),
+          /** Empty unless the schedule repeats. */
+          field('repeatHeaders', array(struct([field('name', string), field('value', string)])), {
+            tag: 0,
+            default: [],
+          }),
         ]),
       ),
     ),
+    field('repeating', int32, { tag: 0, default: 0 }),
   ]),
 })

@@ -37,6 +37,17 @@ export function scheduleOf(
   return { topic: SCHEDULED, key: Buffer.from(id), value: Buffer.from(value), headers }
 }
 
+/** A record for `SCHEDULED`, whose value is its id. The headers' names lack their `chronik-`. */
+export function scheduleWith(id: string, headers: Readonly<Record<string, string | number>>): ProducerRecord {
+  return {
+    ...scheduleOf(id, 0),
+    headers: Object.entries(headers).map(([name, value]) => textHeader(`chronik-${name}`, `${value}`)),
+  }
+}
+
+export const deduplicatedOf = (id: string, deduplicationId: string, ttlMs: number): ProducerRecord =>
+  scheduleWith(id, { 'deduplication-id': deduplicationId, 'deduplication-ttl': ttlMs })
+
 export const cancellationOf = (id: string): ProducerRecord => ({ topic: SCHEDULED, key: Buffer.from(id), value: null })
 
 /** Sends the records in one batch for each partition. Throws ProduceError. */

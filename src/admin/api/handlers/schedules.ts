@@ -2,9 +2,15 @@
 
 import { scheduleTargetOf } from '../../../base/config/schedule-configs.ts'
 import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '../../../base/schedule-terms.ts'
-import { cancelSchedule, randomScheduleId, scheduleRecordOf } from '../../../client/admin/schedule-records.ts'
+import {
+  cancelSchedule,
+  randomScheduleId,
+  scheduleRecordOf,
+  timingLevelProblem,
+} from '../../../client/admin/schedule-records.ts'
 import { noDeliveryWarning, scheduleWarnings } from '../../../client/admin/schedule-warnings.ts'
 import { ensureScheduleTopic, listSchedules } from '../../../client/admin/schedules.ts'
+import { activeFeatureLevelOf } from '../../../controller/metadata/metadata-image.ts'
 import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
@@ -20,7 +26,16 @@ import { checkProduceTopic } from './produce.ts'
 
 type Operations = typeof scheduleOperations
 
-const NOTHING = { topic: null, pending: 0, overdue: 0, retrying: 0, schedules: [], next: null, warnings: [] }
+const NOTHING = {
+  topic: null,
+  pending: 0,
+  overdue: 0,
+  retrying: 0,
+  repeating: 0,
+  schedules: [],
+  next: null,
+  warnings: [],
+}
 
 export const scheduleHandlers: Handlers<Operations> = {
   scheduleTopics: async (_input, { controller, timers }, may) => {
@@ -33,22 +48,24 @@ export const scheduleHandlers: Handlers<Operations> = {
     return { topics: topics.toSorted((a, b) => (a.topic < b.topic ? -1 : 1)) }
   },
 
-  schedules: async ({ params: { name }, query: { id, after, limit } }, here, may) => {
+  schedules: async ({ params: { name }, query: { id, after, limit, only } }, here, may) => {
     const { topic, exists } = resolve(here, name)
     requirePermission(may, limit === 0 ? AclOperation.describe : AclOperation.read, AclResource.topic, topic)
     if (!exists) return NOTHING
     const [dueMs = 0, partition = 0, offset = 0] = after?.split(':').map(Number) ?? []
     const page = await listSchedules(here.kafka.cluster, topic, {
       limit,
+      onlyRepeating: only === 'repeating',
       after: after === undefined ? undefined : { dueMs, partition, offset },
       id: id === undefined ? undefined : idOf(id),
     })
-    const { pending, overdue, retrying, next } = page
+    const { pending, overdue, retrying, repeating, next } = page
     return {
       topic,
       pending,
       overdue,
       retrying,
+      repeating,
       schedules: page.schedules.map(({ targetKey, ...one }) => ({
         ...one,
         id: bytesJson(one.id),
@@ -65,9 +82,12 @@ export const scheduleHandlers: Handlers<Operations> = {
     requirePermission(may, AclOperation.write, AclResource.topic, topic)
     checkProduceTopic(here, may, exists ? topic : target)
     const dueMs = dueMsOf(body, cluster.env.clock.nowMs())
+    const timing = { dueMs, repeat: body.repeat, deduplication: body.deduplication }
+    const problem = timingLevelProblem(timing, activeFeatureLevelOf(here.controller.image))
+    if (problem !== undefined) throw new ApiError('BAD_REQUEST', problem)
     const id = body.id === undefined ? randomScheduleId(cluster.env.random) : idOf(body.id)
     const encoder = new RecordEncoder(here, requester, target, body)
-    const record = scheduleRecordOf({ topic, id }, dueMs, await encoder.encode(body))
+    const record = scheduleRecordOf({ topic, id }, timing, await encoder.encode(body))
     if (!exists) {
       requireCreateOnTopic(may, topic)
       requirePermission(may, AclOperation.read, AclResource.topic, topic)
@@ -77,7 +97,7 @@ export const scheduleHandlers: Handlers<Operations> = {
     const image = here.controller.image.topics.get(topic)
     const isPaused = image !== undefined && here.controller.topicConfigs(image)[SCHEDULE_PAUSED_CONFIG]
     const warnings = [...(encoder.warnings.warnings ?? []), ...(isPaused ? [noDeliveryWarning(topic, 'paused')] : [])]
-    return { topic, id: bytesJson(id), dueMs, ...(warnings.length > 0 && { warnings }) }
+    return { topic, id: bytesJson(id), ...(dueMs !== undefined && { dueMs }), ...(warnings.length > 0 && { warnings }) }
   },
 
   cancelSchedule: async ({ params: { name }, body }, here, may) => {
@@ -115,7 +135,14 @@ function idOf(given: NonNullable<RequestBytes>): Uint8Array {
   return decodeRequestBytes(given, { base64: false, field: 'id' })!
 }
 
-function dueMsOf({ delayMs, at }: OperationInput<Operations['schedule']>['body'], nowMs: number): number {
+function dueMsOf(
+  { id, delayMs, at, repeat, deduplication }: OperationInput<Operations['schedule']>['body'],
+  nowMs: number,
+): number | undefined {
+  if (repeat !== undefined && (id === undefined || (repeat.everyMs === undefined) === (repeat.pattern === undefined))) {
+    throw new ApiError('BAD_REQUEST', 'a repeating schedule needs an id, and either repeat.everyMs or repeat.pattern')
+  }
+  if ((delayMs ?? at) === undefined && (repeat ?? deduplication) !== undefined) return undefined
   if ((delayMs === undefined) === (at === undefined)) throw new ApiError('BAD_REQUEST', 'give either delayMs or at')
   if (delayMs !== undefined) return Math.ceil(nowMs) + delayMs
   const parsed = parseDeliverAt(String(at))

@@ -1,7 +1,7 @@
 // Operations that schedule records, and list and cancel the pending ones.
 
 import * as z from 'zod/mini'
-import { SCHEDULE_LIST_MAX } from '../../../base/schedule-terms.ts'
+import { DEDUPLICATION_ID_BYTES_MAX, REPEAT_EVERY_MS_MIN, SCHEDULE_LIST_MAX } from '../../../base/schedule-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, jsonBytesSchema, namedSchema, nextPageField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
@@ -11,6 +11,15 @@ const NAME =
   '`name` is the topic that the records are for, whose schedule topic is `NAME-scheduled`, or any schedule topic.'
 const WRITES = { named: { topic: AclOperation.write }, each: { topic: [AclOperation.write] } } as const
 const id = () => withDescription('A string, or `{"base64": "…"}`.', requestBytesField().def.innerType)
+
+const repeatFields = () => ({
+  everyMs: z.optional(integerField(REPEAT_EVERY_MS_MIN, 10 ** 14)),
+  pattern: withDescription('Instead of `everyMs`: a cron pattern.', z.optional(textField(256))),
+  tz: withDescription('The IANA time zone of `pattern`. The default is UTC.', z.optional(textField(64))),
+  limit: withDescription('The most occurrences.', z.optional(integerField(1, 10 ** 15))),
+  startMs: z.optional(integerField()),
+  endMs: z.optional(integerField()),
+})
 
 const schedule = namedSchema(
   'Schedule',
@@ -23,6 +32,10 @@ const schedule = namedSchema(
     valueBytes: integerField(),
     partition: withDescription('With `offset`, where its record is in the schedule topic.', integerField()),
     offset: integerField(),
+    repeat: withDescription(
+      'Present if it repeats. `count` is the number of the pending occurrence.',
+      z.optional(z.strictObject({ ...repeatFields(), count: integerField() })),
+    ),
   }),
 )
 
@@ -46,6 +59,7 @@ export const scheduleOperations = {
     details: `${NAME} Listing needs Read on the schedule topic.`,
     query: z.strictObject({
       id: withDescription('Only the schedule with this id.', z.optional(textField(1024))),
+      only: z.optional(z.enum(['repeating'])),
       after: withDescription(
         'The `next` value of the previous page.',
         z.optional(z.string().check(z.regex(/^\d{1,15}:\d{1,9}:\d{1,15}$/))),
@@ -60,6 +74,7 @@ export const scheduleOperations = {
       pending: integerField(),
       overdue: integerField(),
       retrying: integerField(),
+      repeating: integerField(),
       schedules: z.array(schedule),
       next: nextPageField(),
       warnings: withDescription('Why the topic does not deliver, or the list is incomplete.', z.array(z.string())),
@@ -87,13 +102,21 @@ export const scheduleOperations = {
         'Instead of `delayMs`: milliseconds since 1970, or RFC 3339 with an offset.',
         z.optional(z.union([integerField(), textField(64)])),
       ),
+      repeat: withDescription(
+        'Makes it repeat, and needs `id`. `delayMs` or `at` then only sets the first time.',
+        z.optional(z.strictObject(repeatFields())),
+      ),
+      deduplication: withDescription(
+        'Drops the record if one with this id was accepted within its `ttlMs`. Without a time, it is due now.',
+        z.optional(z.strictObject({ id: textField(DEDUPLICATION_ID_BYTES_MAX), ttlMs: integerField(1, 10 ** 14) })),
+      ),
       ...requestRecordFields,
       ...encodingFields,
     }),
     answer: z.strictObject({
       topic: z.string(),
       id: jsonBytesSchema,
-      dueMs: integerField(),
+      dueMs: withDescription('Absent if the request gave no time.', z.optional(integerField())),
       warnings: withDescription(
         'Present if the schedule topic is paused, or a registered schema was not used.',
         z.optional(z.array(z.string())),

@@ -2,9 +2,11 @@
 
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
+import { CopySearch } from '../../../../src/schedule/copy-search.ts'
 import { CopySender } from '../../../../src/schedule/copy-sender.ts'
 import { PeerStatus } from '../../../../src/schedule/peer-status.ts'
 import { ScheduleIndex } from '../../../../src/schedule/schedule-index.ts'
+import { SearchBounds } from '../../../../src/schedule/search-bounds.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
@@ -53,5 +55,27 @@ export const SCHEDULE_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { isScheduleProfile: true, staleLeader: true, faults: ['slow-link'] },
     plant: () => replaceMethod(RaftLog.prototype, 'readBarrier', () => Promise.resolve({ kind: 'committed' })),
+  },
+  {
+    name: 'inherited-copies-ignored',
+    what: 'a leader takes each attempt for the first, and searches only the end of the target',
+    nodes: 3,
+    needs: { isScheduleProfile: true },
+    plant: () => replaceMethod(SearchBounds.prototype, 'mayHaveCopy', () => false),
+  },
+  {
+    name: 'copy-not-searched',
+    what: 'a target appends the copy of an occurrence without looking for an earlier one',
+    nodes: 1,
+    needs: { isScheduleProfile: true },
+    plant: () =>
+      replaceMethod(CopySearch.prototype, 'run', async (_self, _original, [, , conclude]) => conclude(undefined)),
+  },
+  {
+    name: 'uncommitted-window-ignored',
+    what: 'a leader decides on duplicates and rewritten rules by the applied records alone',
+    nodes: 1,
+    needs: { isScheduleProfile: true },
+    plant: () => replaceMethod(ScheduleIndex.prototype, 'newestOf', (self, _original, [digest]) => self.get(digest)),
   },
 ]

@@ -5,7 +5,7 @@ import { SIM_EPOCH_MS } from '../../../../src/env/sim/sim-clock.ts'
 import { receiptIn } from '../../../../src/records/delivery-receipt.ts'
 import type { CommittedLog, CommittedRecord } from '../../cluster/committed-log.ts'
 import type { Problem, ProblemName } from '../../world/problems.ts'
-import { FAR_MS } from './clients.ts'
+import { FAR_MS, ONCE } from './clients.ts'
 
 export interface ScheduleHistory {
   readonly schedules: CommittedLog
@@ -32,6 +32,7 @@ export function checkScheduleHistory({ schedules, targets, listed, skewMsMax, co
   const deliveredAtMs = new Map<number, number>()
   for (const target of targets) {
     for (const copy of target.records) {
+      if (text(copy.value).startsWith(ONCE)) continue
       const schedule = schedules.records[sourceOf(copy)]
       if (schedule?.fate !== 'commit' || text(schedule.value) !== text(copy.value)) {
         report('job-withdrawn', schedule ?? copy, `the copy at offset ${copy.offset} is of no committed schedule`)
@@ -49,7 +50,8 @@ export function checkScheduleHistory({ schedules, targets, listed, skewMsMax, co
   const pending = new Set(listed)
   for (const records of Map.groupBy(committed, ({ key }) => text(key)).values()) {
     for (const [i, record] of records.entries()) {
-      if (record.value === null) continue
+      // `check-once.ts` has the repeating and deduplicated schedules, and their windows.
+      if (record.value === null || record.value.length === 0 || text(record.key).startsWith(ONCE)) continue
       const next = records[i + 1]
       const isDelivered = deliveredAtMs.has(record.offset)
       const receipt = next && receiptIn(next.headers)

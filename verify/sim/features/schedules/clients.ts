@@ -1,4 +1,4 @@
-// The clients that write schedules. They keep no history, because the check reads the committed logs.
+// The clients that write schedules. They keep little history, because the checks read the committed logs.
 
 import { ClientError, KafkaError, RequestError } from '../../../../src/client/client-error.ts'
 import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
@@ -7,7 +7,7 @@ import { TransactionError } from '../../../../src/client/transactions/transactio
 import { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
-import { cancellationOf, scheduleOf } from '../../../../src/server/testing/schedules.ts'
+import { cancellationOf, deduplicatedOf, scheduleOf, scheduleWith } from '../../../../src/server/testing/schedules.ts'
 import type { Client } from '../../client/client.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
@@ -18,6 +18,11 @@ export const SCHEDULES = { topic: 'timed-scheduled', partition: 0 }
 export const DELAY_MS_MAX = 1500
 /** The delay of a schedule that stays pending. */
 export const FAR_MS = 24 * 3_600_000
+/** Begins the id and the value of each repeating or deduplicated schedule. */
+export const ONCE = 'once'
+export const EVERY_MS = 150
+export const REPEAT_LIMIT = 4
+export const WINDOW_MS = 200
 /** Longer than an election, and shorter than a leader trusts its peers' clocks. */
 const STALE_MS = 1900
 
@@ -30,6 +35,8 @@ export interface ForcedScheduleChoices {
 }
 
 export class ScheduleClients {
+  /** When each acknowledged deduplicated schedule was sent and acknowledged, by the client's clock. */
+  readonly deduplicated: { readonly sentMs: number; readonly acknowledgedMs: number }[] = []
   readonly #world: World
   /** The latest ids, which later records replace or cancel. */
   readonly #ids: string[] = []
@@ -49,7 +56,10 @@ export class ScheduleClients {
           await client.sleep(client.chance.pick([10, 40, 120]) * world.plan.leisure)
         }
       })
+    // An older build refuses these schedules, and the checks of backups and links know only the plain ones.
+    const hasOnce = world.spec.needs.isScheduleProfile === true && world.plan.builds === undefined
     return Promise.all([
+      ...(hasOnce ? ['once-1', 'once-2'] : []).map((role) => repeat(role, (client) => this.#sendOnce(client))),
       repeat('scheduler', (client) => this.#send(client, this.#someRecords(client))),
       repeat('racer', (client) => this.#race(client)),
       world.spawn('transactional-scheduler', (client) => this.#transact(client)),
@@ -115,6 +125,19 @@ export class ScheduleClients {
       const delayMs = chance.chance(0.05) ? FAR_MS : chance.between(-10, chance.pick([100, 500, DELAY_MS_MAX]))
       return this.#schedule(client, id, env.clock.nowMs() + delayMs)
     })
+  }
+
+  /** All deduplicated schedules share one id. A repeating one is new, or is written again while it runs. */
+  async #sendOnce(client: Client): Promise<void> {
+    const { chance, env } = client
+    if (chance.chance(0.3)) {
+      const rule = { 'repeat-every': EVERY_MS, 'repeat-limit': REPEAT_LIMIT }
+      await this.#send(client, [scheduleWith(`${ONCE} repeating ${chance.below(4)}`, rule)])
+    } else {
+      const sentMs = env.clock.nowMs()
+      if (!(await this.#send(client, [deduplicatedOf(`${ONCE} ${++this.#serial}`, 'the id', WINDOW_MS)]))) return
+      this.deduplicated.push({ sentMs, acknowledgedMs: env.clock.nowMs() })
+    }
   }
 
   /** Replaces or cancels a schedule within a few milliseconds of its due time, which also triggers faults. */

@@ -14,6 +14,7 @@ import type { CommittedLogs } from '../../cluster/committed-logs.ts'
 import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { SCHEDULE_BUGS } from './bugs.ts'
+import { checkOnceHistory } from './check-once.ts'
 import { checkScheduleHistory } from './check.ts'
 import { DELAY_MS_MAX, ScheduleClients, SCHEDULES, TARGET } from './clients.ts'
 
@@ -143,13 +144,14 @@ class ScheduleWorkload implements FeatureHooks {
     const world = this.#world
     await world.until(() => world.cluster.isServing && world.heldBack === 0)
     const listed = await this.#whenDrained(client)
-    const problems = checkScheduleHistory({
+    const history = {
       schedules: this.#logs.of(SCHEDULES),
       targets: Array.from({ length: TARGET_PARTITIONS }, (_, partition) => this.#logs.of({ topic: TARGET, partition })),
       listed,
       skewMsMax: this.#skewMsMax,
-      count: (name) => world.count(name),
-    })
+      count: (name: string) => world.count(name),
+    }
+    const problems = [...checkScheduleHistory(history), ...checkOnceHistory(history, this.#clients.deduplicated)]
     for (const problem of problems) world.report(problem)
     // A promotion needs that.
     if (world.spec.needs.isScheduleProfile !== true)

@@ -1,0 +1,17 @@
+// How the command line and the console show the rule of a repeating schedule.
+
+import type { RepeatRule } from './schedule-terms.ts'
+
+const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 })
+
+export function repeatText(
+  { everyMs, pattern, tz = 'UTC', limit, endMs }: RepeatRule,
+  timeText: (ms: number) => string,
+): string {
+  const [unit, unitMs] = UNITS.find(([, ms]) => (everyMs ?? 0) % ms === 0)!
+  return [
+    everyMs === undefined ? `${pattern} (${tz})` : `every ${everyMs / unitMs}${unit}`,
+    ...(limit === undefined ? [] : [limit === 1 ? 'once' : `${limit} times`]),
+    ...(endMs === undefined ? [] : [`until ${timeText(endMs)}`]),
+  ].join(', ')
+}

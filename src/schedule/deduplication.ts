@@ -1,0 +1,36 @@
+// The windows in which a deduplication id is taken (decision 0136). A schedule opens its window with its own record, so both are
+// committed or neither. Before the schedule's tombstone, the leader gives the window a record of its own, and at its end a tombstone.
+// A partition keeps its windows in a second `ScheduleIndex`, in which a window is due when it ends.
+
+// oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
+import { hash } from 'node:crypto'
+import { assert } from '../base/assert.ts'
+import { DEDUPLICATION_UNTIL_HEADER } from '../base/schedule-terms.ts'
+import { scheduleHeader } from './schedule-headers.ts'
+import type { ScheduleRecord } from './schedule-record.ts'
+
+/** A key of this length is its own digest, so the index alone can name an expired window. */
+export const WINDOW_KEY_BYTES = 15
+/** No UTF-8 text has this byte. */
+const WINDOW_KEY_MARK = 0xff
+
+export function windowKeyOf(deduplicationId: Uint8Array): Uint8Array {
+  const key = Buffer.from(hash('sha256', deduplicationId, 'binary').slice(0, WINDOW_KEY_BYTES), 'binary')
+  key[0] = WINDOW_KEY_MARK
+  return key
+}
+
+export function windowKeyOfDigest(digest: Int32Array): Uint8Array {
+  assert(digest[3]! >>> 24 === WINDOW_KEY_BYTES, "a window's digest holds its key")
+  return Uint8Array.from({ length: WINDOW_KEY_BYTES }, (_, i) => digest[i >> 2]! >>> (8 * (i & 3)))
+}
+
+/** It has no due time, so no version of Chronik takes it for a schedule. */
+export function windowRecordOf(key: Uint8Array, untilMs: number): ScheduleRecord {
+  return { key, value: new Uint8Array(0), headers: [scheduleHeader(DEDUPLICATION_UNTIL_HEADER, untilMs)] }
+}
+
+export const windowTombstoneOf = (key: Uint8Array): ScheduleRecord => ({ key, value: null, headers: [] })
+
+/** Takes the place of a duplicate, so that its batch keeps its offsets and sequences. It is the tombstone of no window. */
+export const DROPPED_DUPLICATE = windowTombstoneOf(new Uint8Array(WINDOW_KEY_BYTES).fill(WINDOW_KEY_MARK))

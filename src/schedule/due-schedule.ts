@@ -1,0 +1,82 @@
+// A schedule on its way to the target: its copy, and the records that end it once the copy is committed.
+
+import { DEDUPLICATION_ID_HEADER, DEDUPLICATION_UNTIL_HEADER } from '../base/schedule-terms.ts'
+import type { RecordToAppend } from '../records/build.ts'
+import { type DeliveryReceipt, receiptHeader } from '../records/delivery-receipt.ts'
+import type { CronTimes } from './cron-times.ts'
+import { windowKeyOf, windowRecordOf } from './deduplication.ts'
+import type { ScheduleReplica } from './ports.ts'
+import { nextOccurrence, type Occurrence, occurrenceHeaders, occurrenceOf } from './repeat-rule.ts'
+import { ScheduleHeaders } from './schedule-headers.ts'
+import { digestOfId, type ScheduleIndex, type ScheduleRef } from './schedule-index.ts'
+import { bytesInBatch, copyOfSchedule, hasFurtherHeaders, type ScheduleRecord } from './schedule-record.ts'
+
+export interface DueSchedule {
+  readonly ref: ScheduleRef
+  readonly record: ScheduleRecord
+  readonly copy: RecordToAppend
+  readonly bytes: number
+  /** Set if the schedule must be copied only once, because it repeats or is deduplicated. It chooses a keyless copy's partition. */
+  readonly route?: Uint8Array
+  readonly occurrence?: Occurrence
+  readonly window?: { readonly key: Uint8Array; readonly untilMs: number }
+}
+
+/** A record that the leader appends only if `ref` is still the newest record of its id in `index`. */
+export interface ConditionalRecord {
+  readonly index: ScheduleIndex
+  readonly ref: ScheduleRef
+  readonly record: RecordToAppend
+  readonly bytes: number
+}
+
+export function conditionalRecord(
+  index: ScheduleIndex,
+  ref: ScheduleRef,
+  { key, value, headers }: ScheduleRecord,
+  timestampMs: number,
+): ConditionalRecord {
+  const record = { key, value, headers, timestampMs }
+  return { index, ref, record, bytes: bytesInBatch(record) }
+}
+
+/** `record` must have a key. Throws InvalidScheduleError. */
+export function dueScheduleOf(replica: ScheduleReplica, ref: ScheduleRef, record: ScheduleRecord): DueSchedule {
+  const source = { topic: replica.topic, partition: replica.index, offset: ref.offset, dueMs: ref.dueMs }
+  const copy = copyOfSchedule(record, source, 0)
+  const due = { ref, record, copy, bytes: bytesInBatch(copy) }
+  if (!hasFurtherHeaders(record)) return due
+  const headers = new ScheduleHeaders(record.headers)
+  const route = (): Uint8Array => Buffer.concat([record.key!, Buffer.from(String(ref.dueMs))])
+  const occurrence = occurrenceOf(headers, ref.dueMs)
+  if (occurrence !== undefined) return { ...due, route: route(), occurrence }
+  const [id, untilMs] = [headers.bytes(DEDUPLICATION_ID_HEADER), headers.time(DEDUPLICATION_UNTIL_HEADER)]
+  if (id === undefined || untilMs === undefined) return due
+  return { ...due, route: route(), window: { key: windowKeyOf(id), untilMs } }
+}
+
+/** The next occurrence, or else the tombstone. Throws InvalidScheduleError if this node can't evaluate the rule. */
+export function successorOf(
+  { record, occurrence }: DueSchedule,
+  receipt: DeliveryReceipt,
+  cron: CronTimes,
+  copiedMs: number,
+): ScheduleRecord {
+  const next = occurrence && nextOccurrence(cron, occurrence, copiedMs)
+  if (next === undefined) return { key: record.key, value: null, headers: [receiptHeader(receipt)] }
+  return {
+    ...record,
+    headers: [...occurrenceHeaders(new ScheduleHeaders(record.headers), next), receiptHeader(receipt)],
+  }
+}
+
+/** The record that keeps the schedule's window open after compaction has removed the schedule. */
+export function keptWindowOf(
+  { ref, window }: DueSchedule,
+  windows: ScheduleIndex,
+  nowMs: number,
+): ConditionalRecord | undefined {
+  if (window === undefined) return undefined
+  const { key, untilMs } = window
+  return conditionalRecord(windows, { ...ref, digest: digestOfId(key) }, windowRecordOf(key, untilMs), nowMs)
+}
