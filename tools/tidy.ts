@@ -120,6 +120,7 @@ const folders: Rule = {
 /** Pure modules that the console shares, so that it parses input and writes output exactly as the CLI does. */
 const sharedWithBrowsers: readonly string[] = [
   'src/base/csv-cell.ts',
+  'src/base/repeat-text.ts',
   'src/base/json-field-path.ts',
   'src/base/point-in-time.ts',
   'src/base/primitive-formats.ts',

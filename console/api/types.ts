@@ -40,6 +40,8 @@ export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 export type DeadLetters = Answer<'deadLetters'>
 export type DeadLetterRow = DeadLetters['letters'][number]
 export type RedrivePreview = Answer<'redrive'>
+export type QueueRow = Answer<'listQueues'>['queues'][number]
+export type ListedJob = Answer<'listJobs'>['jobs'][number]
 export type ScheduleRow = Answer<'schedules'>['schedules'][number]
 
 export type IcebergStatus = Answer<'icebergStatus'>

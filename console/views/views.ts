@@ -12,6 +12,7 @@ import { LinkedTopicsView } from './links.tsx'
 import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
 import { Query } from './query.tsx'
+import { Queues } from './queues.tsx'
 import { Quotas } from './quotas.tsx'
 import { Schemas } from './schemas.tsx'
 import { Topics } from './topics.tsx'
@@ -34,6 +35,7 @@ export const views: readonly View[] = [
   { path: 'messages', name: 'Messages', key: 'm', View: Messages },
   { path: 'query', name: 'Query', key: 'y', View: Query },
   { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
+  { path: 'queues', name: 'Queues', key: 'j', View: Queues },
   { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
   { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },
   { path: 'iceberg', name: 'Iceberg tables', key: 'i', View: IcebergTablesView },

@@ -1,5 +1,6 @@
 // The dead letters of a share group that were not redriven, and the dialog that previews and sends them.
 
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { ApiError } from '../../api/client.ts'
 import type { DeadLetterRow, DeadLetters, RedrivePreview } from '../../api/types.ts'
@@ -24,8 +25,24 @@ const COLUMNS: readonly Column<DeadLetterRow>[] = [
   bytesColumn('Key', (row) => row.key, true),
   bytesColumn('Value', (row) => row.value),
   { title: 'Attempts', value: (row) => row.deliveryCount, number: true, minor: true },
-  bytesColumn('Reason', ({ reason }) => (reason === null ? null : { text: reason })),
+  {
+    title: 'Error',
+    value: (row) => row.reason,
+    show: ({ reason }) => <bdi class="job-error">{escapeInvisibleCharacters(reason ?? '')}</bdi>,
+  },
 ]
+
+/** Long, because counting reads the dead letters. */
+const REFRESH_MS = 5000
+
+/** `from` is needed if the group's queues have several dead-letter topics. */
+export function useDeadJobs(id: string, from: string | undefined): ApiQueryResult<DeadLetters> {
+  return useApiQuery(
+    JSON.stringify([id, from]),
+    (api, signal) => api.get('/groups/{id}/dead-letters', { id, from }, signal),
+    REFRESH_MS,
+  )
+}
 
 const OUTCOMES = { original: 'is sent', copy: 'its copy is sent', duplicate: 'a duplicate, skipped', failed: 'stays' }
 
@@ -39,7 +56,15 @@ const PREVIEW_COLUMNS: readonly Column<RedrivePreview['letters'][number]>[] = [
   },
 ]
 
-export function DeadJobs({ id, dead }: { readonly id: string; readonly dead: ApiQueryResult<DeadLetters> }) {
+export function DeadJobs({
+  id,
+  dead,
+  children,
+}: {
+  readonly id: string
+  readonly children?: ComponentChildren
+  readonly dead: ApiQueryResult<DeadLetters>
+}) {
   const [isOpen, setOpen] = useState(false)
   const { topic = null, count: total = 0, letters = [] } = dead.data ?? {}
   const note = topic !== null && (
@@ -54,7 +79,15 @@ export function DeadJobs({ id, dead }: { readonly id: string; readonly dead: Api
     </>
   )
   return (
-    <Panel title="Dead jobs" note={note}>
+    <Panel
+      title="Dead jobs"
+      note={
+        <>
+          {children}
+          {note}
+        </>
+      }
+    >
       <QueryResultView answer={dead}>
         {({ isComplete }) =>
           letters.length > 0 ? (
@@ -68,14 +101,21 @@ export function DeadJobs({ id, dead }: { readonly id: string; readonly dead: Api
           )
         }
       </QueryResultView>
-      {isOpen && <RedriveDialog id={id} onDone={dead.again} onClose={() => setOpen(false)} />}
+      {isOpen && topic !== null && (
+        <RedriveDialog id={id} topic={topic} onDone={dead.again} onClose={() => setOpen(false)} />
+      )}
     </Panel>
   )
 }
 
 const sentBy = ({ original, copy }: RedrivePreview): number => original + copy
 
-function RedriveDialog(props: { readonly id: string; readonly onDone: () => void; readonly onClose: () => void }) {
+function RedriveDialog(props: {
+  readonly id: string
+  readonly topic: string
+  readonly onDone: () => void
+  readonly onClose: () => void
+}) {
   const { id, onDone, onClose } = props
   const { api, done } = useApp()
   const [typed, setTyped] = useState({ where: '', to: '' })
@@ -83,6 +123,7 @@ function RedriveDialog(props: { readonly id: string; readonly onDone: () => void
   const [previewed, setPreviewed] = useState(typed)
   const request = {
     id,
+    from: props.topic,
     ...(previewed.where && { where: [previewed.where] }),
     ...(previewed.to && { to: previewed.to }),
   }

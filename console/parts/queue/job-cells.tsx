@@ -1,9 +1,20 @@
-// The cells that the tables of scheduled and dead jobs share.
+// The cells that the tables of jobs share.
 
 import type { DeadLetterRow, KeyOrValueData } from '../../api/types.ts'
 import { previewKeyOrValue } from '../../words/data.ts'
 import { escapeInvisibleCharacters } from '../../words/visible.ts'
 import type { Column } from '../sorting.tsx'
+import { WarningBanner } from '../state.tsx'
+
+export function JobWarnings({ warnings }: { readonly warnings: readonly string[] }) {
+  return (
+    <>
+      {warnings.map((warning) => (
+        <WarningBanner key={warning}>{escapeInvisibleCharacters(warning)}.</WarningBanner>
+      ))}
+    </>
+  )
+}
 
 export const excerptOf = (data: KeyOrValueData): string =>
   data === null ? '' : escapeInvisibleCharacters(previewKeyOrValue(data))

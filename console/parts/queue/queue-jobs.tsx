@@ -1,33 +1,41 @@
-// The jobs of a share group: how many are waiting, active, scheduled and dead, and the lists of the last two.
+// The jobs of a share group: how many are waiting, active, scheduled and dead, and their lists.
 
 import { useState } from 'preact/hooks'
 import type { GroupDetail, ShareGroupCounts } from '../../api/types.ts'
 import { useApiQuery } from '../../live/use-api-query.ts'
 import { count } from '../../words/format.ts'
-import { DeadJobs } from './dead-jobs.tsx'
-import { fetchScheduledJobs, ScheduledJobs } from './scheduled-jobs.tsx'
+import { DeadJobs, useDeadJobs } from './dead-jobs.tsx'
+import { ScheduledJobs, useScheduledJobs } from './scheduled-jobs.tsx'
+import { StartedJobs } from './started-jobs.tsx'
 import { ShareGroupTotals } from './totals.tsx'
-
-const SCHEDULED_REFRESH_MS = 2000
-/** Longer, because counting reads the dead letters. */
-const DEAD_REFRESH_MS = 5000
 
 export function QueueJobs({ group, queue }: { readonly group: GroupDetail; readonly queue: ShareGroupCounts }) {
   const { id } = group
-  const [jobId, setJobId] = useState('')
   const topics = [...new Set(group.offsets.map(({ topic }) => topic))]
-  const scheduled = useApiQuery(
-    JSON.stringify([topics, jobId]),
-    (api, signal) => fetchScheduledJobs(api, topics, jobId, signal),
-    SCHEDULED_REFRESH_MS,
-  )
-  const dead = useApiQuery(id, (api, signal) => api.get('/groups/{id}/dead-letters', { id }, signal), DEAD_REFRESH_MS)
-  const deadText = count(dead.data?.count) + (dead.data?.isComplete === false ? '+' : '')
+  const [scheduled, repeating] = [useScheduledJobs(topics, 'scheduled'), useScheduledJobs(topics, 'repeating')]
+  const { data: letterTopics = [] } = useApiQuery(JSON.stringify([id, topics]), async (api, signal) => {
+    const groups = topics.length < 2 ? [] : (await api.get('/queues', {}, signal)).queues.flatMap((one) => one.groups)
+    return [...new Set(groups.flatMap(({ groupId, deadLetterTopic }) => (groupId === id && deadLetterTopic) || []))]
+  })
+  const [chosen, choose] = useState<string>()
+  const from = letterTopics.find((topic) => topic === chosen) ?? letterTopics[0]
+  const dead = useDeadJobs(id, from)
+  const deadText = count(dead.data?.count) + (dead.data?.isComplete === false || letterTopics.length > 1 ? '+' : '')
   return (
     <>
-      <ShareGroupTotals queue={queue} scheduled={count(scheduled.data?.pending)} dead={deadText} />
-      <ScheduledJobs scheduled={scheduled} id={jobId} onFind={setJobId} />
-      <DeadJobs id={id} dead={dead} />
+      <ShareGroupTotals queue={queue} scheduled={count(scheduled.scheduled.data?.pending)} dead={deadText} />
+      <StartedJobs id={id} topics={topics} />
+      {(repeating.id !== '' || (repeating.scheduled.data?.pending ?? 0) > 0) && <ScheduledJobs {...repeating} />}
+      <ScheduledJobs {...scheduled} />
+      <DeadJobs id={id} dead={dead}>
+        {letterTopics.length > 1 && (
+          <select aria-label="Dead-letter topic" value={from} onChange={(event) => choose(event.currentTarget.value)}>
+            {letterTopics.map((topic) => (
+              <option key={topic}>{topic}</option>
+            ))}
+          </select>
+        )}
+      </DeadJobs>
     </>
   )
 }

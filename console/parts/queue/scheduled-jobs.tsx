@@ -1,18 +1,19 @@
-// The pending schedules of a share group's topics, and the dialog that cancels one.
+// The pending schedules of some topics, or only their repeating ones, and the dialog that cancels one.
 
 import { useState } from 'preact/hooks'
+import { repeatText } from '../../../src/base/repeat-text.ts'
 import type { Api } from '../../api/client.ts'
 import type { ScheduleRow } from '../../api/types.ts'
 import { useApp } from '../../live/app.ts'
-import type { ApiQueryResult } from '../../live/use-api-query.ts'
+import { type ApiQueryResult, useApiQuery } from '../../live/use-api-query.ts'
 import { bytes, count, formatDateTime } from '../../words/format.ts'
 import { escapeInvisibleCharacters } from '../../words/visible.ts'
 import { FormDialog } from '../dialog.tsx'
 import { Panel } from '../page.tsx'
 import { actionsColumn } from '../row-actions.tsx'
 import { type Column, SortedTable } from '../sorting.tsx'
-import { EmptyPlaceholder, QueryResultView, WarningBanner } from '../state.tsx'
-import { bytesColumn, excerptOf } from './job-cells.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../state.tsx'
+import { bytesColumn, excerptOf, JobWarnings } from './job-cells.tsx'
 
 type Job = ScheduleRow & { readonly topic: string; readonly target: string }
 
@@ -22,31 +23,59 @@ export interface ScheduledJobList {
   readonly warnings: readonly string[]
 }
 
+type Kind = 'scheduled' | 'repeating'
+
+interface ScheduledJobsProps {
+  readonly kind: Kind
+  readonly scheduled: ApiQueryResult<ScheduledJobList>
+  readonly id: string
+  readonly onFind: (id: string) => void
+}
+
 const SHOWN_MAX = 100
+const REFRESH_MS = 2000
+
+export function useScheduledJobs(targets: readonly string[], kind: Kind): ScheduledJobsProps {
+  const [id, onFind] = useState('')
+  const scheduled = useApiQuery(
+    JSON.stringify([targets, id, kind]),
+    (api, signal) => fetchScheduledJobs(api, targets, { id, kind }, signal),
+    REFRESH_MS,
+  )
+  return { kind, scheduled, id, onFind }
+}
 
 /** Fetches the next jobs of all schedule topics that deliver to `targets`, or only those with the id if it is not empty. */
-export async function fetchScheduledJobs(
+async function fetchScheduledJobs(
   api: Api,
   targets: readonly string[],
-  id: string,
+  { id, kind }: Pick<ScheduledJobsProps, 'id' | 'kind'>,
   signal: AbortSignal,
 ): Promise<ScheduledJobList> {
   const { topics } = await api.get('/schedule-topics', {}, signal)
+  const only = kind === 'repeating' ? kind : undefined
   const lists = await Promise.all(
     topics
       .filter(({ target }) => targets.includes(target))
       .map(async (place) => {
-        const list = await api.get('/topics/{name}/schedules', { name: place.topic, id, limit: SHOWN_MAX }, signal)
-        return { ...list, jobs: list.schedules.map((one) => ({ ...one, ...place })) }
+        const list = await api.get(
+          '/topics/{name}/schedules',
+          { name: place.topic, id, only, limit: SHOWN_MAX },
+          signal,
+        )
+        return {
+          ...list,
+          jobs: list.schedules.filter((one) => !only || one.repeat).map((one) => ({ ...one, ...place })),
+        }
       }),
   )
   return {
-    pending: lists.reduce((sum, list) => sum + list.pending, 0),
+    pending: lists.reduce((sum, list) => sum + list[only ?? 'pending'], 0),
     jobs: lists
       .flatMap((list) => list.jobs)
       .toSorted((a, b) => a.dueMs - b.dueMs)
       .slice(0, SHOWN_MAX),
-    warnings: lists.flatMap((list) => list.warnings),
+    warnings: only ? [] : lists.flatMap((list) => list.warnings),
   }
 }
 
@@ -62,21 +91,34 @@ const COLUMNS: readonly Column<Job>[] = [
   },
 ]
 
-export function ScheduledJobs(props: {
-  readonly scheduled: ApiQueryResult<ScheduledJobList>
-  readonly id: string
-  readonly onFind: (id: string) => void
-}) {
-  const { scheduled, id, onFind } = props
+const LISTS: Record<
+  Kind,
+  { readonly title: string; readonly idLabel: string; readonly columns: readonly Column<Job>[] }
+> = {
+  scheduled: { title: 'Scheduled jobs', idLabel: 'Job ID', columns: COLUMNS },
+  repeating: {
+    title: 'Repeating jobs',
+    idLabel: 'Scheduler ID',
+    columns: COLUMNS.toSpliced(
+      3,
+      2,
+      { title: 'Repeats', value: ({ repeat }) => escapeInvisibleCharacters(repeatText(repeat!, formatDateTime)) },
+      { title: 'Added so far', value: ({ repeat }) => repeat!.count - 1, number: true, minor: true },
+    ),
+  },
+}
+
+export function ScheduledJobs({ kind, scheduled, id, onFind }: ScheduledJobsProps) {
+  const { title, idLabel } = LISTS[kind]
   const [cancelled, setCancelled] = useState<Job>()
   const { pending = 0, jobs = [] } = scheduled.data ?? {}
-  const columns = [...COLUMNS, actionsColumn<Job>((job) => excerptOf(job.id), { Cancel: setCancelled })]
+  const columns = [...LISTS[kind].columns, actionsColumn<Job>((job) => excerptOf(job.id), { Cancel: setCancelled })]
   const note = (pending > 0 || id !== '') && (
     <>
       {id === '' && jobs.length < pending && <span>the next {count(jobs.length)}</span>}
       <input
         type="search"
-        aria-label="Job ID"
+        aria-label={idLabel}
         placeholder="Find by ID"
         defaultValue={id}
         onChange={(event) => onFind(event.currentTarget.value)}
@@ -84,21 +126,19 @@ export function ScheduledJobs(props: {
     </>
   )
   return (
-    <Panel title="Scheduled jobs" note={note}>
+    <Panel title={title} note={note}>
       <QueryResultView answer={scheduled}>
         {({ warnings }) => (
           <>
-            {warnings.map((warning) => (
-              <WarningBanner key={warning}>{escapeInvisibleCharacters(warning)}.</WarningBanner>
-            ))}
+            <JobWarnings warnings={warnings} />
             {jobs.length === 0 ? (
-              <EmptyPlaceholder title={id === '' ? 'No scheduled jobs' : 'No pending job has this ID'} />
+              <EmptyPlaceholder title={id === '' ? `No ${kind} jobs` : 'No pending job has this ID'} />
             ) : (
               <SortedTable
-                label="Scheduled jobs"
+                label={title}
                 columns={columns}
                 rows={jobs}
-                keyOf={(job) => `${job.topic}/${job.partition}/${job.offset}`}
+                keyOf={(job) => `${job.topic}/${job.partition}/${job.repeat ? JSON.stringify(job.id) : job.offset}`}
               />
             )}
           </>
@@ -141,7 +181,8 @@ function CancelDialog({
       onClose={onClose}
     >
       <p>
-        It is due at {formatDateTime(job.dueMs)}. No group of {job.target} will get it.
+        It is due at {formatDateTime(job.dueMs)}. No group of {job.target} will get it
+        {job.repeat && ', and it will not repeat'}.
       </p>
     </FormDialog>
   )

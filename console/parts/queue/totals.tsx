@@ -46,7 +46,7 @@ export function ShareGroupTotals(props: {
       {dropped > 0 && (
         <WarningBanner>
           {pluralize(dropped, 'message was', 'messages were')} archived without a dead letter. Failed messages go to a
-          dead-letter topic only while <code>errors.deadletterqueue.topic.name</code> is set.
+          dead-letter topic only from a queue, or while <code>errors.deadletterqueue.topic.name</code> is set.
         </WarningBanner>
       )}
     </>

@@ -8,7 +8,10 @@ import type { ConsoleFixture } from './console.ts'
 const MARKUP = '<img src=x onerror=alert(1)>'
 
 export function jobTests({ console }: ConsoleFixture): readonly Test[] {
-  return [{ name: 'jobs: waiting, active, scheduled and dead, with cancel and redrive', run: () => jobs(console) }]
+  return [
+    { name: 'jobs: waiting, active, scheduled and dead, with cancel and redrive', run: () => jobs(console) },
+    { name: 'queues: active, retrying and repeating jobs, and the errors of dead ones', run: () => queues(console) },
+  ]
 }
 
 /** Leaves two waiting jobs, one active, two scheduled and three dead. */
@@ -85,4 +88,40 @@ async function jobs(console: ConsolePage): Promise<void> {
   await console.submit('Redrive')
   await console.shows('Redrove 2 jobs.')
   await totals([4, 1, 1, 1])
+}
+
+async function queues(console: ConsolePage): Promise<void> {
+  const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.backoff.ms': '60000' }
+  for (const name of ['hooks', 'unread']) {
+    await console.api('/topics', 'POST', { name, partitions: 1, configs })
+    await console.api(`/topics/${name}/records/batch`, 'POST', {
+      records: ['runs', 'waits', 'dies'].map((value) => ({ value })),
+    })
+  }
+  const request = { topic: 'hooks', limit: 3, waitMs: 20_000 }
+  const { records } = await console.api<{ records: { receipt: string }[] }>('/groups/callers/receive', 'POST', request)
+  const [, waits, dies] = records.map(({ receipt }) => receipt)
+  await console.api('/groups/callers/acknowledge', 'POST', {
+    release: [waits],
+    reject: [dies],
+    errors: { [dies!]: MARKUP },
+  })
+  await console.api('/topics/hooks/schedules', 'POST', {
+    id: 'yearly',
+    value: '{}',
+    repeat: { pattern: '0 9 29 2 *', tz: 'Asia/Tokyo' },
+  })
+  const shows = (label: string, from: number, to: number, wanted: readonly string[]) =>
+    console.same(
+      label,
+      async () => (await console.rows(label)).map((cells) => cells.slice(from, to).join(' ')),
+      async () => wanted,
+    )
+  await console.go('queues')
+  await shows('Queues', 0, 3, ['hooks callers 0', 'unread none 3'])
+  await console.page.getByRole('link', { name: 'hooks' }).click()
+  await shows('Active jobs', 0, 3, ['hooks-0@0 runs 1'])
+  await shows('Retrying jobs', 0, 3, ['hooks-0@1 waits 1'])
+  await shows('Repeating jobs', 1, 4, ['yearly hooks 0 9 29 2 * (Asia/Tokyo)'])
+  await shows('Dead jobs', 3, 6, [`dies 1 ${MARKUP}`])
 }

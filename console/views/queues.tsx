@@ -1,0 +1,122 @@
+// The topics that are queues, with or without workers, and the jobs of one of them.
+
+import type { QueueRow } from '../api/types.ts'
+import { changeQuery, href } from '../live/route.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
+import { ClientSuppliedName } from '../parts/name.tsx'
+import { Page, Panel } from '../parts/page.tsx'
+import { DeadJobs, useDeadJobs } from '../parts/queue/dead-jobs.tsx'
+import { JobWarnings } from '../parts/queue/job-cells.tsx'
+import { ScheduledJobs, useScheduledJobs } from '../parts/queue/scheduled-jobs.tsx'
+import { StartedJobs } from '../parts/queue/started-jobs.tsx'
+import { Search } from '../parts/search.tsx'
+import { type Column, SortedTable } from '../parts/sorting.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
+import { count } from '../words/format.ts'
+import type { ViewProps } from './views.ts'
+
+const REFRESH_MS = 3000
+
+type Group = QueueRow['groups'][number]
+
+/** A queue has a row for each group, or one without any. */
+interface Row {
+  readonly queue: QueueRow
+  readonly group: Group | undefined
+}
+
+const rowsOf = (queue: QueueRow): Row[] =>
+  (queue.groups.length === 0 ? [undefined] : queue.groups).map((group) => ({ queue, group }))
+const keyOf = ({ queue, group }: Row): string => `${queue.topic} ${group?.groupId}`
+
+function figure(title: string, value: (row: Row) => number | null): Column<Row> {
+  return { title, value, show: (row) => count(value(row)), number: true }
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  {
+    title: 'Queue',
+    value: ({ queue }) => queue.topic,
+    show: ({ queue, group }) => (
+      <a href={href(['queues', queue.topic], { group: group?.groupId ?? '' })}>{queue.topic}</a>
+    ),
+  },
+  {
+    title: 'Group',
+    value: ({ group }) => group?.groupId ?? null,
+    show: ({ group }) =>
+      group === undefined ? (
+        'none'
+      ) : (
+        <a href={href(['groups', group.groupId])}>
+          <ClientSuppliedName text={group.groupId} />
+        </a>
+      ),
+  },
+  figure('Waiting', ({ queue, group }) => (group === undefined ? queue.records : group.waiting)),
+  figure('Active', ({ group }) => group?.active ?? null),
+  figure('Retrying', ({ group }) => group?.retrying ?? null),
+  figure('Dead-lettered', ({ group }) => group?.deadLettered ?? null),
+]
+
+export function Queues({ path: [topic], query }: ViewProps) {
+  const list = useApiQuery('queues', (api, signal) => api.get('/queues', {}, signal), REFRESH_MS)
+  const { search = '', group } = query
+  return (
+    <Page title={topic ?? 'Queues'} {...(topic !== undefined && { above: { name: 'Queues', href: href(['queues']) } })}>
+      {topic === undefined && (
+        <div class="tools">
+          <Search label="Find a queue" value={search} onChange={(text) => changeQuery(['queues'], { search: text })} />
+        </div>
+      )}
+      <QueryResultView answer={list}>
+        {({ queues, warnings }) => {
+          const found = queues.filter((one) =>
+            topic === undefined ? one.topic.toLowerCase().includes(search.toLowerCase()) : one.topic === topic,
+          )
+          return (
+            <>
+              <JobWarnings
+                warnings={[...warnings, ...found.flatMap((one) => one.warnings.map((text) => `${one.topic}: ${text}`))]}
+              />
+              {found.length === 0 ? (
+                <EmptyPlaceholder title={queues.length === 0 ? 'There are no queues yet' : 'No queue matches'}>
+                  A queue is a topic with chronik.queue.enable=true. The library chronik/queue sets that.
+                </EmptyPlaceholder>
+              ) : topic === undefined ? (
+                <SortedTable label="Queues" columns={COLUMNS} rows={found.flatMap(rowsOf)} keyOf={keyOf} />
+              ) : (
+                <Queue queue={found[0]!} groupId={group} />
+              )}
+            </>
+          )
+        }}
+      </QueryResultView>
+    </Page>
+  )
+}
+
+function Queue({ queue, groupId }: { readonly queue: QueueRow; readonly groupId: string | undefined }) {
+  const { topic, groups } = queue
+  const group = groups.find((one) => one.groupId === groupId) ?? groups[0]
+  const note = groups.length > 1 && (
+    <span>
+      the jobs below are those of <ClientSuppliedName text={group!.groupId} />
+    </span>
+  )
+  return (
+    <>
+      <Panel title="Groups" note={note}>
+        <SortedTable label="Groups" columns={COLUMNS} rows={rowsOf(queue)} keyOf={keyOf} />
+      </Panel>
+      {group && <StartedJobs id={group.groupId} topics={[topic]} />}
+      <ScheduledJobs {...useScheduledJobs([topic], 'repeating')} />
+      <ScheduledJobs {...useScheduledJobs([topic], 'scheduled')} />
+      {group?.deadLetterTopic && <GroupDeadJobs id={group.groupId} from={group.deadLetterTopic} />}
+    </>
+  )
+}
+
+function GroupDeadJobs({ id, from }: { readonly id: string; readonly from: string }) {
+  return <DeadJobs id={id} dead={useDeadJobs(id, from)} />
+}
