@@ -80,6 +80,8 @@ const REAUTHENTICATE_FRACTION = 0.8
 const UPLOAD_BYTES_PER_MS_MIN = 32
 /** The cap on bytes of earlier acks=0 requests that count toward a request's upload time, since socket buffers hold no more than this. */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024
+/** The last part of a timeout has its own timer, so that it still passes in full after a pause, which may have held the request back. */
+const GRACE_MS_MAX = 1000
 const FETCH_API_NAMES: readonly string[] = ['Fetch', 'ShareFetch']
 
 export class BrokerConnection {
@@ -409,11 +411,22 @@ export class BrokerConnection {
     this.#deadline = undefined
     const oldest = this.#oldest
     if (oldest === undefined) return
-    const timer = this.#env.timers.after(Math.max(0, this.#leftMs(oldest)), () => {
+    const { timers } = this.#env
+    const graceMs = Math.min(GRACE_MS_MAX, oldest.timeoutMs / 2)
+    const wait = (timer: Timer): void => void (this.#deadline = { of: oldest, timer })
+    const expire = (): void => {
       if (this.#leftMs(oldest) < 1) this.#expire(oldest)
       this.#startDeadline()
-    })
-    this.#deadline = { of: oldest, timer }
+    }
+    // Timers run before sockets are read, so after a pause of this process, a response may be waiting unread.
+    const expireAfterReading = (): void => wait(timers.soon(expire))
+    const leftMs = this.#leftMs(oldest)
+    if (leftMs <= graceMs) return wait(timers.after(Math.max(0, leftMs), expireAfterReading))
+    const startGrace = (): void => {
+      if (this.#leftMs(oldest) >= graceMs + 1) this.#startDeadline()
+      else wait(timers.after(graceMs, expireAfterReading))
+    }
+    wait(timers.after(leftMs - graceMs, startGrace))
   }
 
   #receive(chunk: Uint8Array): void {

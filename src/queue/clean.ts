@@ -1,17 +1,27 @@
 // Deletes the jobs at the start of a queue's topic that every group has finished.
 
 import { fetchAllGroupOffsets } from '../client/admin/all-offsets.ts'
-import { describeConfig } from '../client/admin/configs.ts'
 import { deleteRecordsBefore, describeTopics } from '../client/admin/topics.ts'
+import { throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { findOffsets } from '../client/partition-offsets.ts'
+import { readStoredBatches } from '../client/consumer/stored-batches.ts'
+import { Coordinator } from '../client/coordinator.ts'
+import { findOffsets, type TopicPartition } from '../client/partition-offsets.ts'
 import type { DeadLetterOrigin } from '../client/redrive/dead-letter.ts'
+import { deadLetterTopicsOf } from '../client/redrive/dead-letter-topics.ts'
 import { countPendingDeadLetters } from '../client/redrive/pending-dead-letters.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
-import { needingAcls } from './errors.ts'
+import { describeShareGroupOffsets } from '../protocol/messages/describe-share-group-offsets.ts'
+import { dataRecordsIn } from '../records/read.ts'
+import { isMissingAcl, needingAcls } from './errors.ts'
+import { type QueueSetupContext, topicExists } from './topic-setup.ts'
 
 /** Deletes finished jobs whose timestamp is before `beforeMs`, and returns the number of deleted offsets. Throws the client's errors. */
-export async function deleteFinishedJobs(cluster: Cluster, topic: string, beforeMs: number): Promise<number> {
+export async function deleteFinishedJobs(
+  { cluster, warn }: QueueSetupContext,
+  topic: string,
+  beforeMs: number,
+): Promise<number> {
   // This throws unless it has seen every group of the cluster.
   const listing = retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     fetchAllGroupOffsets(cluster),
@@ -41,12 +51,35 @@ export async function deleteFinishedJobs(cluster: Cluster, topic: string, before
       offset < 0 ? Infinity : offset,
     ),
   )
+  const skippedBelow = partitions.map(() => Infinity)
+  /** By partition: the dead jobs whose copy has no headers, either because they have none or because it lacks them. */
+  const doubtful = partitions.map(() => new Set<number>())
   for (const { group } of workers) {
+    for (const [partition, offset] of await skippedOffsets(cluster, group, topic)) {
+      skippedBelow[partition] = Math.min(skippedBelow[partition] ?? Infinity, offset)
+    }
     await forEachDeadJob(cluster, group, (dead) => {
       const { partition, offset } = dead
-      if (dead.topic !== topic || dead.copy !== undefined || offset < (starts[partition]?.offset ?? Infinity)) return
-      keptFrom[partition] = Math.min(keptFrom[partition]!, offset)
+      if (dead.topic !== topic || offset < (starts[partition]?.offset ?? Infinity) || offset >= keptFrom[partition]!)
+        return
+      if (dead.copy === undefined) keptFrom[partition] = offset
+      else if (!dead.copyHasHeaders) doubtful[partition]!.add(offset)
     })
+  }
+  for (const { partition, offset: start } of starts) {
+    if (keptFrom[partition]! <= start) continue
+    if (skippedBelow[partition]! > start) {
+      keptFrom[partition] = start
+      warn(
+        `no group has run the jobs of ${topic}-${partition} below offset ${skippedBelow[partition]}, ` +
+          `so clean keeps the partition; reset a group's offsets, or delete those records`,
+      )
+    } else {
+      keptFrom[partition] = Math.min(
+        keptFrom[partition]!,
+        await firstWithHeaders(cluster, { topic, partition }, doubtful[partition]!),
+      )
+    }
   }
   const cuts = partitions
     .map((one) => ({ ...one, offset: keptFrom[one.partition]! }))
@@ -61,14 +94,48 @@ async function forEachDeadJob(
   groupId: string,
   visit: (dead: DeadLetterOrigin) => void,
 ): Promise<void> {
-  const describing = describeConfig(cluster, { type: 'group', name: groupId })
-  const configs = await needingAcls(`DescribeConfigs on group ${groupId}`, describing)
-  const topic = configs.find(({ name }) => name === 'errors.deadletterqueue.topic.name')?.value ?? ''
-  if (topic === '') return
-  const scanning = countPendingDeadLetters(
-    cluster,
-    { groupId, topic },
-    { onRead: () => true, onLetter: (_, { origin }) => origin && visit(origin) },
-  )
-  await needingAcls(`Read on topic ${topic} and on the topic of its redrives`, scanning)
+  for (const topic of await needingAcls(`DescribeConfigs on group ${groupId}`, deadLetterTopicsOf(cluster, groupId))) {
+    const acls = `Read on topic ${topic} and on the topic of its redrives`
+    if (!(await needingAcls(acls, topicExists(cluster, topic)))) continue
+    const scanning = countPendingDeadLetters(
+      cluster,
+      { groupId, topic },
+      { onRead: () => true, onLetter: (_, { origin }) => origin && visit(origin) },
+    )
+    await needingAcls(acls, scanning)
+  }
+}
+
+/** For each partition, the offset below which the group has run nothing. Only Chronik knows it; other brokers yield 0. */
+function skippedOffsets(cluster: Cluster, groupId: string, topic: string): Promise<(readonly [number, number])[]> {
+  return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
+    const { groups } = await connection.request(describeShareGroupOffsets, () => ({
+      groups: [{ groupId, topics: null }],
+    }))
+    const partitions = groups[0]!.topics.find(({ topicName }) => topicName === topic)?.partitions ?? []
+    for (const { errorCode, errorMessage } of [...groups, ...partitions])
+      throwIfError(errorCode, `offsets of share group ${groupId}`, errorMessage)
+    return partitions.map(({ partitionIndex, skippedBelow }) => [partitionIndex, skippedBelow] as const)
+  })
+}
+
+/** The first of the offsets whose record has headers, or can't be read for lack of an ACL. Infinity if there is none. */
+async function firstWithHeaders(
+  cluster: Cluster,
+  place: TopicPartition,
+  offsets: ReadonlySet<number>,
+): Promise<number> {
+  if (offsets.size === 0) return Infinity
+  const sorted = [...offsets].toSorted((a, b) => a - b)
+  try {
+    for await (const { bytes } of readStoredBatches(cluster, place, sorted[0]!)) {
+      for (const { offset, headers } of dataRecordsIn(bytes)) {
+        if (offsets.has(offset) && headers.length > 0) return offset
+        if (offset >= sorted.at(-1)!) return Infinity
+      }
+    }
+  } catch (error) {
+    if (!isMissingAcl(error)) throw error
+  }
+  return sorted[0]!
 }

@@ -19,10 +19,12 @@ export type QueueErrorCode =
   | 'refused'
   /** The cluster did not respond in time, and the request had no effect. */
   | 'unavailable'
-  /** The request may have taken effect. Adding the job again may run it twice. */
+  /** The request may have taken effect. Adding the job again may run it twice, unless it is deduplicated. */
   | 'unknown-outcome'
   /** The job's lock is gone, so it may run again. */
   | 'lock-lost'
+  /** The job ran longer than its timeout. */
+  | 'timed-out'
   | 'buffer-full'
   | 'closed'
 

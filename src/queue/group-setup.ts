@@ -1,23 +1,32 @@
-// Configures a worker's share group, so that it skips no job and keeps the failed ones. A config that is set stays, unless an option of
-// the worker names another value. Why: docs/decisions/0112-the-queue-library.md
+// Prepares a worker's share group. On a queue, the brokers have safe defaults. On any other topic, the group is configured so that it
+// skips no job and keeps the failed ones. A config that is set stays, unless an option of the worker names another value.
+// Why: docs/decisions/0112-the-queue-library.md
 
-import { derivedTopicName } from '../base/derived-topic-name.ts'
-import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '../client/admin/configs.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { DEAD_LETTER_TOPICS_CONFIG, defaultDeadLetterTopic, formatBackoff } from '../base/queue-terms.ts'
+import { alterConfig, type ConfigEntry, describeConfig } from '../client/admin/configs.ts'
+import { alterListConfig } from '../client/admin/list-configs.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { groupByLeader } from '../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { findShareOffsets } from '../client/share/admin-share-offsets.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
 import { shareFetch } from '../protocol/messages/share-fetch.ts'
 import { isMissingAcl, needingAcls, QueueError, toQueueError } from './errors.ts'
 import type { WorkerSettings } from './options.ts'
-import { ensureDeadLetterTopic, type QueueSetupContext } from './topic-setup.ts'
+import {
+  ensureDeadLetterTopic,
+  ensureDefaultDeadLetterTopic,
+  type JobTopic,
+  type QueueSetupContext,
+  untilLeadersAgree,
+} from './topic-setup.ts'
 
 export interface WorkerGroupRules {
-  /** A job that throws on this delivery is rejected. */
+  /** A job that throws on this delivery is rejected, unless the broker names another number. */
   readonly attempts: number
   readonly mayRenew: boolean
+  /** What each fetch tells the broker. */
+  readonly retries: { readonly attempts: number; readonly backoff: string }
 }
 
 type Changes = Record<string, string>
@@ -45,6 +54,7 @@ const SHARE_FETCH_VERSION_MIN = 2
 export async function prepareWorkerGroup(
   context: QueueSetupContext,
   settings: WorkerSettings,
+  topic: JobTopic,
 ): Promise<WorkerGroupRules> {
   const { cluster } = context
   const limits = { timeoutMs: cluster.requestTimeoutMs }
@@ -52,7 +62,11 @@ export async function prepareWorkerGroup(
   if ((connection.versionOf(shareFetch) ?? 0) < SHARE_FETCH_VERSION_MIN) {
     throw new QueueError('unsupported', 'a Worker needs the share groups of Chronik, or of Apache Kafka 4.2 or later')
   }
-  return new GroupSetup(context, settings).run()
+  if (topic.level < FeatureLevel.QUEUES && typeof settings.backoff === 'object') {
+    throw new QueueError('unsupported', `backoff as an object needs Chronik at feature level ${FeatureLevel.QUEUES}`)
+  }
+  const setup = new GroupSetup(context, settings)
+  return topic.isQueue === true ? setup.runOnQueue() : setup.run(topic.level >= FeatureLevel.QUEUES)
 }
 
 class GroupSetup {
@@ -68,31 +82,98 @@ class GroupSetup {
     this.#settings = settings
   }
 
-  async run(): Promise<WorkerGroupRules> {
-    const { group, attempts = ATTEMPTS } = this.#settings
+  async runOnQueue(): Promise<WorkerGroupRules> {
+    const { group, topic, attempts, deadLetterTopic } = this.#settings
+    await this.#loadConfigs().catch((error: unknown) => {
+      if (!isMissingAcl(error) || typeof deadLetterTopic === 'string')
+        throw toQueueError(error, `DescribeConfigs on group ${group}`)
+    })
+    if (this.#isSet(RESET)) await this.#configureStart()
+    if (deadLetterTopic !== undefined && this.#configs.size > 0) await this.#routeDeadLetters(deadLetterTopic)
+    else if (deadLetterTopic === undefined && !this.#isSet(DEAD_LETTER_TOPIC))
+      await ensureDefaultDeadLetterTopic(this.#context, topic)
+    await this.#untilLeadersAgree()
+    this.#warnOfLimits()
+    // `run` sets this limit on a group, for workers that make fewer attempts.
+    const hasOwnLimit =
+      [RESET, BACKOFF, DELIVERY_LIMIT].every((name) => this.#isSet(name)) &&
+      Number(this.#valueOf(DELIVERY_LIMIT)) === NEW_GROUP_DELIVERY_LIMIT
+    return this.#rules(attempts ?? (hasOwnLimit ? ATTEMPTS : undefined))
+  }
+
+  /** With `takesRetries`, the brokers take the worker's attempts and back-off from its fetches. */
+  async run(takesRetries: boolean): Promise<WorkerGroupRules> {
+    const { attempts } = this.#settings
     try {
-      for (const entry of await describeConfig(this.#cluster, { type: 'group', name: group })) {
-        this.#configs.set(entry.name, entry)
-      }
+      await this.#loadConfigs()
     } catch (error) {
-      await this.#goOnWithoutConfigs(error)
-      return { attempts, mayRenew: true }
+      await this.#goOnWithoutConfigs(error, takesRetries)
+      return this.#rules(attempts ?? ATTEMPTS)
     }
     await this.#configureStart()
-    await this.#configureRetries()
+    if (!takesRetries) await this.#configureRetries()
     await this.#configureDeadLetters()
     await this.#untilLeadersAgree()
     this.#warnOfLimits()
+    return this.#rules(attempts ?? Math.min(ATTEMPTS, Number(this.#valueOf(DELIVERY_LIMIT) ?? ATTEMPTS)))
+  }
+
+  #rules(attempts: number | undefined): WorkerGroupRules {
+    const { backoff = '' } = this.#settings
     return {
-      attempts: Math.min(attempts, Number(this.#valueOf(DELIVERY_LIMIT) ?? attempts)),
+      attempts: attempts ?? ATTEMPTS,
       mayRenew: this.#valueOf(MAY_RENEW) !== 'false',
+      retries: {
+        attempts: attempts ?? 0,
+        backoff: typeof backoff === 'object' ? formatBackoff(backoff) : `${backoff}`,
+      },
     }
   }
 
+  async #loadConfigs(): Promise<void> {
+    for (const entry of await describeConfig(this.#cluster, { type: 'group', name: this.#settings.group })) {
+      this.#configs.set(entry.name, entry)
+    }
+  }
+
+  /** Changes only this queue's entry in the group's list, so that the workers of its other queues keep theirs. */
+  async #routeDeadLetters(name: string | false): Promise<void> {
+    const { group, topic } = this.#settings
+    const entries = (this.#valueOf(DEAD_LETTER_TOPICS_CONFIG) ?? '')
+      .split(',')
+      .filter((entry) => entry.startsWith(`${topic}:`))
+    const current = entries.at(-1)?.slice(topic.length + 1) ?? (this.#valueOf(DEAD_LETTER_TOPIC) || undefined)
+    // `false` sets up nothing, and removes nothing.
+    if (name === false ? current !== undefined : name === current) return
+    const alter = (list: 'append' | 'subtract', value: string): Promise<void> =>
+      needingAcls(
+        `AlterConfigs on group ${group} and Write on the dead-letter topic`,
+        alterListConfig(this.#cluster, { type: 'group', name: group }, list, {
+          name: DEAD_LETTER_TOPICS_CONFIG,
+          value,
+        }),
+      )
+    const entry = `${topic}:${name || ''}`
+    try {
+      if (name !== false) await ensureDeadLetterTopic(this.#context, name)
+      await alter('append', entry)
+    } catch (error) {
+      if (name !== false || !isMissingAcl(error)) throw error
+      return this.#context.warn(
+        `queue ${topic} keeps its dead letters; turning them off needs the ACL AlterConfigs on group ${group}`,
+      )
+    }
+    const outdated = entries.filter((one) => one !== entry)
+    if (outdated.length > 0) await alter('subtract', outdated.join())
+    const isStale = (config: ConfigEntry): boolean =>
+      config.name === DEAD_LETTER_TOPICS_CONFIG && config.value?.split(',').includes(entry) !== true
+    await untilLeadersAgree(this.#cluster, topic, { type: 'group', name: group }, isStale)
+  }
+
   /** Throws unless the group has a start offset, and no option needs its configs. */
-  async #goOnWithoutConfigs(error: unknown): Promise<void> {
-    const { group, topic, backoffMs, deadLetterTopic } = this.#settings
-    const needsConfigs = backoffMs !== undefined || typeof deadLetterTopic === 'string'
+  async #goOnWithoutConfigs(error: unknown, takesRetries: boolean): Promise<void> {
+    const { group, topic, backoff, deadLetterTopic } = this.#settings
+    const needsConfigs = (backoff !== undefined && !takesRetries) || typeof deadLetterTopic === 'string'
     if (!isMissingAcl(error) || needsConfigs || !(await this.#startedTopics()).has(topic)) {
       throw toQueueError(
         error,
@@ -136,10 +217,10 @@ class GroupSetup {
   }
 
   async #configureRetries(): Promise<void> {
-    const { attempts = 0, backoffMs = Number(this.#valueOf(BACKOFF) ?? 0) } = this.#settings
+    const { attempts = 0, backoff: backoffMs } = this.#settings
     if (attempts > Number(this.#valueOf(DELIVERY_LIMIT) ?? Infinity))
       await this.#alter({ [DELIVERY_LIMIT]: `${attempts}` })
-    if (backoffMs === Number(this.#valueOf(BACKOFF) ?? 0)) return
+    if (typeof backoffMs !== 'number' || backoffMs === Number(this.#valueOf(BACKOFF) ?? 0)) return
     if (!this.#configs.has(BACKOFF)) {
       throw new QueueError('unsupported', 'backoff needs Chronik; this cluster delivers a failed job again at once')
     }
@@ -150,7 +231,7 @@ class GroupSetup {
     const { group, topic, deadLetterTopic: given } = this.#settings
     if (given === false) return
     const current = this.#valueOf(DEAD_LETTER_TOPIC) ?? ''
-    const name = given ?? (current === '' ? derivedTopicName(`dlq.${topic}`, '') : current)
+    const name = given ?? (current === '' ? defaultDeadLetterTopic(topic) : current)
     try {
       if (!this.#configs.has(DEAD_LETTER_TOPIC)) {
         throw new QueueError('unsupported', 'dead letters need Chronik, or Apache Kafka 4.4 or later')
@@ -170,23 +251,16 @@ class GroupSetup {
     }
   }
 
-  /** A leader chooses the start offset by its own copy of the configs, which may lag behind a change by this worker or another. */
   async #untilLeadersAgree(): Promise<void> {
     const { group, topic } = this.#settings
-    const cluster = this.#cluster
-    const decisive = [RESET, DEAD_LETTER_TOPIC].filter((name) => (this.#valueOf(name) ?? '') !== '')
-    await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
-      const partitions = cluster.topic(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? []
-      for (const [node] of await groupByLeader(cluster, partitions)) {
-        const entries = await describeConfigAt(await cluster.connectionTo(node), { type: 'group', name: group })
-        const stale = entries.find(
-          ({ name, isDefault }) => decisive.includes(name) && isDefault && !this.#isUnset(name),
-        )
-        if (stale === undefined) continue
-        const reason = `node ${node.id} has not applied ${stale.name} yet`
-        throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `configs of group ${group}`, reason)
-      }
-    })
+    const decisive = [RESET, DEAD_LETTER_TOPIC].filter((name) => this.#isSet(name))
+    if (decisive.length === 0) return
+    await untilLeadersAgree(
+      this.#cluster,
+      topic,
+      { type: 'group', name: group },
+      ({ name, isDefault }) => decisive.includes(name) && isDefault,
+    )
   }
 
   #warnOfLimits(): void {
@@ -206,6 +280,10 @@ class GroupSetup {
 
   #valueOf(name: string): string | undefined {
     return this.#configs.get(name)?.value ?? undefined
+  }
+
+  #isSet(name: string): boolean {
+    return this.#configs.get(name)?.isDefault === false
   }
 
   /** False also for a config that the brokers do not know. */

@@ -1,21 +1,37 @@
 // How a job is stored: the record that `Queue.add` writes, and the job that a worker makes of a record.
 
-import { types } from 'node:util'
+// oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
+import { createHash } from 'node:crypto'
 import { objectArgument, refuseArgument } from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
+import { ATTEMPTS_HEADER, BACKOFF_HEADER, formatBackoff } from '../base/queue-terms.ts'
 import {
-  DELIVER_AT_HEADER,
-  parseDeliverAt,
+  DEDUPLICATION_ID_HEADER,
+  REPEAT_COUNT_HEADER,
+  SCHEDULE_DUE_HEADER,
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_ID_HEADER,
   TARGET_KEY_HEADER,
 } from '../base/schedule-terms.ts'
+import { timingHeaders } from '../client/admin/schedule-records.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
+import { UnrecoverableError } from './errors.ts'
 import { utf8TextOf } from './job-data.ts'
-import { optionsArgument, textArgument } from './options.ts'
+import { deduplicationIdArgument, type JobTiming, jobTimingOf } from './job-timing.ts'
+import {
+  ATTEMPT_OPTIONS,
+  type AttemptSettings,
+  attemptSettingsOf,
+  JOB_TIMEOUT_MS_MAX,
+  optionsArgument,
+  textArgument,
+} from './options.ts'
 import type { Job } from './types.ts'
+
+/** What only some clusters and topics support. */
+export type JobFeature = 'retries' | 'repeat' | 'deduplication'
 
 export interface JobRecord {
   readonly key: Uint8Array | null
@@ -23,10 +39,15 @@ export interface JobRecord {
   readonly headers: readonly RecordHeader[]
   /** Set if the record belongs in the schedule topic. */
   readonly scheduleId: string | undefined
+  readonly features: readonly JobFeature[]
 }
 
-export const ADD_USAGE = 'the call is add(data, options); jobs have no name'
-const OPTIONS = ['key', 'headers', 'delay', 'at', 'jobId']
+export const ADD_USAGE = 'the call is add(data, options); a name goes into options.name'
+const OPTIONS = ['name', 'key', 'headers', 'delay', 'at', 'jobId', 'repeat', 'deduplication', ...ATTEMPT_OPTIONS]
+const NAME_HEADER = 'chronik-job-name'
+const TIMEOUT_HEADER = 'chronik-timeout'
+/** Precedes the deduplication id in the schedule id of an immediate job, so that the jobs of two windows never replace each other. */
+const DEDUPLICATED_PREFIX = /^deduplicated:[0-9a-f]{32}:/
 const RESERVED_HEADER_PREFIX = 'chronik-'
 const RANDOM_ID_BYTES = 16
 
@@ -36,8 +57,15 @@ const headerOf = (name: string, value: string): RecordHeader => ({ key: Buffer.f
 export const jobIdAt = (at: { readonly partition: number; readonly offset: number }): string =>
   `${at.partition}:${at.offset}`
 
+export const jobIdOfSchedule = (scheduleId: string): string => scheduleId.replace(DEDUPLICATED_PREFIX, '')
+
 /** Checks the options of `add`. Throws TypeError. */
-export function jobRecordOf(env: ClientEnv, value: Uint8Array, options: unknown): JobRecord {
+export function jobRecordOf(
+  env: ClientEnv,
+  value: Uint8Array,
+  options: unknown,
+  defaults: AttemptSettings = {},
+): JobRecord {
   const fields = addOptionsOf(options)
   const key = fields['key'] === undefined ? undefined : textArgument('key', fields['key'], { mayBeEmpty: true })
   const headers = Object.entries(objectArgument('headers', fields['headers'])).map(([name, text]) => {
@@ -46,14 +74,51 @@ export function jobRecordOf(env: ClientEnv, value: Uint8Array, options: unknown)
     }
     return headerOf(name, textArgument(`header ${name}`, text, { mayBeEmpty: true }))
   })
-  const dueMs = dueMsOf(env, fields)
-  if (dueMs === undefined) {
-    return { key: key === undefined ? null : Buffer.from(key), value, headers, scheduleId: undefined }
+  if (fields['name'] !== undefined) headers.push(headerOf(NAME_HEADER, textArgument('name', fields['name'])))
+  const {
+    attempts = defaults.attempts,
+    backoff = defaults.backoff,
+    timeoutMs = defaults.timeoutMs,
+  } = attemptSettingsOf(fields)
+  if (attempts !== undefined) headers.push(headerOf(ATTEMPTS_HEADER, String(attempts)))
+  if (backoff !== undefined) headers.push(headerOf(BACKOFF_HEADER, formatBackoff(backoff)))
+  if (timeoutMs !== undefined) headers.push(headerOf(TIMEOUT_HEADER, String(timeoutMs)))
+  const features: JobFeature[] = (attempts ?? backoff) === undefined ? [] : ['retries']
+  const timing = jobTimingOf(env.clock, fields)
+  if (timing === undefined) {
+    return { key: key === undefined ? null : Buffer.from(key), value, headers, scheduleId: undefined, features }
   }
-  headers.push(headerOf(DELIVER_AT_HEADER, String(dueMs)))
+  if (timing.repeat !== undefined) features.push('repeat')
+  if (timing.deduplication !== undefined) features.push('deduplication')
+  headers.push(...timingHeaders(timing))
   if (key !== undefined) headers.push(headerOf(TARGET_KEY_HEADER, key))
-  const { jobId = Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex') } = fields
-  return { ...cancellationOf(jobId), value, headers }
+  const { jobId = defaultScheduleId(env, timing, value, [fields['name'], key]) } = timing
+  return { ...cancellationOf(jobId), value, headers, features }
+}
+
+function defaultScheduleId(
+  env: ClientEnv,
+  { repeat, deduplication, dueMs }: JobTiming,
+  value: Uint8Array,
+  labels: unknown[],
+): string {
+  if (repeat !== undefined) {
+    // A program adds the same repeating job at every start.
+    const described = JSON.stringify([repeat.everyMs, repeat.pattern, repeat.tz, ...labels])
+    return createHash('sha256')
+      .update(described)
+      .update(value)
+      .digest('hex')
+      .slice(0, 2 * RANDOM_ID_BYTES)
+  }
+  const random = Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex')
+  return deduplication === undefined || dueMs !== undefined ? random : `deduplicated:${random}:${deduplication.id}`
+}
+
+/** The record that ends a deduplication window. Throws TypeError. */
+export function windowEndOf(deduplicationId: unknown): JobRecord {
+  const id = deduplicationIdArgument(deduplicationId)
+  return { ...cancellationOf(id), headers: [headerOf(DEDUPLICATION_ID_HEADER, id)], features: ['deduplication'] }
 }
 
 /** The tombstone that cancels a scheduled job. Throws TypeError. */
@@ -61,15 +126,20 @@ export function cancellationOf(jobId: unknown): JobRecord {
   const scheduleId = textArgument('jobId', jobId)
   const key = Buffer.from(scheduleId)
   if (key.length > SCHEDULE_ID_BYTES_MAX) refuseArgument('jobId', jobId, `at most ${SCHEDULE_ID_BYTES_MAX} bytes long`)
-  return { key, value: null, headers: [], scheduleId }
+  return { key, value: null, headers: [], scheduleId, features: [] }
 }
 
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
   const headers = Object.fromEntries(
     record.headers.map(({ key, value }) => [utf8TextOf(key), value === null ? '' : utf8TextOf(value)]),
   )
+  const scheduleId = headers[SCHEDULE_ID_HEADER]
+  const repeatJobKey = REPEAT_COUNT_HEADER in headers ? scheduleId : undefined
+  const id = scheduleId === undefined ? jobIdAt(record) : jobIdOfSchedule(scheduleId)
   return {
-    id: headers[SCHEDULE_ID_HEADER] ?? jobIdAt(record),
+    id: repeatJobKey === undefined ? id : `repeat:${repeatJobKey}:${headers[SCHEDULE_DUE_HEADER]}`,
+    name: headers[NAME_HEADER],
+    repeatJobKey,
     data,
     queueName: record.topic,
     key: record.key === null ? undefined : utf8TextOf(record.key),
@@ -82,39 +152,20 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
   }
 }
 
+/** Throws UnrecoverableError. */
+export function jobTimeoutMsOf({ headers }: Job): number | undefined {
+  const text = headers[TIMEOUT_HEADER]
+  if (text === undefined) return undefined
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= JOB_TIMEOUT_MS_MAX) return Number(text)
+  throw new UnrecoverableError(
+    `header ${TIMEOUT_HEADER} must be a number of milliseconds from 1 to ${JOB_TIMEOUT_MS_MAX}`,
+  )
+}
+
 function addOptionsOf(options: unknown): Record<string, unknown> {
   try {
     return optionsArgument('the options of add', options, OPTIONS)
   } catch (error) {
     throw new TypeError(`${messageOfError(error)} (${ADD_USAGE})`)
   }
-}
-
-/** Undefined for a job that is not scheduled. */
-function dueMsOf({ clock }: ClientEnv, { delay, at, jobId }: Record<string, unknown>): number | undefined {
-  if (at !== undefined) {
-    if (delay !== undefined) throw new TypeError('give delay or at, not both')
-    const time = types.isDate(at) ? at.getTime() : at
-    if (typeof time !== 'string' && !Number.isFinite(time)) {
-      refuseArgument('at', at, 'a valid Date, epoch milliseconds, or RFC 3339 with an offset')
-    }
-    return checkedDueMs('at', typeof time === 'number' ? Math.ceil(time) : String(time))
-  }
-  if (delay === undefined) {
-    if (jobId === undefined) return undefined
-    throw new TypeError(
-      'jobId needs delay or at: it replaces or cancels a scheduled job, and does not deduplicate jobs. ' +
-        'To run a scheduled job now, add it again with delay: 0',
-    )
-  }
-  if (typeof delay !== 'number' || !Number.isFinite(delay) || delay < 0) {
-    refuseArgument('delay', delay, 'a number of milliseconds, 0 or more')
-  }
-  return delay === 0 && jobId === undefined ? undefined : checkedDueMs('delay', Math.ceil(clock.nowMs() + delay))
-}
-
-function checkedDueMs(option: string, time: number | string): number {
-  const parsed = parseDeliverAt(String(time))
-  if (!parsed.ok) throw new TypeError(`${option}: ${parsed.message}`)
-  return parsed.timeMs
 }

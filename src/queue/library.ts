@@ -1,5 +1,6 @@
 // The entry point of `chronik/queue`: job queues on share groups. It must load nothing of the broker.
 
+import { watchBusyLoop } from '../env/node/embedded/busy-loop-watch.ts'
 import { nodeClientEnv } from '../env/node/embedded/client-env.ts'
 import { JobQueue } from './queue.ts'
 import type { JobHandler, QueueOptions, WorkerOptions } from './types.ts'
@@ -16,7 +17,7 @@ class NodeJobQueue<Data = unknown> extends JobQueue<Data> {
 // oxlint-disable-next-line no-explicit-any -- a handler without type arguments must be able to use `job.data`
 class NodeJobWorker<Data = any, Result = unknown> extends JobWorker<Data, Result> {
   constructor(name: string, handler: JobHandler<Data, Result>, options: WorkerOptions) {
-    super(nodeClientEnv(), name, handler, options)
+    super({ ...nodeClientEnv(), watchBusyLoop }, name, handler, options)
   }
 }
 
@@ -24,13 +25,19 @@ export { NodeJobQueue as Queue, NodeJobWorker as Worker }
 export { QueueError, type QueueErrorCode, UnrecoverableError } from './errors.ts'
 export type {
   AddedJob,
+  BackoffOptions,
+  DeduplicationOptions,
+  DefaultJobOptions,
   Job,
   JobEncoding,
   JobHandler,
   JobOptions,
+  JobScheduler,
+  JobTemplate,
   QueueOptions,
   QueueSaslOptions,
   QueueTlsOptions,
+  RepeatOptions,
   WorkerCloseOptions,
   WorkerOptions,
 } from './types.ts'

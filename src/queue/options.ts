@@ -1,8 +1,15 @@
 // Checks the options of a Queue and of a Worker, and fills in their defaults. Throws TypeError. No message repeats a secret.
 
-import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
+import {
+  configArgument,
+  integerArgument,
+  objectArgument,
+  optionalIntegerArgument,
+  refuseArgument,
+} from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
 import { parseAddresses } from '../base/parse-options.ts'
+import { JOB_ATTEMPTS_MAX, JOB_BACKOFF_MS_MAX, type JobBackoff } from '../base/queue-terms.ts'
 import { topicNameProblem } from '../base/topic-names.ts'
 import type { BootstrapOptions } from '../client/cluster.ts'
 import { type ClientLogin, LOGIN_MECHANISMS } from '../client/login.ts'
@@ -20,6 +27,13 @@ export interface CommonQueueSettings {
 
 export interface QueueSettings extends CommonQueueSettings {
   readonly bufferBytes: number
+  readonly defaults: AttemptSettings
+}
+
+export interface AttemptSettings {
+  readonly attempts?: number | undefined
+  readonly backoff?: JobBackoff | undefined
+  readonly timeoutMs?: number | undefined
 }
 
 /** An undefined field was not given, so that the group keeps its own value. */
@@ -27,7 +41,9 @@ export interface WorkerSettings extends CommonQueueSettings {
   readonly group: string
   readonly concurrency: number
   readonly attempts: number | undefined
-  readonly backoffMs: number | undefined
+  /** A number doubles up to the maximum of the group or the queue. */
+  readonly backoff: number | JobBackoff | undefined
+  readonly jobTimeoutMs: number | undefined
   readonly deadLetterTopic: string | false | undefined
 }
 
@@ -36,35 +52,61 @@ const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ['connection', "use bootstrap, such as 'localhost:9092'"],
   ['brokers', 'use bootstrap'],
   ['ssl', 'use tls'],
-  ['attempts', 'it is an option of Worker'],
-  ['backoff', 'it is an option of Worker'],
-  ['removeOnComplete', 'call queue.clean(grace) periodically instead'],
+  ['attempts', 'it is an option of add, of defaultJobOptions and of Worker'],
+  ['backoff', 'it is an option of add, of defaultJobOptions and of Worker'],
+  ['removeOnComplete', "the retention.ms of the queue's topic deletes finished jobs"],
+  ['removeOnFail', 'failed jobs are in the dead-letter topic, which has its own retention.ms'],
+  ['lockDuration', "set the group's share.record.lock.duration.ms"],
+  ['priority', 'jobs have no priorities; use a queue for each'],
+  ['cron', 'use pattern'],
+  ['debounce', 'use deduplication'],
 ])
 const ENCODINGS: readonly JobEncoding[] = ['json', 'text', 'bytes']
 const TIMEOUT_MS = 30_000
 const BUFFER_BYTES = 128 * 1024 * 1024
-/** The highest value of the broker config group.share.max.delivery.count.limit. */
-const ATTEMPTS_MAX = 25
 const DAY_MS = 24 * 60 * 60 * 1000
+export const JOB_TIMEOUT_MS_MAX = 30 * DAY_MS
+export const ATTEMPT_OPTIONS = ['attempts', 'backoff', 'timeout']
 
 export function queueSettingsOf(name: unknown, options: unknown): QueueSettings {
-  const fields = optionsArgument('the options of Queue', options, [...COMMON, 'bufferBytes'])
+  const fields = optionsArgument('the options of Queue', options, [...COMMON, 'bufferBytes', 'defaultJobOptions'])
+  const defaults = attemptSettingsOf(optionsArgument('defaultJobOptions', fields['defaultJobOptions'], ATTEMPT_OPTIONS))
   const bufferBytes = optionalIntegerArgument('bufferBytes', fields['bufferBytes'], 1, Number.MAX_SAFE_INTEGER)
-  return { ...commonSettingsOf(name, fields), bufferBytes: bufferBytes ?? BUFFER_BYTES }
+  return { ...commonSettingsOf(name, fields), bufferBytes: bufferBytes ?? BUFFER_BYTES, defaults }
+}
+
+export function attemptSettingsOf({ attempts, backoff, timeout }: Record<string, unknown>): AttemptSettings {
+  return {
+    attempts: optionalIntegerArgument('attempts', attempts, 1, JOB_ATTEMPTS_MAX),
+    backoff: backoffOf(backoff),
+    timeoutMs: optionalIntegerArgument('timeout', timeout, 1, JOB_TIMEOUT_MS_MAX),
+  }
+}
+
+function backoffOf(value: unknown): JobBackoff | undefined {
+  if (value === undefined) return undefined
+  if (typeof value !== 'object')
+    return { type: 'fixed', delayMs: integerArgument('backoff', value, 0, JOB_BACKOFF_MS_MAX), jitter: 0 }
+  const { type, delay, jitter = 0 } = objectArgument('backoff', value, ['type', 'delay', 'jitter'])
+  if (type !== 'fixed' && type !== 'exponential') refuseArgument('backoff.type', type, 'fixed or exponential')
+  if (typeof jitter !== 'number' || !(jitter >= 0 && jitter <= 1))
+    refuseArgument('backoff.jitter', jitter, 'a number from 0 to 1')
+  return { type, delayMs: integerArgument('backoff.delay', delay, 0, JOB_BACKOFF_MS_MAX), jitter }
 }
 
 export function workerSettingsOf(name: unknown, options: unknown): WorkerSettings {
-  const known = [...COMMON, 'group', 'concurrency', 'attempts', 'backoff', 'deadLetterTopic']
+  const known = [...COMMON, 'group', 'concurrency', 'attempts', 'backoff', 'jobTimeout', 'deadLetterTopic']
   const fields = optionsArgument('the options of Worker', options, known)
   const common = commonSettingsOf(name, fields)
-  const { group = common.topic, deadLetterTopic: letters } = fields
+  const { group = common.topic, deadLetterTopic: letters, backoff } = fields
   if (letters === common.topic) throw new TypeError("deadLetterTopic must not be the queue's own topic")
   return {
     ...common,
     group: textArgument('group', group),
     concurrency: optionalIntegerArgument('concurrency', fields['concurrency'], 1) ?? 1,
-    attempts: optionalIntegerArgument('attempts', fields['attempts'], 1, ATTEMPTS_MAX),
-    backoffMs: optionalIntegerArgument('backoff', fields['backoff'], 0, DAY_MS),
+    attempts: optionalIntegerArgument('attempts', fields['attempts'], 1, JOB_ATTEMPTS_MAX),
+    backoff: typeof backoff === 'number' ? integerArgument('backoff', backoff, 0, DAY_MS) : backoffOf(backoff),
+    jobTimeoutMs: optionalIntegerArgument('jobTimeout', fields['jobTimeout'], 1, JOB_TIMEOUT_MS_MAX),
     deadLetterTopic: letters === undefined || letters === false ? letters : topicArgument('deadLetterTopic', letters),
   }
 }

@@ -2,21 +2,39 @@
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
-import { integerArgument } from '../base/arguments.ts'
-import { scheduleTopicOf } from '../base/schedule-terms.ts'
+import { integerArgument, objectArgument } from '../base/arguments.ts'
+import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '../base/schedule-terms.ts'
 import { Cluster } from '../client/cluster.ts'
 import { type ProducedRecordMetadata, ProduceError } from '../client/producer/produce-batch.ts'
 import { Producer } from '../client/producer/producer.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { Condition } from '../env/condition.ts'
+import { Limiter } from '../env/limiter.ts'
 import { deleteFinishedJobs } from './clean.ts'
 import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { encodeJobData } from './job-data.ts'
-import { ADD_USAGE, cancellationOf, jobIdAt, type JobRecord, jobRecordOf } from './job-record.ts'
-import { type QueueSettings, queueSettingsOf } from './options.ts'
+import {
+  ADD_USAGE,
+  cancellationOf,
+  jobIdAt,
+  jobIdOfSchedule,
+  type JobRecord,
+  jobRecordOf,
+  windowEndOf,
+} from './job-record.ts'
+import { findJobSchedulers } from './job-schedulers.ts'
+import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
-import { ensureJobTopic, ensureScheduledJobTopic } from './topic-setup.ts'
-import type { AddedJob, JobOptions, QueueEventMap, QueueOptions } from './types.ts'
+import { ensureJobTopic, ensureScheduledJobTopic, type JobTopic, unsupportedFeatureProblem } from './topic-setup.ts'
+import type {
+  AddedJob,
+  JobOptions,
+  JobScheduler,
+  JobTemplate,
+  QueueEventMap,
+  QueueOptions,
+  RepeatOptions,
+} from './types.ts'
 
 /** What a waiting job counts against `bufferBytes` beyond its record, for the objects that track it. */
 const JOB_OVERHEAD_BYTES = 512
@@ -25,6 +43,10 @@ const KAFKA_BATCH_BYTES = 16 * 1024
 
 type TopicKind = 'jobs' | 'schedules'
 
+interface Setup extends JobTopic {
+  readonly producer: Producer
+}
+
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly name: string
   readonly #env: QueueEnv
@@ -32,9 +54,11 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #cluster: Cluster
   readonly #drained = new Condition()
   readonly #warnings = new Set<string>()
+  /** Keeps a batch within the leader's limit on cron patterns. */
+  readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
   #producer: Producer | undefined
   /** The set-up of the queue's topic and of its schedule topic. All calls wait for the same promise, which keeps them in order. */
-  readonly #setups = new Map<TopicKind, Promise<Producer>>()
+  readonly #setups = new Map<TopicKind, Promise<Setup>>()
   /** The ids that the topics had when they were set up. */
   readonly #topicIds = new Map<string, string | undefined>()
   #bufferedBytes = 0
@@ -55,9 +79,52 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   async add(data: Data, options?: JobOptions, ...excess: never[]): Promise<AddedJob<Data>> {
     // BullMQ's add(name, data, options) would otherwise add the name as a job, without its delay.
     if (excess.length > 0) throw new TypeError(`add got a third argument (${ADD_USAGE})`)
-    const record = jobRecordOf(this.#env, encodeJobData(data, this.#settings.encoding), options)
+    const { encoding, defaults } = this.#settings
+    const record = jobRecordOf(this.#env, encodeJobData(data, encoding), options, defaults)
     const stored = await this.#send(record)
-    return { id: record.scheduleId ?? jobIdAt(stored), data }
+    return { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
+  }
+
+  /**
+   * Creates or replaces the scheduler `id`, which adds a job at each of its times. Calling it again with the same times, as at every
+   * start of a program, neither skips nor adds a job. Rejects like `add`.
+   */
+  async upsertJobScheduler(id: string, repeat: RepeatOptions, template?: JobTemplate<Data>): Promise<AddedJob<Data>> {
+    const { name, data = {}, opts } = objectArgument('the template', template, ['name', 'data', 'opts'])
+    const options = optionsArgument("the template's opts", opts, [...ATTEMPT_OPTIONS, 'key', 'headers'])
+    const jobId = textArgument("the scheduler's id", id)
+    return this.add(data as Data, {
+      ...options,
+      name: name as string | undefined,
+      jobId,
+      repeat: objectArgument('repeat', repeat),
+    })
+  }
+
+  /** Resolves with whether the scheduler existed. The jobs that it has added stay. */
+  async removeJobScheduler(id: string): Promise<boolean> {
+    const exists = (await this.getJobScheduler(id)) !== undefined
+    // Remove it in any case, because an open transaction may be holding it back.
+    await this.remove(id)
+    return exists
+  }
+
+  async getJobScheduler(id: string): Promise<JobScheduler | undefined> {
+    this.#refuseIfClosed()
+    return (await findJobSchedulers(this.#cluster, this.name, Buffer.from(textArgument("the scheduler's id", id))))[0]
+  }
+
+  /** The schedulers from index `start` to `end` inclusive, by their next due time. An `end` of -1 is the last. */
+  async getJobSchedulers(start = 0, end = -1, ascending = true): Promise<JobScheduler[]> {
+    this.#refuseIfClosed()
+    const range = [integerArgument('start', start), integerArgument('end', end, -1) + 1 || Infinity] as const
+    const all = await findJobSchedulers(this.#cluster, this.name)
+    return (ascending ? all : all.toReversed()).slice(...range)
+  }
+
+  /** Ends the window of a deduplication id, so that the next job with it is added. */
+  async removeDeduplicationKey(id: string): Promise<void> {
+    await this.#send(windowEndOf(id))
   }
 
   /**
@@ -77,7 +144,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       throw new TypeError('the call is clean(grace); it has no limit, and deletes only finished jobs')
     const beforeMs = this.#env.clock.nowMs() - integerArgument('grace', grace, 0, Number.MAX_SAFE_INTEGER)
     await this.waitUntilReady()
-    return deleteFinishedJobs(this.#cluster, this.name, Math.max(0, beforeMs)).catch((error: unknown) => {
+    const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
+    return deleteFinishedJobs(context, this.name, Math.max(0, beforeMs)).catch((error: unknown) => {
       throw toQueueError(error)
     })
   }
@@ -107,7 +175,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     if (this.#closing !== undefined) throw new QueueError('closed', `queue ${this.name} is closed`)
   }
 
-  async #send({ key, value, headers, scheduleId }: JobRecord): Promise<ProducedRecordMetadata> {
+  async #send({ key, value, headers, scheduleId, features }: JobRecord): Promise<ProducedRecordMetadata> {
     this.#refuseIfClosed()
     let bytes = JOB_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
     for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
@@ -124,7 +192,20 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const setup = this.#setUp(kind)
     this.#bufferedBytes += bytes
     try {
-      const stored = await (await setup).send({ topic, key, value, headers })
+      const ready = await setup
+      for (const feature of features) {
+        const problem = unsupportedFeatureProblem(this.name, ready, feature)
+        if (problem === undefined) continue
+        // The next call sees an upgrade or a changed config.
+        this.#forgetSetup(kind, setup)
+        throw new QueueError('unsupported', problem)
+      }
+      const record = { topic, key, value, headers }
+      // While repeating jobs wait for their turn, other schedules must not overtake them.
+      const mustWait = kind === 'schedules' && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
+      const stored = await (mustWait
+        ? this.#repeating.within(() => ready.producer.send(record))
+        : ready.producer.send(record))
       if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) {
         // The topic was deleted and created again, perhaps automatically and so with the default configs.
         this.#forgetSetup(kind, setup)
@@ -133,6 +214,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       return stored
     } catch (cause) {
       const error = toQueueError(cause, `Write on topic ${topic}${kind === 'jobs' ? '' : ` and on topic ${this.name}`}`)
+      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) this.#forgetSetup(kind, setup)
       if (error.code !== 'unavailable') throw error
       // The topic may have been deleted, so the next call sets it up again.
       this.#forgetSetup(kind, setup)
@@ -144,7 +226,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     }
   }
 
-  /** An ordinary topic acknowledges a scheduled job too, but never delivers it. */
+  /** In version 0.4.0, an ordinary topic acknowledges a scheduled job too, but never delivers it. */
   async #confirmScheduleTopic(): Promise<void> {
     await this.#setUp('schedules').catch((error: QueueError) => {
       if (error.code === 'refused') throw error
@@ -157,11 +239,11 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return kind === 'jobs' ? this.name : scheduleTopicOf(this.name)
   }
 
-  #forgetSetup(kind: TopicKind, setup: Promise<Producer>): void {
+  #forgetSetup(kind: TopicKind, setup: Promise<Setup>): void {
     if (this.#setups.get(kind) === setup) this.#setups.delete(kind)
   }
 
-  #setUp(kind: TopicKind): Promise<Producer> {
+  #setUp(kind: TopicKind): Promise<Setup> {
     const known = this.#setups.get(kind)
     if (known !== undefined) return known
     const setup = this.#createTopics(kind).catch((error: unknown) => {
@@ -173,19 +255,22 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return setup
   }
 
-  async #createTopics(kind: TopicKind): Promise<Producer> {
+  async #createTopics(kind: TopicKind): Promise<Setup> {
     const cluster = this.#cluster
     const timeoutMs = cluster.requestTimeoutMs
     const { isChronik } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.anyConnection())
     if (kind === 'schedules' && !isChronik) {
-      throw new QueueError('unsupported', 'delay, at and remove need Chronik; this cluster has no scheduled delivery')
+      throw new QueueError(
+        'unsupported',
+        'delay, at and remove need Chronik, as do repeat and deduplication; this cluster has no scheduled delivery',
+      )
     }
     const context = { cluster, warn: (message: string) => this.#warn(message) }
-    await ensureJobTopic(context, this.#settings, 'Write')
+    const jobTopic = await ensureJobTopic(context, this.#settings, 'Write')
     if (kind === 'schedules') await ensureScheduledJobTopic(context, this.name)
     const topic = this.#topicOf(kind)
     this.#topicIds.set(topic, cluster.topic(topic)?.topicId)
-    return (this.#producer ??= new Producer(cluster, {
+    const producer = (this.#producer ??= new Producer(cluster, {
       lingerMs: 0,
       bufferBytes: Infinity,
       deliveryTimeoutMs: timeoutMs,
@@ -194,6 +279,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       isolatesRefusals: true,
       ...(isChronik ? {} : { batchBytes: KAFKA_BATCH_BYTES }),
     }))
+    return { ...jobTopic, producer }
   }
 
   #warn(message: string): void {

@@ -1,13 +1,19 @@
-// Creates a queue's topics if they are missing, and warns of configs of existing ones that would lose jobs.
+// Creates a queue's topics if they are missing, makes an existing topic a queue, and warns of configs that would lose jobs.
 
-import { describeConfig } from '../client/admin/configs.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
+import { defaultDeadLetterTopic, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/queue-terms.ts'
+import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '../client/admin/configs.ts'
+import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
 import { noDeliveryWarning } from '../client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic } from '../client/admin/schedules.ts'
 import { createTopic, describeTopics } from '../client/admin/topics.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { groupByLeader } from '../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import { isMissingAcl, needingAcls } from './errors.ts'
+import type { JobFeature } from './job-record.ts'
 import type { CommonQueueSettings } from './options.ts'
 
 export interface QueueSetupContext {
@@ -15,9 +21,16 @@ export interface QueueSetupContext {
   readonly warn: (message: string) => void
 }
 
+export interface JobTopic {
+  /** The cluster's feature level. 0 unless it is Chronik. */
+  readonly level: number
+  /** Whether the topic has the queue property. Undefined if this client may not know. */
+  readonly isQueue: boolean | undefined
+}
+
 type Configs = Readonly<Record<string, string>>
 
-/** Retention would delete jobs that are still waiting. */
+/** Without the queue property, retention would delete jobs that are still waiting. */
 const KEEP_RECORDS: Configs = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
 const TAKES_DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
 
@@ -26,13 +39,92 @@ export async function ensureJobTopic(
   context: QueueSetupContext,
   { topic, topicConfig }: CommonQueueSettings,
   operation: 'Read' | 'Write',
-): Promise<void> {
-  if (await createIfMissing(context.cluster, topic, { ...KEEP_RECORDS, ...topicConfig }, operation)) return
-  const configs = await topicConfigsOf(context.cluster, topic)
+): Promise<JobTopic> {
+  const { cluster } = context
+  const { isChronik } = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+    cluster.anyConnection(),
+  )
+  const level = isChronik ? await fetchClusterFeatureLevel(cluster) : 0
+  const wantsQueue = level >= FeatureLevel.QUEUES && topicConfig[QUEUE_CONFIG] !== 'false' && !isCompacted(topicConfig)
+  // The reader of another queue's dead letters may start before that queue's workers.
+  const letters = topic.startsWith('dlq.') && { [TAKES_DEAD_LETTERS]: 'true' }
+  const defaults = wantsQueue ? { 'cleanup.policy': 'delete', [QUEUE_CONFIG]: 'true', ...letters } : KEEP_RECORDS
+  if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig }, operation))
+    return { level, isQueue: wantsQueue }
+  const configs = await topicConfigsOf(cluster, topic)
   if (configs === undefined) {
     const risk = `can't check that the retention of topic ${topic} keeps waiting jobs`
-    return context.warn(`${risk}; this needs the ACL DescribeConfigs on the topic`)
+    context.warn(`${risk}; this needs the ACL DescribeConfigs on the topic`)
+    return { level, isQueue: level >= FeatureLevel.QUEUES ? undefined : false }
   }
+  // A program that confirms the retention of an ordinary topic wants its jobs to expire.
+  const mayExpire = ['retention.ms', 'retention.bytes'].some(
+    (name) => configs[name] !== '-1' && configs[name] === topicConfig[name],
+  )
+  const mayBecomeQueue = wantsQueue && configs[QUEUE_CONFIG] === undefined && !isCompacted(configs) && !mayExpire
+  const isQueue = configs[QUEUE_CONFIG] === 'true' || (mayBecomeQueue && (await makeQueue(context, topic)))
+  if (!isQueue) warnOfRetention(context, topic, configs, topicConfig)
+  else if (operation === 'Read') {
+    await untilLeadersAgree(
+      cluster,
+      topic,
+      { type: 'topic', name: topic },
+      ({ name, value }) => name === QUEUE_CONFIG && value !== 'true',
+    )
+  }
+  return { level, isQueue }
+}
+
+/** Why a job with this feature would not be treated as its options say. */
+export function unsupportedFeatureProblem(
+  topic: string,
+  { level, isQueue }: JobTopic,
+  feature: JobFeature,
+): string | undefined {
+  const what = feature === 'retries' ? "a job's attempts and backoff need" : `${feature} needs`
+  const needed = feature === 'retries' ? FeatureLevel.QUEUES : FeatureLevel.REPEATING_JOBS
+  if (level === 0) return `${what} Chronik; with this cluster, only the Worker's attempts apply`
+  if (level < needed)
+    return `${what} ${CHRONIK_FEATURE_NAME} ${needed}: upgrade all nodes, and run "chronik cluster upgrade"`
+  return feature === 'retries' && isQueue === false ? `${what} ${QUEUE_CONFIG}=true on topic ${topic}` : undefined
+}
+
+/** A leader chooses a group's start offset by its own copy of the configs, which may lag behind a change by this client or another. */
+export async function untilLeadersAgree(
+  cluster: Cluster,
+  topic: string,
+  resource: { readonly type: 'topic' | 'group'; readonly name: string },
+  isStale: (entry: ConfigEntry) => boolean,
+): Promise<void> {
+  await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    await cluster.refresh([topic])
+    const partitions = cluster.topic(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? []
+    for (const [node] of await groupByLeader(cluster, partitions)) {
+      const stale = (await describeConfigAt(await cluster.connectionTo(node), resource)).find(isStale)
+      if (stale === undefined) continue
+      const reason = `node ${node.id} has not applied ${stale.name} yet`
+      throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `configs of ${resource.type} ${resource.name}`, reason)
+    }
+  })
+}
+
+const isCompacted = (configs: Configs): boolean => configs['cleanup.policy']?.includes('compact') === true
+
+async function makeQueue({ cluster, warn }: QueueSetupContext, topic: string): Promise<boolean> {
+  try {
+    await alterConfig(cluster, { type: 'topic', name: topic }, { [QUEUE_CONFIG]: 'true' })
+    return true
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.retriable) throw error
+    const reason = isMissingAcl(error) ? 'this client lacks an ACL for that' : error.message
+    warn(
+      `topic ${topic} is not a queue, so other kinds of workers can skip or drop its jobs; set ${QUEUE_CONFIG}=true on it (${reason})`,
+    )
+    return false
+  }
+}
+
+function warnOfRetention(context: QueueSetupContext, topic: string, configs: Configs, topicConfig: Configs): void {
   // A value that the program asks for is no surprise.
   const lossy = Object.keys(KEEP_RECORDS).filter(
     (name) => configs[name] !== KEEP_RECORDS[name] && configs[name] !== topicConfig[name] && configs[name],
@@ -43,6 +135,15 @@ export async function ensureJobTopic(
     `topic ${topic} has ${settings(configs)}, so jobs can be deleted before they have run; ` +
       `set ${settings(KEEP_RECORDS)} on the topic, or confirm its configs in topicConfig`,
   )
+}
+
+/** The broker would create it at the first dead letter, but a consumer that comes earlier would create an ordinary topic. */
+export async function ensureDefaultDeadLetterTopic(context: QueueSetupContext, queue: string): Promise<void> {
+  const configs = await topicConfigsOf(context.cluster, queue)
+  const name = configs?.[QUEUE_DEAD_LETTER_TOPIC_CONFIG] || defaultDeadLetterTopic(queue)
+  await ensureDeadLetterTopic(context, name).catch((error: unknown) => {
+    if (!isMissingAcl(error)) throw error
+  })
 }
 
 /** Throws QueueError. */
@@ -86,13 +187,17 @@ async function succeedsUnless(expected: KafkaError['error'], work: Promise<unkno
   }
 }
 
-/** Undefined if the client may not describe them. */
+/** Undefined if the client may not describe them. The queue property is left out unless it is set. */
 async function topicConfigsOf(cluster: Cluster, name: string): Promise<Configs | undefined> {
   try {
     // Retry, because the responding node may not know a new topic yet.
     const limits = { timeoutMs: cluster.requestTimeoutMs }
     const entries = await retryKafkaRequest(cluster, limits, () => describeConfig(cluster, { type: 'topic', name }))
-    return Object.fromEntries(entries.map((entry) => [entry.name, entry.value ?? '']))
+    return Object.fromEntries(
+      entries
+        .filter((entry) => entry.name !== QUEUE_CONFIG || !entry.isDefault)
+        .map((entry) => [entry.name, entry.value ?? '']),
+    )
   } catch (error) {
     if (isMissingAcl(error)) return undefined
     throw error

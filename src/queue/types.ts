@@ -43,9 +43,72 @@ export interface CommonQueueOptions {
 export interface QueueOptions extends CommonQueueOptions {
   /** The memory for jobs that are not yet acknowledged. Beyond it, `add` rejects with `buffer-full`. Default: 128 MiB. */
   readonly bufferBytes?: number | undefined
+  readonly defaultJobOptions?: DefaultJobOptions | undefined
 }
 
-export interface JobOptions {
+export interface BackoffOptions {
+  /** An exponential wait doubles with each failure, up to 30 days. */
+  readonly type: 'fixed' | 'exponential'
+  readonly delay: number
+  /** From 0 to 1: up to this part of each wait is left out at random. */
+  readonly jitter?: number | undefined
+}
+
+export interface DefaultJobOptions {
+  /** A job that fails this often becomes a dead letter. At most 1,000. Default: the worker's, or the queue's. */
+  readonly attempts?: number | undefined
+  /** The wait after a failure. A number is a fixed wait. Default: the worker's, or the queue's. */
+  readonly backoff?: number | BackoffOptions | undefined
+  /** An attempt that runs longer fails, and its signal is aborted. */
+  readonly timeout?: number | undefined
+}
+
+/** It needs either `every` or `pattern`. */
+export interface RepeatOptions {
+  /** At least 100. A new scheduler's first job is due at once, or at `startDate`. */
+  readonly every?: number | undefined
+  /** A cron pattern of five fields, or of six that begin with the second. */
+  readonly pattern?: string | undefined
+  /** The IANA time zone of `pattern`. Default: UTC. */
+  readonly tz?: string | undefined
+  /** The most jobs, counted from this call. */
+  readonly limit?: number | undefined
+  readonly startDate?: Date | number | string | undefined
+  readonly endDate?: Date | number | string | undefined
+  /** Adds the first job now. */
+  readonly immediately?: boolean | undefined
+}
+
+export interface DeduplicationOptions {
+  readonly id: string
+  /** For this long after a job is added, further jobs with the id are acknowledged and dropped. */
+  readonly ttl: number
+  /** With both, and a `delay` of `ttl`, each job replaces the waiting one: a debounce. */
+  readonly extend?: boolean | undefined
+  readonly replace?: boolean | undefined
+}
+
+/** What each job of a scheduler gets. */
+export interface JobTemplate<Data = unknown> {
+  readonly name?: string | undefined
+  /** Default: `{}`. */
+  readonly data?: Data | undefined
+  readonly opts?: Pick<JobOptions, keyof DefaultJobOptions | 'key' | 'headers'> | undefined
+}
+
+export interface JobScheduler extends Pick<RepeatOptions, 'every' | 'pattern' | 'tz' | 'limit'> {
+  /** The scheduler's id. */
+  readonly key: string
+  /** When its next job is due, and that job's number, from 1. */
+  readonly next: number
+  readonly iterationCount: number
+  readonly startDate?: number | undefined
+  readonly endDate?: number | undefined
+}
+
+export interface JobOptions extends DefaultJobOptions {
+  /** Tells kinds of jobs apart within a queue. */
+  readonly name?: string | undefined
   /** The record's key. It chooses the partition, but does not order jobs. */
   readonly key?: string | undefined
   readonly headers?: Readonly<Record<string, string>> | undefined
@@ -55,15 +118,21 @@ export interface JobOptions {
   readonly at?: Date | number | string | undefined
   /** Names a job that has `delay` or `at`. Until it is due, the same id replaces it, and `remove` cancels it. */
   readonly jobId?: string | undefined
+  /** Like `upsertJobScheduler`. The id is `key` or `jobId`, or else derived from the whole job. */
+  readonly repeat?: (RepeatOptions & { readonly key?: string | undefined }) | undefined
+  readonly deduplication?: DeduplicationOptions | undefined
 }
 
 export interface AddedJob<Data = unknown> {
-  /** A scheduled job's `jobId`, which is random if none was given. Otherwise `partition:offset`. */
+  /** A scheduled job's `jobId`, which is random if none was given. Otherwise the deduplication id, or `partition:offset`. */
   readonly id: string
   readonly data: Data
 }
 
 export interface Job<Data = unknown> extends AddedJob<Data> {
+  readonly name: string | undefined
+  /** The id of the scheduler that added the job. */
+  readonly repeatJobKey: string | undefined
   readonly queueName: string
   readonly key: string | undefined
   readonly headers: Readonly<Record<string, string>>
@@ -73,7 +142,7 @@ export interface Job<Data = unknown> extends AddedJob<Data> {
   readonly timestamp: number
   readonly partition: number
   readonly offset: number
-  /** Aborted when the job's lock is lost, or when `close` gives up waiting. Another worker may then be running the job. */
+  /** Aborted at the job's timeout, when its lock is lost, or when `close` gives up waiting. Another worker may then be running the job. */
   readonly signal: AbortSignal
 }
 
@@ -88,10 +157,12 @@ export interface WorkerOptions extends CommonQueueOptions {
   readonly group?: string | undefined
   /** How many jobs run at once. Default: 1. */
   readonly concurrency?: number | undefined
-  /** A job that throws on this delivery, or a later one, becomes a dead letter. Default: 5. */
+  /** For jobs without their own. Default: the queue's, which is 5. */
   readonly attempts?: number | undefined
-  /** The group's wait before a job's second attempt, which doubles with each further one. Chronik only. Default for a new group: 500. */
-  readonly backoff?: number | undefined
+  /** For jobs without their own. A number doubles with each failure, up to a minute. Chronik only. Default: the queue's, which is 500. */
+  readonly backoff?: number | BackoffOptions | undefined
+  /** For jobs without their own `timeout`. Default: none. */
+  readonly jobTimeout?: number | undefined
   /** The group's dead-letter topic. Default: the one that it has, or `dlq.` and the queue's name. With false, none is set up. */
   readonly deadLetterTopic?: string | false | undefined
 }

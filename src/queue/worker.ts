@@ -3,18 +3,16 @@
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
-import { inspect, types } from 'node:util'
 import { objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
-import { DELIVER_AT_HEADER, scheduleTopicOf } from '../base/schedule-terms.ts'
+import { JOB_ERROR_BYTES_MAX } from '../base/queue-terms.ts'
+import { scheduleTopicOf, SCHEDULING_HEADERS } from '../base/schedule-terms.ts'
 import { isTransient } from '../client/client-error.ts'
 import { Cluster } from '../client/cluster.ts'
-import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'
 import { type ShareTask, ShareWorkLoop } from '../client/share/share-work-loop.ts'
 import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepFor } from '../env/retry.ts'
 import { QueueError, toQueueError, UnrecoverableError, withSecurityHint } from './errors.ts'
 import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
-import { decodeJobData } from './job-data.ts'
-import { jobOfRecord } from './job-record.ts'
+import { errorOf, JobRunner } from './job-runner.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
 import { OutageReports } from './outage-reports.ts'
 import type { QueueEnv } from './queue-env.ts'
@@ -30,11 +28,10 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   readonly name: string
   readonly #env: QueueEnv
   readonly #settings: WorkerSettings
-  readonly #handler: JobHandler<Data, Result>
+  readonly #runner: JobRunner<Data, Result>
   readonly #cluster: Cluster
   readonly #backoff: BackoffPolicy
   readonly #stopping = new AbortController()
-  readonly #running = new Map<ShareConsumerRecord, AbortController>()
   readonly #warnings = new Set<string>()
   /** The latest attempt to set up the topic and the group. */
   #setup: Promise<WorkerGroupRules> | undefined
@@ -48,7 +45,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     if (typeof handler !== 'function') refuseArgument('the handler', handler, 'a function')
     this.#env = env
     this.#settings = workerSettingsOf(name, options)
-    this.#handler = handler
+    this.#runner = new JobRunner(env, this.#settings, handler, () => this.#loop?.renewIfDue())
     this.#cluster = new Cluster(env, this.#settings.connection)
     this.#backoff = { firstMs: 250, maxMs: 5000, jitter: narrowJitter(env.random) }
     this.name = name
@@ -62,7 +59,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
 
   /**
    * Takes no more jobs, waits for the running ones, and disconnects. After the timeout, their signals are aborted and they are
-   * released for other workers. `close(true)` does that at once.
+   * handed back, without losing an attempt. `close(true)` does that at once.
    */
   async close(options?: WorkerCloseOptions | boolean): Promise<void> {
     const given = typeof options === 'boolean' ? { timeout: options ? 0 : undefined } : options
@@ -83,8 +80,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
 
   async #disconnect(): Promise<void> {
     this.#closed.resolve()
-    for (const running of this.#running.values()) running.abort(new QueueError('closed', 'the worker was closed'))
-    this.#running.clear()
+    this.#runner.abandonAll()
     try {
       if (this.#loop !== undefined) await raceTimeout(this.#env.timers, this.#loop.close(), LEAVE_TIMEOUT_MS)
     } catch (error) {
@@ -117,12 +113,12 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       recordsMax: Infinity,
       renewLocks: rules.mayRenew,
       mayDefer: true,
+      retries: rules.retries,
       run: (task) => {
         failedPolls = 0
         return this.#runJob(task, rules)
       },
-      onLockLost: (record, reason) =>
-        this.#running.get(record)?.abort(new QueueError('lock-lost', `the job's lock is lost: ${reason}`)),
+      onLockLost: (record, reason) => this.#runner.onLockLost(record, reason),
       onRetry: (error) => void (outages.isReportDue(error) && this.#report(error)),
       onPollError: (error) => {
         this.#report(error)
@@ -154,8 +150,8 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   async #setUp(): Promise<WorkerGroupRules> {
     const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
     try {
-      await ensureJobTopic(context, this.#settings, 'Read')
-      return await prepareWorkerGroup(context, this.#settings)
+      const topic = await ensureJobTopic(context, this.#settings, 'Read')
+      return await prepareWorkerGroup(context, this.#settings, topic)
     } catch (error) {
       throw withSecurityHint(toQueueError(error), this.#settings.connection)
     }
@@ -163,41 +159,43 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
 
   async #runJob({ records, acknowledge }: ShareTask, { attempts }: WorkerGroupRules): Promise<void> {
     const record = records[0]!
-    const running = new AbortController()
-    this.#running.set(record, running)
-    let job: Job<Data> | undefined
-    let result: Result | undefined
-    let failure: Error | undefined
-    try {
-      job = jobOfRecord(record, decodeJobData(record.value, this.#settings.encoding) as Data, running.signal)
-      if (DELIVER_AT_HEADER in job.headers) this.#warnOfIgnoredDueTime()
-      result = await this.#handler(job, running.signal)
-    } catch (error) {
-      failure = errorOf(error)
+    const run = await this.#runner.run(record)
+    if (run.kind === 'abandoned') return
+    const { job } = run
+    if (record.headers.length > 0) this.#warnOfIgnoredSchedule(job)
+    let outcome
+    if (run.kind === 'returned') {
+      outcome = (await acknowledge('accept'))[0]!
+      if (outcome.kind === 'confirmed') this.#notify(() => this.emit('completed', job, run.result))
+      else this.#runner.keepUnconfirmed(record, run.result)
+    } else {
+      const { error } = run
+      // Also go by the name, because the error may come from another copy of this library.
+      const isUnrecoverable = error instanceof UnrecoverableError || error.name === 'UnrecoverableError'
+      const isFinal =
+        run.kind === 'failed' && (isUnrecoverable || record.deliveryCount >= (record.attempts || attempts))
+      const verdict = run.kind === 'interrupted' ? 'hand-back' : isFinal ? 'reject' : 'release'
+      outcome = (
+        await acknowledge(
+          verdict,
+          String(error.message || error.name)
+            .slice(0, JOB_ERROR_BYTES_MAX)
+            .toWellFormed(),
+        )
+      )[0]!
+      const willRetry = !isFinal || outcome.kind === 'refused'
+      this.#notify(() => this.emit('failed', job, error, willRetry))
     }
-    // `close` has given up on this job, and released it.
-    if (!this.#running.delete(record)) return
-    job ??= jobOfRecord(record, undefined as Data, running.signal)
-    // A handler may return early because of its signal, and the broker may hold the lock after all, so such a job must run again.
-    const { aborted, reason } = running.signal
-    // Also go by the name, because the error may come from another copy of this library.
-    const isUnrecoverable = failure instanceof UnrecoverableError || failure?.name === 'UnrecoverableError'
-    const isFinal = !aborted && (isUnrecoverable || record.deliveryCount >= attempts)
-    if (aborted) failure ??= errorOf(reason)
-    const outcome = (await acknowledge(failure === undefined ? 'accept' : isFinal ? 'reject' : 'release'))[0]!
-    if (failure !== undefined)
-      this.#notify(() => this.emit('failed', job, failure, !isFinal || outcome.kind === 'refused'))
-    if (outcome.kind !== 'confirmed') {
-      const message = `job ${job.id} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
-      this.#emitError(new QueueError(outcome.kind === 'refused' ? 'lock-lost' : 'unknown-outcome', message))
-    } else if (failure === undefined) {
-      this.#notify(() => this.emit('completed', job, result as Result))
-    }
+    if (outcome.kind === 'confirmed') return
+    const message = `job ${job.id} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
+    this.#emitError(new QueueError(outcome.kind === 'refused' ? 'lock-lost' : 'unknown-outcome', message))
   }
 
-  #warnOfIgnoredDueTime(): void {
+  #warnOfIgnoredSchedule({ headers }: Job<Data>): void {
+    const header = SCHEDULING_HEADERS.find((name) => name in headers)
+    if (header === undefined) return
     this.#warn(
-      `a job in topic ${this.name} has the header ${DELIVER_AT_HEADER}, which does not delay it there; ` +
+      `a job in topic ${this.name} has the header ${header}, which does not delay it, repeat it or deduplicate it there; ` +
         `produce it to the schedule topic, such as ${scheduleTopicOf(this.name)}`,
     )
   }
@@ -232,9 +230,4 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     this.#warnings.add(message)
     this.#notify(() => this.emit('warning', message) || this.#env.warn(message))
   }
-}
-
-function errorOf(thrown: unknown): Error {
-  if (thrown instanceof Error || types.isNativeError(thrown)) return thrown
-  return new Error(typeof thrown === 'string' ? thrown : inspect(thrown), { cause: thrown })
 }

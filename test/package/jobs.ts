@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
+import { build } from 'esbuild'
 import { install, installNode } from '../../harness/install/provide.ts'
 import { createServerOfKind } from '../../harness/kafka/kafka-server.ts'
 import { ROOT } from '../../harness/paths.ts'
@@ -70,13 +71,18 @@ test("the guide's examples run on Node 20, and their processes exit", async (t) 
     [...guide.matchAll(/^```js\n(\/\/ (\S+)\n[^]*?)^```/gm)].map(([, code, file]) => [file!, code!]),
   )
   const example = (file: string): Program => start(file, files.get(file)!)
-  assert.deepEqual([...files.keys()], ['add.mjs', 'work.cjs', 'schedule.mjs', 'clean.mjs'])
+  assert.deepEqual(
+    [...files.keys()],
+    ['add.mjs', 'work.cjs', 'retry.mjs', 'schedule.mjs', 'repeat.mjs', 'once.mjs', 'clean.mjs'],
+  )
   await outputOf(example('add.mjs'))
   const worker = example('work.cjs')
   await worker.says(/sending to ada@example.com/)
   await worker.says(/gave up: no address/)
   await outputOf(example('schedule.mjs'))
   await worker.says(/sending to grace@example.com/)
+  for (const file of ['retry.mjs', 'repeat.mjs', 'once.mjs']) await outputOf(example(file))
+  for (const name of ['barbara', 'ops', 'donald']) await worker.says(new RegExp(`sending to ${name}@`))
   worker.signal('SIGTERM')
   assert.doesNotMatch(await outputOf(worker), /alan@/)
   const shell = [...guide.matchAll(/^```sh\n([^]*?)^```/gm)].map(([, code]) => code).join('')
@@ -85,6 +91,30 @@ test("the guide's examples run on Node 20, and their processes exit", async (t) 
   )
   assert.match(said, /"status":"done"/)
   assert.match(await outputOf(example('clean.mjs')), /^deleted 0 jobs/)
+})
+
+test('in an ESM bundle, handlers that block back to back, or for longer than a request may take, run once', async (t) => {
+  const { bootstrap } = await startServer(t, 'chronik', ['group.share.record.lock.duration.ms=15000'])
+  const code = `import { stat } from 'node:fs/promises'
+    import { Queue, Worker } from 'chronik/queue'
+    const queue = new Queue('busy', { bootstrap: '${bootstrap}' })
+    await Promise.all([11_000, 3000, 3000, 3000].map((ms) => queue.add(ms)))
+    let [together, completed] = [undefined, 0]
+    const worker = new Worker('busy', async ({ data }) => {
+      await (together ??= new Promise((resolve) => setTimeout(resolve, 100)).then(() => stat('.')))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data)
+      await stat('.')
+      console.log('ran')
+    }, { bootstrap: '${bootstrap}', concurrency: 8, attempts: 1 })
+    worker.on('completed', () => ++completed === 4 && Promise.all([worker.close(), queue.close()]))`
+  const { outputFiles } = await build({
+    stdin: { contents: code, resolveDir: app },
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    write: false,
+  })
+  assert.equal(await outputOf(start('bundle.mjs', outputFiles[0]!.text)), 'ran\n'.repeat(4))
 })
 
 test('the library contains nothing of the broker, and loads no package but the checksum', () => {

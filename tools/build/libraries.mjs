@@ -2,7 +2,7 @@
 // defaults, and an ES module that re-exports it, so both forms share one instance. To add an export, give it a row here, entries in
 // `exports` and `typesVersions` of package.json, and one in tsconfig.build.json. Plain JavaScript, like its caller tools/build/bundle.mjs.
 
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** `source` is bundled into `dist/lib/NAME.cjs`. It can't use top-level await. `types` replaces it as the source of the declarations. */
@@ -11,6 +11,19 @@ export const LIBRARIES = [
   { name: 'testing', source: 'src/chaos/test-cluster/start-cluster.ts' },
   { name: 'queue', source: 'src/queue/library.ts' },
 ]
+
+/** In a program's own ESM bundle, there is no `__filename`. */
+const BANNER =
+  '"use strict"; const moduleUrl = typeof __filename === "string" ? require("node:url").pathToFileURL(__filename).href : process.argv[1];'
+
+/** An ESM bundle has no `require` either, so Node's modules come from `process` where it has them, from Node 20.16 on. */
+function makeBundleable(file) {
+  const code = readFileSync(file, 'utf8')
+  writeFileSync(
+    file,
+    code.replaceAll(/\brequire\(("node:[\w/]+")\)/g, '(process.getBuiltinModule?.($1) ?? require($1))'),
+  )
+}
 
 export async function bundleLibraries(build, outDir, external) {
   const options = {
@@ -33,8 +46,9 @@ export async function bundleLibraries(build, outDir, external) {
       'import.meta.filename': '__filename',
       'import.meta.url': 'moduleUrl',
     },
-    banner: { js: '"use strict"; const moduleUrl = require("node:url").pathToFileURL(__filename).href;' },
+    banner: { js: BANNER },
   })
+  makeBundleable(join(outDir, 'lib', 'queue.cjs'))
   // esbuild lists the exports only of an ES module.
   const { metafile } = await build({ ...options, format: 'esm', write: false, metafile: true })
   for (const { name, source } of LIBRARIES) {

@@ -135,19 +135,32 @@ export class ShareWorker {
     this.#job = undefined
     const verdict = verdictOf(exit)
     if (exit.error !== undefined || world.output.isClosed) this.#loop.stop()
-    await this.#acknowledge(task, verdict)
-    if (exit.error !== undefined) throw cannotRun(command.program, exit.error)
-    if (verdict === 'accept' || plan.quiet) return
+    if (exit.error !== undefined) {
+      await this.#acknowledge(task, 'hand-back')
+      throw cannotRun(command.program, exit.error)
+    }
     const how = exit.code === null ? `was ended by ${exit.signal}` : `exited with ${exit.code}`
+    // The signal that stops this worker is not the record's fault.
+    const isInterrupted = exit.code === null && this.#stoppedAtMs !== undefined
+    await this.#acknowledge(
+      task,
+      isInterrupted ? 'hand-back' : verdict,
+      verdict === 'accept' ? undefined : `${command.program} ${how}`,
+    )
+    if (verdict === 'accept' || plan.quiet) return
     world.say(`${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`)
   }
 
-  async #acknowledge({ records, acknowledge }: ShareTask, verdict: ShareVerdict): Promise<void> {
-    const outcomes = await acknowledge(verdict)
+  async #acknowledge(
+    { records, acknowledge }: ShareTask,
+    verdict: ShareVerdict | 'hand-back',
+    error?: string,
+  ): Promise<void> {
+    const outcomes = await acknowledge(verdict, error)
     const failed = outcomes.flatMap((outcome, i) =>
       outcome.kind === 'confirmed' ? [] : [{ record: records[i]!, message: outcome.message }],
     )
-    this.#counts[verdict] += records.length - failed.length
+    this.#counts[verdict === 'hand-back' ? 'release' : verdict] += records.length - failed.length
     this.#unconfirmed += failed.length
     const [first] = failed
     if (first === undefined) return

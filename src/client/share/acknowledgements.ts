@@ -15,6 +15,18 @@ export interface AcknowledgedRange {
   readonly lastOffset: number
 }
 
+/** What Chronik takes beyond an acknowledgement's type. Other brokers ignore it. */
+export interface AcknowledgementDetail {
+  readonly error?: string
+  readonly isUnattempted?: boolean
+}
+
+interface AcknowledgementBatch extends AcknowledgementDetail {
+  readonly firstOffset: number
+  lastOffset: number
+  readonly acknowledgeTypes: number[]
+}
+
 /** Errors that the broker detects before it changes anything. Any other error may follow a write whose outcome is unknown. */
 const REFUSALS: readonly number[] = [
   ErrorCode.INVALID_RECORD_STATE,
@@ -35,7 +47,10 @@ export function acknowledgeOutcomeOf(code: number, detail: string | null): Ackno
 export class PendingAcknowledgements {
   readonly partition: OwnedPartition
   /** The acknowledged ranges, keyed by first offset. */
-  readonly #ranges = new Map<number, AcknowledgedRange & { readonly type: AcknowledgeType }>()
+  readonly #ranges = new Map<
+    number,
+    AcknowledgedRange & { readonly type: AcknowledgeType; readonly detail: AcknowledgementDetail | undefined }
+  >()
   readonly #outcome = Promise.withResolvers<AcknowledgeOutcome>()
 
   constructor(partition: OwnedPartition) {
@@ -59,10 +74,14 @@ export class PendingAcknowledgements {
    * Adds an acknowledgement, replacing a pending lock renewal for the same offset. Returns undefined if the offset already has an
    * acknowledgement of another type.
    */
-  add(range: AcknowledgedRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> | undefined {
+  add(
+    range: AcknowledgedRange,
+    type: AcknowledgeType,
+    detail?: AcknowledgementDetail,
+  ): Promise<AcknowledgeOutcome> | undefined {
     const earlier = this.#ranges.get(range.firstOffset)?.type ?? type
     if (earlier !== type && earlier !== AcknowledgeType.RENEW) return undefined
-    this.#ranges.set(range.firstOffset, { firstOffset: range.firstOffset, lastOffset: range.lastOffset, type })
+    this.#ranges.set(range.firstOffset, { firstOffset: range.firstOffset, lastOffset: range.lastOffset, type, detail })
     return this.#outcome.promise
   }
 
@@ -71,18 +90,19 @@ export class PendingAcknowledgements {
     this.#outcome.resolve(outcome)
   }
 
-  /** Returns the batches in ascending order without overlaps, as brokers require. Adjacent ranges of the same type are merged. */
-  batches(): { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] {
-    const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
+  /** Returns the batches in ascending order without overlaps, as brokers require. Adjacent ranges that agree are merged. */
+  batches(): AcknowledgementBatch[] {
+    const batches: AcknowledgementBatch[] = []
     const ranges = [...this.#ranges.values()].toSorted((a, b) => a.firstOffset - b.firstOffset)
-    for (const { firstOffset: from, lastOffset, type } of ranges) {
+    for (const { firstOffset: from, lastOffset, type, detail } of ranges) {
       const previous = batches.at(-1)
       const firstOffset = Math.max(from, (previous?.lastOffset ?? -1) + 1)
       if (firstOffset > lastOffset) continue
-      if (previous?.lastOffset === firstOffset - 1 && previous.acknowledgeTypes[0] === type) {
+      const hasSameDetail = previous?.error === detail?.error && previous?.isUnattempted === detail?.isUnattempted
+      if (previous?.lastOffset === firstOffset - 1 && previous.acknowledgeTypes[0] === type && hasSameDetail) {
         previous.lastOffset = lastOffset
       } else {
-        batches.push({ firstOffset, lastOffset, acknowledgeTypes: [type] })
+        batches.push({ firstOffset, lastOffset, acknowledgeTypes: [type], ...detail })
       }
     }
     return batches

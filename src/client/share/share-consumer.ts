@@ -2,19 +2,31 @@
 // one. Nothing is acknowledged implicitly. A record that is not acknowledged is delivered again once its lock expires.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
-import type { Timer } from '../../env/env.ts'
+import { Condition } from '../../env/condition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
-import type { ConsumedRecord } from '../consumer/consumer.ts'
 import { ServerAssignedMember, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import { Deadline, raceTimeout } from '../../env/retry.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
 import { extractAcquiredRecords } from './acquired-records.ts'
-import { isRequestFailure, ClientShareSession, type ShareSessionFetchResult } from './share-session.ts'
+import {
+  HeldRecords,
+  type HeldRecordsOptions,
+  type ShareAcknowledgeAction,
+  type ShareConsumerRecord,
+} from './held-records.ts'
+import {
+  isRequestFailure,
+  ClientShareSession,
+  type ShareSessionFetchResult,
+  type ShareWorkerTerms,
+} from './share-session.ts'
 
-export interface ShareConsumerOptions {
+export type { ShareAcknowledgeAction, ShareConsumerRecord }
+
+export interface ShareConsumerOptions extends HeldRecordsOptions {
   readonly groupId: string
   readonly topics: readonly string[]
   /** max.poll.records, for each node. */
@@ -26,47 +38,19 @@ export interface ShareConsumerOptions {
   readonly exact: boolean
   readonly fetchWaitMs: number
   readonly fetchBytesMax: number
-  /** Renews the locks of unacknowledged records in the background (KIP-1222). */
-  readonly renewLocks: boolean
+  readonly terms?: ShareWorkerTerms
   /** See `ShareFetchLimits.mayDefer`. Each outcome then takes a little longer, but no fetch waits for an fsync. */
   readonly mayDefer?: boolean
-  /** Called once if the lock of an unacknowledged record is lost, so that another consumer may receive the record. */
-  readonly onLockLost?: (record: ShareConsumerRecord, reason: string) => void
   /** Called with each failure that the consumer retries. */
   readonly onRetry?: (error: unknown) => void
 }
 
-export interface ShareConsumerRecord extends ConsumedRecord {
-  /** 1 for the first delivery. */
-  readonly deliveryCount: number
-}
-
-export type ShareAcknowledgeAction = 'accept' | 'release' | 'reject' | 'renew'
-
-interface HeldRecord {
-  readonly record: ShareConsumerRecord
-  readonly session: ClientShareSession
-  readonly partition: OwnedPartition
-  /** When the lock was acquired or last renewed, on the monotonic clock. */
-  lockedMs: number
-  isLost: boolean
-}
-
 const DEFAULTS = { recordsMax: 500, exact: false, fetchWaitMs: 500, fetchBytesMax: 16 * 1024 * 1024, renewLocks: false }
-const TYPES = {
-  accept: AcknowledgeType.ACCEPT,
-  release: AcknowledgeType.RELEASE,
-  reject: AcknowledgeType.REJECT,
-  renew: AcknowledgeType.RENEW,
-} as const
 const BACKOFF_MS = 100
 /** With `exact`, the long-poll time per node when there are several. It is short because the other nodes are not polled meanwhile. */
 const TURN_MS = 100
-const RENEWALS_PER_LOCK = 3
-/** Renewals also detect a change of leader, which loses the locks long before they would expire. */
-const RENEWAL_INTERVAL_MS_MAX = 3000
-
-const placeOf = ({ topic, partition, offset }: ShareConsumerRecord): string => `${topic} ${partition} ${offset}`
+/** How much longer than a long poll `handBack` waits for its response. */
+const LAST_FETCH_GRACE_MS = 1000
 
 export class ShareConsumer {
   readonly #cluster: Cluster
@@ -77,17 +61,17 @@ export class ShareConsumer {
   readonly #sessions = new Map<number, ClientShareSession>()
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
-  /** Every record that is acquired and not yet acknowledged, keyed by `placeOf`. */
-  readonly #held = new Map<string, HeldRecord>()
+  readonly #fetched = new Condition()
+  readonly #held: HeldRecords
   #arrived: ShareConsumerRecord[] = []
   #failure: unknown
   #changed = Promise.withResolvers<void>()
-  #renewal: Timer | undefined
   #refreshNotBeforeMs = 0
   /** With `exact`: the total number of fetches, and the number of consecutive empty ones. */
   #turn = 0
   #emptyTurns = 0
   #isWoken = false
+  #isAcquiring = true
   #isClosed = false
 
   constructor(
@@ -96,6 +80,13 @@ export class ShareConsumer {
   ) {
     this.#cluster = cluster
     this.#options = { ...DEFAULTS, ...options }
+    this.#held = new HeldRecords(cluster.env, this.#options, {
+      refresh: () => this.#refresh(),
+      sessionOf: ({ topic, partition }) => {
+        const node = cluster.leaderOf(topic, partition)?.node
+        return node && this.#sessionWith(node)
+      },
+    })
     const { groupId, topics } = options
     this.#member = new ServerAssignedMember(
       cluster,
@@ -142,15 +133,33 @@ export class ShareConsumer {
   }
 
   /** `record` must be an object that `poll` returned. Calls in one event loop turn share a request. Never rejects. */
-  acknowledge(record: ShareConsumerRecord, verdict: ShareAcknowledgeAction): Promise<AcknowledgeOutcome> {
-    const place = placeOf(record)
-    const held = this.#held.get(place)
-    if (held?.record !== record) {
-      return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
-    }
-    if (verdict !== 'renew') this.#held.delete(place)
-    const range = { firstOffset: record.offset, lastOffset: record.offset }
-    return held.session.acknowledge(held.partition, range, TYPES[verdict])
+  acknowledge(
+    record: ShareConsumerRecord,
+    verdict: ShareAcknowledgeAction,
+    error?: string,
+  ): Promise<AcknowledgeOutcome> {
+    return this.#held.acknowledge(record, verdict, error)
+  }
+
+  /** See `HeldRecords.renewIfDue`. */
+  renewIfDue(): void {
+    this.#held.renewIfDue()
+  }
+
+  /** Starts no further fetch, and ends the long polls. */
+  stopAcquiring(): void {
+    if (!this.#isAcquiring) return
+    this.#isAcquiring = false
+    for (const node of this.#fetching) this.#sessions.get(node)?.interrupt()
+    this.wakeUp()
+  }
+
+  /** Call it before `close`, so that the unacknowledged records lose no attempt. That includes those of a fetch in progress. */
+  async handBack(): Promise<void> {
+    this.stopAcquiring()
+    const waitMs = this.#options.fetchWaitMs + LAST_FETCH_GRACE_MS
+    await this.#fetched.until(() => this.#fetching.size === 0, waitMs, this.#cluster.env)
+    this.#held.handBackAll()
   }
 
   /** Makes a waiting `poll` return. */
@@ -163,7 +172,7 @@ export class ShareConsumer {
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#renewal?.cancel()
+    this.#held.clear()
     const results = await Promise.allSettled([...this.#sessions.values()].map((one) => one.close()))
     results.push(...(await Promise.allSettled([this.#member.leave()])))
     this.abort()
@@ -176,10 +185,9 @@ export class ShareConsumer {
   /** Stops without notifying the brokers. */
   abort(): void {
     this.#isClosed = true
-    this.#renewal?.cancel()
+    this.#held.clear()
     this.#member.stop()
     for (const session of this.#sessions.values()) session.end()
-    this.#held.clear()
     this.wakeUp()
   }
 
@@ -196,7 +204,7 @@ export class ShareConsumer {
         getOrInsert(nodes, node.id, (): [NodeInfo, OwnedPartition[]] => [node, []])[1].push(partition)
       }
     }
-    return this.#isClosed ? [] : [...nodes.values()]
+    return this.#isClosed || !this.#isAcquiring ? [] : [...nodes.values()]
   }
 
   /** Fetches from the next node in round-robin order. It long-polls only after all other nodes have returned nothing. */
@@ -219,6 +227,7 @@ export class ShareConsumer {
       this.#onError(error)
     } finally {
       this.#fetching.delete(node.id)
+      this.#fetched.wake()
       this.#changed.resolve()
     }
   }
@@ -226,11 +235,9 @@ export class ShareConsumer {
   #sessionWith(node: NodeInfo): ClientShareSession {
     const known = this.#sessions.get(node.id)
     if (known?.hasEnded === false) return known
-    const member = { groupId: this.#options.groupId, memberId: this.memberId }
+    const member = { groupId: this.#options.groupId, memberId: this.memberId, ...this.#options.terms }
     const session = new ClientShareSession(this.#cluster, node, member, () => {
-      for (const held of this.#held.values()) {
-        if (held.session === session) this.#lose(held, `the share session with node ${node.id} has ended`)
-      }
+      this.#held.onSessionEnded(session, `the share session with node ${node.id} has ended`)
     })
     this.#sessions.set(node.id, session)
     return session
@@ -245,51 +252,14 @@ export class ShareConsumer {
       else this.#failure ??= error
       return
     }
-    if (this.#isClosed || session.hasEnded) return
+    if (this.#isClosed || (session.hasEnded && !session.keepsLocks)) return
     const bytes = response.records ?? new Uint8Array(0)
     const { records, gaps } = extractAcquiredRecords(bytes, response.acquiredRecords)
     for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
-    const lockedMs = this.#cluster.env.clock.monotonicMs()
     for (const one of records) {
       const record = { topic: partition.topic, partition: partition.partition, ...one }
-      const place = placeOf(record)
-      const earlier = this.#held.get(place)
-      if (earlier !== undefined) this.#lose(earlier, 'the record was delivered again')
-      this.#held.set(place, { record, session, partition, lockedMs, isLost: false })
-      this.#arrived.push(record)
+      if (this.#held.add(record, partition, session)) this.#arrived.push(record)
     }
-    if (records.length > 0) this.#watchLocks(session)
-  }
-
-  /** Checks and renews the locks periodically, while any are held. */
-  #watchLocks({ lockTimeoutMs }: ClientShareSession): void {
-    const { renewLocks, onLockLost } = this.#options
-    if (lockTimeoutMs === undefined || this.#isClosed || (!renewLocks && onLockLost === undefined)) return
-    const { clock, timers } = this.#cluster.env
-    this.#renewal ??= timers.after(Math.min(lockTimeoutMs / RENEWALS_PER_LOCK, RENEWAL_INTERVAL_MS_MAX), () => {
-      this.#renewal = undefined
-      const nowMs = clock.monotonicMs()
-      for (const held of this.#held.values()) {
-        if (nowMs - held.lockedMs >= held.session.lockTimeoutMs!) this.#lose(held, 'its lock has expired')
-        if (held.isLost) continue
-        if (renewLocks) void this.#renew(held, nowMs)
-        this.#watchLocks(held.session)
-      }
-    })
-  }
-
-  async #renew(held: HeldRecord, nowMs: number): Promise<void> {
-    const outcome = await this.acknowledge(held.record, 'renew')
-    if (outcome.kind === 'confirmed') held.lockedMs = Math.max(held.lockedMs, nowMs)
-    // After a timeout the lock may still be held. If no later renewal is confirmed, it expires.
-    else if (outcome.error !== 'REQUEST_TIMED_OUT') this.#lose(held, outcome.message)
-  }
-
-  /** The record stays in `#held`, so that the broker decides the outcome of its acknowledgement. */
-  #lose(held: HeldRecord, reason: string): void {
-    if (held.isLost || this.#held.get(placeOf(held.record)) !== held) return
-    held.isLost = true
-    this.#options.onLockLost?.(held.record, reason)
   }
 
   #backOff(node: NodeInfo): void {

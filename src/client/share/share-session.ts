@@ -2,7 +2,6 @@
 // Chronik ends a long poll when the session's next request arrives, so an acknowledgement does not wait for it. After any failure of a
 // whole request the epoch is uncertain, so the session ends and closes its connection; the node then releases its records.
 
-import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Timer } from '../../env/env.ts'
@@ -16,6 +15,7 @@ import type { BrokerConnection } from '../connection.ts'
 import { byTopicId, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import {
   type AcknowledgedRange,
+  type AcknowledgementDetail,
   type AcknowledgeOutcome,
   acknowledgeOutcomeOf,
   PendingAcknowledgements,
@@ -43,7 +43,14 @@ export interface ShareSessionFetchResult {
 
 type Pending = ReadonlyMap<string, PendingAcknowledgements>
 
-interface Member {
+/** Chronik's own fields of every ShareFetch, which describes them. */
+export interface ShareWorkerTerms {
+  readonly keepsLocks?: boolean
+  readonly attempts?: number
+  readonly backoff?: string
+}
+
+interface Member extends ShareWorkerTerms {
   readonly groupId: string
   readonly memberId: string
 }
@@ -67,6 +74,8 @@ export class ClientShareSession {
   readonly #onEnded: () => void
   readonly #lane: ConnectionPoolKey
   #connection: Promise<BrokerConnection> | undefined
+  /** Once it is set, a request is written synchronously. */
+  #connected: BrokerConnection | undefined
   /** The epoch of the next request. */
   #epoch: number = ShareSessionEpoch.OPEN
   /** The partitions in the node's side of the session, keyed by `idOf`. */
@@ -85,8 +94,10 @@ export class ClientShareSession {
   #hasEnded = false
   /** The acquisition lock timeout, as of the last response. */
   lockTimeoutMs: number | undefined
+  /** Whether the node hands this session's locks to a partition's next leader. */
+  keepsLocks = false
 
-  /** `onEnded` is called once, when the session ends for any reason. Its locks are then lost. */
+  /** `onEnded` is called once, when the session ends for any reason. */
   constructor(cluster: Cluster, node: NodeInfo, member: Member, onEnded: () => void) {
     this.#cluster = cluster
     this.#node = node
@@ -103,19 +114,25 @@ export class ClientShareSession {
    * Queues an acknowledgement. It goes with a fetch that starts in this event loop turn or the next, or else in its own request.
    * Never rejects.
    */
-  acknowledge(partition: OwnedPartition, range: AcknowledgedRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> {
+  acknowledge(
+    partition: OwnedPartition,
+    range: AcknowledgedRange,
+    type: AcknowledgeType,
+    detail?: AcknowledgementDetail,
+  ): Promise<AcknowledgeOutcome> {
     if (this.#hasEnded || this.#isClosing) return Promise.resolve(ENDED)
-    assert(this.#epoch !== ShareSessionEpoch.OPEN, 'an acknowledgement before the first fetch')
+    if (this.#connection === undefined)
+      this.#send(new Map(), (to, epoch) => this.#open(to, epoch)).catch(ignoreRequestFailure)
     const id = idOf(partition.topicId, partition.partition)
     const pending = getOrInsert(this.#pending, id, () => new PendingAcknowledgements(partition))
     this.#scheduleFlush()
     const message = 'another delivery of the record is being acknowledged'
-    const added = pending.add(range, type) ?? Promise.resolve<AcknowledgeOutcome>({ kind: 'refused', message })
+    const added = pending.add(range, type, detail) ?? Promise.resolve<AcknowledgeOutcome>({ kind: 'refused', message })
     return added.then((outcome) => {
       // One lost lock makes the broker refuse all acknowledgements of its partition, so repeat each of them alone.
       if (outcome.kind !== 'refused' || outcome.error !== 'INVALID_RECORD_STATE' || pending.size === 1) return outcome
       const alone = new PendingAcknowledgements(partition)
-      const repeated = alone.add(range, type)!
+      const repeated = alone.add(range, type, detail)!
       this.#sendInBackground(new Map([[id, alone]]))
       return repeated
     })
@@ -139,6 +156,18 @@ export class ClientShareSession {
     const request: SessionRequest<ShareSessionFetchResult[]> = (connection, epoch) =>
       this.#fetch(connection, epoch, wanted, carried, { ...limits, waitMs })
     return this.#send(carried, request, waitMs > 0)
+  }
+
+  /** Sends the queued acknowledgements without waiting for the event loop. */
+  flush(): void {
+    this.#sendInBackground(this.#takePending())
+  }
+
+  /** Makes Chronik respond to a long poll now. */
+  interrupt(): void {
+    if (this.#connected?.isChronik !== true) return
+    const none: Pending = new Map()
+    this.#send(none, (to, epoch) => this.#acknowledge(to, epoch, none)).catch(ignoreRequestFailure)
   }
 
   /** Sends the remaining acknowledgements and closes the session, so that the node releases all other records. Throws like `fetch`. */
@@ -207,10 +236,7 @@ export class ClientShareSession {
   #sendInBackground(pending: Pending, { confirmsDeferred = false } = {}): void {
     if (pending.size === 0) return
     this.#send(pending, (connection, epoch) => this.#acknowledge(connection, epoch, pending, confirmsDeferred)).catch(
-      (error: unknown) => {
-        // A request failure can be ignored, because `#send` has reported it in each acknowledgement's outcome.
-        if (!isRequestFailure(error)) throw error
-      },
+      ignoreRequestFailure,
     )
   }
 
@@ -219,7 +245,7 @@ export class ClientShareSession {
     let outcome: AcknowledgeOutcome = { kind: 'unknown', message: 'missing from the response' }
     if (!isLongPoll) this.#shortRequests++
     try {
-      const connection = this.#hasEnded ? undefined : await (this.#connection ??= this.#connect())
+      const connection = this.#hasEnded ? undefined : (this.#connected ??= await (this.#connection ??= this.#connect()))
       if (connection === undefined || this.#hasEnded) throw new RequestError('not-sent', 'the share session has ended')
       const epoch = this.#epoch
       this.#epoch = epoch === EPOCH_MAX ? 1 : epoch + 1
@@ -239,6 +265,22 @@ export class ClientShareSession {
     const connection = await this.#cluster.connectionTo(this.#node, this.#lane)
     connection.onClosed(() => this.end())
     return connection
+  }
+
+  /** Opens the session without acquiring anything, for locks that this node has inherited. */
+  async #open(connection: BrokerConnection, shareSessionEpoch: number): Promise<void> {
+    const nothing = {
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: 0,
+      maxRecords: 0,
+      batchSize: 0,
+      topics: [],
+      forgottenTopicsData: [],
+    }
+    const body = () => ({ ...this.#member, shareSessionEpoch, ...nothing })
+    const response = await connection.request(shareFetch, body, { timeoutMs: RESPONSE_GRACE_MS })
+    throwIfError(response.errorCode, `share group ${this.#member.groupId}`, response.errorMessage)
   }
 
   async #fetch(
@@ -273,6 +315,7 @@ export class ClientShareSession {
     )
     throwIfError(response.errorCode, `share group ${this.#member.groupId}`, response.errorMessage)
     this.#partitions = wanted
+    this.keepsLocks = response.keepsLocks
     if (response.acquisitionLockTimeoutMs > 0) this.lockTimeoutMs = response.acquisitionLockTimeoutMs
     const results: ShareSessionFetchResult[] = []
     for (const { topicId, partitions } of response.responses) {
@@ -344,6 +387,11 @@ function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
 /** Whether the error is an expected request failure rather than a bug, such as a failed assertion. */
 export function isRequestFailure(error: unknown): boolean {
   return error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
+}
+
+/** `#send` has ended the session, and reported the failure in the outcome of each acknowledgement. */
+function ignoreRequestFailure(error: unknown): void {
+  if (!isRequestFailure(error)) throw error
 }
 
 function outcomeOfFailure(error: unknown): AcknowledgeOutcome {

@@ -5,6 +5,7 @@ import { Condition } from '../../env/condition.ts'
 import { nextTurn } from '../../env/turns.ts'
 import type { Cluster } from '../cluster.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
+import type { ShareWorkerTerms } from './share-session.ts'
 import { ShareConsumer, type ShareConsumerOptions, type ShareConsumerRecord } from './share-consumer.ts'
 
 export type ShareVerdict = 'accept' | 'release' | 'reject'
@@ -16,13 +17,14 @@ export interface ShareTask {
    * Frees the task's slot and acknowledges its records, so that the next fetch carries the acknowledgement. Resolves with the outcome
    * for each record. Records of a task that never calls this stay locked until the loop is closed.
    */
-  readonly acknowledge: (verdict: ShareVerdict) => Promise<AcknowledgeOutcome[]>
+  readonly acknowledge: (verdict: ShareVerdict | 'hand-back', error?: string) => Promise<AcknowledgeOutcome[]>
 }
 
 export interface ShareWorkLoopOptions extends Pick<
   ShareConsumerOptions,
   'groupId' | 'topics' | 'renewLocks' | 'mayDefer' | 'onLockLost' | 'onRetry'
 > {
+  readonly retries?: Omit<ShareWorkerTerms, 'keepsLocks'>
   /** The number of slots. A task takes one. */
   readonly concurrency: number
   /** Above 1, one task gets all records of a poll. That may be more than this number, unless `recordsMax` is finite. */
@@ -38,6 +40,8 @@ export interface ShareWorkLoopOptions extends Pick<
 }
 
 const POLL_MS = 200
+/** Once tasks have kept the event loop busy for this long, the next one waits for a turn, so that heartbeats and responses get theirs. */
+const BUSY_MS = 20
 
 export class ShareWorkLoop {
   readonly #cluster: Cluster
@@ -58,7 +62,7 @@ export class ShareWorkLoop {
     this.#recordsLeft = options.recordsMax
     // Acquire no more records than requested, because an acquired but unprocessed record wastes one of its delivery attempts.
     const exact = options.recordsPerTask === 1 || options.recordsMax < Infinity
-    this.#consumer = new ShareConsumer(cluster, { ...options, exact })
+    this.#consumer = new ShareConsumer(cluster, { ...options, exact, terms: { ...options.retries, keepsLocks: true } })
   }
 
   get hasPartitions(): boolean {
@@ -76,11 +80,16 @@ export class ShareWorkLoop {
     if (this.#failure !== undefined) throw this.#failure.error
   }
 
-  /** Starts no further task. Records that arrive from now on are released. */
+  /** Starts no further task. Records that arrive from now on are handed back. */
   stop(): void {
     this.#isStopped = true
-    this.#consumer.wakeUp()
+    this.#consumer.stopAcquiring()
     this.#changed.wake()
+  }
+
+  /** See `HeldRecords.renewIfDue`. */
+  renewIfDue(): void {
+    this.#consumer.renewIfDue()
   }
 
   /** Resolves when all tasks have ended. */
@@ -88,10 +97,11 @@ export class ShareWorkLoop {
     return this.#changed.until(() => this.#tasks === 0)
   }
 
-  /** Stops, releases the records that are not acknowledged, and leaves the group. It does not wait for tasks. */
-  close(): Promise<void> {
+  /** Stops, hands back the records that are not acknowledged, and leaves the group. It does not wait for tasks. */
+  async close(): Promise<void> {
     this.stop()
-    return this.#consumer.close()
+    await this.#consumer.handBack()
+    await this.#consumer.close()
   }
 
   /** Stops without notifying the brokers. */
@@ -102,17 +112,24 @@ export class ShareWorkLoop {
 
   async #fillSlots(): Promise<void> {
     const { recordsPerTask, afterPoll } = this.#options
+    const { clock, timers } = this.#cluster.env
     if (this.#freeSlots === 0) await this.#changed.until(() => this.#freeSlots > 0 || this.#isStopped)
     // Let the other tasks of this turn finish, so that one fetch acknowledges and replaces them all.
-    await nextTurn(this.#cluster.env.timers)
+    await nextTurn(timers)
     if (this.#isStopped) return
     const records = await this.#poll(Math.min(this.#freeSlots * recordsPerTask, this.#recordsLeft))
     if (afterPoll !== undefined) await afterPoll(records.length)
+    let turnMs = clock.monotonicMs()
     for (let at = 0; at < records.length;) {
+      if (clock.monotonicMs() - turnMs >= BUSY_MS) {
+        this.renewIfDue()
+        await nextTurn(timers)
+        turnMs = clock.monotonicMs()
+      }
       // A broker without the record limit (KIP-1206) may deliver more records than there are free slots.
       if (this.#freeSlots === 0) await this.#changed.until(() => this.#freeSlots > 0 || this.#isStopped)
       if (this.#isStopped || this.#recordsLeft === 0) {
-        for (const record of records.slice(at)) void this.#consumer.acknowledge(record, 'release')
+        for (const record of records.slice(at)) void this.#consumer.acknowledge(record, 'hand-back')
         return
       }
       const count = Math.min(recordsPerTask === 1 ? 1 : records.length - at, this.#recordsLeft)
@@ -137,9 +154,9 @@ export class ShareWorkLoop {
       hasSlot = false
       if (this.#freeSlots === 1 || this.#tasks === 0) this.#changed.wake()
     }
-    const acknowledge = (verdict: ShareVerdict): Promise<AcknowledgeOutcome[]> => {
+    const acknowledge: ShareTask['acknowledge'] = (verdict, error) => {
       freeSlot()
-      return Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict)))
+      return Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict, error)))
     }
     this.#freeSlots--
     this.#tasks++

@@ -116,7 +116,7 @@ export class NodeConnection implements Connection {
       }
       // Start with an array literal, because a push onto `[]` makes V8 allocate 17 slots.
       this.#chunks = [chunk]
-      if (NodeConnection.#unsent.push(this) === 1) realTime.nextTick(NodeConnection.#sendAll)
+      if (NodeConnection.#unsent.push(this) === 1) realTime.nextTick(NodeConnection.sendAll)
     }
     if (onTaken !== undefined) (this.#awaiting ??= []).push(onTaken)
     if (this.pendingBytes <= HIGH_MARK_BYTES) return true
@@ -124,7 +124,8 @@ export class NodeConnection implements Connection {
     return false
   }
 
-  static #sendAll(this: void): void {
+  /** Sends what all connections have written in this tick. */
+  static sendAll(this: void): void {
     const connections = NodeConnection.#unsent
     NodeConnection.#unsent = []
     for (const connection of connections) connection.#send()

@@ -1,0 +1,93 @@
+// Test support: a program that uses `chronik/queue` against simulated nodes.
+
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
+import { sleepFor } from '../../../src/env/retry.ts'
+import { JobQueue } from '../../../src/queue/queue.ts'
+import { JobWorker } from '../../../src/queue/worker.ts'
+import type { QueueError } from '../../../src/queue/errors.ts'
+import type { JobHandler, QueueOptions, WorkerOptions } from '../../../src/queue/types.ts'
+import type { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+export const CONFIG = {
+  'share.coordinator.state.topic.num.partitions': '1',
+  'offsets.topic.num.partitions': '1',
+  'group.share.min.record.lock.duration.ms': '1000',
+}
+
+/** A program that uses the library. `events` has what its workers have reported. */
+export class App {
+  readonly events: string[] = []
+  readonly cluster: SimCluster
+  readonly #env
+  readonly #bootstrap: string[]
+  readonly admin
+
+  constructor(cluster: SimCluster) {
+    this.cluster = cluster
+    const env = cluster.simulation.host('app').boot()
+    this.#env = { ...env, warn: (text: string) => void this.events.push(`unheard ${text}`) }
+    this.#bootstrap = cluster.ids.map((id) => `node-${id}:9092`)
+    this.admin = cluster.client()
+  }
+
+  queue(name: string, options: Partial<QueueOptions> = {}): JobQueue {
+    return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, ...options })
+  }
+
+  async add(name: string, ...jobs: unknown[]): Promise<void> {
+    const queue = this.queue(name)
+    await this.settle(Promise.all([...jobs.map((data) => queue.add(data)), queue.close()]))
+  }
+
+  worker(name: string, handler: JobHandler, options: Partial<WorkerOptions> = {}): JobWorker {
+    this.events.length = 0
+    return new JobWorker(this.#env, name, handler, { bootstrap: this.#bootstrap, ...options })
+      .on('completed', (job) => this.events.push(`completed ${job.data}`))
+      .on('failed', (job, error, willRetry) =>
+        this.events.push(`${willRetry ? 'retried' : 'dead'} ${job.data}: ${error.message}`),
+      )
+      .on('warning', (message) => this.events.push(`warning ${message}`))
+      .on('error', (error) => this.events.push(`error ${(error as QueueError).code} ${error.message}`))
+  }
+
+  count(pattern: RegExp): number {
+    return this.events.filter((event) => pattern.test(event)).length
+  }
+
+  /** Returns the time that it took. */
+  until(pattern: RegExp, count = 1): Promise<number> {
+    return this.cluster
+      .until(`${count} of ${pattern}`, () => this.count(pattern) >= count, 60_000)
+      .catch((error: Error) => {
+        throw new Error(`${error.message}; the events are\n${this.events.join('\n')}`)
+      })
+  }
+
+  settle<T>(work: Promise<T>): Promise<T> {
+    return this.cluster.settle(work, 120_000)
+  }
+
+  sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    return sleepFor(this.#env.timers, ms, signal)
+  }
+
+  configureGroup(name: string, configs: Record<string, string>): Promise<void> {
+    return this.settle(alterConfig(this.admin, { type: 'group', name }, configs))
+  }
+
+  async progress(group: string) {
+    return (await this.settle(findShareOffsets(this.admin, group)))[0]!
+  }
+
+  async values(topic: string): Promise<string[]> {
+    const consumer = new Consumer(this.admin)
+    consumer.assign([{ topic, partition: 0, from: 'beginning' }])
+    const records = await this.settle(consumer.poll(1000))
+    consumer.close()
+    return records.map(({ value }) => Buffer.from(value ?? []).toString())
+  }
+}
+
+export const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i)

@@ -1,0 +1,148 @@
+// BullMQ's job options, and what keeps a job from running twice, against simulated nodes.
+
+import assert from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
+import type { Job } from '../../../src/queue/types.ts'
+import { readCopies } from '../../../src/server/testing/schedules.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { App, CONFIG, numbers } from './app.ts'
+
+let app: App
+before(async () => {
+  app = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
+})
+
+const fail = (): Promise<never> => Promise.reject(new Error('no'))
+
+test("a job's own attempts, back-off and timeout win, and its dead letter has the error", async () => {
+  const queue = app.queue('own', { defaultJobOptions: { attempts: 3, timeout: 99_000 } })
+  await app.settle(queue.add('hangs', { backoff: { type: 'exponential', delay: 2000 }, timeout: 1000 }))
+  const runs: [number, AbortSignal][] = []
+  const hang = ({ signal }: Job) => new Promise(() => runs.push([app.cluster.simulation.nowMs, signal]))
+  const worker = app.worker('own', hang, { attempts: 1, backoff: 0 })
+  await app.until(/^dead hangs/)
+  await app.cluster.pass(500)
+  assert.deepEqual(
+    runs.map(([ms, { reason }]) => `${Math.round((ms - runs[0]![0]) / 1000)} ${reason.code}`),
+    ['0 timed-out', '3 timed-out', '8 timed-out'],
+  )
+  const [letter] = await app.settle(readCopies(app.admin, 'dlq.own'))
+  assert.match(letter!.headers['__dlq.errors.message']!, /timeout of 1000 ms/)
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test('two queues in one group keep their own attempts and dead-letter topics', async () => {
+  const workers = [1, 2].map((n) =>
+    app.worker(`shared-${n}`, fail, { group: 'shared', attempts: n, deadLetterTopic: `dlq.number-${n}` }),
+  )
+  for (const n of [1, 2]) await app.add(`shared-${n}`, n)
+  await app.until(/^dead/, 2)
+  assert.deepEqual(app.events.toSorted(), ['dead 1: no', 'dead 2: no', 'retried 2: no'])
+  assert.deepEqual([await app.values('dlq.number-1'), await app.values('dlq.number-2')], [['1'], ['2']])
+  await app.settle(Promise.all(workers.map((worker) => worker.close())))
+})
+
+test('schedulers are listed, replaced and removed, and a duplicate is dropped', async () => {
+  const queue = app.queue('repeats')
+  const jobs: Job[] = []
+  const worker = app.worker('repeats', (job) => jobs.push(job))
+  const deduplication = { id: 'order-1', ttl: 60_000 }
+  for (const round of numbers(2)) {
+    await app.settle(queue.upsertJobScheduler('tick', { every: 2000 }, { name: 'poll', data: 'tick' }))
+    await app.settle(queue.add('yearly', { repeat: { pattern: '0 0 1 7 *', tz: 'Asia/Tokyo' } }))
+    assert.equal((await app.settle(queue.add(round, { deduplication }))).id, 'order-1')
+  }
+  await assert.rejects(app.settle(queue.upsertJobScheduler('bad', { pattern: '* *' })), {
+    code: 'refused',
+    message: /not a cron pattern/,
+  })
+  await app.until(/^completed tick/, 2)
+  assert.deepEqual(
+    (await app.settle(queue.getJobSchedulers())).map(({ every, tz }) => every ?? tz),
+    [2000, 'Asia/Tokyo'],
+  )
+  for (const existed of [true, false]) assert.equal(await app.settle(queue.removeJobScheduler('tick')), existed)
+  await app.settle(queue.removeDeduplicationKey('order-1').then(() => queue.add(2, { deduplication })))
+  await app.cluster.pass(3000)
+  assert.deepEqual(
+    jobs.map(({ id, name, data }) => `${id.replace(/\d{13}$/, '')} ${name ?? data}`),
+    ['repeat:tick: poll', 'order-1 0', 'repeat:tick: poll', 'order-1 2'],
+  )
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test('a closing worker spends no attempt, neither of its running jobs nor of those on their way', async () => {
+  const queue = app.queue('closing')
+  await app.settle(queue.add('running'))
+  const options = { concurrency: 9, attempts: 1, backoff: 50_000 }
+  for (const delayMs of [0, 1, 2, 4]) {
+    let hasStarted = false
+    const old = app.worker('closing', (_, signal) => ((hasStarted = true), app.sleep(99_000, signal)), options)
+    await app.cluster.until('a running job', () => hasStarted)
+    await app.settle(Promise.all([queue.add(delayMs), app.sleep(delayMs).then(() => old.close(true))]))
+  }
+  const made: number[] = []
+  const worker = app.worker('closing', (job) => made.push(job.attemptsMade), options)
+  assert.ok((await app.until(/^completed/, 5)) < 10_000)
+  assert.deepEqual(made, [0, 0, 0, 0, 0])
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test('clean keeps the jobs that no group has run', async () => {
+  await app.add('skipped', 1)
+  await app.configureGroup('skipped', { 'share.auto.offset.reset': 'latest' })
+  const [queue, worker] = [app.queue('skipped'), app.worker('skipped', () => undefined)]
+  await app.cluster.pass(6000)
+  assert.equal(await app.settle(queue.clean(0)), 0)
+  assert.equal(app.count(/no group has run the jobs of skipped-0 below offset 1/), 1)
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test("an older cluster refuses the new options, and clean keeps a dead job's headers there", async () => {
+  const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
+  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.SCHEDULES })
+  await cluster.boot(1)
+  const old = new App(cluster)
+  const queue = old.queue('old')
+  for (const options of [
+    { attempts: 2 },
+    { backoff: 1, delay: 1 },
+    { repeat: { every: 100 } },
+    { deduplication: { id: 'a', ttl: 1 } },
+  ]) {
+    await assert.rejects(old.settle(queue.add(0, options)), { code: 'unsupported', message: /chronik cluster upgrade/ })
+  }
+  await old.settle(Promise.all([queue.add(1), queue.add(2, { headers: { trace: 'a' } })]))
+  const worker = old.worker('old', fail, { attempts: 2 })
+  await old.until(/^dead/, 2)
+  await cluster.pass(1000)
+  assert.equal(await old.settle(queue.clean(0)), 1)
+  await old.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test('a rolling restart repeats no job, and a crash starts no second copy beside the first', async () => {
+  const three = new App(await SimCluster.start({ config: CONFIG }))
+  const { cluster } = three
+  await three.add('long', ...numbers(100))
+  const runs: unknown[] = []
+  // The jobs end throughout the restarts, and the last one after the crash. It ignores its signal.
+  const handler = ({ data }: Job) => (runs.push(data), three.sleep(data === 99 ? 50_000 : 200 + 150 * (data as number)))
+  const worker = three.worker('long', handler, { concurrency: 110, attempts: 1 })
+  await cluster.until('100 runs', () => runs.length === 100)
+  for (const _ of cluster.ids) {
+    const leader = cluster.leaderOf('long')!
+    await cluster.stop(leader)
+    await cluster.boot(leader)
+    await cluster.pass(2000)
+  }
+  await three.until(/^completed/, 99)
+  assert.deepEqual(
+    three.events.filter((event) => !/^(completed|error unavailable)/.test(event)),
+    [],
+  )
+  cluster.kill(cluster.leaderOf('long')!)
+  await cluster.pass(10_000)
+  assert.equal(runs.length, 100)
+  await three.settle(worker.close(true))
+})
