@@ -89,7 +89,7 @@ export class Partition implements LogObserver {
   readonly traffic: TopicTraffic
   readonly #clock: Env['clock']
   readonly #abortedIndex: AbortedTxnIndex
-  readonly #logger: Logger
+  readonly logger: Logger
   readonly #link: PartitionOptions['link']
   #transactions: PartitionTransactions | undefined
   #linked: LinkedLog | undefined
@@ -117,7 +117,7 @@ export class Partition implements LogObserver {
     const { log, older, rebuilds, formatLevel } = options
     const { clock } = options.env
     const logger = new PartitionLogger(options.env.log, options.topic, options.index)
-    this.#logger = logger
+    this.logger = logger
     this.#link = options.link
     const shared = { log, clock, logger, rebuilds, formatLevel }
     const thresholdFactor = staggerFactor(options.index, 1 / 4)
@@ -150,7 +150,7 @@ export class Partition implements LogObserver {
       index: this.index,
       log: this.log,
       clock: this.#clock,
-      logger: this.#logger,
+      logger: this.logger,
       producers: this.producers,
       traffic: this.traffic,
       formatLevel: this.formatLevel,
@@ -163,7 +163,7 @@ export class Partition implements LogObserver {
     return (this.#transactions ??= new PartitionTransactions({
       log: this.log,
       clock: this.#clock,
-      logger: this.#logger,
+      logger: this.logger,
       formatLevel: this.formatLevel,
       producers: this.producers,
       isReadOnly: () => this.isReadOnly,
@@ -177,7 +177,7 @@ export class Partition implements LogObserver {
   }
 
   #newCompactor(): Compactor {
-    const env = { clock: this.#clock, log: this.#logger }
+    const env = { clock: this.#clock, log: this.logger }
     return new Compactor(this.log, env, this.formatLevel, compactorStateOf(this, this.#abortedIndex))
   }
 
@@ -473,7 +473,7 @@ export class Partition implements LogObserver {
     const open = this.isLeader && producers.isLoaded ? producers.state.ledger.oldestOpen : undefined
     if (open !== undefined && open.firstOffset < log.logStart) {
       const message = 'records of an open transaction were deleted; if it commits, consumers get only the rest of it'
-      this.#logger.warn(message, { firstOffset: open.firstOffset, logStartOffset: log.logStart })
+      this.logger.warn(message, { firstOffset: open.firstOffset, logStartOffset: log.logStart })
     }
     this.#wake()
   }

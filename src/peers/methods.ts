@@ -35,6 +35,7 @@ export const RpcMethodId = {
   LIVE_PEERS: 31,
   PEER_CLAIMS: 32,
   SHARE_QUEUES: 33,
+  SCHEDULE_COPY_ONCE: 34,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

@@ -20,7 +20,7 @@ import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
 import { LEARNER_PROGRESS_RPC } from '../../../src/replication/catch-up/learner-progress.ts'
 import { VERIFY_TIERED_RANGE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
-import { SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from '../../../src/schedule/schedule-rpc.ts'
+import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from '../../../src/schedule/schedule-rpc.ts'
 import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
@@ -330,6 +330,21 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     SCHEDULE_COPY_RPC,
     { topicId: sharePartition.topicId, partition: 2, batch: Uint8Array.of(1, 2, 3) },
     { errorCode: 10, errorMessage: 'too large', baseOffset: -1 },
+  ),
+  exchange(
+    SCHEDULE_COPY_ONCE_RPC,
+    {
+      topicId: sharePartition.topicId,
+      partition: 2,
+      batch: Uint8Array.of(1, 2, 3),
+      search: { fromOffset: 7, sinceMs: 2 ** 41 },
+    },
+    {
+      errorCode: 0,
+      errorMessage: null,
+      baseOffset: -1,
+      searched: { found: [{ index: 1, offset: 8, timestampMs: 2 ** 41 }], nextOffset: 9 },
+    },
   ),
   exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
   exchange(VERIFY_TIERED_RANGE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),

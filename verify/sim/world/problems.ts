@@ -82,6 +82,7 @@ export const problemMeanings = {
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
   'job-lost': 'A schedule was ended without its copy, or was neither delivered nor pending.',
+  'job-repeated': 'An occurrence or a deduplicated schedule had two copies, or a window had two schedules.',
   'job-early': 'A schedule was delivered before its due time.',
   'job-withdrawn':
     'A schedule was delivered or kept although it was aborted, or replaced or cancelled before its due time.',
