@@ -1,6 +1,6 @@
 // Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
 
-import { queueSettingsOf, shareConfigsOf } from '../base/config/queue-configs.ts'
+import { queueTopicSettingsOf, shareConfigsOf } from '../base/config/queue-configs.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -114,7 +114,11 @@ function shareTopicOf(controller: Services['controller'], topic: TopicImage): Sh
     replicationFactor: topic.partitions[0]?.replicas.length ?? -1,
     acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
     batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
-    queue: queueSettingsOf(topic.name, configs, controller.brokerConfigs()['errors.deadletterqueue.topic.name.prefix']),
+    queue: queueTopicSettingsOf(
+      topic.name,
+      configs,
+      controller.brokerConfigs()['errors.deadletterqueue.topic.name.prefix'],
+    ),
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
-import type { QueueSettings, ShareConfigs } from '../base/config/queue-configs.ts'
+import type { QueueTopicSettings, ShareConfigs } from '../base/config/queue-configs.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
@@ -76,7 +76,7 @@ export interface ShareTopic {
   readonly batchBytesMax: number
   readonly replicationFactor: number
   /** Undefined unless the topic is a queue. */
-  readonly queue: QueueSettings | undefined
+  readonly queue: QueueTopicSettings | undefined
 }
 
 export interface ShareCluster {

@@ -45,7 +45,7 @@ export const queueTopicConfigs = {
   }),
 }
 
-export interface QueueSettings {
+export interface QueueTopicSettings {
   readonly attempts: number
   readonly backoffMs: number
   readonly backoffMaxMs: number
@@ -55,23 +55,23 @@ export interface QueueSettings {
 /** A share group's configs in one topic. */
 export interface ShareConfigs extends GroupConfigs {
   /** Undefined unless the topic is a queue. */
-  readonly queue: QueueSettings | undefined
+  readonly queue: QueueTopicSettings | undefined
   /** The queue's attempts. Undefined if `share.delivery.count.limit` applies instead. */
   readonly attempts: number | undefined
 }
 
 /** Returns undefined unless the topic is a queue. */
-export function queueSettingsOf(
+export function queueTopicSettingsOf(
   topic: string,
-  configs: ConfigValues<typeof queueTopicConfigs>,
+  config: ConfigValues<typeof queueTopicConfigs>,
   deadLetterPrefix: string,
-): QueueSettings | undefined {
-  if (!configs['chronik.queue.enable']) return undefined
+): QueueTopicSettings | undefined {
+  if (!config['chronik.queue.enable']) return undefined
   return {
-    attempts: configs['chronik.queue.attempts'],
-    backoffMs: configs['chronik.queue.backoff.ms'],
-    backoffMaxMs: Math.max(configs['chronik.queue.backoff.ms'], configs['chronik.queue.backoff.max.ms']),
-    deadLetterTopic: configs['chronik.queue.dead.letter.topic'] || defaultDeadLetterTopic(topic, deadLetterPrefix),
+    attempts: config['chronik.queue.attempts'],
+    backoffMs: config['chronik.queue.backoff.ms'],
+    backoffMaxMs: Math.max(config['chronik.queue.backoff.ms'], config['chronik.queue.backoff.max.ms']),
+    deadLetterTopic: config['chronik.queue.dead.letter.topic'] || defaultDeadLetterTopic(topic, deadLetterPrefix),
   }
 }
 
@@ -79,7 +79,7 @@ export function queueSettingsOf(
 export function shareConfigsOf(
   group: GroupConfigs,
   isSet: (name: string) => boolean,
-  topic: { readonly name: string; readonly queue: QueueSettings | undefined } | undefined,
+  topic: { readonly name: string; readonly queue: QueueTopicSettings | undefined } | undefined,
 ): ShareConfigs {
   const entry = topic && group[DEAD_LETTER_TOPICS_CONFIG].findLast((one) => one.startsWith(`${topic.name}:`))
   const listed = entry !== undefined && { 'errors.deadletterqueue.topic.name': entry.split(':')[1]! }

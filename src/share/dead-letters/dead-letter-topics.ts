@@ -24,7 +24,7 @@ export class DeadLetterTopics {
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  /** Returns the dead-letter topic, auto-creating it if allowed, or an error message if it can't be used. A queue's own is always created. */
+  /** Returns the dead-letter topic, auto-creating it if allowed, or an error message if it can't be used. */
   async resolve(name: string, { topicId }: SharePartitionId): Promise<ShareTopic | string> {
     const configs = this.#cluster.brokerConfigs()
     const prefix = configs['errors.deadletterqueue.topic.name.prefix']

@@ -25,8 +25,6 @@ const COUNT_UNIT = 32
 /** Six varints of a safe integer. */
 const NUMBERS_BYTES_MAX = 48
 
-let scratch = Buffer.alloc(0)
-
 /** `data` is the encoding of `batches`, of which there is at least one. */
 export function chunkOf(data: string, batches: readonly StateBatch[]): BatchChunk {
   let [doneCount, archivingCount, availableCount, retryAtMsMin] = [0, 0, 0, Infinity]
@@ -42,32 +40,32 @@ export function chunkOf(data: string, batches: readonly StateBatch[]): BatchChun
 
 export function encodeChunk(batches: readonly StateBatch[]): string {
   const bytesMax = batches.reduce((sum, { error }) => sum + NUMBERS_BYTES_MAX + 3 * error.length, 0)
-  if (scratch.length < bytesMax) scratch = Buffer.alloc(2 * bytesMax)
+  const bytes = Buffer.allocUnsafe(bytesMax)
   let [at, next] = [0, 0]
   for (const { firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs, ownWaitMs, error } of batches) {
     const flags = (retryAtMs > 0 ? HAS_RETRY : 0) + (error === '' ? 0 : HAS_ERROR)
-    at = put(at, firstOffset - next)
-    at = put(at, lastOffset - firstOffset)
-    at = put(at, deliveryCount * COUNT_UNIT + flags + deliveryState)
-    if (retryAtMs > 0) at = put(put(at, retryAtMs), ownWaitMs)
+    at = put(bytes, at, firstOffset - next)
+    at = put(bytes, at, lastOffset - firstOffset)
+    at = put(bytes, at, deliveryCount * COUNT_UNIT + flags + deliveryState)
+    if (retryAtMs > 0) at = put(bytes, put(bytes, at, retryAtMs), ownWaitMs)
     if (error !== '') {
-      at = put(at, Buffer.byteLength(error))
-      at += scratch.write(error, at)
+      at = put(bytes, at, Buffer.byteLength(error))
+      at += bytes.write(error, at)
     }
     next = lastOffset + 1
   }
-  return scratch.toString('latin1', 0, at)
+  return bytes.toString('latin1', 0, at)
 }
 
-function put(from: number, value: number): number {
+function put(bytes: Uint8Array, from: number, value: number): number {
   assert(Number.isSafeInteger(value) && value >= 0, 'state batches overlap, or have a number that cannot be stored')
   let [at, rest] = [from, value]
   while (rest >= 0x80) {
     const higher = Math.floor(rest / 0x80)
-    scratch[at++] = 0x80 + (rest - higher * 0x80)
+    bytes[at++] = 0x80 + (rest - higher * 0x80)
     rest = higher
   }
-  scratch[at] = rest
+  bytes[at] = rest
   return at + 1
 }
 

@@ -1,6 +1,6 @@
 // Handlers that list queues and jobs.
 
-import { queueSettingsOf } from '../../../base/config/queue-configs.ts'
+import { queueTopicSettingsOf } from '../../../base/config/queue-configs.ts'
 import { scheduleTargetOf } from '../../../base/config/schedule-configs.ts'
 import { FeatureLevel } from '../../../base/format-level.ts'
 import { throwIfError } from '../../../client/client-error.ts'
@@ -31,7 +31,7 @@ export const queueListHandlers: Handlers<Operations> = {
     const scheduleTopics = new Map(topics.map(({ name, configs }) => [scheduleTargetOf(configs), name]))
     const found = topics.flatMap((image) => {
       const topic = image.name
-      const settings = queueSettingsOf(topic, controller.topicConfigs(image), prefix)
+      const settings = queueTopicSettingsOf(topic, controller.topicConfigs(image), prefix)
       return settings
         ? [{ ...settings, topic, partitions: image.partitions.map((_, partition) => ({ topic, partition })) }]
         : []

@@ -153,26 +153,35 @@ export class HttpWorker {
     return (await this.#call('acknowledge done', (queues) => queues.acknowledge(SHARE_GROUP, records))) ?? []
   }
 
-  /** Calls any node. Returns undefined if it fails, dies or does not respond. */
-  async #call<T>(moment: string, call: (queues: HttpQueues) => Promise<T>): Promise<T | undefined> {
-    const { world, chance } = this.#client
-    const node = chance.pick(world.cluster.nodes)
-    const open = node.isUp ? node.running?.queues : undefined
-    if (open === undefined) return undefined
-    const { starts } = node
-    world.operations += 1
-    const called = open()
-      .then(call)
-      .catch((error: unknown) => {
-        if (error instanceof ApiError || isRequestFailure(error)) return undefined
-        throw error
-      })
-    const result = await Promise.race([called, this.#client.sleep(TIMEOUT_MS).then(() => undefined)])
-    if (result === undefined || !node.runs(starts)) {
-      this.#view.failed()
-      return undefined
-    }
-    world.reach(moment, node.id)
-    return result
+  #call<T>(moment: string, call: (queues: HttpQueues) => Promise<T>): Promise<T | undefined> {
+    return callHttpQueues(this.#client, moment, call, () => this.#view.failed())
   }
+}
+
+/** Calls any node. Returns undefined if it fails, dies or does not respond. */
+export async function callHttpQueues<T>(
+  client: Client,
+  moment: string,
+  call: (queues: HttpQueues) => Promise<T>,
+  onFailure?: () => void,
+): Promise<T | undefined> {
+  const { world, chance } = client
+  const node = chance.pick(world.cluster.nodes)
+  const open = node.isUp ? node.running?.queues : undefined
+  if (open === undefined) return undefined
+  const { starts } = node
+  world.operations += 1
+  const called = open()
+    .then(call)
+    .catch((error: unknown) => {
+      if (error instanceof ApiError || isRequestFailure(error)) return undefined
+      throw error
+    })
+  const result = await Promise.race([called, client.sleep(TIMEOUT_MS).then(() => undefined)])
+  if (result === undefined || !node.runs(starts)) {
+    onFailure?.()
+    return undefined
+  }
+  world.reach(moment, node.id)
+  return result
 }
