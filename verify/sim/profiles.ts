@@ -7,6 +7,7 @@ import { compaction } from './features/compaction/feature.ts'
 import { consumers } from './features/consumers/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
+import { jobs } from './features/jobs/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
@@ -35,6 +36,7 @@ export const FEATURES: readonly Feature[] = [
   transfers,
   consumers,
   queues,
+  jobs,
   schedules,
   registry,
   responses,
@@ -110,6 +112,7 @@ export const PROFILES = {
       return seed % 4 === 0 ? [consumers, queues] : [seed % 2 === 1 ? consumers : queues]
     },
   },
+  jobs: { faults: 'aimed', features: [jobs], unreached: ['trims', 'delayed requests', 'tiered segments'] },
   membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
   registry: { faults: 'aimed', features: [registry] },
   responses: {
