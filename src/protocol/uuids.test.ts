@@ -33,3 +33,7 @@ test('malformed text is not accepted as a UUID', () => {
   for (const text of ['', 'a'.repeat(21), 'a'.repeat(23), `${'a'.repeat(21)}+`, `${'a'.repeat(21)}=`])
     assert.equal(uuidBytes(text), undefined, text)
 })
+
+test('a cached UUID holds only its own bytes', () => {
+  assert.equal(uuidBytes('MkU3OEVBNTcwNTJENDM2Qg')?.buffer.byteLength, 16)
+})

@@ -10,6 +10,7 @@ interface CachedUuid {
   readonly bytes: Buffer
 }
 
+/** It avoids `Buffer.from`, whose result would keep a whole slab of Node's buffer pool alive for each entry. */
 class UuidCache {
   /** Indexed by the UUID's last ten bits, which are random. */
   readonly #byBytes: (CachedUuid | undefined)[] = Array.from({ length: CACHED_UUIDS_MAX })
@@ -19,7 +20,7 @@ class UuidCache {
     const slot = ((bytes[at + 14]! << 8) | bytes[at + 15]!) % CACHED_UUIDS_MAX
     const kept = this.#byBytes[slot]
     if (kept !== undefined && isAt(kept.bytes, bytes, at)) return kept.text
-    const own = Buffer.from(bytes.subarray(at, at + 16))
+    const own = Buffer.alloc(16, bytes.subarray(at, at + 16))
     const text = own.toString('base64url')
     this.#byBytes[slot] = { text, bytes: own }
     return text
@@ -29,7 +30,7 @@ class UuidCache {
     const kept = this.#byText.get(text)
     if (kept !== undefined) return kept
     if (!UUID_TEXT.test(text)) return undefined
-    const bytes = Buffer.from(text, 'base64url')
+    const bytes = Buffer.alloc(16, text, 'base64url')
     if (this.#byText.size === CACHED_UUIDS_MAX) this.#byText.clear()
     this.#byText.set(text, bytes)
     return bytes

@@ -101,3 +101,11 @@ test('a failed read is not cached', async () => {
   assert.equal((await lists.open(NAME)).manifest.start, 25)
   await assert.rejects(lists.open(`${TIERED_FOLDER}manifest-0.json`), { code: 'not-found' })
 })
+
+test('a committed manifest evicts the one that it replaces', async () => {
+  const cache = new ManifestCache(new InMemoryObjectStore())
+  cache.add(NAME, tieredManifest(SEGMENTS))
+  await cache.open(NAME)
+  cache.add(`${TIERED_FOLDER}manifest-1-01.json`, tieredManifest(SEGMENTS, { garbage: [NAME] }))
+  await assert.rejects(cache.open(NAME), { code: 'not-found' })
+})

@@ -25,7 +25,7 @@ interface Kept<T> {
   items: number
 }
 
-/** Opens and caches the segment lists of all partitions. Objects are immutable, so entries are evicted only for space. */
+/** Opens and caches the segment lists of all partitions. Objects are immutable, so no entry becomes stale. */
 export class ManifestCache {
   readonly #store: Pick<ObjectStore, 'get'>
   readonly #itemsMax: number
@@ -51,8 +51,12 @@ export class ManifestCache {
     return new PagedList(manifest, (page) => this.#load(page, decodeManifestPage, ({ length }) => length))
   }
 
-  /** Caches a manifest that this node has just written, so that it need not be read back. */
+  /** Caches a manifest that this node has just committed, in place of the manifests and pages that it replaces. */
   add(name: string, manifest: Manifest): void {
+    for (const replaced of manifest.garbage) {
+      const kept = this.#kept.get(replaced)
+      if (kept !== undefined) this.#forget(replaced, kept)
+    }
     const items = itemsOf(manifest)
     this.#kept.set(name, { loaded: Promise.resolve(manifest), items })
     this.#items += items

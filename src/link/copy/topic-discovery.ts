@@ -186,6 +186,7 @@ export class TopicDiscovery {
       if (isHeld) this.#copier.copy(topic, link.partitionCount)
       else this.#copier.drop(topic)
     }
+    this.#claims.keepOnly(states.topics)
     this.#notePromoted(links)
     return links
   }

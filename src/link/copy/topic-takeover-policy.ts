@@ -23,6 +23,12 @@ export class TopicTakeoverPolicy {
     return false
   }
 
+  /** Forgets the topics that have been deleted in the destination. */
+  keepOnly(links: readonly LinkedTopic[]): void {
+    const ids = new Set(links.map(({ topicId }) => topicId))
+    for (const id of this.#seen.keys()) if (!ids.has(id)) this.#seen.delete(id)
+  }
+
   note(link: LinkedTopic): void {
     this.#seen.set(link.topicId, { report: reportOf(link), sinceMs: this.#clock.monotonicMs() })
   }
