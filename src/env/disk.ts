@@ -17,6 +17,8 @@ export interface Disk {
   open(path: string, mode: OpenMode, options?: OpenOptions): Promise<DiskFile>
   /** Lists a directory, sorted by UTF-16 code unit. Fails with ENOENT if it does not exist. */
   list(path: string): Promise<DirectoryEntry[]>
+  /** Like `list`, but visits the entries in any order, and holds only a few in memory. */
+  scan(path: string, visit: (entry: DirectoryEntry) => void): Promise<void>
   /** Returns undefined if the path does not exist. */
   stat(path: string): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined>
   /** The file's modification time by the wall clock, or undefined if the path does not exist. */

@@ -95,6 +95,7 @@ export class DiskWatch {
         return new WatchedFile(file, this.#reads, options?.lane === 'commit' ? this.#commits : background)
       },
       list: (path) => disk.list(path),
+      scan: (path, visit) => disk.scan(path, visit),
       stat: (path) => disk.stat(path),
       modifiedMs: (path) => disk.modifiedMs(path),
       fileId: (path) => disk.fileId(path),

@@ -2,11 +2,13 @@
 
 import { binarySearchBoundary } from '../base/binary-search.ts'
 import { isObjectName } from '../base/object-name.ts'
-import { type Disk, DiskError } from '../env/disk.ts'
+import { type DirectoryEntry, type Disk, DiskError } from '../env/disk.ts'
 import type { ListedObject, ObjectList } from './object-store.ts'
 
 /** A directory with fewer pages is read again for each. */
 const KEPT_PAGES_MIN = 10
+/** Only the names of this many pages are kept, about 15 MB. A larger directory is scanned once for each such window. */
+const WINDOW_PAGES = 250
 
 interface ListQuery {
   readonly root: string
@@ -15,8 +17,14 @@ interface ListQuery {
   readonly pageObjects: number
 }
 
-/** The sorted entries of the large directories that a walk is in, by `below`. */
-type OpenDirectories = Map<string, readonly string[]>
+interface Window {
+  /** Sorted, and relative to their directory. */
+  readonly names: readonly string[]
+  readonly hasMore: boolean
+}
+
+/** The entries of the large directories that a walk is in, by `below`. */
+type OpenDirectories = Map<string, Window>
 
 export class DirectoryLister {
   readonly #disk: Disk
@@ -47,35 +55,51 @@ export class DirectoryLister {
   }
 }
 
-async function readNames(disk: Disk, root: string, below: string): Promise<readonly string[]> {
-  const entries = await disk.list(`${root}/${below}`.replace(/\/$/, '')).catch(noneIfGone)
-  // Append a slash to directory names before sorting, so that each directory sorts where the full names of its objects would.
-  return (
-    entries
-      // Skip entries that are not valid object names, such as `.unfinished` and the root-only `lost+found`.
-      .filter(({ name }) => isObjectName(name))
-      .map(({ name, kind }) => `${below}${name}${kind === 'directory' ? '/' : ''}`)
-      .toSorted((a, b) => (a < b ? -1 : 1))
-  )
+/** Reads the first entries that may hold wanted objects, and whose names follow `from`. */
+async function readWindow(
+  disk: Disk,
+  { root, prefix, after, pageObjects }: ListQuery,
+  below: string,
+  from = '',
+): Promise<Window> {
+  const size = WINDOW_PAGES * pageObjects
+  const names: string[] = []
+  let last: string | undefined
+  const trim = (): void => {
+    names.sort()
+    if (names.splice(size).length > 0) last = names.at(-1)
+  }
+  const visit = (entry: DirectoryEntry): void => {
+    // With its slash, a directory sorts where the full names of its objects would.
+    const name = entry.kind === 'directory' ? `${entry.name}/` : entry.name
+    if (name <= from || (last !== undefined && name > last)) return
+    // Skip entries that are not valid object names, such as `.unfinished` and the root-only `lost+found`.
+    if (!isWanted(below + name, prefix, after) || !isObjectName(entry.name)) return
+    if (names.push(name) >= 1.5 * size) trim()
+  }
+  await disk.scan(`${root}/${below}`.replace(/\/$/, ''), visit).catch(ignoreIfGone)
+  trim()
+  return { names, hasMore: last !== undefined }
+}
+
+function isWanted(name: string, prefix: string, after: string): boolean {
+  const holds = (other: string): boolean => name.endsWith('/') && other.startsWith(name)
+  return (name > after || holds(after)) && (name.startsWith(prefix) || holds(prefix))
 }
 
 /** `below` is '' or a directory name with a trailing slash. */
 async function* walk(disk: Disk, wanted: ListQuery, open: OpenDirectories, below: string): AsyncIterable<ListedObject> {
   const { root, prefix, after } = wanted
-  const names = open.get(below) ?? (await readNames(disk, root, below))
-  if (names.length > KEPT_PAGES_MIN * wanted.pageObjects) open.set(below, names)
-  // The entry before the first later name may be the directory that holds `after`.
-  for (
-    let i = Math.max(0, binarySearchBoundary(names.length, (at) => names[at]! <= after) - 1);
-    i < names.length;
-    i++
-  ) {
-    const name = names[i]!
-    if (name.endsWith('/')) {
-      const mayHold = name.startsWith(prefix) || prefix.startsWith(name)
-      const isPassed = name < after && !after.startsWith(name)
-      if (mayHold && !isPassed) yield* walk(disk, wanted, open, name)
-    } else if (name.startsWith(prefix) && name > after) {
+  for (let window = open.get(below) ?? (await readWindow(disk, wanted, below)); ;) {
+    const { names, hasMore } = window
+    if (names.length > KEPT_PAGES_MIN * wanted.pageObjects) open.set(below, window)
+    const first = binarySearchBoundary(names.length, (at) => !isWanted(below + names[at]!, prefix, after))
+    for (let i = first; i < names.length; i++) {
+      const name = below + names[i]!
+      if (name.endsWith('/')) {
+        yield* walk(disk, wanted, open, name)
+        continue
+      }
       const path = `${root}/${name}`
       const [found, modifiedMs] = [await disk.stat(path), await disk.modifiedMs(path)]
       // Skip a file that was deleted after the directory was listed.
@@ -83,11 +107,13 @@ async function* walk(disk: Disk, wanted: ListQuery, open: OpenDirectories, below
         yield { name, bytes: found.bytes, modifiedMs: Math.floor(modifiedMs) }
       }
     }
+    open.delete(below)
+    if (!hasMore) return
+    window = await readWindow(disk, wanted, below, names.at(-1))
   }
-  open.delete(below)
 }
 
-function noneIfGone(error: unknown): [] {
-  if (error instanceof DiskError && (error.code === 'ENOENT' || error.code === 'ENOTDIR')) return []
+function ignoreIfGone(error: unknown): void {
+  if (error instanceof DiskError && (error.code === 'ENOENT' || error.code === 'ENOTDIR')) return
   throw error
 }

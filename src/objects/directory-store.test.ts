@@ -146,9 +146,9 @@ test('a file system that is unmounted during a write is not replaced by a local 
 test('a listing fails if the file system is unmounted while it runs', () =>
   withDisk(
     (disk) => ({
-      list: async (path) => {
+      scan: async (path, visit) => {
         if (path.endsWith('/b')) await disk.rename('/mnt/store', '/mnt/away')
-        return disk.list(path)
+        return disk.scan(path, visit)
       },
     }),
     async (store) => {

@@ -255,6 +255,13 @@ function namesContract(check: Check): void {
     }
     const names = (await disk.list(`${root}/x`)).map((entry) => `${entry.name}:${entry.kind}`)
     assert.deepEqual(names, ['10:file', '9:file', 'B:file', 'a:file', 'b:file', 'y:directory'])
+    const scanned: string[] = []
+    await disk.scan(`${root}/x`, ({ name, kind }) => void scanned.push(`${name}:${kind}`))
+    assert.deepEqual(scanned.toSorted(), names)
+    await failsWith(
+      'ENOENT',
+      disk.scan(`${root}/none`, () => {}),
+    )
     assert.equal((await disk.stat(`${root}/x/y`))?.kind, 'directory')
     assert.deepEqual(await disk.stat(`${root}/x/a`), { kind: 'file', bytes: 0 })
     assert.equal(await disk.stat(`${root}/none`), undefined)

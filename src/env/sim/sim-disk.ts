@@ -199,6 +199,10 @@ export class SimDisk implements Disk {
     return this.#simple('list', path, () => this.files.list(path))
   }
 
+  async scan(path: string, visit: (entry: DirectoryEntry) => void): Promise<void> {
+    for (const entry of (await this.list(path)).toReversed()) visit(entry)
+  }
+
   stat(path: string): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined> {
     return this.#simple('stat', path, () => describe(this.files.find(path)))
   }

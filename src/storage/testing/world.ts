@@ -74,6 +74,7 @@ export class WatchedDisk implements Disk {
   }
 
   list: Disk['list'] = (path) => this.#disk.list(path)
+  scan: Disk['scan'] = (path, visit) => this.#disk.scan(path, visit)
   stat: Disk['stat'] = (path) => this.#disk.stat(path)
   modifiedMs: Disk['modifiedMs'] = (path) => this.#disk.modifiedMs(path)
   fileId: Disk['fileId'] = (path) => this.#disk.fileId(path)

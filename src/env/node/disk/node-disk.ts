@@ -92,6 +92,21 @@ export class NodeDisk implements Disk {
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
+  async scan(path: string, visit: (entry: DirectoryEntry) => void): Promise<void> {
+    const directory = await this.#withDescriptor<fs.Dir>({ operation: 'list', path }, (done) =>
+      fs.opendir(path, { bufferSize: SCANNED_ENTRIES }, done),
+    )
+    try {
+      for (let count = SCANNED_ENTRIES; count === SCANNED_ENTRIES;) {
+        const found = await this.#run<fs.Dirent[]>('list', path, (done) => readEntries(directory, [], done))
+        for (const entry of found) visit({ name: entry.name, kind: kindOf(entry) })
+        count = found.length
+      }
+    } finally {
+      await this.#run<void>('close', path, (done) => directory.close(done))
+    }
+  }
+
   async stat(path: string): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined> {
     const stats = await this.#stats(path)
     return stats && { kind: kindOf(stats), bytes: stats.size }
@@ -197,6 +212,16 @@ export class NodeDisk implements Disk {
   #run<T>(operation: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
     return this.#pool.run('background', operation, path, start)
   }
+}
+
+/** A scan gives up its place in the thread pool after this many entries. */
+const SCANNED_ENTRIES = 1024
+
+function readEntries(directory: fs.Dir, found: fs.Dirent[], done: Callback<fs.Dirent[]>): void {
+  directory.read((error, entry) => {
+    if (error === null && entry !== null && found.push(entry) < SCANNED_ENTRIES) readEntries(directory, found, done)
+    else done(error, found)
+  })
 }
 
 function kindOf(entry: { isDirectory(): boolean }): EntryKind {

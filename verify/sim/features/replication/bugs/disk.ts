@@ -17,6 +17,7 @@ export function overrideDiskMethods(env: Env, changed: Partial<Disk>): Env {
   const same: Disk = {
     open: (path, mode, options) => disk.open(path, mode, options),
     list: (path) => disk.list(path),
+    scan: (path, visit) => disk.scan(path, visit),
     stat: (path) => disk.stat(path),
     modifiedMs: (path) => disk.modifiedMs(path),
     fileId: (path) => disk.fileId(path),
