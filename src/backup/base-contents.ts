@@ -184,7 +184,10 @@ export class BackupBaseContents {
     if (before !== undefined && after !== undefined && isSameBatch(before, after)) return 'continued'
     if (rollback === 'lost') return 'lost'
     const mayCompact = this.#mayCompact(own) || newer.#mayCompact(own)
-    if (before !== undefined && after !== undefined) {
+    // A fetch leaves out its leading empty batches, so the next batch may be all that `newer` has. Its epoch may be higher.
+    if (mayCompact && after !== undefined && after.baseOffset >= last.to) {
+      if (before !== undefined && after.leaderEpoch < before.leaderEpoch) return 'lost'
+    } else if (before !== undefined && after !== undefined) {
       // Replicas compact independently, so either copy may have the rewritten batch.
       const isRewritten = before.baseOffset === after.baseOffset && (before.isRewritten || after.isRewritten)
       const mayBeCompacted = before.isFiller || after.isFiller || (isRewritten && mayCompact)

@@ -194,6 +194,17 @@ function compacted(log: string, more: Partial<Base> = {}): Base {
   return { isCompacted: true, pieces, ...more }
 }
 
+test('a compacted batch that has left no filler in the newer copy is no loss if its key has a later record', async () => {
+  for (const [log, left] of [
+    ['- - a=3', [1]],
+    ['- - b=1', [0, 1]],
+  ] as const) {
+    const newer = compacted(log, RESTARTED)
+    const pieces = [{ ...newer.pieces[2]!, from: 0 }]
+    assert.deepEqual((await pruned([compacted('a=1 a=2'), { ...newer, pieces }])).left, left)
+  }
+})
+
 test('after a restart, every key that compaction seems to have removed needs a later record', async () => {
   for (const [old, newer, left] of [
     ['a=1 b=1 c=1', 'a=1 - - c=2 b=', [1]],
