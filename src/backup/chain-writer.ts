@@ -15,9 +15,14 @@ import { BackupPositions } from './positions.ts'
 /** A page is written after this many chunks or index bytes, which bounds the chunks a reader must open one by one. */
 const PAGE_CHUNKS = 256
 const PAGE_INDEX_BYTES = 16 * 1024 * 1024
+/** Nine days of a busy backup. If each page listed all earlier ones, the index would grow with the square of the copy's age. */
+const LISTED_PAGES_MAX = 1024
 /** How often the writer checks for a concurrent writer. It also checks after each of the first `FIRST_CHUNKS` chunks. */
 const WRITER_CHECK_INTERVAL_MS = 30_000
 const FIRST_CHUNKS = 5
+/** In a directory, a check scans the names of all chunks. So checks become rarer as they slow down, to this share of the time. */
+const WRITER_CHECK_SHARE = 0.01
+const WRITER_CHECK_INTERVAL_MS_MAX = 600_000
 
 /** Thrown when another process is writing to the same base, or has deleted it. This process must stop. */
 export class WrittenByOther extends Error {
@@ -40,6 +45,7 @@ export interface ChunkChainWriterOptions {
   readonly leavesOutSecrets?: boolean
   /** For tests. */
   readonly pageChunks?: number
+  readonly listedPagesMax?: number
 }
 
 export class ChunkChainWriter {
@@ -58,7 +64,7 @@ export class ChunkChainWriter {
   /** The number of this writer's first chunk, and when it opened the copy. Undefined if the copy was empty. */
   readonly #resumed: { readonly number: number; readonly atMs: number } | undefined
   #written = 0
-  #writerCheckedMs: number
+  #writerCheckDueMs: number
   #upToMs: number
   #isWriting = false
   /** The cluster id in the existing chunks, or this cluster's id if the base is empty. */
@@ -84,7 +90,7 @@ export class ChunkChainWriter {
     this.#topicDefaults = index?.topicDefaults ?? null
     this.#earlierPages = tail?.pages ?? []
     this.#unpaged = [...(tail?.chunks ?? [])]
-    this.#writerCheckedMs = options.env.clock.monotonicMs()
+    this.#writerCheckDueMs = options.env.clock.monotonicMs() + WRITER_CHECK_INTERVAL_MS
     this.#upToMs = index?.upToMs ?? -1
     this.clusterId = index?.clusterId ?? options.clusterId
   }
@@ -166,11 +172,14 @@ export class ChunkChainWriter {
   }
 
   async #writePage(word: string, persist: RetryStoreAction): Promise<void> {
-    const { store, folder } = this.#options
+    const { store, folder, listedPagesMax = LISTED_PAGES_MAX } = this.#options
     const positions = this.positions.list()
     const hasRecopy = positions.some(({ partitions }) => partitions.some(({ recopy }) => recopy !== null))
-    const content: EncodableBackupIndexPage = { earlier: this.#earlierPages, chunks: this.#unpaged, positions }
-    const encoded = encodeVersioned(backupIndexPage, hasRecopy ? 1 : 0, content)
+    // Each list begins at a multiple of `listedPagesMax`, so a reader needs one page for that many ids.
+    const first = Math.floor(Math.max(0, this.#earlierPages.length - 1) / listedPagesMax) * listedPagesMax
+    const [earlier, hasMoreEarlier] = [this.#earlierPages.slice(first), first > 0]
+    const content: EncodableBackupIndexPage = { earlier, hasMoreEarlier, chunks: this.#unpaged, positions }
+    const encoded = encodeVersioned(backupIndexPage, hasMoreEarlier ? 2 : hasRecopy ? 1 : 0, content)
     const body = new ConcatenatedObjectBody()
     body.add(encoded)
     body.add(encodeBackupTrailer(encoded))
@@ -182,14 +191,15 @@ export class ChunkChainWriter {
   /** Throws WrittenByOther if a concurrent writer is ahead of this one, or if the backup copy was deleted. */
   async #checkForOtherWriters(own: string, persist: RetryStoreAction): Promise<void> {
     const { store, env, folder } = this.#options
-    const nowMs = env.clock.monotonicMs()
-    if (this.#written > FIRST_CHUNKS && nowMs - this.#writerCheckedMs < WRITER_CHECK_INTERVAL_MS) return
-    this.#writerCheckedMs = nowMs
+    if (this.#written > FIRST_CHUNKS && env.clock.monotonicMs() < this.#writerCheckDueMs) return
     let isBehind = false
     let isDeleted = false
     await persist(async () => {
       const number = this.#number - 1
+      const startMs = env.clock.monotonicMs()
       const words = await listChunkIds(store, chunkFolder(folder), number)
+      const intervalMs = Math.max(WRITER_CHECK_INTERVAL_MS, (env.clock.monotonicMs() - startMs) / WRITER_CHECK_SHARE)
+      this.#writerCheckDueMs = startMs + Math.min(intervalMs, WRITER_CHECK_INTERVAL_MS_MAX)
       isBehind = words.some((one) => one.number > number || (one.word < own && !this.#isLateUpload(one)))
       isDeleted = !(await exists(store, `${chunkFolder(folder)}${this.#witness ?? own}`))
     })

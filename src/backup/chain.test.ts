@@ -235,3 +235,26 @@ test('a base is deleted in rounds, newest objects first', async (t) => {
     ['a/5', 'a/3,a/4', 'a/1,a/2'],
   )
 })
+
+test('pages do not grow with the age of the copy, also if its writer restarts', async () => {
+  const store = new MemoryStore()
+  for (let offset = 0; offset < 20; offset++) {
+    const writer = await openWriter(store, { pageChunks: 1, listedPagesMax: 3, env: writerEnv(offset) })
+    await writeChunk(writer, [testRecordRange(offset, offset + 1)])
+    assert.equal((await offsetsOf(store)).length, offset + 1)
+  }
+  const sizes = (await store.list(indexPageFolder(TEST_BACKUP_BASE_FOLDER))).objects.map(({ bytes }) => bytes)
+  assert.equal(Math.max(...sizes), Math.max(...sizes.slice(0, 7)))
+})
+
+test('a writer checks for other writers less often as the listing slows down', async (t) => {
+  const [store, clock] = [new MemoryStore(), new FakeClock()]
+  const writer = await openWriter(store, { env: { ...writerEnv(), clock } })
+  const list = store.list.bind(store)
+  const { mock } = t.mock.method(store, 'list', (prefix: string, after?: string) => {
+    clock.stall(3_000)
+    return list(prefix, after)
+  })
+  for (let i = 0; i < 30; i++, clock.stall(30_000)) await writeChunk(writer, [])
+  assert.equal(mock.callCount(), 7, 'after each of the first five chunks, and then every five minutes')
+})

@@ -77,12 +77,24 @@ export async function openChainTail(
     const head = chunks.at(-1) ?? known?.chunks.at(-1)
     if (head === undefined) return undefined
     const paged = {
-      pages: known === undefined ? [] : [...known.earlier, last!.word],
+      pages: known === undefined ? [] : await pageIdsUpTo(store, folder, last!.word, known),
       positions: known?.positions ?? [],
     }
     return { folder, ...paged, chunks, head: decodeChunk(folder, head) }
   }
   return undefined
+}
+
+async function pageIdsUpTo(store: StoreReader, folder: string, word: string, page: BackupIndexPage): Promise<string[]> {
+  let ids = [...page.earlier, word]
+  for (let [at, { hasMoreEarlier }] = [word, page]; hasMoreEarlier;) {
+    if (ids[0]! >= at) throw corruptBackupError(`${indexPageFolder(folder)}${at}`)
+    at = ids[0]!
+    const older = await readPage(store, folder, at)
+    ids = [...older.earlier, ...ids]
+    hasMoreEarlier = older.hasMoreEarlier
+  }
+  return ids
 }
 
 /** Yields every chunk of the chain, from the first to the head. */

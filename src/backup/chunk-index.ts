@@ -196,14 +196,17 @@ const position = struct([
 export const backupIndexPage = defineVersionedRecord({
   name: 'BackupPage',
   // Version 1 has the same fields. It keeps versions up to 0.4.0 from resuming at a position within a recopy.
-  versions: [0, 1],
+  // Version 2 is written only if `hasMoreEarlier` is true.
+  versions: [0, 2],
   flexibleSince: 0,
   fields: [
-    /** The ids (last path components) of all earlier pages, in order. A page has the same id as its last chunk. */
+    /** The ids (last path components) of the earlier pages, in order. A page has the same id as its last chunk. */
     field('earlier', array(string)),
     field('chunks', array(struct([field('word', string), field('bytes', int64), field('index', bytes)]))),
     /** The partitions' positions after the page's last chunk. */
     field('positions', array(struct([field('topicId', uuid), field('partitions', array(position))]))),
+    /** True if `earlier` is only the end of the list. Its first page then lists those before it. */
+    field('hasMoreEarlier', bool, { since: 2, default: false }),
   ],
 })
 

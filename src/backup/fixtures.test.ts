@@ -163,13 +163,20 @@ async function writeCut(store: ObjectStore): Promise<void> {
   await backup.write()
 }
 
+async function writePages(store: ObjectStore): Promise<void> {
+  const writer = await openWriter(store, { pageChunks: 1, listedPagesMax: 2 })
+  for (let offset = 0; offset < 6; offset++) await writeChunk(writer, [testRecordRange(offset, offset + 1)])
+}
+
 const wanted = process.env['CHRONIK_WRITE_FIXTURE'] ?? ''
 if (wanted.startsWith('backup-')) {
   test(`write the fixture ${wanted}`, () => {
     const directory = fixtureOf(wanted)
     assert.ok(!existsSync(directory), `${directory} is there, and fixtures never change`)
     mkdirSync(directory, { recursive: true })
-    const writer = { cut: writeCut, partial: writePartial, recopy: writeRecopies }[wanted.split('-').at(-1)!] ?? write
+    const writer =
+      { cut: writeCut, partial: writePartial, recopy: writeRecopies, pages: writePages }[wanted.split('-').at(-1)!] ??
+      write
     return writer(new DirectoryStore(directory, nodeEnv()))
   })
 }
@@ -301,4 +308,14 @@ test('the fixture backup-v2-recopy is read, and only its whole recopy replaces r
     )!
     assert.deepEqual([next, anchor, recopy], [2, { offset: 0, crc: 5 }, RECOPY])
   }
+})
+
+test('the fixture backup-v2-pages is read, whose pages list only some of the earlier ones', async () => {
+  const store = new DirectoryStore(fixtureOf('backup-v2-pages'), nodeEnv())
+  const { chunks, problems } = await verifyBackup(
+    store,
+    (await PointInTimeBackupView.open(store, { backup: 'test' }))!,
+    {},
+  )
+  assert.deepEqual([chunks, problems], [6, []])
 })
