@@ -35,7 +35,7 @@ import { OffsetsGate } from './offsets-gate.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'
-import { topicCleanupOf } from './topic-cleanup.ts'
+import { TopicCleanups } from './topic-cleanup.ts'
 
 /** How often a chunk is written, provided there is new data. */
 const INTERVAL_MS = 3_000
@@ -93,8 +93,7 @@ export class BackupBaseRun {
   #topicsUpToMs: number
   /** Topic ids by topic name. */
   #topicIds: ReadonlyMap<string, string> = new Map()
-  /** By topic id. */
-  #topicConfigs: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map()
+  readonly #cleanups = new TopicCleanups()
   /** True once offsets that this run read are in the store. Those of an earlier run may lack groups that it was not authorized to read. */
   #hasStoredOwnOffsets = false
   /** The coverage in the last chunk. */
@@ -126,7 +125,7 @@ export class BackupBaseRun {
     this.#failure.promise.catch(() => undefined)
     const storedDefaults = tail && new PointInTimeBackupView(options.store, tail).topicDefaults
     this.#follower = new BackupFollower({
-      cleanupOf: (id) => topicCleanupOf(this.#topicConfigs.get(id), this.#defaults.ofEarliestCleaner ?? storedDefaults),
+      cleanupOf: (id) => this.#cleanups.of(id, this.#defaults.ofEarliestCleaner ?? storedDefaults),
       cluster,
       log: env.log,
       fetchTimeoutMs: options.fetchTimeoutMs ?? Infinity,
@@ -396,7 +395,7 @@ export class BackupBaseRun {
       .filter(isTopicIncludedInBackup)
       .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.length }))
     this.#topicIds = new Map(followed.map(({ name, id }) => [name, id]))
-    this.#topicConfigs = new Map(topics.map(({ id, configs }) => [id, configs]))
+    this.#cleanups.takeMetadata(metadata, this.#options.env.clock.monotonicMs())
     this.#writer.positions.keepOnly(new Set(followed.map(({ id }) => id)))
     this.#follower.follow(followed, this.#writer.positions, sinceMs, staleSinceMs)
   }

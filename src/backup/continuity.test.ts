@@ -2,12 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
+import { EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
 import { filterBatch } from '../records/filter.ts'
 import { RecopyPart } from './chunk-index.ts'
 import { ContinuousPartition, type Discontinuity, type TopicCleanup } from './continuity.ts'
 import type { BackupPosition } from './positions.ts'
 import { testRecordRange, TOPIC_ID } from './testing/written-backup.ts'
-import { lackingTombstonesText } from './topic-cleanup.ts'
+import { lackingTombstonesText, TopicCleanups } from './topic-cleanup.ts'
 
 const batch = (from: number, to: number): Uint8Array => testRecordRange(from, to).batches
 const { lastCrc } = testRecordRange(0, 3)
@@ -152,4 +154,29 @@ test('an unknown delete.retention.ms can leave a fast recopy unproven, so the me
   }
   assert.equal(reports.at(-1), 'unproven')
   assert.match(lackingTombstonesText('orders'), /DescribeConfigs ACL/)
+})
+
+test('at feature level 1 and after a restore, a hole is trusted only once the backup has caught up since', () => {
+  const metadataOf = (level: number, isRestoring = false) => {
+    const configs = new Map([['chronik.restoring', String(isRestoring)]])
+    const topic = { id: TOPIC_ID, name: 'orders', isInternal: false, partitions: [], configs }
+    const { topicsById, features } = EMPTY_METADATA
+    return { topicsById: topicsById.with(TOPIC_ID, topic), features: features.with(CHRONIK_FEATURE_NAME, level) }
+  }
+  for (const [before, after, caughtUpMs, expected] of [
+    [metadataOf(6), metadataOf(6), 5, []],
+    [metadataOf(1), metadataOf(1), 15, ['compacted']],
+    [metadataOf(1), metadataOf(6), 5, ['compacted']],
+    [metadataOf(1), metadataOf(6), 15, []],
+    [metadataOf(6, true), metadataOf(6), 5, ['compacted']],
+    [metadataOf(6, true), metadataOf(6), 15, []],
+  ] as const) {
+    const cleanups = new TopicCleanups()
+    cleanups.takeMetadata(before, 0)
+    cleanups.takeMetadata(after, 10)
+    const { reports, take } = follow(undefined, cleanups.of(TOPIC_ID, new Map([['delete.retention.ms', '1000']])))
+    take([batch(0, 3)], 3, { afterMs: caughtUpMs })
+    take([batch(4, 5)], 5, { afterMs: 20 })
+    assert.deepEqual(reports, expected)
+  }
 })

@@ -29,6 +29,8 @@ export interface TopicCleanup {
   readonly isTiered: boolean
   /** Undefined if it is a broker default that the backup does not know. */
   readonly deleteRetentionMs: number | undefined
+  /** Tombstones from before this monotonic time may be removed sooner than `delete.retention.ms` after their append. */
+  readonly unprotectedBeforeMs?: number | undefined
 }
 
 /** `lost`: the log provably differs. `compacted`: there is no proof either way. `unproven`: the last recopy has given none either. */
@@ -133,10 +135,11 @@ export class ContinuousPartition extends FollowedPartition {
 
   /** Whether the log must still have every tombstone for a copied record. */
   keepsTombstones(): boolean {
-    const { deleteRetentionMs } = this.#host.cleanupOf(this.topicId)
+    const { deleteRetentionMs, unprotectedBeforeMs = -Infinity } = this.#host.cleanupOf(this.topicId)
     if (deleteRetentionMs === undefined) return false
     // A tombstone keeps the delete horizon that it got before the config was raised.
     this.#retentionMsMin = Math.min(this.#retentionMsMin, deleteRetentionMs)
+    if (this.upToMs < unprotectedBeforeMs) return false
     const sinceMs = Math.max(this.#startedMs, this.upToMs > this.#inheritedMs ? this.upToMs : -Infinity)
     return this.#host.monotonicMs() - sinceMs < this.#retentionMsMin * TRUSTED_SHARE
   }

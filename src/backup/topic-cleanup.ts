@@ -1,12 +1,14 @@
 // How a backed-up topic is cleaned, and whether its copy may lack tombstones.
 
+import { FeatureLevel } from '../base/format-level.ts'
+import { activeFeatureLevelOf, type TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import type { TopicCleanup } from './continuity.ts'
 import type { PointInTimeBackupView } from './open-backup.ts'
 import type { PartitionSummary } from './partition-history.ts'
 import { type TopicDefaults, topicDefaultsFromBroker } from './topic-defaults.ts'
 
-export function topicCleanupOf(
+function topicCleanupOf(
   configs: ReadonlyMap<string, string> | undefined,
   defaults: TopicDefaults | undefined,
 ): TopicCleanup {
@@ -18,6 +20,33 @@ export function topicCleanupOf(
     deleteRetentionMs: retention === undefined ? undefined : Number(retention),
   }
 }
+
+/** Follows the cleanup of each topic while a backup runs. */
+export class TopicCleanups {
+  #metadata: Pick<MetadataState, 'topicsById' | 'features'> | undefined
+  /** When each topic's restore was seen to end, by id. Compaction then resumes, with the delete horizons of the old cluster. */
+  readonly #restoredMs = new Map<string, number>()
+  /** Without delete horizons, a tombstone expires by the timestamp that its producer has given it. */
+  #horizonsSinceMs = -Infinity
+
+  takeMetadata(metadata: Pick<MetadataState, 'topicsById' | 'features'>, monotonicMs: number): void {
+    for (const before of this.#metadata?.topicsById.values() ?? []) {
+      const topic = metadata.topicsById.get(before.id)
+      if (topic === undefined) this.#restoredMs.delete(before.id)
+      else if (isRestoring(before) && !isRestoring(topic)) this.#restoredMs.set(topic.id, monotonicMs)
+    }
+    const hasHorizons = activeFeatureLevelOf(metadata) >= FeatureLevel.DELETE_HORIZONS
+    this.#horizonsSinceMs = hasHorizons ? Math.min(this.#horizonsSinceMs, monotonicMs) : Infinity
+    this.#metadata = metadata
+  }
+
+  of(topicId: string, defaults: TopicDefaults | undefined): TopicCleanup {
+    const unprotectedBeforeMs = Math.max(this.#horizonsSinceMs, this.#restoredMs.get(topicId) ?? -Infinity)
+    return { ...topicCleanupOf(this.#metadata?.topicsById.get(topicId)?.configs, defaults), unprotectedBeforeMs }
+  }
+}
+
+const isRestoring = ({ configs }: TopicImage): boolean => configs.get('chronik.restoring') === 'true'
 
 /** Returns the names of the topics whose restore may bring back deleted keys or aborted records. */
 export function topicsLackingTombstones(

@@ -141,12 +141,16 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     return { topic, topicId, partition, offset, lastEpoch, leaderEpoch }
   }
 
+  get behindMs(): number {
+    return this.owner.clock.monotonicMs() - Math.max(this.copiedUpToMs, this.owner.behindSinceMs)
+  }
+
   /** Throws BadBatchError. */
   take(fetched: SessionFetchResult, askedMs: number): void {
     const { cursor, owner, queue } = this
     const nowMs = owner.clock.monotonicMs()
     assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
-    cursor.isOverdue = nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs) > owner.deleteRetentionMs
+    cursor.isOverdue = this.behindMs > owner.deleteRetentionMs
     const { next, bytes } = queue
     const isConfirmed = cursor.take(fetched, nowMs)
     this.gate.fetched(next, queue.bytes - bytes, nowMs)

@@ -16,6 +16,7 @@ import { RecordSender, type PartitionWrites } from '../../restore/record-sender.
 import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopyState } from './partition-copy.ts'
 import { PartitionHealth } from './partition-health.ts'
+import { hasDeleteHorizon } from './source-batches.ts'
 import type { TopicCopyState } from './topic-copy.ts'
 import { AdaptiveRequestSize } from './adaptive-request-size.ts'
 
@@ -27,6 +28,10 @@ const PARKED_BYTES_MAX = 256 * MIB
 /** A separate limit for the bytes that wait at commit gates. Fetching pauses above it, until a gate is released or opened. */
 const HELD_BYTES_MAX = 128 * MIB
 const FETCH_BYTES_MAX = 8 * MIB
+/** A copied tombstone keeps its delete horizon, and a backup counts on half of `delete.retention.ms` (decision 0124). */
+const LATE_TOMBSTONES =
+  'the link is copying tombstones that expire soon, so lagging consumers and backups of the destination may miss them: ' +
+  'start such a backup with --new-base once the link has caught up'
 const PARTITION_BYTES = 2 * MIB
 const FETCH_WAIT_MS = 100
 const LOG_INTERVAL_MS = 60_000
@@ -263,12 +268,14 @@ export class RecordCopier {
     this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.#nowMs - FETCH_WAIT_MS) + costMs
     const before = partition.queue.bytes
     this.#fetchSize.observe(fetched.bytes.length, askedMs, this.#nowMs)
+    const isLate = partition.behindMs > partition.owner.deleteRetentionMs / 2
     try {
       partition.take(fetched, askedMs)
     } catch (error) {
       if (error instanceof BadBatchError) partition.waitingFor = `in the source, ${error.message}`
       throw error
     }
+    if (isLate && hasDeleteHorizon(fetched.bytes)) this.#quietLog.warn(LATE_TOMBSTONES, { partition: partition.name })
     this.#queuedBytes += partition.queue.bytes - before
     if (partition.gate.isHolding) this.#holding.add(partition)
     this.wake(partition)

@@ -80,3 +80,11 @@ export function startsWithCopiedBatch(bytes: Uint8Array, anchor: LinkBatchFinger
   const hasLostRecords = recordCount <= header.lastOffsetDeltaAt(bytes, 0)
   return recordCount <= anchor.recordCount && (hasHorizon || hasLostRecords)
 }
+
+/** Whether compaction has set the expiry of a tombstone or marker in these batches. The last batch may be truncated. */
+export function hasDeleteHorizon(bytes: Uint8Array): boolean {
+  for (let at = 0, size; (size = header.completeBatchSizeAt(bytes, at)) !== undefined; at += size) {
+    if ((header.attributesAt(bytes, at) & header.DELETE_HORIZON_BIT) !== 0) return true
+  }
+  return false
+}

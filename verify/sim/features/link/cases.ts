@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeLogger } from '../../../../src/env/testing/fake-logger.ts'
+import { produceAll } from '../../../../src/server/testing/schedules.ts'
 import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import { LinkPhase } from '../../../../src/base/topic-link.ts'
 import { addAcls } from '../../../../src/client/admin/acls.ts'
@@ -106,6 +108,29 @@ test('offsets that the source deleted unread are counted, and their markers are 
   await pair.linkFor(2_000)
   assert.deepEqual(await settle(consumeAllValues(to, 'a')), ['kept'])
   assert.equal((await pair.stateOf('a')).partitions.get(0)?.missed, 4)
+})
+
+test('a link warns if it copies tombstones late in their retention', async () => {
+  const { pair, settle, write, pass } = await started(
+    { 'cleanup.policy': 'compact', 'delete.retention.ms': '40000' },
+    EAGER,
+    EAGER,
+  )
+  await write(1)
+  await pair.linkFor(3_000)
+  for (const [pauseMs, isWarned] of [
+    [3_000, false],
+    [25_000, true],
+  ] as const) {
+    await settle(produceAll(pair.from, { ...A, key: Buffer.from('deleted'), value: null }))
+    await write(24)
+    await pass(pauseMs)
+    const log = new FakeLogger()
+    const { host } = pair.link({ log })
+    await pass(3_000)
+    host.kill()
+    assert.equal(JSON.stringify(log.lines).includes('tombstones that expire soon'), isWarned)
+  }
 })
 
 test('a linked topic is compacted, and a lag beyond delete.retention.ms is reported', async () => {
