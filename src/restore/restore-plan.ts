@@ -61,6 +61,8 @@ export interface RestorePlan {
   /** True if the cluster has topics that this restore did not create. */
   readonly isInUse: boolean
   readonly access: AccessPlan
+  /** True if a full restore leaves a new cluster without a registry, whose ids would therefore begin at 1. */
+  readonly lacksRegistry: boolean
   /** The cluster's feature level. */
   readonly level: number
   /** True if any topic to be restored has transactional records. */
@@ -164,6 +166,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...staleness,
     access,
     isInUse,
+    lacksRegistry: options.topics === undefined && !isSameCluster && !hasRegistry(metadata, there),
     level,
     hasTransactions,
     effective,
@@ -172,6 +175,9 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     leftOut,
   }
 }
+
+const hasRegistry = ({ topics }: MetadataState, there: ClusterInfo): boolean =>
+  topics.has(SCHEMAS_TOPIC) || there.topics.some(({ name }) => name === SCHEMAS_TOPIC)
 
 /** Chooses the topics, and the one cut that serves them all. `wanted` are those that do not exist yet. */
 async function planTopics(options: RestorePlanOptions, metadata: MetadataState, there: ClusterInfo) {

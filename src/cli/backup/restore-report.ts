@@ -17,6 +17,9 @@ import { lackingTombstonesText } from '../../backup/topic-cleanup.ts'
 
 const ABORTED_SHOWN = 1000
 const ACCESS_SHOWN = 1000
+const NO_REGISTRY =
+  'the backup has no schemas: if the old cluster registered some later, reserve their ids before clients connect ' +
+  '(docs/guides/schema-registry.md#storage-backup-and-restore)'
 
 export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): string {
   const { missing, begun, complete } = plan
@@ -32,6 +35,7 @@ export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): 
       : []),
     ...[...plan.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...tableLines(plan),
+    ...(plan.lacksRegistry ? [NO_REGISTRY] : []),
     ...accessLines(plan),
     ...warningLines(plan),
   ])
@@ -79,6 +83,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
     ...restored.schedules.map((note) => `schedules: ${note}`),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...tableLines(plan),
+    ...(plan.lacksRegistry ? [NO_REGISTRY] : []),
     ...accessLines(plan),
     ...warningLines({ ...plan, skipped: restored.skipped }),
     ...abortedTransactionLines(restored.aborted, plan),

@@ -68,7 +68,10 @@ test('a second cluster gets the data of the first, and existing data is not over
     dry.out,
     /^orders: 2 partitions, 1 replica, cleanup.policy=delete, retention.ms=604800000, retention.bytes=-1\n\d+ bytes in 1 topic\n/,
   )
-  assert.match(dry.out, /topic\nleft out: users' credentials, because no --key-file was given: .*\n$/)
+  assert.match(
+    dry.out,
+    /topic\nleft out: users' credentials, because no --key-file was given: .*\nthe backup has no schemas: .*\n$/,
+  )
   assert.doesNotMatch((await atNew('topic list')).out, /orders/)
 
   const restored = await atNew('restore --store STORE')
@@ -83,6 +86,7 @@ test('a second cluster gets the data of the first, and existing data is not over
     'restore --store STORE --topic orders --rename orders=copy --topic-config retention.ms=-1',
   )
   assert.equal(renamed.code, 0, renamed.said)
+  assert.doesNotMatch(renamed.out, /schemas/)
   assert.equal((await atNew('consume copy --until-end')).out.length, records.out.length)
   const twice = await atNew('restore --store STORE --topic orders --rename orders=copy')
   assert.match(twice.said, /topic copy already exists: .*--rename orders=copy-2\)/)
