@@ -116,8 +116,15 @@ const PROFILES: readonly Profile[] = [
     name: 'compaction',
     what: 'compaction with little memory, expiring producers, repairs and power cuts in the simulation',
     seeds: { gate: 6, soak: 300 },
+    budgetSeconds: 20,
+    fixed: [slot(15, sim('--mode compaction --bugs'))],
+  },
+  {
+    name: 'expiry',
+    what: 'the early expiry of transactional ids under power cuts in the simulation',
+    seeds: { gate: 4, soak: 200 },
     budgetSeconds: 10,
-    fixed: [slot(10, sim('--mode compaction --bugs'))],
+    fixed: [slot(10, sim('--mode expiry --bugs'))],
   },
   {
     name: 'link',
