@@ -101,7 +101,7 @@ class Reader {
     for (const document of parseYamlFile(name, text)) {
       const sections = document.fields(CLUSTER_FILE_SECTIONS, /^(?:x-|\$schema$)/)
       for (const [section, value] of Object.entries(sections) as [ClusterFileSection, YamlValue][]) {
-        if (!value.isBlank) this.spec.sections.add(section)
+        if (!value.isBlank && !value.isNull) this.spec.sections.add(section)
         await this.#collecting(() => this.#readSection(section, value, directory))
       }
     }

@@ -31,7 +31,7 @@ export function memorySource(files: MemoryFiles, said: string[] = []): ClusterFi
     input: (async function* () {
       yield Buffer.from(files['-'] ?? '')
     })(),
-    say: (text) => said.push(text),
+    say: (text) => void said.push(text),
     readInputFile: async (path) => {
       if (files[path] === undefined) throw new DiskError('ENOENT', 'read', path)
       return Buffer.from(files[path])
