@@ -48,6 +48,10 @@ export const rejectedApplyCases: readonly RejectedValuesCase[] = [
   { values: { topics: { a: { config: { 'retention.ms': 2 ** 62 } } } }, why: /Helm rounds/ },
   { values: { topics: { false: {} } }, why: /Helm reads them as true or false/ },
   { values: { users: { a: { password: 'x' } } }, why: /password/ },
+  {
+    values: { apply: { secret: 's' }, users: { a: { passwordFile: 'a/pw' }, b: { passwordFile: 'b/pw' } } },
+    why: /the same key/,
+  },
   { values: { access: 'open', acls: EXAMPLE['acls'] }, why: /enforces no ACLs/ },
   { values: { topics: { a: {} }, backup: { run: 'restore', store: 's3://a/b' } }, why: /apply.enabled=false/ },
 ]

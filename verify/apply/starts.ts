@@ -47,7 +47,7 @@ void test('chronik dev applies the file to its own cluster, and stops without a 
   assert.equal((await refused.ended).code, 2)
 })
 
-void test("three nodes with the development image's variables apply the file at once, before they report that they have started", async () => {
+void test("three nodes with the development image's variables apply the file before they announce their start", async () => {
   const port = await freePorts(9)
   const address = (id: number, offset: number): string => `127.0.0.1:${port + offset + id - 1}`
   const peers = [1, 2, 3].map((id) => `${id}@${address(id, 3)}`).join()

@@ -74,6 +74,11 @@ test('a file is planned, executed, checked and exported, and the export makes an
   await refuses('schemas: {}', /but job references it/, '--prune schemas:money')
   await refuses('topics: {}', /no file has acls/, '--prune acls')
   await refuses('groups: {}', /--allow shorter-retention/, '--prune groups')
+  const listing = (list: string): string => `groups: { g: { config: { chronik.share.dead.letter.topics: '${list}' } } }`
+  await refuses(listing('jobs:dlq.jobs,jobs:'), /--allow shorter-retention/)
+  await refuses(`topics: {}\n${listing('jobs:dlq.jobs')}`, /of group g;/, '--prune topics:dlq.*')
+  await refuses('acls: []', /the wildcard ACLs or all/, '--prune acls:User:*')
+  await refuses('topics: {}', /repeat --prune/, '--prune topics:a,topics:b')
   await applies('schemas: {}', '--prune schemas')
   await applies(EVERYTHING)
 })
@@ -130,6 +135,17 @@ test('each way of locking out the caller needs consent, and so does opening a re
   assert.equal((await run('apply a.yaml --check', 'topics: {}')).code, 2)
 })
 
+test("a password that can't be compared gains no access without a decision", async () => {
+  const { applies, refuses } = await start({ 'sasl.enabled.mechanisms': 'SCRAM-SHA-256' })
+  const user = 'users: { a: { passwordEnv: FIRST, mechanisms: SCRAM-SHA-512 } }'
+  const granting = (topic: string): string => `${user}\nacls: [{ principal: User:a, allow: read, topic: ${topic} }]`
+  await applies(user)
+  assert.match(await applies(user), /password of a can't be compared/)
+  await refuses(granting('x'), /an old one would gain access/)
+  assert.match(await applies(granting('x'), '--keep-passwords'), /applied 1 change/)
+  assert.match(await applies(granting('y'), '--set-passwords'), /applied 2 changes/)
+})
+
 test('only --dev fits a production file to one node without ACLs', async () => {
   const { applies, refuses } = await start({ 'authorizer.class.name': '', 'super.users': '' })
   const text = `topics: { a: { replicationFactor: 3, config: { remote.storage.enable: true } } }
@@ -137,6 +153,6 @@ acls: [{ principal: User:a, allow: read, topic: a }]\n`
   await refuses(text, /a.yaml:1: [^]*a.yaml:2: ACLs can't be enforced/)
   assert.match(
     await applies(`${text}users: { a: { passwordFile: gone } }`, '--dev'),
-    /user a is skipped[^]*ACLs are skipped/,
+    /ACLs are skipped[^]*user a is skipped/,
   )
 })

@@ -9,15 +9,15 @@ import { poll } from '../../env/retry.ts'
 import { SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
 import { RegistryUnavailable } from '../schema/registry-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import { planAccess } from './plan-access.ts'
+import { planUsersAndAcls } from './plan-access.ts'
 import { type ApplyRequest, openPlanContext, type PlanContext } from './plan-context.ts'
 import { planGroupConfigs } from './plan-groups.ts'
 import { planQuotas } from './plan-quotas.ts'
 import { SchemaPlanner } from './plan-schemas.ts'
-import { TopicPlanner } from './plan-topics.ts'
+import { DeclaredTopicPlanner } from './plan-topics.ts'
 import { type ApplyConsent, type ApplyStep, type ClusterPlan, plannedChangeTitle } from './plan.ts'
 import { planSubjectDeletions } from './prune-schemas.ts'
-import { problemLines, throwIfSpecProblems } from './spec.ts'
+import { indentedList, throwIfSpecProblems } from './spec.ts'
 import { TopicReferences } from './topic-references.ts'
 
 export interface PreparedApply {
@@ -39,7 +39,7 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
   const context = await openPlanContext(request)
   const { plan } = context
   const references = new TopicReferences(context)
-  const topics = new TopicPlanner(context, references)
+  const topics = new DeclaredTopicPlanner(context, references)
   await topics.plan()
   const groups = await planGroupConfigs(context, references)
   const deletedTopics = new Set(topics.deleted.map(({ name }) => name))
@@ -48,7 +48,7 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
   const created = plan.changes
     .filter(({ action }) => action === 'create')
     .map(({ kind, name }) => (kind === 'subject' ? SUBJECT_RESOURCE_PREFIX + name : name))
-  const access = await planAccess(context, { deletedTopics, created })
+  const access = await planUsersAndAcls(context, { deletedTopics, created })
   const quotas = await planQuotas(context)
   const deletions = [topics.deletion, ...schemas.deletions]
   // Schemas precede the topics that validate against them, and dead-letter topics their groups. A quota may slow this very client.
@@ -80,7 +80,7 @@ export async function executeApply(
   if (missing.length > 0) {
     const reasons = plan.consents.filter(({ consent }) => missing.includes(consent)).map(({ reason }) => reason)
     throw usageError(
-      `nothing was changed, because this needs your consent:${problemLines(reasons)}\n${consentAdvice(missing.join())}`,
+      `nothing was changed, because this needs your consent:${indentedList(reasons)}\n${consentAdvice(missing.join())}`,
     )
   }
   if (plan.changes.length === 0) return
@@ -89,7 +89,7 @@ export async function executeApply(
     for (const step of stage) refusals = refusals.concat((await step().catch(refusalOf)) ?? [])
     if (refusals.length === 0) continue
     const summary = `the plan was not completed, because the cluster refused ${plural(refusals.length, 'change')}`
-    throw new Failure(`${summary}; it is safe to repeat the command:${problemLines(refusals)}`)
+    throw new Failure(`${summary}; it is safe to repeat the command:${indentedList(refusals)}`)
   }
   if (!plan.neededConsents.includes('lockout')) await untilWithoutDrift(request)
 }
@@ -113,6 +113,6 @@ async function untilWithoutDrift(request: ApplyRequest): Promise<void> {
   })
   if (left.length === 0) return
   throw new Failure(
-    `the cluster accepted the plan, but still differs; is something else changing it?${problemLines(left)}`,
+    `the cluster accepted the plan, but still differs; is something else changing it?${indentedList(left)}`,
   )
 }

@@ -51,24 +51,22 @@ export async function prepareDevApply(
     const openRegistry = () => RegistryClient.open(world, given)
     const consentAdvice = (missing: string): string => `To consent, add --allow ${missing}`
     return withCluster(world, given, (cluster) =>
-      applyAtStart(
-        { cluster, openRegistry, spec, isDevelopment: true },
-        { say, nodeCount: nodes.length, consents, consentAdvice },
-      ),
+      applyAtStart({ cluster, openRegistry, spec }, { say, nodeCount: nodes.length, consents, consentAdvice }),
     )
   }
 }
 
 /** Like `prepareDevApply`, for the files in the node's environment. The node applies them as itself, so it needs no credentials. */
-export async function prepareNodeApply(say: Say, isDevelopment: boolean) {
+export async function prepareNodeApply(say: Say, isDevelopmentImage: boolean) {
+  // Elsewhere, drift would keep nodes from restarting, and a restart would bring back a user that an operator has deleted.
+  if (!isDevelopmentImage) {
+    throw usageError(`${APPLY_ENV_VAR} is for the development image; use "chronik apply" or "chronik dev --apply"`)
+  }
   const world = { ...realClusterFileCliContext(), say }
   const { [APPLY_ENV_VAR]: listed = '', [APPLY_ALLOW_ENV_VAR]: allow = '' } = world.environment
   const consents = parseApplyConsents([allow], APPLY_ALLOW_ENV_VAR)
   const paths = listed.split(',').map((path) => path.trim())
-  const spec = await readClusterFiles(world, paths, {
-    isStrict: true,
-    passwords: isDevelopment ? 'optional' : 'required',
-  })
+  const spec = await readClusterFiles(world, paths, { isStrict: true, passwords: 'optional' })
   return async (
     node: ApplyingNode | undefined,
     { nodeCount, isNewCluster }: { nodeCount: number; isNewCluster: boolean },
@@ -76,7 +74,7 @@ export async function prepareNodeApply(say: Say, isDevelopment: boolean) {
     if (node === undefined)
       throw usageError(`${APPLY_ENV_VAR} needs a node without shards; run "chronik apply" instead`)
     // An early client may have created a topic automatically, with the default retention.
-    if (isDevelopment && isNewCluster) consents.push('shorter-retention')
+    if (isNewCluster) consents.push('shorter-retention')
     const cluster = await node.openOwnClient('chronik-apply')
     const registry = RegistryClient.at({ ...world, callHttp: registryCallerOf(node) }, [new URL('http://localhost')], {
       userInfo: undefined,
@@ -86,7 +84,7 @@ export async function prepareNodeApply(say: Say, isDevelopment: boolean) {
     const consentAdvice = (missing: string): string => `To consent, set ${APPLY_ALLOW_ENV_VAR}=${missing}`
     try {
       await applyAtStart(
-        { cluster, openRegistry: async () => registry, spec, isDevelopment },
+        { cluster, openRegistry: async () => registry, spec },
         { say, nodeCount, consents, consentAdvice },
       )
     } catch (error) {
@@ -122,10 +120,10 @@ export function registryCallerOf({ nodeId, registry }: Pick<ApplyingNode, 'nodeI
 }
 
 async function applyAtStart(
-  request: Omit<ApplyRequest, 'prune' | 'passwords'>,
+  request: Pick<ApplyRequest, 'cluster' | 'openRegistry' | 'spec'>,
   { say, nodeCount, ...execution }: ApplyExecution & { readonly say: Say; readonly nodeCount: number },
 ): Promise<void> {
-  const { cluster, isDevelopment } = request
+  const { cluster } = request
   const wait = { delay: 50, timeoutMs: NODES_WAIT_MS }
   await poll(
     cluster.env,
@@ -139,7 +137,8 @@ async function applyAtStart(
     const prepared = await prepareApply({
       ...request,
       prune: new PruneScopes([]),
-      passwords: isDevelopment ? 'set' : 'compare',
+      passwords: 'set',
+      isDevelopment: true,
     })
     await executeApply(prepared, execution)
     return prepared.plan

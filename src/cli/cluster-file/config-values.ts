@@ -52,11 +52,22 @@ export function canonicalConfigText(definition: AnyConfigDefinition | undefined,
       return String(Number(text))
     case 'boolean':
       return text.toLowerCase()
-    case 'list':
-      return [...new Set(text.split(',').map((item) => item.trim()))].toSorted().join()
+    case 'list': {
+      const items = text.split(',').map((item) => item.trim())
+      // Order matters except in a choice of fixed values, such as cleanup.policy.
+      return (definition.values === undefined ? items : [...new Set(items)].toSorted()).join()
+    }
     default:
       return text
   }
+}
+
+export const DEAD_LETTER_LIST_CONFIG = 'chronik.share.dead.letter.topics'
+
+/** A group's dead-letter topics by source topic. An empty name turns dead letters off. */
+export function deadLetterListOf(overrides: ReadonlyMap<string, string | null>): Map<string, string> {
+  const entries = (overrides.get(DEAD_LETTER_LIST_CONFIG) ?? '').matchAll(/([\w.-]+):([\w.-]*)/g)
+  return new Map([...entries].map(([, source, target]) => [source!, target!]))
 }
 
 /** The configs that the resource itself sets, without those that the cluster hides as secrets. */

@@ -9,10 +9,13 @@ import { Failure } from '../../base/failure.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { readAcls } from '../../client/admin/acls.ts'
 import { type ConfigEntry, configsOfResources, listConfiguredGroups } from '../../client/admin/configs.ts'
+import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import { listQuotas } from '../../client/admin/quotas.ts'
 import { listUsers } from '../../client/admin/users.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { formatAclBinding, Permission } from '../../security/acl-binding.ts'
+import { aclLevelProblem } from '../../security/user-group-acls.ts'
 import type { RegistryClient } from '../schema/registry-client.ts'
 import { readRegistryContents } from '../schema/registry-contents.ts'
 import { aclEntriesOf } from './acl-entries.ts'
@@ -20,7 +23,7 @@ import { canonicalConfigText, isTransientConfig, overridesIn } from './config-va
 import { isReservedTopic, readExistingTopics } from './plan-topics.ts'
 import { quotaEntryOf } from './quota-entries.ts'
 import { subjectEntriesOf } from './schema-entries.ts'
-import { type ClusterFileSection, problemLines } from './spec.ts'
+import { type ClusterFileSection, indentedList } from './spec.ts'
 
 export interface ExportSource {
   readonly cluster: Cluster
@@ -52,7 +55,20 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportSource) => P
     new Map(
       (await listUsers(cluster)).map(({ name, mechanisms }) => [name, mechanisms.length === 1 ? { mechanisms } : {}]),
     ),
-  acls: async ({ cluster }) => aclEntriesOf((await readAcls(cluster)) ?? []),
+  acls: async ({ cluster, warn }) => {
+    const acls = (await readAcls(cluster)) ?? []
+    // Kafka counts as the first level.
+    const level = await fetchClusterFeatureLevel(cluster)
+    const dormant = acls.filter(
+      (acl) => acl.permission === Permission.allow && aclLevelProblem(acl, level) !== undefined,
+    )
+    if (dormant.length > 0) {
+      warn(
+        `these ACLs may match no client here, but would grant access on a current Chronik:${indentedList(dormant.map(formatAclBinding))}`,
+      )
+    }
+    return aclEntriesOf(acls)
+  },
   quotas: async ({ cluster }) => (await listQuotas(cluster)).map(quotaEntryOf),
   groups: async ({ cluster, warn }) => {
     const names = await listConfiguredGroups(cluster)
@@ -69,7 +85,7 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportSource) => P
     const contents = await readRegistryContents(registry)
     const unreadable = contents.unreadable.filter(({ subject }) => subject !== '')
     if (unreadable.length > 0)
-      warn(`some schemas are not exported:${problemLines(unreadable.map(({ reason }) => reason))}`)
+      warn(`some schemas are not exported:${indentedList(unreadable.map(({ reason }) => reason))}`)
     // A subject without versions is left alone, and is safe from pruning.
     return new Map([...unreadable.map(({ subject }) => [subject, {}] as const), ...subjectEntriesOf(contents)])
   },

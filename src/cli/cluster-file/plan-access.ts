@@ -39,13 +39,14 @@ const ACLS_PER_REQUEST = 1_000
 /** A Chronik node closes the connections of a revoked password within this time. */
 const REVOCATION_MS = 1_000
 
-export async function planAccess(
+export async function planUsersAndAcls(
   context: PlanContext,
   { deletedTopics, created }: ResourceChanges,
 ): Promise<AccessSteps> {
   const { cluster, plan, spec, requester, isDevelopment } = context
-  const users = await planUsers(context)
   const acls = await planAcls(context, deletedTopics)
+  const grantsTo = grantTest(acls)
+  const users = await planUsers(context, grantsTo)
   const changesAcls = acls.added.length + acls.removed.length > 0
   if (users.length === 0 && !changesAcls) return { ordered: [], locking: [] }
   requireClusterOperation(context, AclOperation.alter, 'users and ACLs')
@@ -69,7 +70,6 @@ export async function planAccess(
     )
   }
   const [early, late]: [ApplyStep[], ApplyStep[]] = [[], []]
-  const grantsTo = grantTest(acls)
   for (const change of others) {
     const { user, revoked, set } = change
     const mustRevokeEarly = revoked.length > 0 && (set.length === 0 || grantsTo(user))

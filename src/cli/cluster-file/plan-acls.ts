@@ -10,6 +10,7 @@ import {
   aclResourceTypeName,
   formatAclBinding,
   PatternType,
+  Permission,
 } from '../../security/acl-binding.ts'
 import { storedAclHost } from '../../security/acl-host.ts'
 import { AclIndex } from '../../security/acl-index.ts'
@@ -21,7 +22,7 @@ import { aclLevelProblem, isUserGroupAcl } from '../../security/user-group-acls.
 import { aclIdentity } from './acl-entries.ts'
 import { type AclDifference, aclIndexAfter } from './acl-order.ts'
 import { possibleAllowEveryone } from './caller-access.ts'
-import { type PlanContext, requireWithinBrokerLimit } from './plan-context.ts'
+import { brokerSetting, type PlanContext, requireWithinBrokerLimit } from './plan-context.ts'
 import type { DeclaredAcl } from './spec.ts'
 
 const NO_DIFFERENCE: AclDifference = {
@@ -65,8 +66,15 @@ export async function planAcls(context: PlanContext, deletedTopics: ReadonlySet<
     acls: removed,
   })
   const mayAllowEveryone = possibleAllowEveryone(context).includes(true)
+  for (const acl of removed.filter(({ permission }) => permission === Permission.deny)) {
+    plan.warnings.add(`pruning the Deny "${formatAclBinding(acl)}" may restore access`)
+  }
+  const staysDeleted = brokerSetting(context, 'auto.create.topics.enable') === 'false'
   const isOfDeletedTopic = ({ resourceType, patternType, resourceName }: AclBinding): boolean =>
-    resourceType === AclResource.topic && patternType === PatternType.literal && deletedTopics.has(resourceName)
+    staysDeleted &&
+    resourceType === AclResource.topic &&
+    patternType === PatternType.literal &&
+    deletedTopics.has(resourceName)
   const opened = removed.filter((acl) => mayAllowEveryone && !isOfDeletedTopic(acl) && !isStillRuled(after, acl))
   for (const resource of new Set(opened.map(resourceText))) {
     plan.needs(

@@ -21,8 +21,11 @@ export interface ApplyRequest {
   readonly isDevelopment: boolean
   /** The user's word that the caller is a superuser. It counts only where the cluster hides `super.users`. */
   readonly claimsSuperuser?: boolean
-  /** With `set`, a password that can't be compared counts as changed. With `skip`, none is compared. */
-  readonly passwords: 'compare' | 'set' | 'skip'
+  /**
+   * A password that can't be compared counts as changed with `set`, and as unchanged with `keep`. So it does with `compare`, unless its
+   * user gains access, which is then a problem. With `skip`, none is compared.
+   */
+  readonly passwords: 'compare' | 'set' | 'keep' | 'skip'
 }
 
 export type BrokerConfigEntries = ReadonlyMap<string, ConfigEntry>

@@ -53,7 +53,7 @@ export async function readExistingTopics(cluster: Cluster): Promise<Map<string, 
   return new Map(topics)
 }
 
-export class TopicPlanner {
+export class DeclaredTopicPlanner {
   readonly created: Required<NewTopic>[] = []
   readonly deleted: TopicInfo[] = []
   readonly #altered: { name: string; changes: ReadonlyMap<string, string | null> }[] = []

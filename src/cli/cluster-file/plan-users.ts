@@ -14,16 +14,34 @@ export interface CredentialChange {
   readonly password: string | undefined
 }
 
-export async function planUsers(context: PlanContext): Promise<CredentialChange[]> {
+export async function planUsers(
+  context: PlanContext,
+  gainsAccess: (user: string) => boolean,
+): Promise<CredentialChange[]> {
   const { cluster, spec, prune, plan } = context
   if (spec.users.size === 0 && !prune.has('users')) return []
   const existing = new Map((await listUsers(cluster)).map(({ name, mechanisms }) => [name, mechanisms]))
   const compared = await mapFewAtOnce([...spec.users], ([user, declared]) =>
     compare(context, user, declared, existing.get(user)),
   )
-  const changes = compared.filter((change) => change !== undefined)
+  const uncompared = [...spec.users].filter((_, i) => compared[i] === 'uncompared')
+  for (const [user, { at }] of uncompared) {
+    const text = `${at}: the password of ${user} can't be compared without SCRAM on this listener`
+    if (context.passwords === 'compare' && gainsAccess(user)) {
+      plan.problems.push(`${text}, and an old one would gain access; add --set-passwords or --keep-passwords`)
+    } else plan.warnings.add(`${text}, so it is left as it is; --set-passwords sets it`)
+  }
+  const changes = compared.filter((change) => typeof change === 'object')
   let count = existing.size
-  for (const { user, set } of changes) {
+  for (const { user, revoked, set } of changes) {
+    const other = existing.get(user)?.find((one) => !spec.users.get(user)!.mechanisms.includes(one))
+    if (other !== undefined)
+      plan.warnings.add(`${user} keeps its old password for ${other}, which its mechanisms do not name`)
+    if (revoked.length === existing.get(user)?.length && gainsAccess(user) && !context.isDevelopment) {
+      plan.warnings.add(
+        `${user} gets a new password and new access, so it is deleted first, which on Chronik revokes its delegation tokens`,
+      )
+    }
     plan.add(existing.has(user) ? 'update' : 'create', 'user', user, [`password for ${set.toSorted().join(', ')}`])
     if (!existing.has(user)) count++
   }
@@ -42,7 +60,7 @@ async function compare(
   user: string,
   { at, password, mechanisms }: DeclaredUser,
   present: readonly ScramMechanism[] = [],
-): Promise<CredentialChange | undefined> {
+): Promise<CredentialChange | 'uncompared' | undefined> {
   if (password === undefined) {
     if (present.length > 0) return undefined
     if (isDevelopment) plan.warnings.add(`${at}: user ${user} is skipped, because it has no password`)
@@ -61,12 +79,8 @@ async function compare(
   }
   const { missing, matches, differs, unknown } = found
   const isUncompared = unknown.length > 0 && matches.length + differs.length + missing.length === 0
-  if (isUncompared && passwords === 'compare') {
-    plan.warnings.add(
-      'passwords were not compared, because this listener does not offer their SCRAM mechanism; --set-passwords sets them',
-    )
-  }
-  if (differs.length + missing.length === 0 && !(isUncompared && passwords === 'set')) return undefined
+  if (isUncompared && passwords !== 'set') return 'uncompared'
+  if (!isUncompared && differs.length + missing.length === 0) return undefined
   // What can't be compared goes first, so that a run that is killed in between leaves a difference that the next one sees.
   const revoked = [...unknown, ...differs]
   return { user, revoked, set: [...revoked, ...missing], password }

@@ -21,13 +21,21 @@ export class PruneScopes {
       const kind = PRUNE_KINDS.find((one) => one === given)
       const refuse = (advice: string) => usageError(`--prune ${scope}: ${advice}`)
       if (kind === undefined) throw refuse(`the scope must begin with one of ${PRUNE_KINDS.join(', ')}`)
-      if (pattern === '' || pattern.slice(0, -1).includes('*')) {
+      if (
+        pattern === '' ||
+        PRUNE_KINDS.some((one) => pattern.includes(`,${one}`)) ||
+        (kind.startsWith('topic') && pattern.includes(',')) ||
+        pattern.slice(0, -1).includes('*')
+      ) {
         throw refuse('give one name, or one prefix followed by *; repeat --prune for more')
       }
       const isAclScope =
         /^(\*$|[A-Z]\w*:.)/.test(pattern) || ACL_RESOURCE_KEYS.some((key) => pattern.startsWith(`${key}:`))
       if (kind === 'acls' && !isAclScope)
         throw refuse('name principals or resources, as in acls:User:app-* or acls:topic:app.*')
+      if (kind === 'acls' && /^\w+:\*$/.test(pattern)) {
+        throw refuse('this could mean the wildcard ACLs or all; give a longer prefix, or just acls')
+      }
       this.#patterns.set(kind, [...(this.#patterns.get(kind) ?? []), pattern])
     }
   }

@@ -63,7 +63,9 @@ test('a mistake is reported with its file and line, and never with a password', 
     ['users: { a: { passwordEnv: s3cret } }', /name of a variable/],
     ['users: { a: { password: !s3cret } }', /needs quotes/],
     ['users:\n  a:\n    password: |s3cret', /:3: invalid YAML/],
-    ['users: { a: { passwordFile: gone } }', /:1: there is no file gone/],
+    ['users: { a: { passwordFile: s3cret } }', /:1: passwordFile must be the path of a readable file/],
+    ['```yaml\ntopics: {}\n```', /:1: .*Markdown/],
+    ['topics:\n  a:\n    partitions:\u00a03\n    config: {}', /:3: .*no-break space/],
   ]
   for (const [text, expected] of cases) {
     const message = await read({ 'a.yaml': text }).then(() => `accepted: ${text}`, String)

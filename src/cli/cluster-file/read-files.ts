@@ -180,7 +180,9 @@ class Reader {
     const origin = file ?? variable
     if (origin?.text() === undefined || this.#options.passwords === 'unread') return user
     try {
-      const password = (file === undefined ? this.#variable(origin) : await this.#namedFile(file, directory)).trim()
+      const password = (
+        file === undefined ? this.#variable(origin) : await this.#namedFile(file, directory, true)
+      ).trim()
       if (password === '') throw origin.error(`the password of ${name} is empty`)
       return { ...user, password }
     } catch (error) {
@@ -199,11 +201,14 @@ class Reader {
     throw given.expected('the name of a variable that is set, without $')
   }
 
-  async #namedFile(given: YamlValue, directory: string): Promise<string> {
+  async #namedFile(given: YamlValue, directory: string, isSecret = false): Promise<string> {
     const path = given.text().startsWith('/') ? given.text() : directory + given.text()
     try {
       return textOfFile(await this.#source.readInputFile(path, FILE_BYTES_MAX), path)
     } catch (error) {
+      if (isSecret && error instanceof DiskError) {
+        throw given.expected(`the path of a readable file, relative to ${directory || './'} (${error.code})`)
+      }
       throw given.error(problemOf(error))
     }
   }

@@ -4,7 +4,7 @@
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { configDefinitionOf } from '../../base/config/validate.ts'
 import type { ConfigEntry } from '../../client/admin/configs.ts'
-import { canonicalConfigText } from './config-values.ts'
+import { canonicalConfigText, DEAD_LETTER_LIST_CONFIG, deadLetterListOf } from './config-values.ts'
 import type { BrokerConfigEntries } from './plan-context.ts'
 
 interface Rule {
@@ -101,10 +101,17 @@ export function groupRetentionRisks(
     ['errors.deadletterqueue.topic.name', ''],
     ['errors.deadletterqueue.copy.record.enable', 'false'],
   ] as const
-  return offValues.flatMap(([name, off]) => {
+  const [before, after] = [deadLetterListOf(overrides), deadLetterListOf(new Map([...overrides, ...changes]))]
+  const sources = [...new Set([...before.keys(), ...after.keys()])].filter(
+    (one) => before.get(one) !== '' && !after.get(one),
+  )
+  const turnedOff = offValues.flatMap(([name, off]) => {
     // A group without the override may inherit dead letters from a queue.
     const mayBeOn = overrides.get(name)?.trim().toLowerCase() !== off
     const isOff = changes.has(name) && (changes.get(name) ?? off) === off
-    return mayBeOn && isOff ? `without ${name}, failed records may no longer be copied to a dead-letter topic` : []
+    return mayBeOn && isOff ? name : []
   })
+  return [...turnedOff, ...sources.map((source) => `a topic for ${source} in ${DEAD_LETTER_LIST_CONFIG}`)].map(
+    (what) => `without ${what}, failed records may no longer be copied to a dead-letter topic`,
+  )
 }

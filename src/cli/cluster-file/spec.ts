@@ -84,10 +84,10 @@ const PROBLEMS_SHOWN_MAX = 50
 export function throwIfSpecProblems(problems: readonly string[]): void {
   const distinct = [...new Set(problems)]
   if (distinct.length === 0) return
-  throw usageError(`nothing was changed, because of ${plural(distinct.length, 'problem')}:${problemLines(distinct)}`)
+  throw usageError(`nothing was changed, because of ${plural(distinct.length, 'problem')}:${indentedList(distinct)}`)
 }
 
-export function problemLines(problems: readonly string[]): string {
+export function indentedList(problems: readonly string[]): string {
   const more = problems.length - PROBLEMS_SHOWN_MAX
   const lines = [...problems.slice(0, PROBLEMS_SHOWN_MAX), ...(more > 0 ? [`and ${more} more`] : [])]
   return lines.map((line) => `\n  ${line}`).join('')

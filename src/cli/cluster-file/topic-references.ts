@@ -2,6 +2,7 @@
 
 import { defaultDeadLetterTopic, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '../../base/schedule-terms.ts'
+import { deadLetterListOf } from './config-values.ts'
 import { brokerSetting, type PlanContext } from './plan-context.ts'
 
 type Overrides = ReadonlyMap<string, string | null>
@@ -83,15 +84,13 @@ export class TopicReferences {
       }
     }
     for (const [name, overrides] of this.#groups) {
-      const [topic, at] = [overrides.get('errors.deadletterqueue.topic.name')?.trim(), groups.get(name)?.at]
-      if (topic)
-        yield {
-          role: `the dead-letter topic of group ${name}`,
-          topic,
-          at,
-          isDeadLetterTopic: true,
-          isCreatedOnDemand: false,
-        }
+      const [role, at] = [`the dead-letter topic of group ${name}`, groups.get(name)?.at]
+      for (const topic of [
+        overrides.get('errors.deadletterqueue.topic.name')?.trim(),
+        ...deadLetterListOf(overrides).values(),
+      ]) {
+        if (topic) yield { role, topic, at, isDeadLetterTopic: true, isCreatedOnDemand: false }
+      }
     }
   }
 }

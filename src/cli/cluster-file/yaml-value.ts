@@ -63,7 +63,7 @@ export class YamlValue {
 
   count(): number {
     const text = this.text().trim()
-    if (/^\+?\d+$/.test(text) && Number(text) >= 1 && Number(text) <= INT_MAX) return Number(text)
+    if (/^\+?\d+(\.0)?$/.test(text) && Number(text) >= 1 && Number(text) <= INT_MAX) return Number(text)
     throw this.expected(`a whole number from 1 to ${INT_MAX}`)
   }
 
@@ -74,7 +74,7 @@ export class YamlValue {
   /** Ignores case, hyphens and underscores. */
   choice<Choice extends string>(choices: readonly Choice[]): Choice {
     const plain = (text: string): string => text.replaceAll(/[-_]/g, '').toLowerCase()
-    const given = plain(this.text())
+    const given = plain(this.text().trim())
     const found = choices.find((choice) => plain(choice) === given)
     if (found === undefined) throw this.expected(`one of ${choices.join(', ')}`)
     return found
@@ -131,13 +131,19 @@ export function parseYamlFile(path: string, text: string): YamlValue[] {
   const documents = parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter })
   const values = documents.map(({ errors, warnings, contents }) => {
     const [first] = [...errors, ...warnings]
-    if (first !== undefined) throw new ClusterFileError(`${placeOf(first.pos[0])}: ${syntaxProblem(first)}`)
+    if (first !== undefined) {
+      const line = text.split('\n')[lineCounter.linePos(first.pos[0]).line - 1] ?? ''
+      throw new ClusterFileError(`${placeOf(first.pos[0])}: ${syntaxProblem(first, line)}`)
+    }
     return new Converter(placeOf).convert(contents, placeOf(contents?.range[0] ?? 0), 'the file')
   })
   return values.filter((value) => !value.isBlank)
 }
 
-function syntaxProblem({ code, message }: YAMLError): string {
+function syntaxProblem({ code, message }: YAMLError, line: string): string {
+  if (line.includes('\u00a0')) return 'this line has a no-break space; type it again'
+  if (line.startsWith('```')) return 'remove the ``` lines of Markdown'
+  if (/^\s*\/\//.test(line)) return 'a comment begins with #'
   if (code === 'BAD_ALIAS') return "a value that begins with * or & needs quotes, as in '*'"
   if (code === 'TAG_RESOLVE_FAILED') return 'tags are not supported; a value that begins with ! needs quotes'
   if (code === 'BAD_DQ_ESCAPE') return 'a backslash in double quotes begins an escape; use single quotes'

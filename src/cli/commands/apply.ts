@@ -25,6 +25,7 @@ interface Given extends RecordRegistryOptions {
   readonly prune?: readonly string[]
   readonly allow?: readonly string[]
   readonly setPasswords?: boolean
+  readonly keepPasswords?: boolean
   readonly superuser?: boolean
   readonly dev?: boolean
   readonly json?: boolean
@@ -62,6 +63,7 @@ export function command(getWorld: () => ClusterFileCliContext = realClusterFileC
     )
     .option('--allow <consents>', `comma-separated, from ${APPLY_CONSENTS.join(', ')}`, collectRepeatedOption)
     .option('--set-passwords', "set the passwords that can't be compared, because the listener has no SCRAM")
+    .addOption(new Option('--keep-passwords', 'take those passwords to be unchanged').conflicts('setPasswords'))
     .option('--superuser', 'you are in super.users, which Kafka does not reveal, so no ACL can lock you out')
     .option('--dev', 'fit the files to a development cluster with fewer nodes, or without ACLs or passwords')
     .option('--json', 'print the plan as JSON')
@@ -99,7 +101,8 @@ async function apply(world: ClusterFileCliContext, paths: readonly string[], giv
       if (registry !== undefined) return registry
       throw usageError('Apache Kafka has no schema registry of its own; give the URL of yours with --registry')
     }
-    const passwords = given.setPasswords === true ? 'set' : 'compare'
+    const keepsPasswords = given.keepPasswords === true || given.execute !== true || isDevelopment
+    const passwords = given.setPasswords === true ? 'set' : keepsPasswords ? 'keep' : 'compare'
     const claimsSuperuser = given.superuser === true
     const prepared = await prepareApply({
       cluster,

@@ -74,7 +74,7 @@ export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' |
 const helpEnd = `
 Flags override environment variables, which override the config file.
 With ${KAFKA_ENV_SWITCH}=true, the node also reads the KAFKA_ variables of Kafka's container images.
-With ${APPLY_ENV_VAR}=FILE, it applies that cluster file when it starts (docs/guides/cluster-file.md).
+It then also applies the cluster file in ${APPLY_ENV_VAR} when it starts (docs/guides/cluster-file.md).
 A listener named SSL uses TLS, with the certificate and key in ssl.keystore.location. One named SASL_SSL or SASL_PLAINTEXT
 requires authentication; --first-user-file creates the first user. Without authorizer.class.name there are no ACLs, and
 every client can do anything. Read docs/operations/security.md before you bind an address other than 127.0.0.1.

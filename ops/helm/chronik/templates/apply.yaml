@@ -31,8 +31,17 @@
 {{- $sources = append $sources (dict "secret" (dict "name" .)) }}
 {{- /* A key can't have a slash, so secrets/alice is the key alice. */}}
 {{- $nested := list }}
+{{- $origins := dict }}
 {{- range $.Values.users }}
 {{- $path := clean ((. | default dict).passwordFile | default "") }}
+{{- $origin := (. | default dict).passwordEnv | default $path }}
+{{- if not (isAbs $origin) }}
+{{- $earlier := get $origins (base $origin) | default $origin }}
+{{- if ne $earlier $origin }}
+{{- fail (printf "users: %s and %s would be the same key of apply.secret. Give their files different names." $earlier $origin) }}
+{{- end }}
+{{- $_ := set $origins (base $origin) $origin }}
+{{- end }}
 {{- if regexMatch "^[^/.].*/" $path }}{{ $nested = append $nested (dict "key" (base $path) "path" $path) }}{{ end }}
 {{- end }}
 {{- if $nested }}{{ $sources = append $sources (dict "secret" (dict "name" . "items" (uniq $nested))) }}{{ end }}
