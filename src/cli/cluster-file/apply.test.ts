@@ -53,6 +53,10 @@ test('a file is planned, executed, checked and exported, and the export makes an
   assert.deepEqual(await run('apply a.yaml --check', EVERYTHING), { code: 0, out: 'No changes.\n', said: '' })
   assert.match((await run('apply a.yaml', EVERYTHING.replace('FIRST', 'SECOND'))).out, /^~ user alice/)
   assert.match((await run('apply a.yaml', EVERYTHING.replace('5807', '5806'))).out, /^~ topic jobs/)
+  const history = `versions: [{ schema: ${record('R', 'int')} }, { schema: ${record('R', 'string')} }]`
+  await refuses(`schemas: { r: { compatibility: FULL, ${history} } }`, /not FULL compatible/)
+  await applies(`schemas: { r: { compatibility: NONE, ${history} } }`)
+  await applies('schemas: { r: { compatibility: FULL } }')
   const text = await exported()
   await applies('topics: { jobs: }')
   assert.equal(await exported(), text)

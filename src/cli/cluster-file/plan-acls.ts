@@ -19,7 +19,7 @@ import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '../../security/subnet-acls.ts
 import { parseSubnet } from '../../security/subnet.ts'
 import { unmatchableAclProblem } from '../../security/unmatchable-acl.ts'
 import { aclLevelProblem, isUserGroupAcl } from '../../security/user-group-acls.ts'
-import { aclIdentity } from './acl-entries.ts'
+import { aclIdentity, aclResourceOf } from './acl-entries.ts'
 import { type AclDifference, aclIndexAfter } from './acl-order.ts'
 import { possibleAllowEveryone } from './caller-access.ts'
 import { brokerSetting, type PlanContext, requireWithinBrokerLimit } from './plan-context.ts'
@@ -94,6 +94,10 @@ const resourceText = ({ resourceType, resourceName, patternType }: AclBinding): 
 
 /** An inactive ACL is meant to match nothing. */
 export function declaredAclProblems({ at, acl }: DeclaredAcl): string[] {
+  const [key, name] = aclResourceOf(acl)
+  if (key === 'subject' && name.endsWith(ACL_WILDCARD)) {
+    return [`${at}: * in ${name} is not a wildcard; use "prefix: true" with a name without *`]
+  }
   const problem = acl.host.startsWith(INACTIVE_HOST_PREFIX) ? undefined : unmatchableAclProblem(acl)
   return problem === undefined ? [] : [`${at}: ${problem}`]
 }
@@ -110,6 +114,9 @@ async function checkAdditions(
     if (isUserGroupAcl(acl) && !requester.isChronik)
       plan.warnings.add("Kafka's standard authorizer matches no client with a Group: principal")
     if (isSubnetAcl(acl) && !requester.isChronik) plan.warnings.add('Kafka before 4.4 matches no client with a subnet')
+    if (/[^:]\*|:\s|,\s*(User|Group):/.test(acl.principal)) {
+      plan.warnings.add(`${at}: "${acl.principal}" matches only a client of exactly that name`)
+    }
     const doubt = likelyMistakeIn(acl)
     if (doubt !== undefined) plan.warnings.add(`${at}: ${doubt}`)
   }
@@ -123,11 +130,12 @@ function likelyMistakeIn({
   patternType,
   operation,
 }: AclBinding): string | undefined {
+  if (/\$\{|\{\{/.test(principal + resourceName))
+    return 'a cluster file expands no variables, so this name is taken as it is'
   if (parseSubnet(host)?.hasHostBits === true) return `${host} matches its whole subnet`
   if (resourceName.includes(ACL_WILDCARD) && (resourceName !== ACL_WILDCARD || patternType === PatternType.prefixed)) {
     return `* in ${resourceName} is not a wildcard; use "prefix: true" with a name without *`
   }
-  if (/[^:]\*|:\s|,\s*(User|Group):/.test(principal)) return `"${principal}" matches only a client of exactly that name`
   const operations: readonly number[] = [ACL_OPERATION_ALL, ...ACL_OPERATIONS_BY_RESOURCE[resourceType as AclResource]]
   if (operations.includes(operation)) return undefined
   return `${aclOperationName(operation)} has no effect on a ${aclResourceTypeName(resourceType)}`

@@ -23,6 +23,8 @@ export async function planQuotas(context: PlanContext): Promise<ApplyStep[]> {
     for (const [key, { value }] of declared?.config ?? []) wanted.set(key, value)
     const changes = [...wanted].filter(([key, value]) => value !== (values[key] ?? null))
     if (changes.length === 0) continue
+    if (declared !== undefined && /\*|\$\{/.test(name))
+      plan.warnings.add(`${declared.at}: ${name} matches only exactly that name`)
     const isGone = [...wanted.values()].every((value) => value === null)
     const details = changes.map(([key, value]) => `${key}: ${values[key] ?? 'none'} -> ${value ?? 'none'}`)
     plan.add(isGone ? 'delete' : existing.has(name) ? 'update' : 'create', 'quota', name, details)

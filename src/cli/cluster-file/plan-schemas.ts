@@ -108,14 +108,22 @@ export class SchemaPlanner {
       compatibility && (await registry.find<SubjectConfig>(registryConfigUrlPath(subject)))?.compatibilityLevel
     const added = versions.map((version, i) => ({ version, schema: declared.versions[i]! })).slice(firstNew)
     if (added.length === 0 && level === compatibility) return versions
-    await this.#check(subject, live, added, compatibility)
+    // Numbered versions, as in an export, may be older than their level. A run that is killed among them leaves the level NONE.
+    const isHistory =
+      compatibility !== undefined &&
+      versions.length > 1 &&
+      (live.length === 0 || level === 'NONE') &&
+      added.every(({ schema }) => schema.version !== undefined)
+    const registeringLevel = isHistory ? 'NONE' : compatibility
+    const setLevel = (to: typeof level) => registry.send('PUT', registryConfigUrlPath(subject), { compatibility: to })
+    await this.#check(subject, live, added, registeringLevel)
     plan.add(live.length === 0 && added.length > 0 ? 'create' : 'update', 'subject', subject, [
       ...(level === compatibility ? [] : [`compatibility: ${level ?? 'default'} -> ${compatibility}`]),
       ...added.map(({ schema }) => `new ${schema.type} version`),
     ])
     this.steps.push(async () => {
       try {
-        if (level !== compatibility) await registry.send('PUT', registryConfigUrlPath(subject), { compatibility })
+        if (level !== registeringLevel) await setLevel(registeringLevel)
         for (const { schema, version } of added) {
           const body = requestBodyOf(schema, version.targets)
           if (body === undefined) return [`${schema.at}: ${subject}: a schema that it references was not registered`]
@@ -126,6 +134,7 @@ export class SchemaPlanner {
           )
           version.number = registered.version ?? (await this.#numberOf(subject, body))
         }
+        if (registeringLevel !== compatibility) await setLevel(compatibility)
         return []
       } catch (error) {
         if (!(error instanceof RegistryResponseError)) throw error
@@ -215,8 +224,11 @@ export class SchemaPlanner {
         findSchemaIncompatibilities(await loadSchemaFormat(source.type), check),
       )
       const conflict = result.ok ? result.value[0]?.message : result.problem.message
-      if (conflict !== undefined)
-        throw new ClusterFileError(`${at}: the schema of ${subject} is not ${level} compatible: ${conflict}`)
+      if (conflict !== undefined) {
+        const advice =
+          live.length === 0 ? "; to load an old history, give the subject's compatibility and each version" : ''
+        throw new ClusterFileError(`${at}: the schema of ${subject} is not ${level} compatible: ${conflict}${advice}`)
+      }
       earlier.push({ version: (earlier.at(-1)?.version ?? 0) + 1, schema: source })
     }
   }

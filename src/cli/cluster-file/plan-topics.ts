@@ -203,17 +203,19 @@ export class DeclaredTopicPlanner {
       ...(await alterConfigsInBulk(cluster, 'topic', this.#altered, options)),
       ...(await addPartitionsInBulk(cluster, this.#grown, options)),
     ]
+    const colliding = new Set<string>()
+    for (const [first, ...others] of Map.groupBy(this.created, ({ name }) => unifyCollisionCharacters(name)).values()) {
+      for (const { name } of others) {
+        colliding.add(name)
+        plan.problems.push(`${spec.topics.get(name)!.at}: ${name} differs from ${first!.name} only in . and _`)
+      }
+    }
     for (const [name, { error, message }] of refusals) {
       const { at, config } = spec.topics.get(name)!
       // Another run has just made this change, or the responding broker lags.
       if (error === 'TOPIC_ALREADY_EXISTS' || (error === 'INVALID_PARTITIONS' && /already has/i.test(message))) continue
-      plan.problems.push(locatedRefusal(topicConfigs, config, at, message))
-    }
-    for (const [first, second] of Map.groupBy(this.created, ({ name }) => unifyCollisionCharacters(name)).values()) {
-      if (second === undefined) continue
-      plan.problems.push(
-        `${spec.topics.get(second.name)!.at}: ${second.name} differs from ${first!.name} only in . and _`,
-      )
+      const advice = error === 'INVALID_REPLICATION_FACTOR' ? ' (on a development cluster, add --dev)' : ''
+      if (!colliding.has(name)) plan.problems.push(locatedRefusal(topicConfigs, config, at, message) + advice)
     }
     const withTwo = [
       ...this.created.filter(({ replicationFactor }) => replicationFactor === 2).map(({ name }) => name),

@@ -40,6 +40,21 @@ test('directories, documents, anchors and standard input are merged, and paths a
   assert.deepEqual([users.get('alice')!.password, acls.size], ['pässword', 4])
 })
 
+test('what a directory has beside its YAML files and their schemas is named', async () => {
+  const files = {
+    'd/a.yaml': 'schemas: { a: { file: s/a.avsc } }',
+    'd/s/a.avsc': '"int"',
+    'd/b.json': '',
+    'd/team/c.yaml': '',
+  }
+  const said: string[] = []
+  await readClusterFiles(memorySource(files, said), ['d'], { isStrict: true, passwords: 'unread' })
+  assert.deepEqual(
+    said.map((line) => line.split(' ')[1]),
+    ['d/b.json', 'd/team/'],
+  )
+})
+
 test('a mistake is reported with its file and line, and never with a password', async () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['', /:1: the file is empty/],

@@ -53,6 +53,8 @@ export async function readClusterFiles(
 ): Promise<ClusterSpec> {
   const reader = new Reader(source, options)
   for (const path of paths) await reader.readPath(path)
+  for (const path of reader.unreadPaths())
+    source.say(`warning: ${path} is not read; if it holds cluster files, name it too`)
   throwIfSpecProblems(reader.problems)
   return reader.spec
 }
@@ -63,6 +65,10 @@ class Reader {
   readonly #source: ClusterFileSource
   readonly #options: ClusterFileReadOptions
   readonly #seen = new Set<string>()
+  /** The JSON files and the subdirectories of the given directories. */
+  readonly #skipped: string[] = []
+  /** The files of schemas and passwords. */
+  readonly #named: string[] = []
   /** Counts duplicates too. */
   #aclCount = 0
 
@@ -77,8 +83,16 @@ class Reader {
       if (names === undefined) return this.#readFile(path)
       const files = names.filter((name) => /^[^.].*\.ya?ml$/i.test(name)).toSorted()
       if (files.length === 0) throw new ClusterFileError(`${path}: the directory has no .yaml or .yml file`)
-      for (const name of files) await this.#collecting(() => this.#readFile(`${path.replace(/\/$/, '')}/${name}`))
+      const within = (name: string): string => `${path.replace(/\/$/, '')}/${name}`
+      for (const name of files) await this.#collecting(() => this.#readFile(within(name)))
+      this.#skipped.push(...names.filter((name) => /^[^.].*(\/|\.json)$/i.test(name)).map(within))
     })
+  }
+
+  /** Pruning would delete what these declare. */
+  unreadPaths(): string[] {
+    const read = [...this.#seen, ...this.#named.map((path) => path.replace('/./', '/'))]
+    return this.#skipped.filter((skipped) => !read.some((path) => path.startsWith(skipped)))
   }
 
   async #collecting(read: () => Promise<void> | void): Promise<void> {
@@ -203,6 +217,7 @@ class Reader {
 
   async #namedFile(given: YamlValue, directory: string, isSecret = false): Promise<string> {
     const path = given.text().startsWith('/') ? given.text() : directory + given.text()
+    this.#named.push(path)
     try {
       return textOfFile(await this.#source.readInputFile(path, FILE_BYTES_MAX), path)
     } catch (error) {

@@ -99,7 +99,7 @@ export class YamlValue {
 
   entries(): ReadonlyMap<string, YamlValue> {
     if (this.isBlank || this.isNull) return new Map()
-    if (!(this.#content instanceof Map)) throw this.expected('a mapping of "name: value" entries')
+    if (!(this.#content instanceof Map)) throw this.expected('a mapping, as in "key: …", without "- " before its keys')
     return this.#content
   }
 

@@ -38,7 +38,7 @@ export function memorySource(files: MemoryFiles, said: string[] = []): ClusterFi
     },
     listInputDirectory: async (path) => {
       const within = Object.keys(files).filter((name) => name.startsWith(`${path}/`))
-      return within.length === 0 ? undefined : within.map((name) => name.slice(path.length + 1))
+      return within.length === 0 ? undefined : within.map((name) => name.slice(path.length + 1).replace(/\/.*/, '/'))
     },
   }
 }

@@ -16,10 +16,11 @@ export async function readInputFile(path: string, bytesMax: number): Promise<Uin
   }
 }
 
-/** The names in a directory, or undefined if the path is something else. Fails with `DiskError`. */
+/** The names in a directory, with a slash after each subdirectory. Undefined if the path is no directory. Fails with `DiskError`. */
 export async function listInputDirectory(path: string): Promise<readonly string[] | undefined> {
   try {
-    return (await stat(path)).isDirectory() ? await readdir(path) : undefined
+    if (!(await stat(path)).isDirectory()) return undefined
+    return (await readdir(path, { withFileTypes: true })).map((one) => (one.isDirectory() ? `${one.name}/` : one.name))
   } catch (error) {
     throw toDiskError(error, 'read', path)
   }
