@@ -1,9 +1,10 @@
 // Which topics may be queues, and where their dead letters may go.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import { deadLetterTopicsIn, queueTopicConfigs } from '../base/config/queue-configs.ts'
+import { deadLetterTopicOfQueue, deadLetterTopicsIn, queueTopicConfigs } from '../base/config/queue-configs.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
 import { DEAD_LETTER_TOPICS_CONFIG, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/queue-terms.ts'
+import { AclOperation } from '../security/acl-operations.ts'
 import { deadLetterNameProblem } from './group-config-rules.ts'
 import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
 
@@ -46,4 +47,32 @@ export function deadLetterListProblem(
   return deadLetterTopicsIn([{ name, value }]).flatMap(
     (topic) => deadLetterNameProblem([[name, topic]], broker, name) ?? [],
   )[0]
+}
+
+/**
+ * The topic ACLs that a request needs to make a topic a queue, because the broker then copies its failed records. A topic that does
+ * not exist yet has no records or owner to protect, so a producer can create a queue with only its own ACLs.
+ */
+export function aclsForQueue(
+  metadata: { readonly image: Pick<MetadataImage, 'topics'>; brokerConfigs(): BrokerConfigs },
+  topic: string,
+  configs: readonly { readonly name: string; readonly value: string | null }[],
+): (readonly [AclOperation, string])[] {
+  if (!configs.some(({ name }) => name === QUEUE_CONFIG || name === QUEUE_DEAD_LETTER_TOPIC_CONFIG)) return []
+  const { topics } = metadata.image
+  const isQueue =
+    configs.find(({ name }) => name === QUEUE_CONFIG)?.value ?? topics.get(topic)?.configs.get(QUEUE_CONFIG) ?? null
+  // Always the default topic, which applies again as soon as another one is removed from the configs.
+  const letters = deadLetterTopicOfQueue(
+    topic,
+    { [QUEUE_CONFIG]: isQueue },
+    metadata.brokerConfigs()['errors.deadletterqueue.topic.name.prefix'],
+  )
+  if (letters === undefined) return []
+  return (
+    [
+      [AclOperation.read, topic],
+      [AclOperation.write, letters],
+    ] as const
+  ).filter(([, name]) => topics.has(name))
 }

@@ -12,6 +12,8 @@ export interface RetryHeader {
 }
 
 const NAMES = [ATTEMPTS_HEADER, BACKOFF_HEADER].map((name) => ({ name, bytes: Buffer.from(name) }))
+/** The options that a dead letter has copied are for a redrive, and not for the readers of the dead-letter topic. */
+const DEAD_LETTER_HEADER = Buffer.from('__dlq.errors.topic')
 /** Longer than any valid value. */
 const TEXT_LENGTH_MAX = 64
 
@@ -22,6 +24,7 @@ export function* retryHeadersIn(chunk: Uint8Array, at: number): Generator<RetryH
   const hasHeaders = (_offset: number, count: number): boolean => count > 0 && count <= BATCH_RECORDS_AND_HEADERS_MAX
   try {
     for (const { offset, headers } of selectedRecordsOf(chunk, at, hasHeaders)) {
+      if (headers.some(({ key }) => DEAD_LETTER_HEADER.equals(key))) continue
       for (const { key, value } of headers) {
         const name = NAMES.find(({ bytes }) => bytes.equals(key))?.name
         if (name === undefined) continue

@@ -3,6 +3,7 @@
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
 import { ICEBERG_MODE_CONFIG } from '../base/config/iceberg-configs.ts'
+import { deadLetterTopicOfQueue } from '../base/config/queue-configs.ts'
 import { type AclBinding, aclFilterMatchesPattern, PatternType } from '../security/acl-binding.ts'
 import { AclResource } from '../security/acl-operations.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
@@ -20,6 +21,8 @@ export type RestorePlanWarning = { readonly topic: string } & (
   | { readonly kind: 'two-replicas' }
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */
   | { readonly kind: 'renamed-table'; readonly formerName: string }
+  /** The queue's failed jobs count as finished, but the topic that has their copies is not restored. */
+  | { readonly kind: 'without-dead-letters'; readonly deadLetterTopic: string }
   /** Other ACLs match the new name than the old one. */
   | { readonly kind: 'renamed-acls'; readonly formerName: string }
   /** The old cluster lost records, which the backup as of `atMs` still has. */
@@ -45,6 +48,8 @@ export async function restorePlanWarnings(facts: {
     [...stored.values()].filter(({ topicId }) => expiryMs.get(topicId)! > 0),
     ({ of, piece }) => piece.maxTimestampMs >= 0 && piece.maxTimestampMs < expiryMs.get(of.topicId)!,
   )
+  const leftOut = new Set(Array.from(facts.metadata.topicsById.values(), ({ name }) => name))
+  for (const { formerName } of topics) leftOut.delete(formerName)
   const warnings: RestorePlanWarning[] = []
   for (const chosen of topics) {
     const { name: topic } = chosen
@@ -52,7 +57,11 @@ export async function restorePlanWarnings(facts: {
     if (effective.isAssumed(chosen)) warnings.push({ topic, kind: 'unknown-retention' })
     if (lacking.has(chosen.formerName)) warnings.push({ topic, kind: 'lacking-tombstones' })
     const bytes = partitions.reduce((sum, one) => sum + (expired.get(one) ?? 0), 0)
-    if (bytes > 0) warnings.push({ topic, kind: 'expired', bytes })
+    const deadLetterTopic = deadLetterTopicOfQueue(chosen.formerName, chosen.configs)
+    if (deadLetterTopic !== undefined && leftOut.has(deadLetterTopic))
+      warnings.push({ topic, kind: 'without-dead-letters', deadLetterTopic })
+    // A queue's retention deletes only finished jobs.
+    if (bytes > 0 && deadLetterTopic === undefined) warnings.push({ topic, kind: 'expired', bytes })
     if (chosen.replicationFactor === 1 && nodes > 1) warnings.push({ topic, kind: 'one-replica' })
     if (chosen.replicationFactor === 2) warnings.push({ topic, kind: 'two-replicas' })
     if (topic !== chosen.formerName && chosen.configs[ICEBERG_MODE_CONFIG]?.trim() === 'schema') {

@@ -32,7 +32,7 @@ import {
 import { ShareCoordinator, type SharePartitionLimit } from './state/share-coordinator.ts'
 import { ShareStateAdmin } from './state/state-admin.ts'
 import { ShareStateClient } from './state/state-client.ts'
-import type { ShareStateReport } from './state/state-commands.ts'
+import type { ShareStateReport, StateCommandResult } from './state/state-commands.ts'
 
 export interface ShareOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
@@ -45,6 +45,7 @@ export interface ShareOptions {
 
 /** How long a stopping node waits for its locks to be stored. It takes that long only without a majority. */
 const HAND_OVER_MS_MAX = 3_000
+const LISTING_REUSE_MS = 400
 const HELD_WARNING = 'retention keeps expired records of a queue, because they are not known to be finished'
 
 export class ShareManager {
@@ -63,6 +64,9 @@ export class ShareManager {
   readonly #leaders: ShareLeaderRpc
   readonly #cache: ShareReadCache
   readonly #partitions: SharePartitions
+  #listing:
+    | { readonly topicId: string; readonly untilMs: number; readonly readers: Promise<StateCommandResult> }
+    | undefined
 
   constructor({ env, cluster, partitionsMax, memory, longPoll, metrics }: ShareOptions) {
     this.#env = env
@@ -82,7 +86,7 @@ export class ShareManager {
       cache: this.#cache,
       deadLetters,
       warnings,
-      waitingMax: openRetryLimit(env.clock, memory),
+      waitingMax: openRetryLimit(env.clock, memory, () => this.#partitions.all()),
       awaitHandOver: (id, leaderEpoch) => this.queues.awaitHandOver(id, leaderEpoch),
     })
     memory.track('shareState', () =>
@@ -135,7 +139,7 @@ export class ShareManager {
 
   /** Returns how far retention may delete the records below `expired` from a queue's partition that this node leads (law R10.25). */
   async finishedBelow(of: ShareTopicPartition, expired: number): Promise<number> {
-    const { errorCode, states } = await this.state.listReaders(of.topicId)
+    const { errorCode, states } = await this.#readersOf(of.topicId)
     const source = this.#cluster.source(of)
     if (source === undefined) return 0
     const { below, reason } =
@@ -144,6 +148,15 @@ export class ShareManager {
         : { below: 0, reason: 'a share coordinator is not available' }
     if (below < expired) this.#heldWarnings.warn(HELD_WARNING, { topic: source.topic, partition: of.partition, reason })
     return Math.min(below, expired)
+  }
+
+  /** The partitions of a topic are checked one after another, and share one listing. */
+  #readersOf(topicId: string): Promise<StateCommandResult> {
+    const nowMs = this.#env.clock.monotonicMs()
+    if (this.#listing?.topicId !== topicId || nowMs >= this.#listing.untilMs) {
+      this.#listing = { topicId, untilMs: nowMs + LISTING_REUSE_MS, readers: this.state.listReaders(topicId) }
+    }
+    return this.#listing.readers
   }
 
   async #statsOf(states: readonly ShareStateReport[]): Promise<SharePartitionStats[]> {

@@ -5,6 +5,8 @@ import { isLinkStagingTopic } from '../../base/link-status.ts'
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { scheduleTargetOf, scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
+import { aclsForQueue } from '../../controller/queue-rules.ts'
 import { aclOperationName } from '../../security/acl-binding.ts'
 import { type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
@@ -97,11 +99,18 @@ export function requireCreateOnTopic(may: IsAuthorized, topic: string): void {
  * Throws ApiError unless the caller may send the topic's records where the configs say. An Iceberg table and a schedule's target need
  * Read on the topic, and a target needs Write on it.
  */
-export function requireAclsForConfigs(may: IsAuthorized, topic: string, configs: Iterable<[string, string]>): void {
+export function requireAclsForConfigs(
+  controller: MetadataView,
+  may: IsAuthorized,
+  topic: string,
+  configs: Iterable<[string, string]>,
+): void {
   const entries = Array.from(configs, ([name, value]) => ({ name, value }))
   const targets = [...scheduleTargetsIn(entries), ...deadLetterTopicsIn(entries)]
   if (targets.length > 0 || entries.some(enablesIceberg))
     requirePermission(may, AclOperation.read, AclResource.topic, topic)
+  for (const [operation, name] of aclsForQueue(controller, topic, entries))
+    requirePermission(may, operation, AclResource.topic, name)
   for (const target of targets) requirePermission(may, AclOperation.write, AclResource.topic, target)
 }
 

@@ -5,6 +5,7 @@ import {
   defaultDeadLetterTopic,
   JOB_ATTEMPTS_MAX,
   JOB_BACKOFF_MS_MAX,
+  QUEUE_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
 } from '../queue-terms.ts'
 import { booleanConfig, type ConfigValues, intConfig, longConfig, stringConfig } from './definition.ts'
@@ -16,7 +17,7 @@ export const queueTopicConfigs = {
     documentation:
       'Whether the topic is a job queue. Unless their own configs say otherwise, its share groups start at the first record, ' +
       'skip aborted transactions, retry with a back-off, and write dead letters. Retention deletes only the records that ' +
-      'every share group has finished.',
+      'every share group has finished. Setting it needs the Read ACL on an existing topic, and Write on an existing dead-letter topic.',
   }),
   'chronik.queue.attempts': intConfig({
     default: 5,
@@ -112,4 +113,14 @@ export function deadLetterTopicsIn(
     return name === QUEUE_DEAD_LETTER_TOPIC_CONFIG || name === 'errors.deadletterqueue.topic.name' ? [value] : []
   })
   return names.flatMap((name) => name?.trim() || [])
+}
+
+/** The dead-letter topic of a topic with these overrides. Undefined unless they make it a queue. */
+export function deadLetterTopicOfQueue(
+  topic: string,
+  overrides: Readonly<Record<string, string | null>>,
+  prefix?: string,
+): string | undefined {
+  if (overrides[QUEUE_CONFIG]?.trim().toLowerCase() !== 'true') return undefined
+  return overrides[QUEUE_DEAD_LETTER_TOPIC_CONFIG]?.trim() || defaultDeadLetterTopic(topic, prefix)
 }

@@ -27,7 +27,7 @@ export async function changeConfigs<Changed extends Resource>(
       if (error !== undefined) return refused(resource, error)
       const { resourceType, resourceName, configs } = resource
       if (resourceType !== ResourceType.topic) return undefined
-      const missing = missingAclForConfigs(services.authorizer, context, resourceName, configs)
+      const missing = missingAclForConfigs(services, context, resourceName, configs)
       return missing === undefined
         ? undefined
         : { ...refused(resource, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: missing }

@@ -4,9 +4,11 @@ import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { deadLetterTopicsIn } from '../../base/config/queue-configs.ts'
 import { scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
 import { QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
+import { aclsForQueue } from '../../controller/queue-rules.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
+import type { Services } from '../services.ts'
 
 /** Kafka's config resource types. Any other type is rejected later as invalid. */
 const TOPIC = 2
@@ -64,6 +66,8 @@ export function alterConfigsAuthorizationError(
 const ICEBERG_NEEDS_READ = 'Setting chronik.iceberg.mode to raw or schema needs the Read ACL on the topic.'
 const SCHEDULE_NEEDS =
   'Setting chronik.schedule.target.topic needs the Read ACL on the topic, and the Write ACL on the target.'
+const QUEUE_NEEDS =
+  'Setting chronik.queue.enable needs the Read ACL on an existing topic, and Write on its existing dead-letter topic.'
 const DEAD_LETTERS_NEED = `Setting ${QUEUE_DEAD_LETTER_TOPIC_CONFIG} needs the Read ACL on the queue, and the Write ACL on that topic.`
 
 /**
@@ -72,7 +76,7 @@ const DEAD_LETTERS_NEED = `Setting ${QUEUE_DEAD_LETTER_TOPIC_CONFIG} needs the R
  * node's metadata may be stale.
  */
 export function missingAclForConfigs(
-  authorizer: Authorizer,
+  { authorizer, controller }: Pick<Services, 'authorizer' | 'controller'>,
   requester: Requester,
   topic: string,
   configs: AlteredResource['configs'],
@@ -80,6 +84,7 @@ export function missingAclForConfigs(
   const may = (operation: AclOperation, name: string): boolean =>
     authorizer.allows(requester, operation, AclResource.topic, name)
   if (configs.some(enablesIceberg) && !may(AclOperation.read, topic)) return ICEBERG_NEEDS_READ
+  if (!aclsForQueue(controller, topic, configs).every((acl) => may(...acl))) return QUEUE_NEEDS
   const mayCopyTo = (target: string): boolean => may(AclOperation.read, topic) && may(AclOperation.write, target)
   if (!deadLetterTopicsIn(configs).every(mayCopyTo)) return DEAD_LETTERS_NEED
   return scheduleTargetsIn(configs).every(mayCopyTo) ? undefined : SCHEDULE_NEEDS

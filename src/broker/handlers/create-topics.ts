@@ -44,7 +44,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
         if ((!anyName || isLinkStagingTopic(name)) && !authorizer.allows(context, create, AclResource.topic, name)) {
           return refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         }
-        const missing = missingAclForConfigs(authorizer, context, name, topic.configs)
+        const missing = missingAclForConfigs(this.services, context, name, topic.configs)
         if (missing !== undefined) {
           return { ...refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: missing }
         }

@@ -4,6 +4,7 @@
 import { messageOfError } from '../../base/error-text.ts'
 import { derivedTopicName } from '../../base/derived-topic-name.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
+import { retryHeaderProblem } from '../../base/queue-terms.ts'
 import { contentBytes } from '../../records/content-bytes.ts'
 import { describeTopics } from '../admin/topics.ts'
 import { isTransient, KafkaError } from '../client-error.ts'
@@ -265,8 +266,11 @@ export async function openDeadLetters(
 function withProvenance({ key, value, headers }: RecordContent, from: string): RecordContent {
   const copy = (bytes: Uint8Array | null): Uint8Array | null => bytes && Buffer.from(bytes)
   const name = Buffer.from(REDRIVEN_FROM_HEADER)
+  const text = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString('latin1')
   const kept = headers
     .filter((one) => !name.equals(one.key))
+    // A queue would refuse them. They had no effect on the original either.
+    .filter((one) => retryHeaderProblem(text(one.key), text(one.value)) === undefined)
     .map((one) => ({ key: copy(one.key)!, value: copy(one.value) }))
   return { key: copy(key), value: copy(value), headers: [...kept, { key: name, value: Buffer.from(from) }] }
 }

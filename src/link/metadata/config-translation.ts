@@ -27,7 +27,7 @@ const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
 const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
 /** Configs that name the source's brokers or its own state, or concern record formats that no linked topic has. */
 const SOURCE_ONLY =
-  /\.throttled\.replicas$|^chronik\.(?!schedule\.(?!paused$))|^message\.(format\.version|downconversion\.enable)$/
+  /\.throttled\.replicas$|^chronik\.(?!queue\.|schedule\.(?!paused$))|^message\.(format\.version|downconversion\.enable)$/
 const TIERING = /^(remote|local\.retention)\./
 
 const valueIn = (entries: readonly Entry[], name: string): string | undefined =>

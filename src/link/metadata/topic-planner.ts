@@ -1,13 +1,14 @@
 // Plans the linked topics from their configs in the source and the defaults of the destination.
 
 import { readTopicDefaults } from '../../backup/topic-defaults.ts'
+import { deadLetterTopicOfQueue } from '../../base/config/queue-configs.ts'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { configsOfTopics } from '../../client/admin/configs.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
-import type { DestinationTopicSettings } from '../link-types.ts'
+import type { DestinationTopicSettings, LinkOptions } from '../link-types.ts'
 import {
   type DestinationClusterSettings,
   usesTiering,
@@ -19,11 +20,13 @@ import { type LinkClusters, withAclHint } from './scope.ts'
 /** How long the destination's topic defaults are cached, because reading them queries every node. */
 const DEFAULTS_REUSE_MS = 60_000
 
+type PlannedLink = LinkClusters & Partial<Pick<LinkOptions, 'includesTopic'>>
+
 export class TopicPlanner {
-  readonly #clusters: LinkClusters
+  readonly #clusters: PlannedLink
   #known: { readonly defaults: DestinationClusterSettings['defaults']; readonly untilMs: number } | undefined
 
-  constructor(clusters: LinkClusters) {
+  constructor(clusters: PlannedLink) {
     this.#clusters = clusters
   }
 
@@ -48,9 +51,21 @@ export class TopicPlanner {
       Array.from(described, ([name, entries]) => {
         const translation = entries instanceof KafkaError ? unreadableReason(entries) : translateConfigs(entries, here)
         // Do not copy the source's replication factor: a Raft group of two tolerates no failure.
-        return [name, typeof translation === 'string' ? translation : { ...translation, replicationFactor: -1 }]
+        return [
+          name,
+          typeof translation === 'string'
+            ? translation
+            : { ...this.#withDeadLetterNote(name, translation), replicationFactor: -1 },
+        ]
       }),
     )
+  }
+
+  #withDeadLetterNote(name: string, { configs, dropped }: TranslatedTopicConfigs): TranslatedTopicConfigs {
+    const letters = deadLetterTopicOfQueue(name, configs)
+    if (letters === undefined || this.#clusters.includesTopic?.(letters) !== false) return { configs, dropped }
+    const note = `the dead-letter topic ${letters}: it is not selected, so a failover loses the queue's failed jobs`
+    return { configs, dropped: [...dropped, note] }
   }
 
   async #defaults(): Promise<DestinationClusterSettings['defaults']> {

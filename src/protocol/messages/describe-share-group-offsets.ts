@@ -30,6 +30,8 @@ const responsePartition = struct([
   // Where the group's dead letters of this topic go, if anywhere.
   field('deadLetterTopic', string, { tag: 10_007, default: '' }),
   field('shareState', copiedShareState, { tag: 10_008 }),
+  // The offset after the group's last failed record of which no dead letter has a copy.
+  field('uncopiedBelow', int64Clamped, { tag: 10_009, default: 0 }),
 ])
 
 const responseTopic = struct([

@@ -6,6 +6,7 @@ import * as header from '../../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../../records/build.ts'
 import { BadBatchError, recordsWithoutHeaders, selectedRecordsOf } from '../../records/read.ts'
 import type { LogReadResult } from '../../storage/store.ts'
+import { defaultJobError } from '../delivery/acknowledgements.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 
@@ -112,9 +113,7 @@ function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRang
     '__dlq.errors.offset': offset,
     '__dlq.errors.group': id.groupId,
     '__dlq.errors.delivery.count': delivery.count,
-    '__dlq.errors.message':
-      delivery.error ||
-      (delivery.isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'),
+    '__dlq.errors.message': delivery.error || defaultJobError(delivery.isRejected),
   }
   return Object.entries(headers).map(([key, value]) => ({ key: utf8.encode(key), value: utf8.encode(String(value)) }))
 }

@@ -90,6 +90,8 @@ export class DeadLetterWriter {
     const name = configs()['errors.deadletterqueue.topic.name']
     // Archive without a dead letter if there is no dead-letter topic, or if the records come from that topic itself, which would
     // cause an endless loop.
+    if (name === source.topic || (name === '' && configs().queue === undefined))
+      window.markUncopied(ranges.at(-1)!.lastOffset)
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
     const topic = await topics.resolve(name, id)
     if (typeof topic === 'string') return topic

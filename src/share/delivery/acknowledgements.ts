@@ -75,3 +75,7 @@ export function acknowledgementOutcome(errorCode: ErrorCode): ShareErrorStatus {
   const errorMessage = "The partition has a new leader, or the group's offsets were reset or deleted."
   return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage }
 }
+
+/** Kafka's message in a dead letter. */
+export const defaultJobError = (isRejected: boolean): string =>
+  isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'

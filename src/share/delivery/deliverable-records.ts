@@ -2,7 +2,7 @@
 
 import type { Env } from '../../env/env.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
-import type { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 import type { Acquisition } from './acquisition.ts'
 import type { CachedBatch, DeliveredBatches } from './cached-read.ts'
@@ -35,6 +35,7 @@ export interface DeliverableRecordsOptions extends DeliverableRecordsContext {
 
 /** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
+const POSTPONE_MS = 2_000
 const DELETED_WARNING =
   'a share group skips offsets that were deleted before it finished them; check the retention of the topic'
 const FULL_OF_RETRIES_WARNING =
@@ -43,23 +44,38 @@ const FULL_OF_RETRIES_WARNING =
 export class DeliverableRecords {
   readonly #options: DeliverableRecordsOptions
   readonly #reader: ShareReader
+  /** A retry may be days old and in tiered storage. Its read must not hold up that of new records. */
+  readonly #retryReader: ShareReader
 
   constructor(options: DeliverableRecordsOptions) {
     this.#options = options
     this.#reader = new ShareReader({ ...options, timers: options.env.timers })
+    this.#retryReader = new ShareReader({
+      ...options,
+      timers: options.env.timers,
+      isForRetries: true,
+      onSlow: options.onYielded,
+      onFailed: (offset) => {
+        this.#warn('a retry is postponed, because its record could not be read', { offset })
+        options.window.postpone(offset, options.env.clock.monotonicMs() + POSTPONE_MS)
+        options.onChanged()
+      },
+    })
   }
 
   get readCommitted(): boolean {
     return this.#reader.readCommitted
   }
 
-  /** The error of the latest read, or NONE. */
+  /** The error of the latest read for the next record, or NONE. */
   get errorCode(): ErrorCode {
-    return this.#reader.errorCode
+    const next = this.#options.window.nextAvailable()
+    return next === Infinity ? ErrorCode.NONE : this.#readerFor(next).errorCode
   }
 
   close(): void {
     this.#reader.close()
+    this.#retryReader.close()
   }
 
   /** The first offset of the log that may be acquired. */
@@ -88,7 +104,7 @@ export class DeliverableRecords {
    */
   isLastAttemptNext(worker: RetryOptions): boolean {
     const offset = this.first()
-    const batch = offset === undefined ? undefined : this.#reader.batchAt(offset)
+    const batch = offset === undefined ? undefined : this.#readerFor(offset).batchAt(offset)
     if (offset === undefined || batch === undefined) return false
     return this.#options.window.isLastAttemptAt(offset, () =>
       combineRetryOptions(this.#spansOf(batch).find(({ lastOffset }) => lastOffset >= offset)?.retry, worker),
@@ -97,7 +113,10 @@ export class DeliverableRecords {
 
   bytes(): number {
     const offset = this.first()
-    return offset === undefined ? 0 : this.#reader.bytesFrom(offset)
+    if (offset === undefined) return 0
+    const reader = this.#readerFor(offset)
+    // The new records behind a slow retry are not counted, so don't make their fetch wait.
+    return reader === this.#retryReader && reader.isSlow ? Infinity : reader.bytesFrom(offset)
   }
 
   /** Acquires records from the batches in memory, and adds those batches to `delivered`. Stops at the first batch that `admit` rejects. */
@@ -105,11 +124,15 @@ export class DeliverableRecords {
     let offset = this.first()
     if (offset === undefined) return
     const { env, source, window, onYielded, onChanged } = this.#options
-    const reader = this.#reader
-    const endOffset = source.endOffset(reader.readCommitted)
+    const endOffset = source.endOffset(this.readCommitted)
     const nowMs = env.clock.monotonicMs()
     for (let skips = 0; offset < endOffset && !acquisition.isFull;) {
+      const reader = this.#readerFor(offset)
       const batch = reader.batchAt(offset)
+      if (batch === undefined && reader === this.#retryReader && reader.isSlow) {
+        offset = window.nextNew(offset)
+        continue
+      }
       if (batch === undefined) break
       skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
@@ -124,12 +147,21 @@ export class DeliverableRecords {
     }
     const next = window.nextAvailable()
     // The next retries are probably in the read that had the last ones.
-    if (next < Infinity && window.waiting.retryAtMsMin > nowMs) reader.discardBelow(next)
+    if (next < Infinity && window.waiting.retryAtMsMin > nowMs) {
+      this.#reader.discardBelow(next)
+      this.#retryReader.discardBelow(next)
+    }
     // Read ahead for the next consumer.
-    if (next < endOffset) reader.batchAt(next)
+    if (next < endOffset) this.#readerFor(next).batchAt(next)
     // If all admitted retries were skipped, nothing else would offer the next ones to the waiting fetch.
     if (acquisition.count === 0 && next >= endOffset && this.first() !== undefined) onYielded()
     onChanged()
+  }
+
+  /** The offset must be available. */
+  #readerFor(offset: number): ShareReader {
+    const isNew = (): boolean => this.#options.window.nextNew(offset) === offset
+    return this.#reader.has(offset) || isNew() ? this.#reader : this.#retryReader
   }
 
   #spansOf(batch: CachedBatch): readonly JobSpan[] {

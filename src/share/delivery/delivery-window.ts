@@ -24,7 +24,7 @@ import {
   type StateBatch,
   stateBatchOf,
 } from '../state/share-state.ts'
-import { type Acknowledgement, cutJobError } from './acknowledgements.ts'
+import { type Acknowledgement, cutJobError, defaultJobError } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
 import {
   type RecordDelivery,
@@ -155,11 +155,27 @@ export class DeliveryWindow {
     if (rest.retryAtMsMin > nowMs) this.#trackDeadline(rest.retryAtMsMin)
   }
 
+  /** Lets the ready retries from this offset to the end of its range wait again, so that others can be admitted. */
+  postpone(offset: number, untilMs: number): void {
+    const range = this.#ranges.find(offset, offset, (of) => isReady(of) && of.count > 0)
+    this.#update(range === undefined ? [] : [{ ...range, firstOffset: offset }], (part) => {
+      const retryAtMs = this.#trackDeadline(Math.ceil(untilMs))
+      this.#setAside.push({ ...stateBatchOf(part, AVAILABLE, part.delivery.count), retryAtMs })
+      return SET_ASIDE
+    })
+  }
+
   /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
     const hasRoom = this.#load < this.rules.locksMax
     const range = this.#ranges.find(from, UNBOUNDED_OFFSET, (of) => isReady(of) && (hasRoom || of.count > 0))
     return range === undefined ? Infinity : Math.max(from, range.firstOffset)
+  }
+
+  /** Like `nextAvailable`, for records that were never delivered. */
+  nextNew(from: number): number {
+    const range = this.#ranges.find(from, UNBOUNDED_OFFSET, (of) => isReady(of) && of.count === 0)
+    return range === undefined || this.#load >= this.rules.locksMax ? Infinity : Math.max(from, range.firstOffset)
   }
 
   /** Whether the next delivery of the offset would be its last attempt. `options` is called only for a redelivery. */
@@ -403,7 +419,9 @@ export class DeliveryWindow {
     if (!hasDeadLetterTopic && !isQueue) this.markUncopied(part.lastOffset)
     if (!hasDeadLetterTopic) return this.#archived(part)
     const bytesMax = this.#archivingCount < SHORT_ERRORS.fromCount ? undefined : SHORT_ERRORS.bytesMax
-    const error = hasQueueFormats && cause !== '' ? cutJobError(cause, bytesMax) : ''
+    // Without the job's own attempts, the next leader could not tell a rejection from the delivery count.
+    const text = cause || (part.delivery.retry.attempts > 0 ? defaultJobError(isRejected) : '')
+    const error = hasQueueFormats && text !== '' ? cutJobError(text, bytesMax) : ''
     this.#archivingCount += spanSize(part)
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }

@@ -12,8 +12,13 @@ export interface ShareReaderOptions {
   readonly source: ShareSourceReplica
   readonly cache: ShareReadCache
   readonly readCommitted: boolean
+  readonly isForRetries?: boolean
   /** Called when a `batchAt` call that returned undefined is worth retrying. */
   readonly onReady: () => void
+  /** Called when a read turns out to need tiered storage. */
+  readonly onSlow?: () => void
+  /** Called when storage has failed to return the batch at this offset. */
+  readonly onFailed?: (offset: number) => void
 }
 
 /** A smaller read size for redeliveries, because released records are scattered. */
@@ -25,13 +30,12 @@ const BUSY_MS = 5
 export class ShareReader {
   readonly readCommitted: boolean
   readonly #options: ShareReaderOptions
-  /** At most two cached reads: one for new records and one for released records. */
+  /** At most two cached reads. */
   #reads: CachedRead[] = []
-  /** The end of the furthest read so far. */
-  #frontier = 0
   /** True if the latest read stopped short of the end of the log. */
   #isBehind = false
   #isReading = false
+  #isReadingRemotely = false
   #pause: Timer | undefined
   #errorCode: ErrorCode = ErrorCode.NONE
   #closed = false
@@ -44,6 +48,15 @@ export class ShareReader {
   /** The error of the latest read, or NONE. */
   get errorCode(): ErrorCode {
     return this.#errorCode
+  }
+
+  /** True while it waits for tiered storage, or its reads fail. */
+  get isSlow(): boolean {
+    return this.#isReadingRemotely || this.#errorCode !== ErrorCode.NONE
+  }
+
+  has(offset: number): boolean {
+    return this.#reads.some((read) => read.covers(offset))
   }
 
   /**
@@ -87,7 +100,7 @@ export class ShareReader {
     const { source, cache } = this.#options
     const { readBytes } = cache
     if (readBytes === undefined) return this.#retryAfter(BUSY_MS)
-    const maxBytes = offset < this.#frontier ? Math.min(readBytes, REREAD_BYTES) : readBytes
+    const maxBytes = this.#options.isForRetries === true ? Math.min(readBytes, REREAD_BYTES) : readBytes
     const endOffset = source.endOffset(this.readCommitted)
     const read = source.read(offset, maxBytes, this.readCommitted)
     if (!(read instanceof Promise) && read.readRemote === undefined) return this.#keep(offset, endOffset, read)
@@ -95,9 +108,14 @@ export class ShareReader {
     // Remote reads don't count against the cache: tiered storage has its own limits, and its outage must not block disk reads.
     void cache
       .whileReading(maxBytes, Promise.resolve(read))
-      .then((local) => local.readRemote?.() ?? local)
+      .then((local) => {
+        this.#isReadingRemotely = local.readRemote !== undefined
+        if (this.#isReadingRemotely && !this.#closed) this.#options.onSlow?.()
+        return local.readRemote?.() ?? local
+      })
       .then((arrived) => {
         this.#isReading = false
+        this.#isReadingRemotely = false
         if (this.#closed) return arrived.records?.release?.()
         if (this.#keep(offset, endOffset, arrived) !== undefined) this.#options.onReady()
       })
@@ -106,6 +124,8 @@ export class ShareReader {
 
   #keep(offset: number, endOffset: number, { errorCode, records, aborted }: ShareReadResult): CachedRead | undefined {
     this.#errorCode = fetchErrorOf(errorCode)
+    if (this.#errorCode === ErrorCode.KAFKA_STORAGE_ERROR || errorCode === ErrorCode.CORRUPT_MESSAGE)
+      this.#options.onFailed?.(offset)
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
     const read = new CachedRead(offset, records, aborted)
     const { cache } = this.#options
@@ -114,7 +134,6 @@ export class ShareReader {
     if (spare !== undefined) cache.remove(spare)
     cache.add(read, () => (this.#reads = this.#reads.filter((other) => other !== read)))
     this.#reads = [...this.#reads, read]
-    this.#frontier = Math.max(this.#frontier, read.nextOffset)
     this.#isBehind = read.nextOffset < endOffset
     return read
   }

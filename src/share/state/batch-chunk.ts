@@ -18,6 +18,7 @@ export interface BatchChunk extends OffsetSpan {
   readonly retryAtMsMin: number
 }
 
+export const CHUNK_BATCHES = { min: 32, max: 128 }
 const STATE_MASK = 7
 const HAS_RETRY = 8
 const HAS_ERROR = 16
@@ -87,6 +88,7 @@ export function decodeChunk(data: string): StateBatch[] {
   }
   const batches: StateBatch[] = []
   for (let next = 0; at < data.length;) {
+    if (batches.length === CHUNK_BATCHES.max) throw new ProtocolError('a chunk has too many state batches')
     const firstOffset = next + number()
     const lastOffset = firstOffset + number()
     const word = number()

@@ -1,18 +1,21 @@
 // The state that a backup or a link carries beside a start offset. One retry can hold the start offset back for days, so without it a
 // restore would run all jobs of those days again.
 
+import { JOB_ATTEMPTS_MAX } from '../../base/queue-terms.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '../../protocol/message.ts'
 import { bytes, field, int64 } from '../../protocol/schema.ts'
 import { type CopiedShareState, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
 import { PackedBatches } from './packed-batches.ts'
-import { DeliveryState, NO_DELIVERY_TOTALS } from './share-state.ts'
+import { DeliveryState, NO_DELIVERY_TOTALS, totalsBelow } from './share-state.ts'
 import type { ShareSnapshot } from './state-records.ts'
 
 type CopiedPart = Pick<ShareSnapshot, 'stateBatches' | 'totals'>
 
 /** More than a share partition can have, and less than a record of the coordinator. */
 const COPIED_BYTES_MAX = 8 * 1024 * 1024
+/** More than the records that can be locked or ready in a share partition. */
+const RANGES_MAX = 50_000
 
 const format = defineVersionedRecord({
   name: 'CopiedShareState',
@@ -34,17 +37,25 @@ export function importShareState({ data, endOffset }: CopiedShareState, startOff
   if (data.length === 0) return { stateBatches: PackedBatches.EMPTY, totals: NO_DELIVERY_TOTALS }
   if (data.length > COPIED_BYTES_MAX || startOffset < 0 || endOffset < 0) return undefined
   try {
-    const { value } = decodeVersioned(format, data)
-    const skippedBelow = Math.min(value.skippedBelow, endOffset)
-    const uncopiedBelow = Math.min(value.uncopiedBelow, endOffset)
-    return {
-      stateBatches: PackedBatches.fromBytes(value.packedBatches).below(endOffset).merge([], startOffset),
-      totals: { ...NO_DELIVERY_TOTALS, skippedBelow, uncopiedBelow },
-    }
+    const { packedBatches, ...marks } = decodeVersioned(format, data).value
+    const stateBatches = PackedBatches.fromBytes(packedBatches).below(endOffset).merge([], startOffset)
+    if (!isPlausible(stateBatches)) return undefined
+    return { stateBatches, totals: totalsBelow({ ...NO_DELIVERY_TOTALS, ...marks }, endOffset) }
   } catch (error) {
     if (error instanceof ProtocolError) return undefined
     throw error
   }
+}
+
+/** Whether a leader could have written the batches, so that the next one can hold them and count further deliveries. */
+function isPlausible(batches: PackedBatches): boolean {
+  let [next, ranges] = [0, 0]
+  for (const { firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs } of batches) {
+    if (deliveryCount > 2 * JOB_ATTEMPTS_MAX) return false
+    if (firstOffset > next || (deliveryState === DeliveryState.AVAILABLE && retryAtMs === 0)) ranges++
+    next = lastOffset + 1
+  }
+  return ranges <= RANGES_MAX && batches.archivingCount === 0
 }
 
 /** A record that is owed a dead letter gets its last delivery back. A link's destination must write no dead letters of its own. */

@@ -8,7 +8,13 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { NO_COPIED_STATE, UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { exportShareState, importShareState } from './copied-state.ts'
-import { type DeliveryProgress, DeliveryState } from './share-state.ts'
+import {
+  type DeliveryProgress,
+  DeliveryState,
+  type DeliveryTotals,
+  NO_DELIVERY_TOTALS,
+  totalsBelow,
+} from './share-state.ts'
 import {
   emptyStateResult,
   type ShareStateReport,
@@ -103,12 +109,20 @@ function initialize(
     leaderEpoch: -1,
     startOffset,
     ...copied,
+    ...(state && command.shareState.data.length === 0 && { totals: totalsAfterReset(state.totals, startOffset) }),
     deliveryCompleteCount: Math.min(copied.stateBatches.doneCount, INT32_MAX),
     locks: [],
     createTimestamp: nowMs,
     writeTimestamp: nowMs,
   }
   return { record: { id, type: 'snapshot', value }, result: SUCCEEDED }
+}
+
+/** The counts begin again, but a skipped or uncopied record stays one unless the reset delivers it again. */
+function totalsAfterReset({ skippedBelow, uncopiedBelow }: DeliveryTotals, startOffset: number): DeliveryTotals {
+  // The leader notes what it skips when it chooses the start offset.
+  if (startOffset === UNSET_START_OFFSET) return { ...NO_DELIVERY_TOTALS, uncopiedBelow }
+  return totalsBelow({ ...NO_DELIVERY_TOTALS, skippedBelow, uncopiedBelow }, startOffset)
 }
 
 function read(
@@ -144,6 +158,7 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
     stateBatches,
     locks: [],
     startOffset: Math.min(state.startOffset, lostFrom),
+    totals: totalsBelow(state.totals, lostFrom),
     deliveryCompleteCount: Math.min(stateBatches.doneCount, INT32_MAX),
   }
 }

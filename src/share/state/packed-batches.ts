@@ -3,10 +3,9 @@
 
 import { assert } from '../../base/assert.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { type BatchChunk, chunkOf, decodeChunk, encodeChunk } from './batch-chunk.ts'
+import { type BatchChunk, CHUNK_BATCHES, chunkOf, decodeChunk, encodeChunk } from './batch-chunk.ts'
 import { checkStoredBatches, mergeStateBatches, spanSize, type StateBatch } from './share-state.ts'
 
-const CHUNK_BATCHES = { min: 32, max: 128 }
 const CHUNK_OVERHEAD_BYTES = 160
 const LENGTH_BYTES = 4
 

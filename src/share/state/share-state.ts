@@ -84,7 +84,7 @@ export function checkStoredBatches(batches: readonly StateBatch[], from = 0): vo
     const isStored =
       state >= DeliveryState.AVAILABLE && state <= DeliveryState.ARCHIVED && state !== DeliveryState.ACQUIRED
     const isInOrder = next <= firstOffset && firstOffset <= lastOffset && lastOffset < Number.MAX_SAFE_INTEGER
-    if (!isStored || !isInOrder || deliveryCount < 0 || deliveryCount >= DELIVERY_COUNT_RANKS / 2) {
+    if (!isStored || !isInOrder || deliveryCount < 0 || deliveryCount >= DELIVERY_COUNT_RANKS) {
       throw new ProtocolError(`the state batch at offset ${firstOffset} is invalid`)
     }
     next = lastOffset + 1
@@ -97,6 +97,16 @@ export function mergeDeliveryProgress(state: DeliveryProgress, update: DeliveryP
     startOffset,
     stateBatches: mergeStateBatches(state.stateBatches, update.stateBatches, startOffset),
     totals: mergeTotals(state.totals, update.totals),
+  }
+}
+
+/** Keeps what is known of skipped and uncopied records only below `endOffset`. */
+export function totalsBelow(totals: DeliveryTotals, endOffset: number): DeliveryTotals {
+  const { skippedBelow, uncopiedBelow } = totals
+  return {
+    ...totals,
+    skippedBelow: Math.min(skippedBelow, endOffset),
+    uncopiedBelow: Math.min(uncopiedBelow, endOffset),
   }
 }
 

@@ -11,6 +11,7 @@ import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { deadLetterTopicsOf } from '../../../src/client/redrive/dead-letter-topics.ts'
 import { resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
+import { TopicPlanner } from '../../../src/link/metadata/topic-planner.ts'
 import { failover } from '../../../src/link/promotion.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
@@ -80,8 +81,8 @@ test('retention deletes a job only after every group has finished it, and keeps 
   assert.deepEqual(topics, [['dlq.jobs'], ['dlq.b']])
 })
 
-test('retention keeps a failed job whose dead letter has no copy', async () => {
-  const { cluster, add, alter, subscribe, member, logStart } = await queue({ 'retention.ms': '1' })
+test('retention keeps a failed job whose dead letter has no copy, also after a reset', async () => {
+  const { cluster, client, add, alter, subscribe, member, logStart } = await queue({ 'retention.ms': '1' })
   await alter('group', 'g', { 'errors.deadletterqueue.copy.record.enable': 'false' })
   await add({})
   await subscribe('g')
@@ -90,6 +91,8 @@ test('retention keeps a failed job whose dead letter has no copy', async () => {
   await cluster.settle(one.acknowledge([[0, 0, REJECT]]))
   assert.equal(await logStart(), 0)
   assert.equal(cluster.node(1).metrics.sum('chronik_share_dead_lettered_records_total'), 1)
+  await cluster.settle(resetShareOffsets(client, 'g', [{ ...JOBS, offset: 1 }]))
+  assert.equal(await logStart(), 0)
 })
 
 test("a job's options win over its worker's, and bad ones are refused", async () => {
@@ -103,6 +106,7 @@ test("a job's options win over its worker's, and bad ones are refused", async ()
   assert.equal(await cluster.settle(one.acquire({ ...options, acks: [[1, 2, RELEASE]] })), '2-2#3')
   assert.equal((await cluster.settle(one.fetch({ backoff: 'soon' }))).error, 'INVALID_REQUEST')
   await add({ 'chronik-attempts': '1000', 'chronik-backoff': 'exponential:2592000000:1' })
+  await add({ 'chronik-attempts': 'many', '__dlq.errors.topic': 'older' })
   await assert.rejects(add({ 'chronik-attempts': '1001' }), /from 1 to 1000/)
   await assert.rejects(add({ 'chronik-backoff': 'fixed:2592000001' }), /30 days/)
   await assert.rejects(alter('topic', 'jobs', { 'cleanup.policy': 'compact' }), /would remove waiting jobs/)
@@ -151,16 +155,22 @@ test('a single node keeps its locks across a restart', async () => {
 
 test('a retry keeps its time and count after a restore and a failover, and the finished jobs behind it stay finished', async () => {
   const pair = await LinkedClusters.start()
-  const { cluster, add, subscribe, member } = await queue({}, Promise.resolve(pair.source))
+  const { cluster, add, subscribe, member } = await queue(
+    { 'chronik.queue.attempts': '7' },
+    Promise.resolve(pair.source),
+  )
   const world = await BackedUpCluster.of(cluster)
   await add({ 'chronik-backoff': 'fixed:30000' }, {}, {})
   await subscribe('g')
   const one = await member('one')
   await cluster.settle(one.acquire())
-  const { host } = pair.link()
+  const includesTopic = (name: string): boolean => name === 'jobs'
+  const planner = new TopicPlanner({ ...pair.process(), includesTopic })
+  const { host } = pair.link({ includesTopic, planTopics: (topics) => planner.plan(topics) })
   await cluster.pass(3000)
   await cluster.settle(one.acknowledge([[0, 1, RELEASE, ACCEPT]]))
   await cluster.pass(4000)
+  assert.ok((await pair.problems()).includes('warning config jobs'), 'the dead-letter topic is not selected')
   host.kill()
   await cluster.settle(world.backup().once(), 60_000)
   const store = await copyBackupStore(world)
@@ -169,7 +179,9 @@ test('a retry keeps its time and count after a restore and a failover, and the f
   const run = await newRestoreRun(restored, store)
   await restored.settle(run.run(await restored.settle(run.plan())), 60_000)
   for (const copy of [pair.destination, restored]) {
-    const two = await toolsOf(copy).member('two')
+    const tools = toolsOf(copy)
+    const two = await tools.member('two')
+    assert.deepEqual(await copy.settle(deadLetterTopicsOf(tools.client, 'g')), ['dlq.jobs'], 'still a queue')
     assert.equal(await copy.settle(two.acquire()), '2-2#1')
     assert.equal(await copy.settle(two.acquire({ acks: [[2, 2, ACCEPT]], maxWaitMs: 31_000 }), 40_000), '0-0#2')
   }

@@ -220,8 +220,10 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
   assert.deepEqual((await api.call('listQueues', {})).queues[0]?.groups, [])
   denied = topic
   assert.deepEqual((await api.call('listQueues', {})).queues, [])
+  await api.call('createTopic', { body: { name: 'dlq.other' } })
   denied = 'dlq.other'
   const refusals = await Promise.all([
+    api.refused('createTopic', { body: { name: 'other', configs: { 'chronik.queue.enable': 'true' } } }),
     api.refused('changeTopicConfigs', {
       params: { name: topic },
       body: { set: { 'chronik.queue.dead.letter.topic': denied } },
@@ -235,7 +237,7 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
   denied = ''
   assert.deepEqual(
     refusals.map(({ status }) => status),
-    [403, 403, 403],
+    [403, 403, 403, 403],
   )
 })
 

@@ -26,7 +26,7 @@ export const configHandlers: Handlers<typeof configOperations> = {
   topicConfigs: ({ params: { name } }, here) => ofTopic(here, name),
 
   changeTopicConfigs: async ({ params: { name }, body }, here, may) => {
-    requireAclsForConfigs(may, name, Object.entries(body.set ?? {}))
+    requireAclsForConfigs(here.controller, may, name, Object.entries(body.set ?? {}))
     await alterConfig(here.kafka.cluster, { type: 'topic', name }, changesOf(body))
     return ofTopic(here, name)
   },

@@ -57,7 +57,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
       const message = `${name} is an internal topic; the cluster creates it with the right configs when it is needed`
       throw new ApiError('INVALID_TOPIC_EXCEPTION', message)
     }
-    requireAclsForConfigs(may, name, Object.entries(configs ?? {}))
+    requireAclsForConfigs(here.controller, may, name, Object.entries(configs ?? {}))
     meter.mutates(partitions ?? 1)
     await createTopic(here.kafka.cluster, {
       name,

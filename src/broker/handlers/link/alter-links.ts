@@ -25,7 +25,7 @@ const DENIED = {
   errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   errorMessage:
     'A link needs the Create and Write ACLs on the topic, and Read to set chronik.iceberg.mode. ' +
-    'For a schedule topic it needs Read too, and Write on its target.',
+    'For a schedule topic or a queue it needs Read too, and Write on its target or dead-letter topic.',
 }
 
 export function alterLinksHandler(services: Services): ApiHandler<Request, Response> {
@@ -50,11 +50,15 @@ export function alterLinksHandler(services: Services): ApiHandler<Request, Respo
   }
 }
 
-function isAllowed({ authorizer }: Services, context: RequestContext, { action, name, configs }: LinkChange): boolean {
+function isAllowed(
+  { authorizer, controller }: Services,
+  context: RequestContext,
+  { action, name, configs }: LinkChange,
+): boolean {
   const { write, create } = AclOperation
   if (action === LinkAction.reportProblems) return true
   if (!authorizer.allows(context, write, AclResource.topic, name)) return false
-  if (missingAclForConfigs(authorizer, context, name, configs) !== undefined) return false
+  if (missingAclForConfigs({ authorizer, controller }, context, name, configs) !== undefined) return false
   return (
     action !== LinkAction.create ||
     allowsOnCluster(withoutDenialLogging(authorizer), context, create) ||

@@ -27,7 +27,8 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     "Any node responds. If a partition's leader is unavailable, its start offset is returned with a lag of -1. Tagged fields of " +
     'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003), ' +
     'and say why dead letters cannot be written (10004). Further ones give the offset below which the group skipped records (10005), ' +
-    'the records that await a retry (10006), the dead-letter topic (10007), and the state that backups and links copy (10008).'
+    'the records that await a retry (10006), the dead-letter topic (10007), the state that backups and links copy (10008), ' +
+    'and the offset after the last failed record without a copy (10009).'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Drop repeated requests for all topics of a group, so that a small request cannot produce a huge response.
@@ -122,7 +123,7 @@ function described(groupId: string, topics: readonly DescribedTopic[] | GroupErr
 function withState(figures: SharePartitionStats): DescribedPartition {
   const { partition, startOffset, leaderEpoch, lag, inFlight, redelivered, deadLettered, archived, deadLetterError } =
     figures
-  const { skippedBelow, retrying, deadLetterTopic, shareState } = figures
+  const { skippedBelow, uncopiedBelow, retrying, deadLetterTopic, shareState } = figures
   return {
     partitionIndex: partition,
     startOffset,
@@ -135,6 +136,7 @@ function withState(figures: SharePartitionStats): DescribedPartition {
     archived,
     deadLetterError,
     skippedBelow,
+    uncopiedBelow,
     retrying,
     deadLetterTopic,
     shareState,
