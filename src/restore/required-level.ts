@@ -2,6 +2,7 @@
 // transactional batches and expose aborted records.
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
+import { deadLetterTopicOfQueue } from '../base/config/queue-configs.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { AclBinding } from '../security/acl-binding.ts'
 import { isSubnetAcl } from '../security/subnet-acls.ts'
@@ -49,6 +50,9 @@ export async function restoreLevelRequirements(
     ...topics
       .filter(({ formerId }) => transactional.has(formerId))
       .map(({ formerName }) => transactionsLevelRequirement(formerName)),
+    ...topics
+      .filter(({ name, configs }) => deadLetterTopicOfQueue(name, configs) !== undefined)
+      .map(({ formerName }) => ({ level: FeatureLevel.QUEUES, what: `the jobs of queue ${formerName}` })),
     ...(groupConfigs === 0 ? [] : [{ level: FeatureLevel.GROUP_CONFIGS, what: 'group configs' }]),
     ...Array.from(shareGroups, (group) => ({
       level: FeatureLevel.SHARE_GROUPS,

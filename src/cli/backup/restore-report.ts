@@ -233,6 +233,11 @@ export function planWarningLines(warning: RestorePlanWarning): string[] {
         'them again (--topic-config chronik.iceberg.mode=off restores without a table)',
     ]
   }
+  if (warning.kind === 'without-dead-letters') {
+    return [
+      `the failed jobs of ${warning.topic} are in ${warning.deadLetterTopic}: restore it too, or they can't be redriven`,
+    ]
+  }
   if (warning.kind === 'renamed-acls') {
     return [
       `other ACLs match ${warning.topic} than ${warning.formerName}, so other users may be able to read it: check "chronik acl list"`,
