@@ -66,6 +66,7 @@ function startProxy(pem: Buffer, port: number, nodePort: number) {
     const upstream = request(
       { host, port: nodePort, method, path: url, headers, maxHeaderSize, agent: false },
       (response) => {
+        if (outgoing.destroyed) return void upstream.destroy()
         pipeline(response, outgoing.writeHead(response.statusCode!, response.headers), () => upstream.destroy())
       },
     )

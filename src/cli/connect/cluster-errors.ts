@@ -40,7 +40,7 @@ export function explainClientError(error: unknown, attempt: ClientErrorContext):
     return failure(hint === undefined ? error.message : `${error.message} (${hint})`)
   }
   if (error instanceof ClientError && attempt.usesStoredLogin === true && /SASL|OAuth token/.test(error.message)) {
-    return failure(`${error.message} (a login is stored for this address; ${attempt.suggest('logout')} removes it)`)
+    return failure(`${error.message} (a login is stored for this address; ${attempt.suggest('login')} renews it, and logout removes it)`)
   }
   if (error instanceof ProduceError || error instanceof ClientError) return failure(error.message)
   return error
