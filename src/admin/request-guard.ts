@@ -65,6 +65,13 @@ export function checkCallbackGuard(request: HttpRequest, guard: RequestGuardOpti
   return checkRequestGuard({ ...request, headers: { host: request.headers['host'] } }, guard)
 }
 
+/** Whether a proxy on this machine has forwarded the request from the console's public address, so that its caller is not local. */
+export function isFromLocalProxy({ headers, remoteHost }: HttpRequest, publicUrl: URL | undefined): boolean {
+  if (publicUrl === undefined || !isLoopback(remoteHost)) return false
+  const name = hostName(headers['host'] ?? '') ?? ''
+  return name === hostName(publicUrl.host) && !isLoopback(name)
+}
+
 const OTHER_SITE = 'cross-site requests are not allowed'
 
 function forbidden(message: string): GuardRejection {

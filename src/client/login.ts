@@ -3,6 +3,7 @@
 import { messageOfError } from '../base/error-text.ts'
 import { tryDecodeUtf8 } from '../base/try-parse.ts'
 import type { Random } from '../env/env.ts'
+import type { NetAddress } from '../env/network.ts'
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
 import { saslAuthenticate } from '../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../protocol/messages/sasl-handshake.ts'
@@ -26,6 +27,8 @@ export interface PasswordLogin {
 export interface OAuthLogin {
   readonly mechanism: 'OAUTHBEARER'
   readonly token: TokenSource
+  /** Throws ClientError if the broker at this address must not get the token. */
+  readonly checkBroker?: (address: NetAddress) => void
   /** SASL extensions (KIP-342), each as `name=value`. */
   readonly extensions: readonly string[]
 }
@@ -37,7 +40,7 @@ export const LOGIN_MECHANISMS: readonly PasswordLogin['mechanism'][] = [
 
 const NONCE_BYTES = 24
 
-type SaslConnection = Pick<BrokerConnection, 'request' | 'versionOf'>
+type SaslConnection = Pick<BrokerConnection, 'address' | 'request' | 'versionOf'>
 
 /**
  * Authenticates, and returns the session's lifetime in ms, or 0 if unlimited (KIP-368). Throws ClientError `refused` if the broker
@@ -58,6 +61,7 @@ export async function authenticateWithSasl(
     throw new ClientError('refused', `${who}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`)
   }
   if (login.mechanism === 'OAUTHBEARER') {
+    login.checkBroker?.(connection.address)
     const parts = ['n,,', `auth=Bearer ${await login.token()}`, ...login.extensions, '', '']
     // RFC 7628: the server responds to an invalid token with a challenge that gives the reason.
     const reason = await exchange(parts.join('\u0001'))

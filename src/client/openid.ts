@@ -79,7 +79,8 @@ function fetchThrough({ http, authorities, usesProxy }: OpenIdClientOptions): op
           : error
       })
     const { status } = response
-    if (status >= 500) throw new OpenIdError('unavailable', `at ${origin} responded with status ${status}`)
+    if (status >= 500 || status === 408 || status === 429)
+      throw new OpenIdError('unavailable', `at ${origin} responded with status ${status}`)
     return new Response(STATUSES_WITHOUT_BODY.includes(status) ? null : new Uint8Array(response.body), {
       status,
       // Without WWW-Authenticate, the library reports the error in the body, which says more.
@@ -103,7 +104,7 @@ export async function withOpenIdErrors<T>(call: () => T | Promise<T>): Promise<T
     if (!(error instanceof openid.ClientError) && error.name !== 'OperationProcessingError') throw error
     if (cause instanceof Response) {
       throw new OpenIdError(
-        'refused',
+        'unavailable',
         `sent an unexpected response with status ${cause.status}; check the issuer's URL`,
       )
     }

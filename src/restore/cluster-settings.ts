@@ -3,6 +3,7 @@
 import { topicConfigs } from '../base/config/topic-configs.ts'
 import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
 import { addAcls } from '../client/admin/acls.ts'
+import { unmatchedUserGroupWarnings } from '../client/admin/user-groups.ts'
 import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { alterQuotas, listQuotas } from '../client/admin/quotas.ts'
 import { callController } from '../client/admin/topics.ts'
@@ -159,6 +160,9 @@ async function restoreAcls(cluster: Cluster, settings: Settings, { leftOut, remo
   if (rules.length === 0) return 0
   try {
     await addAcls(cluster, rules)
+    for (const warning of await unmatchedUserGroupWarnings(cluster, rules)) {
+      leftOut.push(`the effect of ACLs for user groups, including Denies, because ${warning}`)
+    }
     for (const acl of deactivated) {
       leftOut.push(
         `the effect of the ACL "${formatAclBinding(acl)}", which matched no client and is restored as inactive ` +

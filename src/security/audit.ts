@@ -22,6 +22,8 @@ export type AuditAction =
   | 'acl.delete'
   | 'user.upsert'
   | 'user.delete'
+  | 'session.open'
+  | 'session.close'
   | 'quota.alter'
   | 'token.create'
   | 'token.renew'

@@ -27,8 +27,22 @@ test('a node does not start with single sign-on that is unsafe or incomplete', (
     ['http.oidc.redirect.url', '', /also needs http.oidc.redirect.url/],
     ['http.oidc.redirect.url', 'https://Console:443/', /https:\/\/console\/oidc\/callback/],
     ['listener.name.scram.chronik.oauth.groups.claim', 'groups', /applies only to/],
+    ['chronik.oauth.groups.required', 'true', /has no chronik.oauth.groups.claim/],
     ['chronik.oauth.groups.claim', '$.groups', /JSONPath/],
   ] as const) {
     assert.throws(() => checkOptions({ listeners, config: { ...CONFIG, [name]: value } }), problem)
   }
+})
+
+test("a second provider does not inherit the first one's prefix", () => {
+  const config = {
+    ...CONFIG,
+    'chronik.oauth.principal.prefix': 'sso:',
+    'listener.name.scram.sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.scram.sasl.oauthbearer.jwks.endpoint.url': 'https://partner.example/keys',
+  }
+  const withOwn = (prefix: string) => ({ ...config, 'listener.name.scram.chronik.oauth.principal.prefix': prefix })
+  for (const one of [config, withOwn('s')])
+    assert.throws(() => checkOptions({ listeners, config: one }), /could name the users/)
+  checkOptions({ listeners, config: withOwn('partner:') })
 })

@@ -6,6 +6,7 @@ import { isProtectedUrl } from '../base/config/http-login-configs.ts'
 import { listenerSaslConfigs, parseListenerConfigName } from '../base/config/listener-configs.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
+import { haveSameOAuthProvider } from '../broker/login/access-token.ts'
 import { protocolUsesSasl, type SecurityProtocol } from '../security/security-protocol.ts'
 
 interface Listener {
@@ -29,7 +30,7 @@ export function oauthConfigProblems(listeners: readonly Listener[], texts: RawCo
       ),
   )
   const unenforced = given
-    .filter((name) => name.endsWith(GROUPS_CLAIM_CONFIG) || name.endsWith(PRINCIPAL_PREFIX_CONFIG))
+    .filter((name) => name.includes('chronik.oauth.'))
     .filter((name) => {
       const listener = parseListenerConfigName(name)?.listener
       return listener === undefined ? oauthListeners.size === 0 : !oauthListeners.has(listener)
@@ -38,7 +39,34 @@ export function oauthConfigProblems(listeners: readonly Listener[], texts: RawCo
   const trusted = oauthListeners.get(node['http.oauth.listener'].toLowerCase())
   const oidc = given.find((name) => name.startsWith('http.oidc.'))
   const problem = listenerProblem(node['http.oauth.listener'], trusted) ?? (oidc && oidcProblem(oidc, trusted))
-  return problem === undefined ? unenforced : [...unenforced, problem]
+  const lacksClaim = [...oauthListeners]
+    .filter(([, configs]) => configs['chronik.oauth.groups.required'] && configs[GROUPS_CLAIM_CONFIG] === '')
+    .map(([name]) => `config chronik.oauth.groups.required: listener ${name} has no ${GROUPS_CLAIM_CONFIG}`)
+  return [...unenforced, ...lacksClaim, sharedPrefixProblem(oauthListeners, given), problem].filter(
+    (one) => one !== undefined,
+  )
+}
+
+/** Two providers may share a prefix only if the operator has given it to each of their listeners. */
+function sharedPrefixProblem(
+  listeners: ReadonlyMap<string, BrokerConfigs>,
+  given: readonly string[],
+): string | undefined {
+  const explicit = given
+    .filter((name) => name.endsWith(PRINCIPAL_PREFIX_CONFIG))
+    .map((name) => parseListenerConfigName(name)?.listener)
+  for (const [name, configs] of listeners) {
+    for (const [otherName, other] of listeners) {
+      const [prefix, otherPrefix] = [configs[PRINCIPAL_PREFIX_CONFIG], other[PRINCIPAL_PREFIX_CONFIG]]
+      if (prefix === '' || !otherPrefix.startsWith(prefix) || haveSameOAuthProvider(configs, other)) continue
+      if (prefix === otherPrefix && explicit.includes(name) && explicit.includes(otherName)) continue
+      return (
+        `config ${PRINCIPAL_PREFIX_CONFIG}: the provider of listener ${name} could name the users and groups of listener ` +
+        `${otherName}; set listener.name.NAME.${PRINCIPAL_PREFIX_CONFIG}, so that neither prefix begins with the other`
+      )
+    }
+  }
+  return undefined
 }
 
 const OAUTH_LISTENER = `a SASL listener with ${JWKS_URL_CONFIG}, and with OAUTHBEARER in sasl.enabled.mechanisms`

@@ -21,7 +21,9 @@ export async function openSingleSignOn(
   )?.name
   assert(listener !== undefined, 'http.oauth.listener was not validated')
   if (config['authorizer.class.name'] === '') {
-    env.log.warn('every user of the identity provider may do everything: set authorizer.class.name')
+    env.log.warn(
+      'every user of the identity provider, and any anonymous caller, may do everything: set authorizer.class.name',
+    )
   }
   if (config['http.oidc.client.id'] === '') return new SingleSignOn({ env, listener })
   await readOidcClientSecret(config, env.disk).catch((error: unknown) => {

@@ -94,13 +94,12 @@ async function logInOnCommandLine(person: string): Promise<void> {
 
 test("the manual's commands work after a login with the device grant", async () => {
   await logInOnCommandLine('pat')
-  assert.match(await runAs('pat', company.commands.slice(1, -1).join('\n')), /groups +Group:sso:platform/)
+  assert.match(await runAs('pat', company.commands.slice(1, -1).join('\n')), /groups +Group:sso:\/platform/)
   await runAs(
     'pat',
     `chronik cluster status
-    chronik acl add --user-group sso:apps --allow all --topic '*'
-    chronik acl add --user-group sso:apps --allow all --group '*'
-    chronik acl add --user-group sso:contractors --deny all --topic /subjects/payroll- --prefix
+    chronik acl add --user-group sso:/apps --allow all --topic '*'
+    chronik acl add --user-group sso:/apps --allow all --group '*'
     for topic in orders payroll; do
       chronik topic create $topic --partitions 1 --config chronik.iceberg.mode=raw --config chronik.iceberg.commit.ms=1000
       echo $topic | chronik produce $topic

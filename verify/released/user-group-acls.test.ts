@@ -147,7 +147,8 @@ test('a restore grants a group only what the backed-up cluster granted, and need
     const restoreAt = async (targetLevel: 21 | 22) => {
       const target = await startedAt(targetLevel, { seed: 2 })
       const run = await newRestoreRun(target, backup)
-      await target.settle(run.run(await target.settle(run.plan())), 60_000)
+      const { settings } = await target.settle(run.run(await target.settle(run.plan())), 60_000)
+      assert.match(settings!.leftOut.join(), /Group:denied matches nobody/)
       return aclsOf(target)
     }
     await assert.rejects(restoreAt(21), /ACLs for user groups need feature level 22/)
@@ -170,6 +171,9 @@ test('a link grants a group only what both clusters enforce', async () => {
     return (await source.settle(syncAcls(scope, { promoted: [], dryRun: false }))).refusal ?? ''
   }
   assert.match(await sync(await startedAt(21, { simulation, hostPrefix: 'old' })), /deny .* need chronik\.version 22/)
+  const config = { ...WITH_OAUTH.config, 'chronik.oauth.principal.prefix': 'other:' }
+  const prefixed = await startedAt(22, { ...WITH_OAUTH, config, simulation, hostPrefix: 'prefixed' })
+  assert.match(await sync(prefixed), /can't be enforced here: every group begins with Group:other:/)
   const destination = await startedAt(22, { simulation, hostPrefix: 'new' })
   assert.deepEqual([await sync(destination), await aclsOf(destination)], ['', INHERITED])
   await upgradeAndAllow(source)

@@ -9,6 +9,7 @@ import { type FailedLogin, FailedLoginLog } from '../../security/audit.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import { ANONYMOUS, type Principal, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { ApiError } from '../errors.ts'
+import { isFromLocalProxy } from '../request-guard.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { hasSameCredentials, Sessions } from './sessions.ts'
 import {
@@ -134,7 +135,7 @@ export class HttpAuthenticator {
       this.#audit(request, { mechanism: 'TLS', reason })
       throw new ApiError('FORBIDDEN', `authentication failed: ${reason}`)
     }
-    const isFree = token === undefined && letsIn(request.remoteHost)
+    const isFree = token === undefined && letsIn(request.remoteHost) && !isFromLocalProxy(request, sso?.redirectUrl)
     if (!isFree && token === undefined) this.#accounts()
     return { principal: isFree ? ANONYMOUS : undefined, by: 'nothing', holds: always }
   }
@@ -144,7 +145,7 @@ export class HttpAuthenticator {
     const { user, credentials } = await this.#check(shown, request)
     const login = this.sso?.consoleLogin
     // At the console's public address, a load balancer may send the next request to another node.
-    if (login?.isAtPublicAddress(request) === true) return login.sessions.openWithPassword(user, credentials)
+    if (login?.isAtPublicAddress(request) === true) return login.sessions.openWithPassword(request, user, credentials)
     const cookie = this.#setCookie(request, this.#sessions.open(user, credentials), SESSION_HOURS_MAX)
     return [cookie, ...((await login?.sessions.close(request)) ?? [])]
   }

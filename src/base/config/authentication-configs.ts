@@ -27,10 +27,6 @@ export const JWKS_ACCESS_CONFIGS = {
 export const GROUPS_CLAIM_CONFIG = 'chronik.oauth.groups.claim'
 export const PRINCIPAL_PREFIX_CONFIG = 'chronik.oauth.principal.prefix'
 
-/** Whether these static configs make any listener read groups from its tokens. */
-export const namesGroupsClaim = (texts: ReadonlyMap<string, string>): boolean =>
-  [...texts].some(([name, text]) => name.endsWith(GROUPS_CLAIM_CONFIG) && text.trim() !== '')
-
 function groupsClaimProblem(claim: string): string | undefined {
   if (/^\$[.[]/.test(claim))
     return 'JSONPath is not supported; give a name, or a JSON pointer such as /realm_access/roles'
@@ -126,6 +122,12 @@ export const saslConfigs = {
       "The claim of a token that lists the user's groups, which ACLs and super.users name as `Group:NAME`. Give the claim's " +
       'name, or a JSON pointer such as `/realm_access/roles`. If no claim is set, users have no groups.',
     refuse: groupsClaimProblem,
+  }),
+  'chronik.oauth.groups.required': booleanConfig({
+    default: false,
+    documentation:
+      'Whether a token without the groups claim is refused. Set it if users can get such a token, for example by leaving out ' +
+      "a scope, since they would avoid their groups' Deny ACLs.",
   }),
   [PRINCIPAL_PREFIX_CONFIG]: stringConfig({
     default: '',

@@ -32,6 +32,10 @@ export async function renewOrExpireToken(
   const { controller, tokenSecrets } = services
   const refusal = tokenRequestError(context)
   if (refusal !== undefined) return tokenErrorResponse(refusal)
+  // A token from before the user had groups is not subject to their Deny ACLs.
+  if (asked.change === 'renew' && context.principal.groups !== undefined) {
+    return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
+  }
   if (!tokenSecrets.areEnabled) return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
   const id = tokenSecrets.idOf(secret)
   if (id === undefined) return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)

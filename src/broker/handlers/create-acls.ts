@@ -1,6 +1,5 @@
 // CreateAcls: adds ACL bindings.
 
-import { GROUPS_CLAIM_CONFIG, namesGroupsClaim } from '../../base/config/authentication-configs.ts'
 import { type CommandResult, commandError } from '../../controller/commands.ts'
 import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -11,6 +10,7 @@ import { storedAclHost } from '../../security/acl-host.ts'
 import { inactiveAclOf, isCopiedAsInactive } from '../../security/subnet-acls.ts'
 import { unmatchableAclProblem } from '../../security/unmatchable-acl.ts'
 import { aclLevelProblem, isUserGroupAcl, isUserGroupAllow } from '../../security/user-group-acls.ts'
+import { userGroupNamesOf } from '../../security/user-group-names.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -21,7 +21,6 @@ type Response = ResponseInputOf<typeof createAcls>
 
 /** The client id of `chronik link` and `chronik restore`. */
 const CLI_CLIENT_ID = 'chronik-cli'
-const NO_GROUPS = `no user has groups until ${GROUPS_CLAIM_CONFIG} is set`
 
 export class CreateAclsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -45,9 +44,10 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
 
   /** Kafka stores such ACLs too, so tools that copy or reconcile ACLs must not get an error. */
   #warnOfUnmatchable(stored: readonly AclBinding[]): void {
-    const readsGroups = namesGroupsClaim(this.services.controller.brokerConfigLayers().staticBroker)
+    const groups = userGroupNamesOf(this.services.controller.brokerConfigLayers().staticBroker)
     for (const rule of stored) {
-      const reason = unmatchableAclProblem(rule) ?? (isUserGroupAcl(rule) && !readsGroups ? NO_GROUPS : undefined)
+      const reason =
+        unmatchableAclProblem(rule) ?? (isUserGroupAcl(rule) ? groups.problemOf(rule.principal) : undefined)
       if (reason === undefined) continue
       // With `principals`, the console shows the event only to those who may alter ACLs.
       const fields = { principals: rule.principal, acl: formatAclBinding(rule), reason }

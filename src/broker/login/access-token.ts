@@ -22,9 +22,17 @@ export const jwtRulesOf = (configs: BrokerConfigs): JwtValidationRules => ({
   audiences: configs['sasl.oauthbearer.expected.audience'],
   nameClaim: configs['sasl.oauthbearer.sub.claim.name'],
   groupsClaim: configs['chronik.oauth.groups.claim'],
+  requiresGroups: configs['chronik.oauth.groups.required'],
   prefix: configs['chronik.oauth.principal.prefix'],
   skewMs: configs['sasl.oauthbearer.clock.skew.seconds'] * 1000,
 })
+
+/** Both must be equal: the tenants of one provider may share keys, and whoever has the keys can claim any issuer. */
+export function haveSameOAuthProvider(a: BrokerConfigs, b: BrokerConfigs): boolean {
+  return (['sasl.oauthbearer.expected.issuer', 'sasl.oauthbearer.jwks.endpoint.url'] as const).every(
+    (name) => a[name] === b[name],
+  )
+}
 
 export async function verifyAccessToken(
   { configs, tokenKeys }: AccessTokenServices,

@@ -5,6 +5,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerSaslConfigs } from '../../base/config/listener-configs.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { FailedLoginLog } from '../../security/audit.ts'
+import { jwtRulesOf } from './access-token.ts'
 import { JwksCache, type JwksCacheEnv } from './jwks-cache.ts'
 
 export interface ListenerSasl {
@@ -43,6 +44,23 @@ export class ListenerSaslRegistry {
 
   start(): void {
     for (const { tokenKeys } of this.#listeners.values()) tokenKeys.start()
+    this.#warnOfIgnoredGroups()
+  }
+
+  #warnOfIgnoredGroups(): void {
+    const all = [...this.#listeners]
+      .filter(([, { configs }]) => configs()['sasl.enabled.mechanisms'].includes('OAUTHBEARER'))
+      .map(([listener, { configs }]) => ({ listener, ...jwtRulesOf(configs('OAUTHBEARER')) }))
+    for (const { listener, issuer, groupsClaim, prefix } of all) {
+      const other = all
+        .filter((one) => one.groupsClaim !== '' && (issuer === '' || one.issuer === issuer))
+        .find((one) => one.groupsClaim !== groupsClaim || one.prefix !== prefix)
+      if (other === undefined) continue
+      this.#env.log.warn(
+        "a user can avoid a group's Deny by choosing the listener: give both the same chronik.oauth.groups.claim and prefix",
+        { listener, other: other.listener },
+      )
+    }
   }
 
   close(): void {

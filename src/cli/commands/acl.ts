@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import { addAcls, findAcls, removeAcls } from '../../client/admin/acls.ts'
+import { unmatchedUserGroupWarnings } from '../../client/admin/user-groups.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
@@ -108,7 +109,10 @@ function add(world: () => CliContext): Command {
       if (rules.length === 0) throw usageError('give the operations: --allow or --deny')
       const here = world()
       checkNewAcls(rules, (text) => here.say(text))
-      await withCluster(here, given, (cluster) => addAcls(cluster, rules))
+      await withCluster(here, given, async (cluster) => {
+        for (const warning of await unmatchedUserGroupWarnings(cluster, rules)) here.say(`warning: ${warning}`)
+        await addAcls(cluster, rules)
+      })
       here.say(`added ${plural(rules.length, 'ACL')}`)
     })
 }

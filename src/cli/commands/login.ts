@@ -29,7 +29,7 @@ interface Options extends AdminConnectionOptions {
 }
 
 const HELP_END = `
-Later commands use the login if they name the same addresses. A repeated login needs only the addresses.
+Later commands use the login if they name the same addresses. Until you log out, a repeated login needs only the addresses.
 
 Examples:
   export CHRONIK_BOOTSTRAP=kafka.example.com:9092
@@ -102,7 +102,8 @@ async function authoritiesOf(
 function providerOf(world: AdminCliContext, given: Options, defaults: LoginProvider | undefined): LoginProvider {
   const { issuer, clientId, scopes, audience = '' } = { ...defaults, ...given }
   if (!issuer || !clientId) throw usageError('give the identity provider: --issuer URL --client-id ID')
-  if (!isProtectedUrl(issuer) || /[@?#]|\/\.well-known\//.test(issuer)) {
+  if (issuer.includes('/.well-known/')) throw usageError('--issuer: leave out /.well-known/ and what follows it')
+  if (!isProtectedUrl(issuer) || /[@?#]/.test(issuer)) {
     throw usageError(
       '--issuer: give the https URL that the tokens name as their issuer; plain http works only on this machine',
     )

@@ -251,7 +251,7 @@ describe('a member of a cluster', () => {
     await refused(1, /there is no cluster secret file .*none; make one/, ...secret('none'))
     await refused(1, /is empty; make one with/, ...secret(secretFile(' \n')))
     await refused(2, /has 5 characters and needs at least 16/, ...secret(secretFile('short')))
-    await refused(1, /can't read .*more than 4096/, ...secret(secretFile('x'.repeat(5000))))
+    await refused(1, /can't read .*more than 65536/, ...secret(secretFile('x'.repeat(70_000))))
     await refused(1, /can't read the cluster secret file/, ...secret(folder))
   })
 })

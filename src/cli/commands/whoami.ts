@@ -33,14 +33,13 @@ export function command(world: () => AdminCliContext = realAdminCliContext): Com
         principal,
         groups = [],
         by,
-        ways,
+
         expiresMs = null,
       } = await (await AdminClient.open(here, given)).session()
-      if (
-        !ways.includes('oauth') &&
-        (await commandConfigOf(here, given))?.connection.login?.mechanism === 'OAUTHBEARER'
-      ) {
-        here.say('warning: only the Kafka listener sees your OAuth token, because the nodes lack http.oauth.listener')
+      if (by !== 'oauth' && (await commandConfigOf(here, given))?.connection.login?.mechanism === 'OAUTHBEARER') {
+        here.say(
+          'warning: the HTTP port did not get your OAuth token, which Kafka requests use (see http.oauth.listener)',
+        )
       }
       if (principal === null) throw new Failure(LOGIN_HINT)
       if (given.json === true) return here.output.write(`${JSON.stringify({ principal, groups, by, expiresMs })}\n`)

@@ -74,7 +74,12 @@ export async function resolveHttpCredentials(
   if (login !== undefined) return { ...open, headers: { authorization: basic(login) }, check: guard('the password') }
   const token = sasl?.mechanism === 'OAUTHBEARER' && config?.storedLogin === undefined ? sasl.token : storedLogin?.token
   if (token !== undefined) {
-    const source = { token, cluster: storedLogin?.target.cluster, checkPlaintext: guard('the token') }
+    const source = {
+      token,
+      cluster: storedLogin?.target.cluster,
+      isFromFile: storedLogin === undefined,
+      checkPlaintext: guard('the token'),
+    }
     return { ...open, headers: {}, oauthHeaders: oauthHeaderSource(world, source) }
   }
   if (config?.missingLogin !== undefined) throw config.missingLogin
@@ -91,5 +96,5 @@ export const LOGIN_HINT =
 /** Explains a 401 to a command that has an OAuth token. The node asks for credentials only if it did not get the token. */
 export const oauthRefusalText = (message: string): string =>
   message.startsWith('authentication is required')
-    ? `${message}; OAuth tokens need http.oauth.listener on the nodes`
+    ? `${message}; your OAuth token is sent only if the nodes' http.oauth.listener has its issuer and audience`
     : message

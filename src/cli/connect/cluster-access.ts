@@ -14,7 +14,7 @@ import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
 import { explainClientError } from './cluster-errors.ts'
 import { bootstrapServerAlias } from '../kafka-option-aliases.ts'
-import { findClusterLogin } from '../login/cluster-login.ts'
+import { findClusterLogin, loggedInBootstrapServers, refusePlaintextToRemoteBroker } from '../login/cluster-login.ts'
 import { loginTlsOf } from '../login/stored-logins.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
@@ -96,6 +96,7 @@ export async function withUnconnectedCluster<T>(
       usesTls: config?.connection.tls !== undefined,
       usesSasl: config?.connection.login !== undefined,
       usesStoredLogin: config?.storedLogin?.target.cluster !== undefined,
+      loggedInTo: isConnected || config?.connection.login !== undefined ? [] : await loggedInBootstrapServers(world),
       suggest: (words) => suggestedCommand(world, options, words),
     })
   } finally {
@@ -120,9 +121,15 @@ export async function commandConfigOf(
   const tls = storedLogin.target.usesTls
     ? { ...loginTlsOf(storedLogin.target), ...config?.connection.tls }
     : config?.connection.tls
+  const isAllowed =
+    tls !== undefined || storedLogin.target.allowsPlaintext === true || config?.protocol === 'SASL_PLAINTEXT'
+  const guard = isAllowed ? {} : { checkBroker: refusePlaintextToRemoteBroker }
   return {
     ...(config ?? EMPTY_COMMAND_CONFIG),
-    connection: { ...(tls && { tls }), login: { mechanism: 'OAUTHBEARER', token: storedLogin.token, extensions: [] } },
+    connection: {
+      ...(tls && { tls }),
+      login: { mechanism: 'OAUTHBEARER', token: storedLogin.token, extensions: [], ...guard },
+    },
     protocol: tls === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL',
     storedLogin,
     missingLogin: undefined,

@@ -25,6 +25,8 @@ export interface ClientErrorContext {
   readonly usesSasl: boolean
   /** Whether the credentials come from `chronik login`. */
   readonly usesStoredLogin?: boolean
+  /** The addresses that have a stored login. Absent if this connection can't use one. */
+  readonly loggedInTo?: readonly string[]
   /** Formats a suggested command line that targets the same cluster. */
   readonly suggest: (words: string) => string
   /** The option names to use in hints. Set by commands that connect to a second cluster with different options. */
@@ -39,8 +41,10 @@ export function explainClientError(error: unknown, attempt: ClientErrorContext):
     const hint = hintFor(error, attempt)
     return failure(hint === undefined ? error.message : `${error.message} (${hint})`)
   }
-  if (error instanceof ClientError && attempt.usesStoredLogin === true && /SASL|OAuth token/.test(error.message)) {
-    return failure(`${error.message} (a login is stored for this address; ${attempt.suggest('login')} renews it, and logout removes it)`)
+  if (error instanceof ClientError && attempt.usesStoredLogin === true && /SASL\b|OAuth token/.test(error.message)) {
+    return failure(
+      `${error.message} (a login is stored for this address; ${attempt.suggest('login')} renews it, and logout removes it)`,
+    )
   }
   if (error instanceof ProduceError || error instanceof ClientError) return failure(error.message)
   return error
@@ -67,9 +71,11 @@ function requestText({ fault, message }: RequestError, attempt: ClientErrorConte
   if (fault === 'lost' && !isConnected && !usesSasl) {
     return (
       `${message} (if the listener requires SASL, use ${flags.config} FILE with security.protocol=SASL_SSL or SASL_PLAINTEXT, ` +
-      `sasl.username and sasl.password${flags === FLAGS ? ', or run "chronik login"' : ''})`
+      `sasl.username and sasl.password)${loginHint(attempt)}`
     )
   }
+  const ofRefresh = /can't refresh the login[^;]*/.exec(message)?.[0]
+  if (ofRefresh !== undefined) return ofRefresh
   if (fault !== 'not-sent' || message.includes('token endpoint')) return message
   if (/ECONNREFUSED/.test(message)) {
     return isConnected
@@ -78,12 +84,19 @@ function requestText({ fault, message }: RequestError, attempt: ClientErrorConte
   }
   if (!usesTls) {
     if (isConnected || !/closed|ECONNRESET/.test(message)) return message
-    return `${message} (if the listener uses TLS, use ${flags.config} FILE with security.protocol=SSL)`
+    return `${message} (if the listener uses TLS, use ${flags.config} FILE with security.protocol=SSL)${loginHint(attempt)}`
   }
-  if (/certificate|self.signed|issuer/i.test(message)) return `${message}${truststoreHint(flags.config)}`
+  if (/certificate|self.signed|issuer/i.test(message))
+    return `${message}${truststoreHint(flags.config)}${loginHint(attempt)}`
   return /wrong version|disconnected before|packet length/i.test(message)
     ? `${message} (does that listener use TLS?)`
     : message
+}
+
+function loginHint({ loggedInTo, usesSasl }: ClientErrorContext): string {
+  if (loggedInTo === undefined || usesSasl) return ''
+  const others = loggedInTo.length === 0 ? '' : ` (you are logged in only to ${loggedInTo.join(', ')})`
+  return `; for single sign-on, run "chronik login"${others}`
 }
 
 function configNameHint(message: string): string | undefined {

@@ -125,7 +125,8 @@ test('every command that talks to a cluster takes --bootstrap, and needs no othe
     if (bootstrap.description.includes('HTTP')) httpOnly.push(name)
   }
   // The tests of the commands that use both protocols give them only the bootstrap servers.
-  assert.deepEqual(httpOnly.toSorted(), Object.keys(HTTP_ONLY).toSorted())
+  // So does test/integration/identity/command-line.test.ts, which has an identity provider.
+  assert.deepEqual(httpOnly.toSorted(), [...Object.keys(HTTP_ONLY), 'login', 'logout', 'whoami'].toSorted())
   for (const [name, [args, expected]] of Object.entries(HTTP_ONLY)) {
     const result = await run(`${name} ${args.replace('REGISTRY', `http://${hostPort(node.http!)}/schema-registry`)}`)
     assert.match(result, expected, name)

@@ -19,17 +19,23 @@ const VERIFIED_MS = 5000
 
 interface TokenForHttp {
   readonly token: TokenSource
-  /** The fingerprint of the only cluster that may get the token. Undefined if the user's properties file supplies it. */
+  /** The fingerprint of the only cluster that may get the token, if that is known. */
   readonly cluster: string | undefined
+  /** Whether a properties file supplies the token. It may then be meant for another listener or cluster. */
+  readonly isFromFile: boolean
   /** Throws unless plain HTTP to this address is allowed. */
   readonly checkPlaintext: (address: Address) => void
 }
 
 export function oauthHeaderSource(
   { env, callHttp }: Pick<AdminCliContext, 'env' | 'callHttp'>,
-  { token, cluster, checkPlaintext }: TokenForHttp,
+  { token, cluster, isFromFile, checkPlaintext }: TokenForHttp,
 ): NonNullable<HttpRequestCredentials['oauthHeaders']> {
   const verifiedAtMs = new Map<string, number>()
+  const current = (): Promise<string> =>
+    token().catch((cause: unknown) => {
+      throw new Failure(messageOfError(cause), { cause })
+    })
   return async (address, { tls, timeoutMs }) => {
     const at = hostPort(address)
     if (env.clock.monotonicMs() - (verifiedAtMs.get(at) ?? -Infinity) >= VERIFIED_MS) {
@@ -40,14 +46,18 @@ export function oauthHeaderSource(
           `${at} belongs to another cluster than your login; check the address, or run "chronik login" again`,
         )
       }
+      if (isFromFile && !isMeantFor(await current(), oauth)) return {}
       verifiedAtMs.set(at, env.clock.monotonicMs())
     }
     if (tls === undefined) checkPlaintext(address)
-    const current = await token().catch((cause: unknown) => {
-      throw new Failure(messageOfError(cause), { cause })
-    })
-    return { authorization: `Bearer ${current}` }
+    return { authorization: `Bearer ${await current()}` }
   }
+}
+
+function isMeantFor(token: string, { issuer, audiences }: OAuthDescription): boolean {
+  const claims = tryParseJson(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
+  const { iss, aud } = (claims ?? {}) as Record<string, unknown>
+  return iss === issuer && audiences.some((one) => [aud].flat().includes(one))
 }
 
 interface IdentityResponse {

@@ -1,6 +1,7 @@
 // Gives commands the access token of a stored login, and refreshes it.
 
 import { Failure } from '../../base/failure.ts'
+import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Address } from '../../base/parse-options.ts'
 import { ClientError } from '../../client/client-error.ts'
 import { NodeClock } from '../../env/node/node-clock.ts'
@@ -30,6 +31,19 @@ export async function findClusterLogin(
   return found && { target: found.target, token: () => currentAccessToken(path, found.target) }
 }
 
+/** The bootstrap servers of all stored logins, for a hint. Throws Failure. */
+export async function loggedInBootstrapServers(world: LoginContext): Promise<string[]> {
+  const path = storedLoginsPath(world)
+  return path === undefined ? [] : (await readStoredLogins(path)).flatMap(({ target }) => target.bootstrap)
+}
+
+/** A bootstrap server on this machine, such as the end of a tunnel, may advertise brokers on others. */
+export function refusePlaintextToRemoteBroker(address: Address): void {
+  if (isLoopback(address.host)) return
+  const advice = 'use TLS, or allow it with security.protocol=SASL_PLAINTEXT in --command-config'
+  throw new ClientError('refused', `the token would be sent unencrypted to ${hostPort(address)}; ${advice}`)
+}
+
 /** Reads the file each time, so that a command that runs for long sees a logout, a new login, and other commands' refreshes. */
 async function currentAccessToken(path: string, target: LoginTarget): Promise<string> {
   const clock = new NodeClock()
@@ -56,7 +70,7 @@ async function currentAccessToken(path: string, target: LoginTarget): Promise<st
     if (error instanceof OpenIdError && error.kind === 'refused') throw ended(error.message)
     if (!(error instanceof OpenIdError) && !(error instanceof Failure)) throw error
     if (clock.nowMs() < tokens.expiresMs) return tokens.access
-    throw new Error(`can't refresh the login at the token endpoint: ${error.message}`, { cause: error })
+    throw new Error(`can't refresh the login: ${error.message}`, { cause: error })
   }
 }
 

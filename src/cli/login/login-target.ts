@@ -31,6 +31,7 @@ export function loginTargetOf(
     bootstrap: bootstrap.map(loginAddressKey),
     http: http?.addresses.map(loginAddressKey) ?? [],
     usesTls,
+    ...(config?.protocol === 'SASL_PLAINTEXT' && { allowsPlaintext: true }),
     ...(authorities === undefined ? {} : { authorities }),
     ...(httpScheme === undefined ? {} : { httpScheme }),
   }

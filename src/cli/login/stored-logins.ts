@@ -26,6 +26,8 @@ const target = object({
   http: array(string),
   /** Whether the Kafka listener uses TLS. */
   usesTls: boolean,
+  /** Whether the user asked for SASL_PLAINTEXT. */
+  allowsPlaintext: optional(boolean),
   /** The cluster's CAs in PEM, if the login named any. */
   authorities: optional(string),
   /** The scheme of `http`. Plain `http` is stored only if the user wrote it. */

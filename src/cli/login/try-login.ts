@@ -10,6 +10,10 @@ import { AdminClient, type AdminCliContext, type AdminConnectionOptions } from '
 import { withCluster } from '../connect/cluster-access.ts'
 import type { LoginTarget, StoredLogin } from './stored-logins.ts'
 
+/** SASL gives every failure the same message, whereas the HTTP port names the reason. */
+const WHERE_TO_LOOK =
+  "if these are right, its name or groups are at fault. The node's log has the reason, and so does a login with --http alone"
+
 /** The login can't be used, whatever else works. */
 class UnsafeLogin extends Failure {}
 
@@ -69,7 +73,7 @@ export async function tryLogin(
         error instanceof Failure && error.cause instanceof ClientError && error.message.includes('OAuth token')
       if (!isRefused) throw error
       const { iss, aud = 'none' } = decodeJwt(tokens.access)
-      throw new Failure(`the cluster refused the token (issuer ${iss}, audience ${aud}); the node's log has the reason`)
+      throw new Failure(`the cluster refused the token (issuer ${iss}, audience ${aud}); ${WHERE_TO_LOOK}`)
     },
   )
   const cluster = clusterFingerprint(clusterId ?? '')

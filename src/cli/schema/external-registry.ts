@@ -37,14 +37,19 @@ export async function openExternalRegistry(
   if (urls[0].protocol === 'http:' && Object.keys(tls).length > 0) {
     throw usageError(`${place}: the schema.registry.ssl properties need an https:// URL`)
   }
+  const own =
+    config?.storedLogin === undefined
+      ? ''
+      : `; for the cluster's own registry, leave out ${place}, so that your login applies`
   return RegistryClient.at(world, urls, {
     userInfo,
     tls,
     hints: {
       address: `check ${place}`,
       login:
-        'the schema registry requires authentication; set basic.auth.user.info=USER:PASSWORD in the --command-config file',
-      truststore: ' (set schema.registry.ssl.truststore.location in the --command-config file)',
+        'the schema registry requires authentication; set basic.auth.user.info=USER:PASSWORD in the --command-config file' +
+        own,
+      truststore: ' (set schema.registry.ssl.truststore.location in the --command-config file)' + own,
     },
   })
 }

@@ -51,7 +51,7 @@ const isWriteFence = (acl: AclBinding): boolean =>
   acl.principal === 'User:*' &&
   acl.host === ACL_WILDCARD
 
-function whyMatchesNobody(acl: AclBinding, { canEnforceSubnets, userGroupsProblem }: SourceAcls): string | undefined {
+function whyMatchesNobody(acl: AclBinding, { canEnforceSubnets, userGroupProblem }: SourceAcls): string | undefined {
   if (isSubnetAcl(acl)) {
     const problem = canEnforceSubnets ? subnetProblem(acl) : SUBNET_LEVEL_NEEDED
     if (problem !== undefined) return problem
@@ -59,7 +59,7 @@ function whyMatchesNobody(acl: AclBinding, { canEnforceSubnets, userGroupsProble
   if (isAllow(acl) && acl.host.startsWith(INACTIVE_HOST_PREFIX)) {
     return 'an Allow for a subnet or a user group is active only if both clusters enforce it (docs/operations/acls.md#inactive-acls)'
   }
-  if (isUserGroupAcl(acl)) return userGroupsProblem
+  if (isUserGroupAcl(acl)) return userGroupProblem?.(acl.principal)
   return /^(User|Token):/.test(acl.principal) ? undefined : 'no client has this type of principal'
 }
 

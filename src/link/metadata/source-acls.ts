@@ -3,11 +3,12 @@
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
 import { findAclsWithFeatures } from '../../client/admin/acls.ts'
 import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
+import { describeUserGroupNames } from '../../client/admin/user-groups.ts'
 import type { AclBinding } from '../../security/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
 import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '../../security/subnet-acls.ts'
 import { isUserGroupAcl, isUserGroupAllow, USER_GROUPS_LEVEL_NEEDED } from '../../security/user-group-acls.ts'
-import type { LinkClusters } from './scope.ts'
+import { type LinkClusters, withAclHint } from './scope.ts'
 
 /** Kafka enforces subnets from `metadata.version` 4.4-IV1 on (KIP-1276). */
 const KAFKA_SUBNETS_METADATA_VERSION = 32
@@ -18,7 +19,7 @@ export interface SourceAcls {
   /** False if the source has an ACL for a subnet, and the destination's feature level is too low for it. */
   readonly canEnforceSubnets: boolean
   /** Why the destination can't enforce the source's Deny for a user group. */
-  readonly userGroupsProblem?: string | undefined
+  readonly userGroupProblem?: (principal: string) => string | undefined
 }
 
 /** `acls` are all ACLs of the source. Throws KafkaError, RequestError. */
@@ -34,6 +35,9 @@ export async function resolveSourceAcls(
   const level = await fetchClusterFeatureLevel(destination)
   const bothEnforceGroups = Math.min(sourceLevel ?? 0, level) >= FeatureLevel.USER_GROUPS
   const canEnforceSubnets = level >= FeatureLevel.SUBNET_ACLS
+  const names = current.acls.some(isUserGroupAcl)
+    ? await withAclHint('DescribeConfigs on this cluster', describeUserGroupNames(destination))
+    : undefined
   const isActive = (acl: AclBinding): boolean =>
     isEnforcedInSource && canEnforceSubnets && subnetProblem(acl) === undefined
   const isInactive = (acl: AclBinding): boolean =>
@@ -41,11 +45,12 @@ export async function resolveSourceAcls(
   return {
     acls: current.acls.map((acl) => (isInactive(acl) ? inactiveAclOf(acl) : acl)),
     canEnforceSubnets,
-    userGroupsProblem: userGroupsProblem(sourceLevel, level),
+    userGroupProblem: (principal) =>
+      versionProblem(sourceLevel, level) ?? (names?.hasProvider === true ? names.problemOf(principal) : undefined),
   }
 }
 
-function userGroupsProblem(sourceLevel: number | undefined, level: number): string | undefined {
+function versionProblem(sourceLevel: number | undefined, level: number): string | undefined {
   // Kafka has groups only through a plug-in, which may also put users with passwords or certificates in them.
   if (sourceLevel === undefined) return "the members of the source's user groups are not known here"
   return level < FeatureLevel.USER_GROUPS ? USER_GROUPS_LEVEL_NEEDED : undefined

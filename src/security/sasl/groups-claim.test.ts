@@ -23,5 +23,6 @@ test('a list that may be incomplete is an error', () => {
   assert.match(problemOf({ realm: { roles: ['a'] } }, 'realm.roles'), /configure that as \/realm\/roles/)
   assert.match(problemOf({ groups: names(USER_GROUPS_MAX + 1) }), /more than 200/)
   assert.match(problemOf({ groups: ['a'], _claim_names: { groups: 'src1' } }), /overage/)
+  assert.match(JSON.stringify(readGroupsClaim({}, 'groups', true)), /lacks the claim groups/)
   assert.match(problemOf({ hasgroups: true }), /overage/)
 })

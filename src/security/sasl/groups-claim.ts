@@ -10,6 +10,7 @@ type Claims = Readonly<Record<string, unknown>>
 export function readGroupsClaim(
   claims: Claims,
   claim: string,
+  isRequired = false,
 ): { readonly groups: readonly string[] } | { readonly problem: string } {
   // Microsoft Entra ID sends these in place of a long list.
   if (claims['_claim_names'] !== undefined || (claims['hasgroups'] ?? false) !== false) {
@@ -18,7 +19,9 @@ export function readGroupsClaim(
   const value = valueAt(claims, pathOf(claim))
   if (value === undefined) {
     const nested = claim.split('.')
-    if (nested.length === 1 || !Array.isArray(valueAt(claims, nested))) return { groups: [] }
+    if (nested.length === 1 || !Array.isArray(valueAt(claims, nested))) {
+      return isRequired ? { problem: `lacks the claim ${claim}; request the scope that adds it` } : { groups: [] }
+    }
     return { problem: `has its groups in a nested claim; configure that as /${nested.join('/')}` }
   }
   if (!Array.isArray(value) || !value.every(isGroupName)) {

@@ -23,6 +23,7 @@ export interface JwtValidationRules {
   readonly nameClaim: string
   /** See `readGroupsClaim`. If it is absent or empty, users have no groups. */
   readonly groupsClaim?: string
+  readonly requiresGroups?: boolean
   /** Precedes the names of the user and the groups. */
   readonly prefix?: string
   /** How far the provider's clock may differ from this one. */
@@ -145,7 +146,7 @@ async function* matching(find: KeyFinder, header: JWSHeaderParameters): AsyncGen
 async function verifyWith(
   key: CryptoKey,
   token: string,
-  { issuer, audiences, nameClaim, groupsClaim = '', prefix = '', skewMs }: JwtValidationRules,
+  { issuer, audiences, nameClaim, groupsClaim = '', requiresGroups, prefix = '', skewMs }: JwtValidationRules,
   nowMs: number,
 ): Promise<JwtVerificationResult | undefined> {
   try {
@@ -160,7 +161,7 @@ async function verifyWith(
     })
     const user = payload[nameClaim]
     if (typeof user !== 'string' || user === '') return rejected(`has no user name in ${nameClaim}`)
-    const claimed = groupsClaim === '' ? { groups: [] } : readGroupsClaim(payload, groupsClaim)
+    const claimed = groupsClaim === '' ? { groups: [] } : readGroupsClaim(payload, groupsClaim, requiresGroups)
     if ('problem' in claimed) return rejected(claimed.problem)
     const groups = claimed.groups.length === 0 ? {} : { groups: claimed.groups.map((name) => prefix + name) }
     return { ok: true, user: prefix + user, ...groups, expiresMs: (payload.exp ?? 0) * 1000 + skewMs }

@@ -90,7 +90,7 @@ test('every operation declares the right quota, and audits no secret', () => {
       typeof needs === 'object' && 'named' in needs && 'topic' in needs.named ? needs.named.topic : undefined
     if (onTopic === AclOperation.read) assert.equal(quota, 'fetch', name)
     if (onTopic === AclOperation.write) assert.equal(quota, 'produce', name)
-    assert.equal(quota === 'none', path === '/session', name)
+    assert.equal(quota === 'none', ['/session', '/session/oidc'].includes(path), name)
     if (audit === 'none')
       assert.ok(quota === 'none' || quota === 'produce' || ['receive', 'acknowledge'].includes(name), name)
     if (typeof audit !== 'object') continue

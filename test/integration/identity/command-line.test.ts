@@ -74,6 +74,11 @@ test('one login serves the Kafka protocol, the HTTP API and the registry', async
   assert.match(await run('whoami'), /^0 principal +User:sso:root\ngroups +Group:sso:admins\n/)
   for (const line of ['cluster status', 'schema list', 'acl add --user-group sso:staff --allow read --topic t'])
     assert.match(await run(line), /^0 /)
+  assert.equal(await run('acl add --user-group sso:guests --deny all --topic t'), '0 added 1 ACL')
+  assert.match(
+    await run('acl add --user-group guests --deny all --topic t'),
+    /Group:guests matches nobody: every group begins with Group:sso:/,
+  )
   assert.match(await run('acl list --user-group sso:staff'), /Group:sso:staff +\* +allow/)
   writeFileSync(`${sso.directory}/sasl`, 'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER')
   assert.match(await run(`whoami --command-config ${sso.directory}/sasl`), /User:sso:root/)
@@ -82,6 +87,10 @@ test('one login serves the Kafka protocol, the HTTP API and the registry', async
 test('a token goes only to its own cluster, and not in plaintext to another machine', async () => {
   const { bootstrap } = sso.nodes[0]!
   assert.equal(await commandConfigOf(world, { bootstrap: `${bootstrap},other.invalid:1` }), undefined)
+  const stored = (await commandConfigOf(world, {}))?.connection.login
+  assert.ok(stored?.mechanism === 'OAUTHBEARER')
+  assert.throws(() => stored.checkBroker?.({ host: 'other.invalid', port: 1 }), /unencrypted/)
+  assert.match(await run(`acl list -b ${bootstrap.replace('127.0.0.1', 'localhost')}`), /logged in only to 127/)
   const sent: string[] = []
   /** Stands in for the network. */
   const responding = (oauth: object | undefined): { callHttp: HttpRequestSender } => ({
@@ -90,7 +99,11 @@ test('a token goes only to its own cluster, and not in plaintext to another mach
       return { status: 200, body: JSON.stringify({ oauth, principal: null, ways: [] }) }
     },
   })
-  const own = responding({ cluster: (await readStoredLogins(file))[0]!.target.cluster })
+  const own = responding({
+    issuer: sso.provider.issuer,
+    audiences: [AUDIENCE],
+    cluster: (await readStoredLogins(file))[0]!.target.cluster,
+  })
   await run('whoami --http https://other.invalid:1', own)
   await run('whoami --http 127.0.0.1:1', responding(undefined))
   assert.match(await run('whoami --http 127.0.0.1:1', responding({ cluster: 'other' })), /another cluster/)
@@ -105,6 +118,10 @@ test('a token goes only to its own cluster, and not in plaintext to another mach
   assert.match(
     await run(`whoami --command-config ${properties} --http other.invalid:1`, own),
     /would be sent unencrypted/,
+  )
+  await run(
+    `whoami --command-config ${properties} --http 127.0.0.1:1`,
+    responding({ issuer: sso.provider.issuer, audiences: ['other'] }),
   )
   assert.equal(sent.length, 0)
   await run(`whoami --command-config ${properties} --http http://other.invalid:1`, own)

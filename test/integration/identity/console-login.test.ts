@@ -80,6 +80,12 @@ test('a login that one node begins and another finishes is valid on both', async
   const copy = browser.jar.header
   await browser.send(0, 'DELETE /api/v1/session')
   assert.equal(browser.jar.header, '')
+  const audited = ['session.open', 'session.close'].map((action) => ({
+    action,
+    by: 'User:sso:root',
+    userGroups: 'sso:admins',
+  }))
+  assert.partialDeepStrictEqual(sso.audited, audited)
   assert.equal((await browser.send(0, 'GET /api/v1/topics', undefined, { cookie: copy })).status, 401)
 })
 

@@ -1,6 +1,8 @@
 // OAuth tokens and their groups on the Kafka listener, the HTTP API, the schema registry and the Iceberg catalog.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { get, type IncomingMessage } from 'node:http'
 import { after, before, test } from 'node:test'
 import { API_PATH } from '../../../src/admin/api-path.ts'
 import { operations } from '../../../src/admin/api/operations.ts'
@@ -44,7 +46,8 @@ test('every route refuses a bad token, also where anonymous callers may do every
     malformed: `${header} ${claims}`,
   }
   const { endpoints } = (await (await fetch(`${origin}/iceberg/v1/config`)).json()) as { endpoints: string[] }
-  const registryBases = ['/schema-registry', `http://127.0.0.1:${sso.nodes[0]!.registryAddress!.port}`]
+  const { port } = sso.nodes[0]!.registryAddress!
+  const registryBases = ['/schema-registry', `http://127.0.0.1:${port}`]
   const routes = [
     ...Object.values(operations).map(({ method, path }) => `${method} ${API_PATH}${path}`),
     ...registryBases.flatMap((base) => Object.keys(REGISTRY_ROUTES).map((route) => route.replace(' ', ` ${base}`))),
@@ -128,6 +131,24 @@ test("a login with groups can't create a delegation token", async () => {
     [await create('bob'), await create('carol')],
     [ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, ErrorCode.NONE],
   )
+})
+
+test("a login with groups can't renew a delegation token", async () => {
+  const request = { hmac: new Uint8Array(64), renewPeriodMs: -1 }
+  const { errorCode } = await sso.kafka('bob', (client) =>
+    callController(client, false, (to) => to.request(APIS.RenewDelegationToken, () => request)),
+  )
+  assert.equal(errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
+})
+
+test("a proxy on the node's machine does not make its visitors local anonymous callers", async () => {
+  const statusAt = async (host: string) => {
+    const [response] = (await once(get(`${origin}${API_PATH}/topics`, { headers: { host } }), 'response')) as [
+      IncomingMessage,
+    ]
+    return response.resume().statusCode
+  }
+  assert.deepEqual([await statusAt('localhost'), await statusAt('CONSOLE.invalid:443')], [200, 401])
 })
 
 test('a streamed response ends when its token expires', async (t) => {

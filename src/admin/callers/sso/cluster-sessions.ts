@@ -3,13 +3,16 @@
 
 import type { UserImage } from '../../../controller/metadata/metadata-image.ts'
 import type { HttpRequest } from '../../../env/http.ts'
+import { auditChange, truncateForAudit } from '../../../security/audit.ts'
 import { hmacSha256 } from '../../../security/mac.ts'
 import { userPrincipal } from '../../../security/principal.ts'
 import type { IdentifiedCaller } from '../callers.ts'
+import { HTTP_LISTENER } from '../credentials.ts'
 import { type CookieScope, EncryptedCookie } from './encrypted-cookie.ts'
 
 const SESSION_COOKIE = { purpose: 'session', sameSite: 'Strict', lifetimeSeconds: 3_600, partsMax: 8 } as const
 const LOGOUTS_REMEMBERED_MAX = 10_000
+const AUDITED_GROUPS_CHARACTERS_MAX = 4_000
 const ID_BYTES = 16
 
 interface Session {
@@ -34,13 +37,13 @@ export class ClusterSessions {
   }
 
   /** Returns Set-Cookie values. Throws ApiError if the groups don't fit. */
-  open(user: string, groups: readonly string[] | undefined): Promise<string[]> {
-    return this.#cookie.write({ id: this.#newId(), user, groups })
+  open(request: HttpRequest, user: string, groups: readonly string[] | undefined): Promise<string[]> {
+    return this.#issue(request, { id: this.#newId(), user, groups })
   }
 
   /** Like `open`, for a session that also ends when its user is deleted or gets a new password. */
-  openWithPassword(user: string, credentials: UserImage): Promise<string[]> {
-    return this.#cookie.write({ id: this.#newId(), user, credentials: this.#digestOf(credentials) })
+  openWithPassword(request: HttpRequest, user: string, credentials: UserImage): Promise<string[]> {
+    return this.#issue(request, { id: this.#newId(), user, credentials: this.#digestOf(credentials) })
   }
 
   /** Returns undefined if the request has no valid session. */
@@ -55,11 +58,37 @@ export class ClusterSessions {
   }
 
   /** Returns the Set-Cookie values that delete the session. Other nodes accept a copy of its cookie until it expires. */
-  async close(request: Pick<HttpRequest, 'headers'>): Promise<string[]> {
+  async close(request: HttpRequest): Promise<string[]> {
     const cookie = await this.#cookie.read(request)
-    if (cookie !== undefined) this.#closed.add(cookie.value.id)
+    if (cookie !== undefined && !this.#closed.has(cookie.value.id)) {
+      this.#closed.add(cookie.value.id)
+      this.#audit(request, 'session.close', cookie.value)
+    }
     if (this.#closed.size > LOGOUTS_REMEMBERED_MAX) this.#closed.delete(this.#closed.values().next().value!)
     return this.#cookie.clear()
+  }
+
+  async #issue(request: HttpRequest, session: Session): Promise<string[]> {
+    const cookies = await this.#cookie.write(session)
+    this.#audit(request, 'session.open', session)
+    return cookies
+  }
+
+  /** The audit log is the only record that a session exists. */
+  #audit(
+    { remoteHost }: HttpRequest,
+    action: 'session.open' | 'session.close',
+    { id, user, groups = [] }: Session,
+  ): void {
+    const actor = {
+      principal: userPrincipal(user),
+      clientHost: remoteHost,
+      listener: HTTP_LISTENER,
+      via: 'console',
+    } as const
+    const message = action === 'session.open' ? 'logged in to the console' : 'logged out of the console'
+    const fields = { session: id, userGroups: truncateForAudit(groups.join(', '), AUDITED_GROUPS_CHARACTERS_MAX) }
+    auditChange(this.#scope.env.log, actor, { action, message, outcome: 'done', fields })
   }
 
   #isRevoked({ id, user, credentials }: Session): boolean {

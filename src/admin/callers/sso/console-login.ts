@@ -16,7 +16,8 @@ import { type CookieScope, EncryptedCookie } from './encrypted-cookie.ts'
 /** Lax, because browsers don't send a Strict cookie when the provider's site redirects to the callback. */
 const LOGIN_COOKIE = { purpose: 'login', sameSite: 'Lax', lifetimeSeconds: 600, partsMax: 1 } as const
 /** Anybody can make the node redeem a code, and each attempt holds a connection to the provider. */
-const REDEMPTIONS_MAX = 32
+const REDEMPTIONS_MAX = 64
+const REDEMPTIONS_OF_HOST_MAX = 16
 const RANDOM_BYTES = 32
 /** The console has one path, and keeps its view in the fragment. */
 const CONSOLE_PAGE = /^\/#[\x21-\x7e]{0,1000}$/
@@ -45,7 +46,8 @@ export class ConsoleLogin {
   readonly #origin: string
   readonly #pending: EncryptedCookie<PendingLogin>
   #flow: Promise<CodeFlow> | undefined
-  #redemptions = 0
+  /** The callers' addresses, by the state of their login. */
+  readonly #redeeming = new Map<string, string>()
 
   constructor(options: ConsoleLoginOptions) {
     this.#options = options
@@ -86,8 +88,8 @@ export class ConsoleLogin {
       const login = (await this.#pending.read(request))?.value
       if (login?.state !== new URLSearchParams(request.query).get('state'))
         throw new ApiError('BAD_REQUEST', UNKNOWN_LOGIN)
-      const { user, groups } = await this.#options.verify(await this.#redeem(request.query, login))
-      const cookies = [...(await this.sessions.open(user, groups)), ...this.#pending.clear()]
+      const { user, groups } = await this.#options.verify(await this.#redeem(request, login))
+      const cookies = [...(await this.sessions.open(request, user, groups)), ...this.#pending.clear()]
       return { status: 303, contentType: 'text/plain', body: '', headers: { location: login.returnTo }, cookies }
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
@@ -96,13 +98,16 @@ export class ConsoleLogin {
     }
   }
 
-  async #redeem(query: string, login: PendingLogin): Promise<string> {
-    if (this.#redemptions >= REDEMPTIONS_MAX) throw new ApiError('TOO_MANY_LOGINS', 'too many logins are in progress')
-    this.#redemptions++
+  async #redeem({ query, remoteHost }: HttpRequest, login: PendingLogin): Promise<string> {
+    const ofHost = [...this.#redeeming.values()].filter((host) => host === remoteHost).length
+    const isFull = this.#redeeming.size >= REDEMPTIONS_MAX || ofHost >= REDEMPTIONS_OF_HOST_MAX
+    if (isFull || this.#redeeming.has(login.state))
+      throw new ApiError('TOO_MANY_LOGINS', 'too many logins are in progress')
+    this.#redeeming.set(login.state, remoteHost)
     try {
       return await (await this.#loadFlow()).redeem(query, login)
     } finally {
-      this.#redemptions--
+      this.#redeeming.delete(login.state)
     }
   }
 

@@ -12,7 +12,7 @@ const PART_CHARACTERS = 3_800
 
 /** What the cookies of one cluster have in common. */
 export interface CookieScope {
-  readonly env: Pick<Env, 'clock' | 'host' | 'random'>
+  readonly env: Pick<Env, 'clock' | 'host' | 'log' | 'random'>
   readonly key: Uint8Array
   /** See `clusterFingerprint`. Browsers send cookies to all ports of a host, which may serve several clusters. */
   readonly cluster: string

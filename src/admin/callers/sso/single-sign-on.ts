@@ -119,8 +119,9 @@ export class SingleSignOn {
     if (console === undefined) return undefined
     const { clusterId } = metadata.image
     // A session's names mean something only under the settings that produced them, so a change of these ends all sessions.
-    const { issuer, nameClaim, groupsClaim, prefix } = jwtRulesOf(configs)
-    const context = JSON.stringify([clusterId, issuer, nameClaim, groupsClaim, prefix, configs['http.oidc.client.id']])
+    const { issuer, audiences, nameClaim, groupsClaim, requiresGroups, prefix } = jwtRulesOf(configs)
+    const provider = [issuer, audiences, configs['sasl.oauthbearer.jwks.endpoint.url'], configs['http.oidc.client.id']]
+    const context = JSON.stringify([clusterId, provider, nameClaim, groupsClaim, requiresGroups, prefix])
     const cookies = {
       env,
       key: hmacSha256(console.sessionKey, [Buffer.from(context)]),
