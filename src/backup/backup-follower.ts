@@ -55,6 +55,7 @@ export class BackupFollower {
   readonly #follower: ClusterFollower<ContinuousPartition>
   readonly #host: ContinuityHost
   readonly #clock: Clock
+  readonly #cluster: BackupFollowerOptions['cluster']
   /** When each partition was added, on the monotonic clock. */
   readonly #addedMs = new WeakMap<ContinuousPartition, number>()
   /** The partitions that have failed, and have not caught up since. A partition that is merely slow is never stale. */
@@ -69,6 +70,7 @@ export class BackupFollower {
       monotonicMs: () => this.#clock.monotonicMs(),
       report: (partition, what) => options.log[what === 'compacted' ? 'info' : 'warn'](MESSAGES[what], { partition }),
     }
+    this.#cluster = options.cluster
     this.#clock = options.cluster.env.clock
     this.#follower = new ClusterFollower<ContinuousPartition>({
       ...options,
@@ -126,6 +128,7 @@ export class BackupFollower {
     for (const partition of unwanted.values()) {
       this.#follower.remove(partition)
       this.#deniedMs.delete(partition.topic)
+      this.#cluster.forgetTopic(partition.topic, partition.topicId)
     }
   }
 

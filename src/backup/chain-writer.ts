@@ -20,9 +20,9 @@ const LISTED_PAGES_MAX = 1024
 /** How often the writer checks for a concurrent writer. It also checks after each of the first `FIRST_CHUNKS` chunks. */
 const WRITER_CHECK_INTERVAL_MS = 30_000
 const FIRST_CHUNKS = 5
-/** In a directory, a check scans the names of all chunks. So checks become rarer as they slow down, to this share of the time. */
-const WRITER_CHECK_SHARE = 0.01
-const WRITER_CHECK_INTERVAL_MS_MAX = 600_000
+/** In a directory, a listing scans the names of all chunks. So listings become rarer as they slow down, to this share of the time. */
+const LISTING_SHARE = 0.01
+const LISTING_INTERVAL_MS_MAX = 600_000
 
 /** Thrown when another process is writing to the same base, or has deleted it. This process must stop. */
 export class WrittenByOther extends Error {
@@ -65,6 +65,7 @@ export class ChunkChainWriter {
   readonly #resumed: { readonly number: number; readonly atMs: number } | undefined
   #written = 0
   #writerCheckDueMs: number
+  #listing = { tookMs: 0, dueMs: -Infinity }
   #upToMs: number
   #isWriting = false
   /** The cluster id in the existing chunks, or this cluster's id if the base is empty. */
@@ -191,16 +192,14 @@ export class ChunkChainWriter {
   /** Throws WrittenByOther if a concurrent writer is ahead of this one, or if the backup copy was deleted. */
   async #checkForOtherWriters(own: string, persist: RetryStoreAction): Promise<void> {
     const { store, env, folder } = this.#options
-    if (this.#written > FIRST_CHUNKS && env.clock.monotonicMs() < this.#writerCheckDueMs) return
+    const [nowMs, isNew] = [env.clock.monotonicMs(), this.#written <= FIRST_CHUNKS]
+    if (!isNew && nowMs < this.#writerCheckDueMs) return
+    this.#writerCheckDueMs = nowMs + WRITER_CHECK_INTERVAL_MS
+    const isListingDue = isNew || nowMs >= this.#listing.dueMs
     let isBehind = false
     let isDeleted = false
     await persist(async () => {
-      const number = this.#number - 1
-      const startMs = env.clock.monotonicMs()
-      const words = await listChunkIds(store, chunkFolder(folder), number)
-      const intervalMs = Math.max(WRITER_CHECK_INTERVAL_MS, (env.clock.monotonicMs() - startMs) / WRITER_CHECK_SHARE)
-      this.#writerCheckDueMs = startMs + Math.min(intervalMs, WRITER_CHECK_INTERVAL_MS_MAX)
-      isBehind = words.some((one) => one.number > number || (one.word < own && !this.#isLateUpload(one)))
+      if (isListingDue) isBehind = await this.#isOvertaken(own)
       isDeleted = !(await exists(store, `${chunkFolder(folder)}${this.#witness ?? own}`))
     })
     if (isDeleted) {
@@ -214,6 +213,17 @@ export class ChunkChainWriter {
         `another process is writing to ${folder}, so this one stops: run one backup process for each --name`,
       )
     }
+  }
+
+  async #isOvertaken(own: string): Promise<boolean> {
+    const { store, env, folder } = this.#options
+    const [number, startMs] = [this.#number - 1, env.clock.monotonicMs()]
+    const words = await listChunkIds(store, chunkFolder(folder), number)
+    const tookMs = env.clock.monotonicMs() - startMs
+    // One slow listing may be a hiccup of the store.
+    const intervalMs = Math.min(tookMs, this.#listing.tookMs) / LISTING_SHARE
+    this.#listing = { tookMs, dueMs: startMs + Math.min(intervalMs, LISTING_INTERVAL_MS_MAX) }
+    return words.some((one) => one.number > number || (one.word < own && !this.#isLateUpload(one)))
   }
 
   /** Whether the chunk was still being uploaded when this writer opened the copy. It is then no sign that its writer is alive. */

@@ -257,4 +257,6 @@ test('a writer checks for other writers less often as the listing slows down', a
   })
   for (let i = 0; i < 30; i++, clock.stall(30_000)) await writeChunk(writer, [])
   assert.equal(mock.callCount(), 7, 'after each of the first five chunks, and then every five minutes')
+  store.objects.clear()
+  await assert.rejects(writeChunk(writer, []), /was deleted/)
 })

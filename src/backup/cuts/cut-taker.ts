@@ -73,7 +73,7 @@ export class CutTaker {
   }
 
   /** The reading must have ended before this call. Calls must not overlap. */
-  async take(readingBeganMs: number): Promise<CutWithOffsets | CutFailure> {
+  async take(readingBeganMs: number, staleGroups?: ReadonlySet<string>): Promise<CutWithOffsets | CutFailure> {
     try {
       const endsBeforeHold = await this.#ends('read_uncommitted')
       const outcome = await takeCut(this.#cluster)
@@ -84,7 +84,7 @@ export class CutTaker {
       else await this.#replayToEnds(endsBeforeHold)
       const nowMs = this.#cluster.env.clock.monotonicMs()
       const changes = this.#logs.map(({ replay }, partition) =>
-        replay.changesAt({ cut, endBeforeHold: endsBeforeHold[partition] ?? 0, readingBeganMs, nowMs }),
+        replay.changesAt({ cut, endBeforeHold: endsBeforeHold[partition] ?? 0, readingBeganMs, nowMs, staleGroups }),
       )
       if (changes.includes(undefined)) {
         return { kind: 'failed', reason: "a group's offset depends on a transaction that is still open" }

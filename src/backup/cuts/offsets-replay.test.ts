@@ -60,6 +60,14 @@ test('a later cut takes what an earlier one left out, until a reading has it', (
   assert.deepEqual(offsetsAt(replay, 6, 4, 12), [])
 })
 
+test('a stale group keeps its own commits in memory, and no others', () => {
+  const replay = replayOf([commit(1, 10), markerBatch(1, 4)])
+  offsetsAt(replay, 5, 2)
+  const query = { cut: cutAt(5), endBeforeHold: 2, readingBeganMs: 10, nowMs: 11 }
+  assert.equal(replay.changesAt({ ...query, staleGroups: new Set([KEY.group]) })?.length, 1)
+  assert.deepEqual(replay.changesAt({ ...query, staleGroups: new Set(['other']) }), [])
+})
+
 test('changes replace, add and delete offsets, and drop those of an earlier topic of the name', () => {
   const at = (partition: number, offset: number) => ({ partition, offset, leaderEpoch: -1, metadata: null })
   const group = (name: string, topicId: string, ...partitions: ReturnType<typeof at>[]) => ({

@@ -49,6 +49,8 @@ export interface ReplayQuery {
   /** On the monotonic clock. */
   readonly readingBeganMs: number
   readonly nowMs: number
+  /** The groups whose commits the reading may lack. */
+  readonly staleGroups?: ReadonlySet<string> | undefined
 }
 
 /** One partition of `__consumer_offsets`. */
@@ -117,12 +119,21 @@ export class OffsetsReplay {
 }
 
 /** The later record wins, as in the coordinator, so a commit that took effect before the hold makes all before it irrelevant. */
-function settle(commits: CommitsOfKey, { endBeforeHold, readingBeganMs, nowMs }: Omit<ReplayQuery, 'cut'>): void {
+function settle(
+  commits: CommitsOfKey,
+  { endBeforeHold, readingBeganMs, nowMs, staleGroups }: Omit<ReplayQuery, 'cut'>,
+): void {
   const later = commits.later.filter(({ outcome }) => outcome.state !== 'aborted')
   const last = later.findLastIndex(({ outcome }) => outcome.endOffset < endBeforeHold)
   commits.later = later.slice(last + 1)
   if (last >= 0) commits.settled = { change: later[last]!.change, sinceMs: nowMs }
-  else if (commits.settled !== undefined && commits.settled.sinceMs < readingBeganMs) commits.settled = undefined
+  else if (
+    commits.settled !== undefined &&
+    commits.settled.sinceMs < readingBeganMs &&
+    staleGroups?.has(commits.settled.change.group) !== true
+  ) {
+    commits.settled = undefined
+  }
 }
 
 /** Chooses among the commits that took effect after the hold may have begun. */

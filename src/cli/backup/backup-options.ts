@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import { callHttp } from '../../env/node/http/http-client.ts'
+import { tuneGarbageCollector } from '../../env/node/host/garbage-collector.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import type { SecretSealer } from '../../security/sealed.ts'
 import type { AdminCliContext } from '../connect/admin-client.ts'
@@ -31,6 +32,12 @@ export function addBackupNameAndKeyOptions(command: Command): Command {
 
 export function realBackupCliContext(): BackupCliContext {
   return { ...realCliContext(), workingDirectory: process.cwd(), callHttp, storeEnv: nodeEnv() }
+}
+
+/** For a process that, like a node, mostly passes buffers along. */
+export function tunedBackupCliContext(): BackupCliContext {
+  tuneGarbageCollector()
+  return realBackupCliContext()
 }
 
 export async function loadBackupEncryptionKey(

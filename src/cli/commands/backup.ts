@@ -14,7 +14,7 @@ import { formatTimeToSecond } from '../backup/backup-copy.ts'
 import {
   type NamedBackupOptions,
   type BackupCliContext,
-  realBackupCliContext,
+  tunedBackupCliContext,
   loadBackupEncryptionKey,
   addBackupNameAndKeyOptions,
 } from '../backup/backup-options.ts'
@@ -52,7 +52,7 @@ Examples:
   chronik backup -b node1:9092 --store /mnt/backups --once
   chronik backup verify --store /mnt/backups`
 
-export function command(world: () => BackupCliContext = realBackupCliContext): Command {
+export function command(world: () => BackupCliContext = tunedBackupCliContext): Command {
   const backup = addBackupNameAndKeyOptions(
     addStoreOptions(addHttpOptions(addKafkaConnectionOptions(new Command('backup')))),
   )

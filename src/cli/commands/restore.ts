@@ -25,7 +25,7 @@ import {
 } from '../backup/backup-copy.ts'
 import {
   type BackupCliContext,
-  realBackupCliContext,
+  tunedBackupCliContext,
   loadBackupEncryptionKey,
   addBackupNameAndKeyOptions,
 } from '../backup/backup-options.ts'
@@ -65,7 +65,7 @@ Examples:
   chronik restore -b node1:9092 --store s3://bucket/prefix --config chronik.toml --key-file backup.key
   chronik restore -b node1:9092 --store /mnt/backups --at 2026-01-31T12:00 --topic orders --rename orders=orders-restored`
 
-export function command(world: () => BackupCliContext = realBackupCliContext): Command {
+export function command(world: () => BackupCliContext = tunedBackupCliContext): Command {
   const restore = addBackupNameAndKeyOptions(addStoreOptions(addKafkaConnectionOptions(new Command('restore'))))
   return addTransactionsOption(addBackupCopyOptions(restore))
     .description('Restores a backup into a running cluster.')

@@ -185,6 +185,7 @@ export class TopicDiscovery {
       const isHeld = link?.topicId === topic.link.topicId && link.generation === topic.link.generation
       if (isHeld) this.#copier.copy(topic, link.partitionCount)
       else this.#copier.drop(topic)
+      if (link === undefined) destination.forgetTopic(name, topic.link.topicId)
     }
     this.#claims.keepOnly(states.topics)
     this.#notePromoted(links)
