@@ -147,6 +147,7 @@ function failuresPart(seed: number): Part {
       kill(20),
       node('bench/memory-budget.ts'),
       node('bench/scale.ts'),
+      node('bench/aged-backup.ts'),
       idempotence('--repeat 10'),
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
       consumers(`--faults 200 --seed ${seed}`),
@@ -168,10 +169,9 @@ function chaosPart(seed: number): Part {
     name: 'chaos',
     what: '`chronik chaos` finds no loss, and finds every planted bug',
     gate: [
-      slot(75, ...['mixed --minutes 1', 'disk-full', 'disaster'].map(seeded)),
+      slot(115, ...['mixed --minutes 1', 'disk-full', 'disaster'].map(seeded), ...sickNode),
       slot(30, seeded('exactly-once')),
       slot(400, task('chaos-bugs')),
-      slot(115, ...sickNode),
     ],
     soak: [
       ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10', 'sick-node'].map(seeded),
@@ -210,6 +210,41 @@ function parityPart(seed: number): Part {
   }
 }
 
+function applyPart(seed: number): Part {
+  const search = (args: string): Command => node(`verify/apply/main.ts --from ${seed} ${args}`)
+  const [bugs, starts] = [node('verify/apply/main.ts --bugs'), node('verify/apply/starts.ts')]
+  return {
+    name: 'apply',
+    what: '`chronik apply` converges under kills, and grants nothing extra',
+    gate: [slot(25, search('--seeds 10')), slot(70, bugs), slot(30, starts, search('--kafka --seeds 1'))],
+    soak: [search('--seeds 100'), search('--kafka --seeds 4'), bugs, starts, node('bench/apply.ts')],
+    sample: [],
+    runsManual: true,
+  }
+}
+
+const JOB_CHECKS = [
+  'verify/jobs/cron-year.ts',
+  'verify/jobs/deduplication-kills.ts',
+  'bench/job-retries.ts --only restart --seconds 5',
+].map(node)
+
+const JOBS: Part = {
+  name: 'jobs',
+  what: 'repeating jobs over a year, deduplication under kills, and jobs across a rolling restart',
+  gate: [slot(90, ...JOB_CHECKS)],
+  soak: JOB_CHECKS,
+  sample: [],
+}
+
+const SSO: Part = {
+  name: 'sso',
+  what: 'single sign-on against Keycloak, with a browser and real clients',
+  ...whole(180, node('--test test/sso/keycloak.ts')),
+  sample: [],
+  runsManual: true,
+}
+
 const TIMING = node('--test --test-concurrency=1 test/timing/*.test.ts')
 
 export const processParts = (seed: number): Part[] => [
@@ -231,6 +266,9 @@ export const processParts = (seed: number): Part[] => [
   },
   recoveryPart(seed),
   CLIENTS,
+  JOBS,
+  SSO,
+  applyPart(seed),
   parityPart(seed),
   icebergPart(seed),
   failuresPart(seed),

@@ -74,6 +74,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(20, sim('--mode schedules --bugs --recorded'))],
   },
   {
+    name: 'jobs-simulation',
+    what: "a queue's retention, retries and maintenance under faults in the simulation",
+    mode: 'jobs',
+    seeds: { gate: 20, soak: 500 },
+    budgetSeconds: 20,
+    fixed: [slot(15, sim('--mode jobs --bugs'))],
+  },
+  {
     name: 'response-order',
     what: 'the order of responses, and the leaders and epochs that each node reports, under faults in the simulation',
     mode: 'responses',
@@ -183,7 +191,20 @@ const PROFILES: readonly Profile[] = [
 /** The soak splits a search into commands of at most this many seeds, so that an interrupted run repeats little. */
 const COMMAND_SEEDS_MAX = 500
 
-export const simulationParts = (seed: number): Part[] => [...profileParts(seed), backupPart(seed)]
+export const simulationParts = (seed: number): Part[] => [...profileParts(seed), backupPart(seed), agePart(seed)]
+
+function agePart(seed: number): Part {
+  const aged = node(`verify/age/main.ts --seed ${seed}`)
+  const bugs = node('verify/age/main.ts --bugs --times 3')
+  return {
+    name: 'age',
+    what: 'a simulated cluster with all features at ten times its age: its start, memory, disks, buckets and I/O do not grow',
+    gate: [slot(200, aged), slot(70, bugs)],
+    soak: [aged, bugs],
+    sample: [],
+    isCpuBound: true,
+  }
+}
 
 function backupPart(seed: number): Part {
   const search = (count: number): Command => node(`verify/backup/main.ts --seed ${seed} --seeds ${count}`)

@@ -88,7 +88,7 @@ export function sourceParts(seed: number): Part[] {
       name: 'mutants',
       what: 'the tests notice a seeded sample of the mutations of storage and Raft',
       // About every second sample of Raft has a mutant that hangs its tests until their timeout.
-      gate: [slot(85, storageMutants), slot(130, raftMutants)],
+      gate: [slot(130, storageMutants, raftMutants)],
       soak: [storageMutants, raftMutants, mutants('storage', 30), mutants('raft', 120)],
       sample: [],
     },
