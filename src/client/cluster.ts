@@ -107,6 +107,11 @@ export class Cluster {
     return this.#topics.get(name)
   }
 
+  /** Frees the cached metadata of a topic that somebody else has deleted. */
+  forgetTopic(name: string, topicId: string): void {
+    if (this.#topics.get(name)?.topicId === topicId) this.#topics.delete(name)
+  }
+
   /** The partition's leader according to the cached metadata. */
   leaderOf(topic: string, partition: number): { node: NodeInfo; epoch: number } | undefined {
     const info = this.#topics.get(topic)?.partitions[partition]

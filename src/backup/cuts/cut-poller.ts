@@ -50,9 +50,7 @@ export class CutPoller {
   #isSupported: boolean | undefined
   #hasStateTopic = false
   #hasCaughtUp = false
-  /** When the last reading of all groups' offsets began. */
-  #completeReadingMs = -Infinity
-  /** The same, but for the groups that the backup can read at all. */
+  /** When the last reading began that had every group which the backup can read at all. */
   #allReadableMs = -Infinity
   /** Set while every attempt fails. `sinceMs` is monotonic. */
   #failure: (CutFailure & { readonly sinceMs: number }) | undefined
@@ -151,9 +149,10 @@ export class CutPoller {
     if (!this.#hasCaughtUp || this.#isClosed) return WAIT_MS
     const [atMs, askedMs] = [clock.nowMs(), clock.monotonicMs()]
     gate.request()
-    // A reading with stale groups lacks their commits, so the taker must not forget those.
-    if (reading.age.staleGroups.length === 0) this.#completeReadingMs = reading.beganMs
-    const outcome = await this.#taker.take(this.#completeReadingMs)
+    // The taker must not forget commits that the reading lacks: those of its stale groups, or of any group if its listing failed.
+    const { listedMs, readMs, staleGroups } = reading.age
+    const stale = new Set(staleGroups.map(({ group }) => group))
+    const outcome = await this.#taker.take(listedMs === readMs ? reading.beganMs : -Infinity, stale)
     if (outcome.kind !== 'closed') return this.#failed(outcome)
     const times = { atMs, closedAtMs: clock.nowMs(), closedMs: clock.monotonicMs() }
     gate.hold({ ...outcome, ...times, offsets: reading.bytes, ends: await this.#endsOfTrimmed() })
