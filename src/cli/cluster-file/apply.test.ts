@@ -144,6 +144,7 @@ test("a password that can't be compared gains no access without a decision", asy
   const user = 'users: { a: { passwordEnv: FIRST, mechanisms: SCRAM-SHA-512 } }'
   const granting = (topic: string): string => `${user}\nacls: [{ principal: User:a, allow: read, topic: ${topic} }]`
   await applies(user)
+  assert.match(await applies('acls: [{ principal: Group:a, deny: read, topic: a }]'), /^warning: .*Group:a/)
   assert.match(await applies(user), /password of a can't be compared/)
   await refuses(granting('x'), /an old one would gain access/)
   assert.match(await applies(granting('x'), '--keep-passwords'), /applied 1 change/)
