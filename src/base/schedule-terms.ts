@@ -33,8 +33,8 @@ export interface RepeatRule {
 }
 
 export const REPEAT_EVERY_MS_MIN = 100
-/** The most different cron patterns in one batch. Each takes the leader about 0.3 ms. */
-export const BATCH_PATTERNS_MAX = 250
+/** The most different cron patterns in one batch. Each takes the leader up to a millisecond. */
+export const BATCH_PATTERNS_MAX = 100
 
 /** A schedule is dropped if one with the same value of this header was accepted within that one's TTL. */
 export const DEDUPLICATION_ID_HEADER = 'chronik-deduplication-id'

@@ -14,6 +14,7 @@ import { CopySearch } from '../schedule/copy-search.ts'
 import { COPY_COMMIT_TIMEOUT_MS } from '../schedule/copy-sender.ts'
 import type { CopyBatch, CopyOutcome, CopySearchResult, ScheduleCluster, TargetTopic } from '../schedule/ports.ts'
 import { ScheduleService } from '../schedule/schedule-service.ts'
+import { SearchedRanges } from '../schedule/searched-ranges.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
 import { SchemaIdChecks, schemaIdValidationError } from './produce/schema-ids.ts'
 import type { Services } from './services.ts'
@@ -32,6 +33,7 @@ export interface ScheduleServiceOptions extends Pick<
 export function openScheduleService(options: ScheduleServiceOptions): ScheduleService {
   const { env, host, controller, partitions, memory } = options
   const configured = controller.brokerConfigs()['chronik.schedule.node.pending.max']
+  const ranges = new SearchedRanges()
   const cluster: ScheduleCluster = {
     nodeId: host.nodeId,
     calls: options.calls,
@@ -44,7 +46,7 @@ export function openScheduleService(options: ScheduleServiceOptions): ScheduleSe
       const topic = controller.image.topicsById.get(topicId)
       return topic && host.leaderOf(logIdOf(topic, partition))?.nodeId
     },
-    append: (copy) => appendCopies(options, copy),
+    append: (copy) => appendCopies(options, ranges, copy),
     transferLeadership: (log, to) => host.transferLeadership(log.id, to),
   }
   const scheduler = new ScheduleService(env, cluster, options.metrics)
@@ -69,6 +71,7 @@ function targetOf({ controller }: ScheduleServiceOptions, name: string): TargetT
 
 async function appendCopies(
   options: ScheduleServiceOptions,
+  ranges: SearchedRanges,
   { topicId, partition, batch, search }: CopyBatch,
 ): Promise<CopyOutcome> {
   const { env, partitions, cluster, deadlines, registry } = options
@@ -108,7 +111,7 @@ async function appendCopies(
     return { errorCode, errorMessage: null, baseOffset: result.baseOffset ?? -1 }
   }
   if (search === undefined) return conclude()
-  return new CopySearch(log, batch)
+  return new CopySearch(log, batch, ranges, `${topicId} ${partition} ${epoch}`)
     .run(env.timers, search, conclude)
     .catch((error: unknown) =>
       failed(ErrorCode.KAFKA_STORAGE_ERROR, `the search for earlier copies failed: ${messageOfError(error)}`),

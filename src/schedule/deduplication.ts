@@ -1,5 +1,5 @@
 // The windows in which a deduplication id is taken (decision 0136). A schedule opens its window with its own record, so both are
-// committed or neither. Before the schedule's tombstone, the leader gives the window a record of its own, and at its end a tombstone.
+// committed or neither. The leader soon gives the window a record of its own, and at its end a tombstone.
 // A partition keeps its windows in a second `ScheduleIndex`, in which a window is due when it ends.
 
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function

@@ -1,6 +1,11 @@
 // A schedule on its way to the target: its copy, and the records that end it once the copy is committed.
 
-import { DEDUPLICATION_ID_HEADER, DEDUPLICATION_UNTIL_HEADER } from '../base/schedule-terms.ts'
+import {
+  DEDUPLICATION_ID_HEADER,
+  DEDUPLICATION_TTL_HEADER,
+  DEDUPLICATION_UNTIL_HEADER,
+} from '../base/schedule-terms.ts'
+import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import type { RecordToAppend } from '../records/build.ts'
 import { type DeliveryReceipt, receiptHeader } from '../records/delivery-receipt.ts'
 import type { CronTimes } from './cron-times.ts'
@@ -9,7 +14,16 @@ import type { ScheduleReplica } from './ports.ts'
 import { nextOccurrence, type Occurrence, occurrenceHeaders, occurrenceOf } from './repeat-rule.ts'
 import { ScheduleHeaders } from './schedule-headers.ts'
 import { digestOfId, type ScheduleIndex, type ScheduleRef } from './schedule-index.ts'
-import { bytesInBatch, copyOfSchedule, hasFurtherHeaders, type ScheduleRecord } from './schedule-record.ts'
+import {
+  batchBytesMaxOf,
+  bytesInBatch,
+  copyOfSchedule,
+  hasFurtherHeaders,
+  type ScheduleRecord,
+} from './schedule-record.ts'
+
+/** No leader has sent a copy of a schedule that is due this much later, so it can move to another offset. */
+const UNSENT_MS = 60_000
 
 export interface DueSchedule {
   readonly ref: ScheduleRef
@@ -51,7 +65,8 @@ export function dueScheduleOf(replica: ScheduleReplica, ref: ScheduleRef, record
   const occurrence = occurrenceOf(headers, ref.dueMs)
   if (occurrence !== undefined) return { ...due, route: route(), occurrence }
   const [id, untilMs] = [headers.bytes(DEDUPLICATION_ID_HEADER), headers.time(DEDUPLICATION_UNTIL_HEADER)]
-  if (id === undefined || untilMs === undefined) return due
+  if (untilMs === undefined) return due
+  if (id === undefined) return { ...due, route: route() }
   return { ...due, route: route(), window: { key: windowKeyOf(id), untilMs } }
 }
 
@@ -79,4 +94,24 @@ export function keptWindowOf(
   if (window === undefined) return undefined
   const { key, untilMs } = window
   return conditionalRecord(windows, { ...ref, digest: digestOfId(key) }, windowRecordOf(key, untilMs), nowMs)
+}
+
+/**
+ * The records that separate a delayed schedule from its window. Otherwise its cancellation would end the window, once compacted, and
+ * the schedule would reopen a window whose tombstone is compacted.
+ */
+export function separationOf(
+  one: DueSchedule,
+  partition: { readonly replica: ScheduleReplica; readonly index: ScheduleIndex; readonly windows: ScheduleIndex },
+  nowMs: number,
+): ConditionalRecord[] {
+  const window = keptWindowOf(one, partition.windows, nowMs)
+  if (window === undefined) return []
+  const headers = new ScheduleHeaders(one.record.headers).with({
+    [DEDUPLICATION_ID_HEADER]: undefined,
+    [DEDUPLICATION_TTL_HEADER]: undefined,
+  })
+  const alone = conditionalRecord(partition.index, one.ref, { ...one.record, headers }, nowMs)
+  const fits = BATCH_HEADER_BYTES + alone.bytes <= batchBytesMaxOf(partition.replica.config)
+  return fits && one.ref.dueMs > nowMs + UNSENT_MS ? [window, alone] : [window]
 }

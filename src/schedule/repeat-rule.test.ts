@@ -19,6 +19,11 @@ function timesOf(rule: RepeatRule, now: string): string[] {
 
 test('a time of day runs once when the clocks change, and a wildcard follows real time', () => {
   const tz = 'Europe/Berlin'
+  assert.deepEqual(timesOf({ pattern: '30 23 * * *', tz: 'America/Nuuk' }, '2027-03-27T12:00Z'), [
+    '28T01:00',
+    '29T00:30',
+    '30T00:30',
+  ])
   assert.deepEqual(timesOf({ pattern: '30 2,14 * * *', tz }, '2027-03-28T00:00Z'), ['28T01:00', '28T12:30', '29T00:30'])
   assert.deepEqual(timesOf({ pattern: '30 2,14 * * *', tz }, '2027-10-31T00:00Z'), ['31T00:30', '31T13:30', '01T01:30'])
   assert.deepEqual(timesOf({ pattern: '30 * * * *', tz }, '2027-10-31T00:00Z'), ['31T00:30', '31T01:30', '31T02:30'])

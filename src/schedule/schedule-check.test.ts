@@ -48,6 +48,7 @@ test('a malformed rule, or an option past its limit, is refused', () => {
     [{ 'repeat-pattern': '2030-01-01T00:00:00' }, /is not a cron pattern/],
     [{ 'repeat-pattern': '61 * * * *' }, /minute: 61/],
     [{ 'repeat-pattern': '*/0 * * * *' }, /is not a cron pattern/],
+    [{ 'repeat-pattern': '* * 2 * 3 0L', 'repeat-tz': 'Europe/Berlin' }, /matches no date/],
     [{ 'repeat-pattern': '0 0 30 2 *' }, /matches no date/],
     [{ 'repeat-pattern': `${'1,'.repeat(128)}1 * * * *` }, /at most 256 characters/],
     [{ 'repeat-pattern': '@daily', 'repeat-tz': 'Mars/Olympus' }, /not a time zone/],
@@ -74,7 +75,7 @@ test('a malformed rule, or an option past its limit, is refused', () => {
     'repeat-pattern': `${i % 60} ${i % 23} * * *`,
   }))
   assert.equal(refusalOf(check(patterns.slice(1))), 'accepted')
-  assert.match(refusalOf(check(patterns)), /250 different cron patterns/)
+  assert.match(refusalOf(check(patterns)), /100 different cron patterns/)
 })
 
 test('a batch keeps its producer, sequences and codec when a duplicate is dropped from it', () => {

@@ -89,6 +89,8 @@ export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): Checked
       if ('error' in checked) {
         first ??= checked
         if (recordErrors.push({ index, message: checked.message }) >= RECORD_ERRORS_MAX) break
+        // A pattern that matches nothing takes the longest to evaluate.
+        if (resolver.hasPatterns) break
       } else {
         if (checked !== record) resolved.set(index, checked)
         if (checked.value !== null) schedules++

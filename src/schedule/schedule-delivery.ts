@@ -23,6 +23,7 @@ import {
   type DueSchedule,
   dueScheduleOf,
   keptWindowOf,
+  separationOf,
   successorOf,
 } from './due-schedule.ts'
 import { CLOCK_SKEW_MS_MAX, type PeerStatus } from './peer-status.ts'
@@ -217,6 +218,8 @@ export class ScheduleDelivery {
     } finally {
       this.#count(-taken.length, -BYTES_MAX.round)
     }
+    void this.#saveWindows(due.filter(({ ref }) => ref.holdsWindow))
+    due = due.filter(({ ref }) => !ref.holdsWindow)
     for (const { partition, items } of this.#services.sender.batchesOf(due, target, turn)) {
       const to = { topic: name, topicId: target.topicId, partition, search: searchOf?.(items, partition) }
       const sent = items.splice(0, this.#services.sender.allowance(to))
@@ -274,6 +277,16 @@ export class ScheduleDelivery {
         this.#isExpiring = false
         this.wake()
       })
+  }
+
+  async #saveWindows(items: readonly DueSchedule[]): Promise<void> {
+    if (items.length === 0) return
+    const nowMs = this.#services.env.clock.nowMs()
+    if (!this.#isStopped) for (const { ref } of items) this.#options.index.onWindowSaved(ref)
+    const records = items.flatMap((one) => separationOf(one, this.#options, nowMs))
+    await this.#append(records).catch((error: unknown) => this.#logBug(error))
+    for (const one of items) this.#putBack(one)
+    this.#settle(items)
   }
 
   #takeDue(): ScheduleRef[] {

@@ -24,6 +24,11 @@ const IN_FLIGHT = 1 << 24
 const ENDING = 1 << 25
 /** The applied schedule repeats. */
 const REPEATS = 1 << 26
+/** The applied schedule is taken once at once, to save its deduplication window, and again when it is due. */
+const HOLDS_WINDOW = 1 << 27
+const KINDS = { plain: 0, repeating: REPEATS, 'holds-window': HOLDS_WINDOW }
+
+export type ScheduleKind = keyof typeof KINDS
 
 const NONE = -1
 const ARITY = 4
@@ -37,6 +42,8 @@ export interface ScheduleRef {
   readonly offset: number
   readonly dueMs: number
   readonly failures: number
+  /** It was taken to save its window, and may not be due. */
+  readonly holdsWindow: boolean
 }
 
 export interface ListedSchedule {
@@ -114,7 +121,7 @@ export class ScheduleIndex {
   }
 
   /** Applies a committed record. `dueMs` is undefined for a tombstone. */
-  apply(digest: Int32Array, offset: number, dueMs: number | undefined, repeats = false): void {
+  apply(digest: Int32Array, offset: number, dueMs: number | undefined, kind: ScheduleKind = 'plain'): void {
     this.#notedDueMs.delete(offset)
     let row = this.#find(digest)
     if (dueMs === undefined) {
@@ -126,7 +133,7 @@ export class ScheduleIndex {
     this.#floats[at + NEWEST] = Math.max(this.#floats[at + NEWEST]!, offset)
     if (dueMs !== undefined) this.#floats[at + DUE] = dueMs
     this.#ints[row * INTS + STATUS]! &= ENDING
-    if (repeats) this.#ints[row * INTS + STATUS]! |= REPEATS
+    this.#ints[row * INTS + STATUS]! |= KINDS[kind]
     this.#arm(row)
   }
 
@@ -165,6 +172,7 @@ export class ScheduleIndex {
       offset: this.#floats[OFFSET]!,
       dueMs: this.#floats[DUE]!,
       failures: (this.#ints[STATUS]! >> FAILURES_SHIFT) & FAILURES_MAX,
+      holdsWindow: (this.#ints[STATUS]! & HOLDS_WINDOW) !== 0,
     }
     this.#ints[STATUS]! |= IN_FLIGHT
     this.#arm(0)
@@ -191,10 +199,17 @@ export class ScheduleIndex {
     this.#arm(row, failure?.retryAtMs)
   }
 
+  /** From its release on, the schedule waits for its due time. */
+  onWindowSaved({ digest, offset }: ScheduleRef): void {
+    const row = this.#find(digest)
+    if (row !== NONE && this.#floats[row * FLOATS + OFFSET] === offset)
+      this.#ints[row * INTS + STATUS]! &= ~HOLDS_WINDOW
+  }
+
   /** Ends every back-off. */
   retryAll(): void {
     for (let at = 0; at < this.#size * FLOATS; at += FLOATS) {
-      if (this.#floats[at + WAKE] !== Infinity) this.#floats[at + WAKE] = this.#floats[at + DUE]!
+      if (this.#floats[at + WAKE] !== Infinity) this.#floats[at + WAKE] = this.#readyMs(at / FLOATS)
     }
     this.#heapify()
   }
@@ -206,9 +221,9 @@ export class ScheduleIndex {
       if (this.#floats[row * FLOATS + OFFSET] === NONE) continue
       this.#ints.copyWithin(kept * INTS, row * INTS, (row + 1) * INTS)
       const at = kept * FLOATS
-      this.#floats[at + WAKE] = this.#floats[at + DUE]!
+      this.#floats[at + WAKE] = this.#readyMs(kept)
       this.#floats[at + NEWEST] = this.#floats[at + OFFSET]!
-      this.#ints[kept++ * INTS + STATUS]! &= REPEATS
+      this.#ints[kept++ * INTS + STATUS]! &= REPEATS | HOLDS_WINDOW
     }
     this.#notedDueMs.clear()
     this.#ending = 0
@@ -289,12 +304,16 @@ export class ScheduleIndex {
     }
   }
 
+  #readyMs(row: number): number {
+    return (this.#ints[row * INTS + STATUS]! & HOLDS_WINDOW) === 0 ? this.#floats[row * FLOATS + DUE]! : 0
+  }
+
   /** Sets the row's wake time from its state, and moves it to its place in the heap. */
   #arm(row: number, notBeforeMs = 0): void {
     const at = row * FLOATS
     const isReady =
       this.#floats[at + NEWEST] === this.#floats[at + OFFSET] && (this.#ints[row * INTS + STATUS]! & IN_FLIGHT) === 0
-    this.#floats[at + WAKE] = isReady ? Math.max(this.#floats[at + DUE]!, notBeforeMs) : Infinity
+    this.#floats[at + WAKE] = isReady ? Math.max(this.#readyMs(row), notBeforeMs) : Infinity
     this.#sift(row)
   }
 

@@ -127,7 +127,7 @@ export class IndexedHeaders {
 
 /**
  * Equal for two copies of one schedule, and undefined for a record that is no copy. An occurrence keeps its identity when a client
- * writes its rule again, at another offset.
+ * writes its rule again, at another offset. The second word is the due time.
  */
 export function copyIdentityOf(headers: readonly RecordHeader[]): string | undefined {
   const [source, due, id] = [SOURCE, DUE, ID].map((name) => {

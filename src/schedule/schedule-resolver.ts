@@ -57,6 +57,10 @@ export class ScheduleResolver {
     this.#isTransactional = isTransactional
   }
 
+  get hasPatterns(): boolean {
+    return this.#patterns.size > 0
+  }
+
   /** Returns `record` itself if it is to be stored as it is. It must have a key. Throws InvalidScheduleError. */
   resolve(record: ScheduleRecord, headers: ScheduleHeaders): ScheduleRecord {
     const names = headers.names.filter((name) => /^chronik-(repeat|dedup)/.test(name))

@@ -14,6 +14,7 @@ import {
   batchPositionsIn,
   isControlAt,
   isTransactionalAt,
+  maxTimestampAt,
   nextOffsetAt,
 } from '../records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
@@ -21,7 +22,7 @@ import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
 import { BadBatchError, openRecordCursor } from '../records/read.ts'
 import { WINDOW_KEY_BYTES, windowKeyOf } from './deduplication.ts'
 import type { ScheduleReplica } from './ports.ts'
-import type { ScheduleIndex } from './schedule-index.ts'
+import type { ScheduleIndex, ScheduleKind } from './schedule-index.ts'
 import { IndexedHeaders } from './schedule-record.ts'
 
 const READ_BYTES_MAX = 256 * 1024
@@ -40,7 +41,7 @@ export interface ScheduleTrackerOptions {
   readonly onResigned: () => void
 }
 
-type Visit = (index: ScheduleIndex, digest: Int32Array, offset: number, dueMs?: number, repeats?: boolean) => void
+type Visit = (index: ScheduleIndex, digest: Int32Array, offset: number, dueMs?: number, kind?: ScheduleKind) => void
 
 export class ScheduleTracker {
   readonly #options: ScheduleTrackerOptions
@@ -159,7 +160,7 @@ export class ScheduleTracker {
       if (this.#lacksTombstones) this.#reset()
       if (generation !== this.#generation) return read.bytes
       if (read.next <= from) throw new Error(`there is nothing to read at offset ${from}, below ${below}`)
-      const apply: Visit = (index, digest, offset, dueMs, repeats) => index.apply(digest, offset, dueMs, repeats)
+      const apply: Visit = (index, digest, offset, dueMs, kind) => index.apply(digest, offset, dueMs, kind)
       const skip: Visit = (index, digest, offset) => index.skip(digest, offset)
       for (const chunk of read.chunks) {
         for (const at of batchPositionsIn(chunk))
@@ -228,7 +229,14 @@ export class ScheduleTracker {
         headers.read()
         const { dueMs, untilMs, deduplicationId } = headers
         digestKey(cursor.bytes, this.#digest, cursor.keyAt, cursor.keyBytes)
-        visit(index, this.#digest, offset, dueMs, headers.repeats)
+        const holdsWindow = deduplicationId !== undefined && (dueMs ?? 0) > maxTimestampAt(bytes, at)
+        visit(
+          index,
+          this.#digest,
+          offset,
+          dueMs,
+          headers.repeats ? 'repeating' : holdsWindow ? 'holds-window' : 'plain',
+        )
         if (dueMs === undefined) {
           if (cursor.keyBytes === WINDOW_KEY_BYTES) visit(windows, this.#digest, offset, untilMs)
           if (cursor.valueBytes >= 0 && untilMs === undefined) this.#warnInvalid(offset, 'it has no valid due time')

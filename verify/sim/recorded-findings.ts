@@ -60,7 +60,10 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'aborted-record-cancels': from(1, 'job-lost'),
     'unacknowledged-copy-counts': from(3, 'job-lost'),
     'clock-not-compared': from(1, 'job-early'),
-    'delivery-without-barrier': from(3, 'job-withdrawn'),
+    'delivery-without-barrier': from(10, 'job-withdrawn'),
+    'inherited-copies-ignored': from(1, 'job-repeated'),
+    'copy-not-searched': from(1, 'job-repeated'),
+    'uncommitted-window-ignored': from(1, 'job-lost', 'job-repeated'),
   },
   registry: {
     'retired-id-forgotten': from(1, 'id-reused'),

@@ -25,9 +25,21 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
   assert.equal(await cli.out('consume mail --until-end --format %k=%v,'), '=new,b=two,')
   assert.equal(await cli.out('schedule list mail --json'), '')
 
+  await cli.out('produce other --cron @yearly --tz Asia/Tokyo --id yearly', { input: 'later\n' })
+  await cli.out('produce other --every 2h --id often', { input: 'now\n' })
+  await cli.out('produce other --deduplicate 1h -k : --key-as-id', { input: 'a:first\na:second\n' })
+  assert.match(
+    await cli.out('schedule list other --repeating'),
+    /\noften .* every 2h\nyearly .* @yearly \(Asia\/Tokyo\)\n$/,
+  )
+  await cluster.pass(100)
+  assert.equal(await cli.out('consume other --until-end'), 'now\nfirst\n')
+
   for (const [options, input, message] of [
     ['--delay 10', 'x', /no unit/],
     ['--delay 1s --partition 0', 'x', /omit --partition/],
+    ['--every 1h', 'x', /need --id/],
+    ['--cron 5 --id a', 'x', /not a cron pattern/],
     ['--id a', 'x', /need --delay or --at/],
     ['--delay 1s --json', '{"key":"k"}', /record 1: a record without a value/],
     ['--delay 1s --key-as-id', 'x', /needs a key/],

@@ -87,6 +87,27 @@ test('a window outlasts compaction and a restart, counts against the limit, and 
   assert.deepEqual(await values(), ['first', 'other', 'released', 'room again', 'second window'])
 })
 
+test('compaction neither ends the window of a cancelled schedule, nor reopens that of a pending one', async () => {
+  const { cluster, client, send, values } = await start({
+    'segment.ms': '300',
+    'min.cleanable.dirty.ratio': '0.01',
+    'delete.retention.ms': '0',
+  })
+  const delayed = { 'deduplication-ttl': 500_000, 'deliver-at': client.env.clock.nowMs() + 70_000 }
+  await send(...['cancelled', 'released'].map((id) => scheduleWith(id, { ...delayed, 'deduplication-id': id })))
+  await send(cancellationOf('cancelled'), { ...scheduleWith('any', { 'deduplication-id': 'released' }), value: null })
+  for (let round = 0; round < 5; round++) {
+    await cluster.pass(2000)
+    await send(cancellationOf('filler'))
+  }
+  assert.ok(!(await values(SCHEDULED)).includes('cancelled'), 'the schedule is not compacted yet')
+  cluster.kill(1)
+  await cluster.boot(1)
+  await send(deduplicatedOf('dropped', 'cancelled', 1), deduplicatedOf('added', 'released', 1))
+  await cluster.pass(60_000)
+  assert.deepEqual(await values(), ['added', 'released'])
+})
+
 test('a missing copy of an occurrence or of a deduplicated schedule is pending again, only once', async () => {
   const { cluster, client, send, pause } = await start()
   await send(scheduleWith('hourly', { 'repeat-every': 3_600_000 }), deduplicatedOf('unique', 'a', 60_000))
@@ -113,4 +134,7 @@ test('keyless copies of two alternating targets use all partitions, and an ordin
   }
   assert.deepEqual([(await copies('a', 0)).length, (await copies('b', 0)).length], [1, 1])
   await assert.rejects(send(to('automatic')), /automatic-scheduled is not a schedule topic/)
+  await cluster.create('queue', { configs: { 'chronik.queue.enable': 'true' } })
+  await assert.rejects(send({ ...deduplicatedOf('a', 'a', 1), topic: 'queue' }), /such as queue-scheduled/)
+  await assert.rejects(send({ ...scheduleWith('a', { timeout: '5s' }), topic: 'queue' }), /number of milliseconds/)
 })

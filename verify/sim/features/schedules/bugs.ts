@@ -66,7 +66,7 @@ export const SCHEDULE_BUGS: readonly Bug[] = [
   {
     name: 'copy-not-searched',
     what: 'a target appends the copy of an occurrence without looking for an earlier one',
-    nodes: 1,
+    nodes: 3,
     needs: { isScheduleProfile: true },
     plant: () =>
       replaceMethod(CopySearch.prototype, 'run', async (_self, _original, [, , conclude]) => conclude(undefined)),

@@ -7,7 +7,7 @@ import { TransactionError } from '../../../../src/client/transactions/transactio
 import { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
-import { cancellationOf, deduplicatedOf, scheduleOf, scheduleWith } from '../../../../src/server/testing/schedules.ts'
+import { cancellationOf, scheduleOf, scheduleWith } from '../../../../src/server/testing/schedules.ts'
 import type { Client } from '../../client/client.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
@@ -135,7 +135,9 @@ export class ScheduleClients {
       await this.#send(client, [scheduleWith(`${ONCE} repeating ${chance.below(4)}`, rule)])
     } else {
       const sentMs = env.clock.nowMs()
-      if (!(await this.#send(client, [deduplicatedOf(`${ONCE} ${++this.#serial}`, 'the id', WINDOW_MS)]))) return
+      const delay = chance.chance(0.3) && { 'deliver-at': sentMs + chance.pick([5, 300]) }
+      const headers = { 'deduplication-id': 'the id', 'deduplication-ttl': WINDOW_MS, ...delay }
+      if (!(await this.#send(client, [scheduleWith(`${ONCE} ${++this.#serial}`, headers)]))) return
       this.deduplicated.push({ sentMs, acknowledgedMs: env.clock.nowMs() })
     }
   }
