@@ -55,8 +55,16 @@ export async function deleteFinishedJobs(
   /** By partition: the dead jobs whose copy has no headers, either because they have none or because it lacks them. */
   const doubtful = partitions.map(() => new Set<number>())
   for (const { group } of workers) {
-    for (const [partition, offset] of await skippedOffsets(cluster, group, topic)) {
-      skippedBelow[partition] = Math.min(skippedBelow[partition] ?? Infinity, offset)
+    for (const { partitionIndex: partition, ...one } of await progressOf(cluster, group, topic)) {
+      skippedBelow[partition] = Math.min(skippedBelow[partition] ?? Infinity, one.skippedBelow)
+      const start = starts[partition]?.offset ?? Infinity
+      // A group without a dead-letter topic has chosen to drop its failed jobs.
+      if (one.deadLetterTopic === '' || one.archived <= one.deadLettered || one.uncopiedBelow <= start) continue
+      keptFrom[partition] = start
+      warn(
+        `jobs of ${topic}-${partition} below offset ${one.uncopiedBelow} have failed in group ${group} without a dead letter, ` +
+          "so clean keeps the partition; reset the group's offsets, or delete those records",
+      )
     }
     await forEachDeadJob(cluster, group, (dead) => {
       const { partition, offset } = dead
@@ -106,8 +114,8 @@ async function forEachDeadJob(
   }
 }
 
-/** For each partition, the offset below which the group has run nothing. Only Chronik knows it; other brokers yield 0. */
-function skippedOffsets(cluster: Cluster, groupId: string, topic: string): Promise<(readonly [number, number])[]> {
+/** The group's state in each partition. Only Chronik reports what it has skipped and dropped. */
+function progressOf(cluster: Cluster, groupId: string, topic: string) {
   return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
     const { groups } = await connection.request(describeShareGroupOffsets, () => ({
       groups: [{ groupId, topics: null }],
@@ -115,7 +123,7 @@ function skippedOffsets(cluster: Cluster, groupId: string, topic: string): Promi
     const partitions = groups[0]!.topics.find(({ topicName }) => topicName === topic)?.partitions ?? []
     for (const { errorCode, errorMessage } of [...groups, ...partitions])
       throwIfError(errorCode, `offsets of share group ${groupId}`, errorMessage)
-    return partitions.map(({ partitionIndex, skippedBelow }) => [partitionIndex, skippedBelow] as const)
+    return partitions
   })
 }
 

@@ -65,6 +65,12 @@ export async function prepareWorkerGroup(
   if (topic.level < FeatureLevel.QUEUES && typeof settings.backoff === 'object') {
     throw new QueueError('unsupported', `backoff as an object needs Chronik at feature level ${FeatureLevel.QUEUES}`)
   }
+  if (topic.isQueue === undefined) {
+    context.warn(
+      `can't tell whether topic ${settings.topic} is a queue, so the settings of this worker and of group ${settings.group} ` +
+        'override its chronik.queue configs; this needs the ACL DescribeConfigs on the topic',
+    )
+  }
   const setup = new GroupSetup(context, settings)
   return topic.isQueue === true ? setup.runOnQueue() : setup.run(topic.level >= FeatureLevel.QUEUES)
 }
@@ -89,7 +95,7 @@ class GroupSetup {
         throw toQueueError(error, `DescribeConfigs on group ${group}`)
     })
     if (this.#isSet(RESET)) await this.#configureStart()
-    if (deadLetterTopic !== undefined && this.#configs.size > 0) await this.#routeDeadLetters(deadLetterTopic)
+    if (typeof deadLetterTopic === 'string') await this.#routeDeadLetters(deadLetterTopic)
     else if (deadLetterTopic === undefined && !this.#isSet(DEAD_LETTER_TOPIC))
       await ensureDefaultDeadLetterTopic(this.#context, topic)
     await this.#untilLeadersAgree()
@@ -137,14 +143,13 @@ class GroupSetup {
   }
 
   /** Changes only this queue's entry in the group's list, so that the workers of its other queues keep theirs. */
-  async #routeDeadLetters(name: string | false): Promise<void> {
+  async #routeDeadLetters(name: string): Promise<void> {
     const { group, topic } = this.#settings
     const entries = (this.#valueOf(DEAD_LETTER_TOPICS_CONFIG) ?? '')
       .split(',')
       .filter((entry) => entry.startsWith(`${topic}:`))
     const current = entries.at(-1)?.slice(topic.length + 1) ?? (this.#valueOf(DEAD_LETTER_TOPIC) || undefined)
-    // `false` sets up nothing, and removes nothing.
-    if (name === false ? current !== undefined : name === current) return
+    if (name === current) return
     const alter = (list: 'append' | 'subtract', value: string): Promise<void> =>
       needingAcls(
         `AlterConfigs on group ${group} and Write on the dead-letter topic`,
@@ -153,16 +158,9 @@ class GroupSetup {
           value,
         }),
       )
-    const entry = `${topic}:${name || ''}`
-    try {
-      if (name !== false) await ensureDeadLetterTopic(this.#context, name)
-      await alter('append', entry)
-    } catch (error) {
-      if (name !== false || !isMissingAcl(error)) throw error
-      return this.#context.warn(
-        `queue ${topic} keeps its dead letters; turning them off needs the ACL AlterConfigs on group ${group}`,
-      )
-    }
+    const entry = `${topic}:${name}`
+    await ensureDeadLetterTopic(this.#context, name)
+    await alter('append', entry)
     const outdated = entries.filter((one) => one !== entry)
     if (outdated.length > 0) await alter('subtract', outdated.join())
     const isStale = (config: ConfigEntry): boolean =>

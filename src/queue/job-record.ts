@@ -4,7 +4,13 @@
 import { createHash } from 'node:crypto'
 import { objectArgument, refuseArgument } from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
-import { ATTEMPTS_HEADER, BACKOFF_HEADER, formatBackoff } from '../base/queue-terms.ts'
+import {
+  ATTEMPTS_HEADER,
+  BACKOFF_HEADER,
+  formatBackoff,
+  retryHeaderProblem,
+  TIMEOUT_HEADER,
+} from '../base/queue-terms.ts'
 import {
   DEDUPLICATION_ID_HEADER,
   REPEAT_COUNT_HEADER,
@@ -20,14 +26,7 @@ import type { RecordHeader } from '../records/record-cursor.ts'
 import { UnrecoverableError } from './errors.ts'
 import { utf8TextOf } from './job-data.ts'
 import { deduplicationIdArgument, type JobTiming, jobTimingOf } from './job-timing.ts'
-import {
-  ATTEMPT_OPTIONS,
-  type AttemptSettings,
-  attemptSettingsOf,
-  JOB_TIMEOUT_MS_MAX,
-  optionsArgument,
-  textArgument,
-} from './options.ts'
+import { ATTEMPT_OPTIONS, type AttemptSettings, attemptSettingsOf, optionsArgument, textArgument } from './options.ts'
 import type { Job } from './types.ts'
 
 /** What only some clusters and topics support. */
@@ -45,7 +44,6 @@ export interface JobRecord {
 export const ADD_USAGE = 'the call is add(data, options); a name goes into options.name'
 const OPTIONS = ['name', 'key', 'headers', 'delay', 'at', 'jobId', 'repeat', 'deduplication', ...ATTEMPT_OPTIONS]
 const NAME_HEADER = 'chronik-job-name'
-const TIMEOUT_HEADER = 'chronik-timeout'
 /** Precedes the deduplication id in the schedule id of an immediate job, so that the jobs of two windows never replace each other. */
 const DEDUPLICATED_PREFIX = /^deduplicated:[0-9a-f]{32}:/
 const RESERVED_HEADER_PREFIX = 'chronik-'
@@ -92,7 +90,7 @@ export function jobRecordOf(
   if (timing.deduplication !== undefined) features.push('deduplication')
   headers.push(...timingHeaders(timing))
   if (key !== undefined) headers.push(headerOf(TARGET_KEY_HEADER, key))
-  const { jobId = defaultScheduleId(env, timing, value, [fields['name'], key]) } = timing
+  const { jobId = defaultScheduleId(env, timing, value, { name: fields['name'], key }) } = timing
   return { ...cancellationOf(jobId), value, headers, features }
 }
 
@@ -100,14 +98,14 @@ function defaultScheduleId(
   env: ClientEnv,
   { repeat, deduplication, dueMs }: JobTiming,
   value: Uint8Array,
-  labels: unknown[],
+  { name, key }: Record<'name' | 'key', unknown>,
 ): string {
   if (repeat !== undefined) {
-    // A program adds the same repeating job at every start.
-    const described = JSON.stringify([repeat.everyMs, repeat.pattern, repeat.tz, ...labels])
+    // A program adds the same repeating job at every start. As in BullMQ, a named one stays the same when its data changes.
+    const described = JSON.stringify([repeat.everyMs, repeat.pattern, repeat.tz, name, key])
     return createHash('sha256')
       .update(described)
-      .update(value)
+      .update(name === undefined ? value : '')
       .digest('hex')
       .slice(0, 2 * RANDOM_ID_BYTES)
   }
@@ -130,9 +128,12 @@ export function cancellationOf(jobId: unknown): JobRecord {
 }
 
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
-  const headers = Object.fromEntries(
-    record.headers.map(({ key, value }) => [utf8TextOf(key), value === null ? '' : utf8TextOf(value)]),
-  )
+  const headers =
+    record.headers.length === 0
+      ? {}
+      : Object.fromEntries(
+          record.headers.map(({ key, value }) => [utf8TextOf(key), value === null ? '' : utf8TextOf(value)]),
+        )
   const scheduleId = headers[SCHEDULE_ID_HEADER]
   const repeatJobKey = REPEAT_COUNT_HEADER in headers ? scheduleId : undefined
   const id = scheduleId === undefined ? jobIdAt(record) : jobIdOfSchedule(scheduleId)
@@ -156,10 +157,9 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
 export function jobTimeoutMsOf({ headers }: Job): number | undefined {
   const text = headers[TIMEOUT_HEADER]
   if (text === undefined) return undefined
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= JOB_TIMEOUT_MS_MAX) return Number(text)
-  throw new UnrecoverableError(
-    `header ${TIMEOUT_HEADER} must be a number of milliseconds from 1 to ${JOB_TIMEOUT_MS_MAX}`,
-  )
+  const problem = retryHeaderProblem(TIMEOUT_HEADER, text)
+  if (problem !== undefined) throw new UnrecoverableError(`header ${problem}`)
+  return Number(text)
 }
 
 function addOptionsOf(options: unknown): Record<string, unknown> {

@@ -71,8 +71,8 @@ function repeatTimingOf(clock: Clock, fields: Record<string, unknown>, jobId: un
   }
   if ((repeat.everyMs === undefined) === (repeat.pattern === undefined))
     throw new TypeError('repeat needs either every or pattern')
-  if (repeat.tz !== undefined && repeat.pattern === undefined)
-    throw new TypeError('repeat.tz needs a pattern; an interval has no time zone')
+  // BullMQ takes a zone with an interval too, where it changes nothing.
+  if (repeat.pattern === undefined) repeat.tz = undefined
   const isImmediate = flagArgument('repeat.immediately', fields['immediately'])
   if (isImmediate && repeat.startMs !== undefined) throw new TypeError('give repeat.immediately or startDate, not both')
   const { key = jobId } = fields

@@ -50,7 +50,6 @@ test('options of a job that are not valid are refused', () => {
     [{ priority: 1 }, /no priorities/],
     [{ repeat: {} }, /either every or pattern/],
     [{ repeat: { every: 99 } }, /every must be an integer from 100/],
-    [{ repeat: { every: 100, tz: 'UTC' } }, /tz needs a pattern/],
     [{ repeat: { every: 100 }, delay: 1 }, /startDate instead/],
     [{ repeat: { every: 100 }, deduplication: {} }, /not both/],
     [{ deduplication: { id: 'a' } }, /needs a ttl/],

@@ -9,7 +9,7 @@ import {
 } from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
 import { parseAddresses } from '../base/parse-options.ts'
-import { JOB_ATTEMPTS_MAX, JOB_BACKOFF_MS_MAX, type JobBackoff } from '../base/queue-terms.ts'
+import { JOB_ATTEMPTS_MAX, JOB_BACKOFF_MS_MAX, JOB_TIMEOUT_MS_MAX, type JobBackoff } from '../base/queue-terms.ts'
 import { topicNameProblem } from '../base/topic-names.ts'
 import type { BootstrapOptions } from '../client/cluster.ts'
 import { type ClientLogin, LOGIN_MECHANISMS } from '../client/login.ts'
@@ -65,7 +65,6 @@ const ENCODINGS: readonly JobEncoding[] = ['json', 'text', 'bytes']
 const TIMEOUT_MS = 30_000
 const BUFFER_BYTES = 128 * 1024 * 1024
 const DAY_MS = 24 * 60 * 60 * 1000
-export const JOB_TIMEOUT_MS_MAX = 30 * DAY_MS
 export const ATTEMPT_OPTIONS = ['attempts', 'backoff', 'timeout']
 
 export function queueSettingsOf(name: unknown, options: unknown): QueueSettings {

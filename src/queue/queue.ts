@@ -79,6 +79,15 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   async add(data: Data, options?: JobOptions, ...excess: never[]): Promise<AddedJob<Data>> {
     // BullMQ's add(name, data, options) would otherwise add the name as a job, without its delay.
     if (excess.length > 0) throw new TypeError(`add got a third argument (${ADD_USAGE})`)
+    if (typeof data === 'string' && this.#settings.encoding === 'json' && options?.name !== undefined) {
+      throw new TypeError(
+        `a string with a name looks like BullMQ's add(name, data); wrap the string in an object (${ADD_USAGE})`,
+      )
+    }
+    return await this.#add(data, options)
+  }
+
+  async #add(data: Data, options: JobOptions | undefined): Promise<AddedJob<Data>> {
     const { encoding, defaults } = this.#settings
     const record = jobRecordOf(this.#env, encodeJobData(data, encoding), options, defaults)
     const stored = await this.#send(record)
@@ -93,7 +102,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const { name, data = {}, opts } = objectArgument('the template', template, ['name', 'data', 'opts'])
     const options = optionsArgument("the template's opts", opts, [...ATTEMPT_OPTIONS, 'key', 'headers'])
     const jobId = textArgument("the scheduler's id", id)
-    return this.add(data as Data, {
+    return this.#add(data as Data, {
       ...options,
       name: name as string | undefined,
       jobId,

@@ -33,6 +33,12 @@ type Configs = Readonly<Record<string, string>>
 /** Without the queue property, retention would delete jobs that are still waiting. */
 const KEEP_RECORDS: Configs = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
 const TAKES_DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
+/** As the broker creates it. A dead letter is larger than its job, and not compressed. */
+const DEAD_LETTER_CONFIGS: Configs = {
+  ...KEEP_RECORDS,
+  [TAKES_DEAD_LETTERS]: 'true',
+  'max.message.bytes': `${8 * 1024 * 1024}`,
+}
 
 /** `operation` is the ACL that the client needs on the topic anyway. Throws QueueError. */
 export async function ensureJobTopic(
@@ -47,7 +53,7 @@ export async function ensureJobTopic(
   const level = isChronik ? await fetchClusterFeatureLevel(cluster) : 0
   const wantsQueue = level >= FeatureLevel.QUEUES && topicConfig[QUEUE_CONFIG] !== 'false' && !isCompacted(topicConfig)
   // The reader of another queue's dead letters may start before that queue's workers.
-  const letters = topic.startsWith('dlq.') && { [TAKES_DEAD_LETTERS]: 'true' }
+  const letters = topic.startsWith('dlq.') && DEAD_LETTER_CONFIGS
   const defaults = wantsQueue ? { 'cleanup.policy': 'delete', [QUEUE_CONFIG]: 'true', ...letters } : KEEP_RECORDS
   if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig }, operation))
     return { level, isQueue: wantsQueue }
@@ -148,7 +154,7 @@ export async function ensureDefaultDeadLetterTopic(context: QueueSetupContext, q
 
 /** Throws QueueError. */
 export async function ensureDeadLetterTopic({ cluster, warn }: QueueSetupContext, topic: string): Promise<void> {
-  if (await createIfMissing(cluster, topic, { ...KEEP_RECORDS, [TAKES_DEAD_LETTERS]: 'true' }, 'Write')) return
+  if (await createIfMissing(cluster, topic, DEAD_LETTER_CONFIGS, 'Write')) return
   if ((await topicConfigsOf(cluster, topic))?.[TAKES_DEAD_LETTERS] !== 'false') return
   warn(`topic ${topic} takes no dead letters, which can stop the queue; set ${TAKES_DEAD_LETTERS}=true on it`)
 }

@@ -175,14 +175,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       const isFinal =
         run.kind === 'failed' && (isUnrecoverable || record.deliveryCount >= (record.attempts || attempts))
       const verdict = run.kind === 'interrupted' ? 'hand-back' : isFinal ? 'reject' : 'release'
-      outcome = (
-        await acknowledge(
-          verdict,
-          String(error.message || error.name)
-            .slice(0, JOB_ERROR_BYTES_MAX)
-            .toWellFormed(),
-        )
-      )[0]!
+      outcome = (await acknowledge(verdict, storedErrorOf(error)))[0]!
       const willRetry = !isFinal || outcome.kind === 'refused'
       this.#notify(() => this.emit('failed', job, error, willRetry))
     }
@@ -230,4 +223,11 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     this.#warnings.add(message)
     this.#notify(() => this.emit('warning', message) || this.#env.warn(message))
   }
+}
+
+/** With its cause, because every failed `fetch` has the same message. */
+function storedErrorOf({ message, name, cause }: Error): string {
+  const text = String(message || name)
+  const full = cause instanceof Error && !text.includes(cause.message) ? `${text}: ${cause.message}` : text
+  return full.slice(0, JOB_ERROR_BYTES_MAX).toWellFormed()
 }

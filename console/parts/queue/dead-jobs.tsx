@@ -39,7 +39,12 @@ const REFRESH_MS = 5000
 export function useDeadJobs(id: string, from: string | undefined): ApiQueryResult<DeadLetters> {
   return useApiQuery(
     JSON.stringify([id, from]),
-    (api, signal) => api.get('/groups/{id}/dead-letters', { id, from }, signal),
+    (api, signal) =>
+      api.get('/groups/{id}/dead-letters', { id, from }, signal).catch((error: unknown) => {
+        // The broker creates a queue's dead-letter topic at its first dead letter.
+        if (from === undefined || !(error instanceof ApiError) || error.status !== 404) throw error
+        return { topic: null, count: 0, isComplete: true, letters: [] }
+      }),
     REFRESH_MS,
   )
 }
@@ -95,7 +100,7 @@ export function DeadJobs({
           ) : (
             <EmptyPlaceholder title={isComplete ? 'No dead jobs' : 'No dead jobs in the part that was read'}>
               {topic === null
-                ? 'The group names no dead-letter topic, or that topic does not exist.'
+                ? 'The group names no dead-letter topic, or that topic does not exist yet.'
                 : 'Jobs that are rejected or run out of attempts appear here.'}
             </EmptyPlaceholder>
           )

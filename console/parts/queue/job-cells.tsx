@@ -10,7 +10,7 @@ export function JobWarnings({ warnings }: { readonly warnings: readonly string[]
   return (
     <>
       {warnings.map((warning) => (
-        <WarningBanner key={warning}>{escapeInvisibleCharacters(warning)}.</WarningBanner>
+        <WarningBanner key={warning}>{escapeInvisibleCharacters(warning).replace(/\.?$/, '.')}</WarningBanner>
       ))}
     </>
   )

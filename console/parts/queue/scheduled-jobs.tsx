@@ -95,7 +95,11 @@ const LISTS: Record<
   Kind,
   { readonly title: string; readonly idLabel: string; readonly columns: readonly Column<Job>[] }
 > = {
-  scheduled: { title: 'Scheduled jobs', idLabel: 'Job ID', columns: COLUMNS },
+  scheduled: {
+    title: 'Scheduled jobs',
+    idLabel: 'Job ID',
+    columns: [...COLUMNS, { title: 'Kind', value: ({ repeat }) => (repeat ? 'next occurrence' : 'once'), minor: true }],
+  },
   repeating: {
     title: 'Repeating jobs',
     idLabel: 'Scheduler ID',

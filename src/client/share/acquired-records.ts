@@ -28,7 +28,8 @@ export function extractAcquiredRecords(bytes: Uint8Array, acquired: readonly Acq
       const record = all[i]!
       if (record.offset < next) continue
       if (record.offset > next) gaps.push({ firstOffset: next, lastOffset: record.offset - 1 })
-      records.push({ ...record, deliveryCount: span.deliveryCount, attempts: span.attempts ?? 0 })
+      // Extend the decoded record, because a copy by spreading takes several times as long.
+      records.push(Object.assign(record, { deliveryCount: span.deliveryCount, attempts: span.attempts ?? 0 }))
       next = record.offset + 1
     }
     if (next <= span.lastOffset) gaps.push({ firstOffset: next, lastOffset: span.lastOffset })

@@ -257,7 +257,7 @@ export class ShareConsumer {
     const { records, gaps } = extractAcquiredRecords(bytes, response.acquiredRecords)
     for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
     for (const one of records) {
-      const record = { topic: partition.topic, partition: partition.partition, ...one }
+      const record = Object.assign(one, { topic: partition.topic, partition: partition.partition })
       if (this.#held.add(record, partition, session)) this.#arrived.push(record)
     }
   }

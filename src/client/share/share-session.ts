@@ -81,6 +81,8 @@ export class ClientShareSession {
   /** The partitions in the node's side of the session, keyed by `idOf`. */
   #partitions: ReadonlyMap<string, OwnedPartition> = new Map()
   #pending = new Map<string, PendingAcknowledgements>()
+  /** The partition of the latest acknowledgement, so that its key is not built and hashed for each record. */
+  #latest: { readonly partition: OwnedPartition; readonly id: string } | undefined
   /** The requests in flight that are not long polls. Acknowledgements collect meanwhile, for the next request. */
   #shortRequests = 0
   /** For each partition with deferred acknowledgements, an empty set whose outcome is theirs. */
@@ -123,7 +125,9 @@ export class ClientShareSession {
     if (this.#hasEnded || this.#isClosing) return Promise.resolve(ENDED)
     if (this.#connection === undefined)
       this.#send(new Map(), (to, epoch) => this.#open(to, epoch)).catch(ignoreRequestFailure)
-    const id = idOf(partition.topicId, partition.partition)
+    if (this.#latest?.partition !== partition)
+      this.#latest = { partition, id: idOf(partition.topicId, partition.partition) }
+    const { id } = this.#latest
     const pending = getOrInsert(this.#pending, id, () => new PendingAcknowledgements(partition))
     this.#scheduleFlush()
     const message = 'another delivery of the record is being acknowledged'

@@ -156,6 +156,7 @@ export class ShareWorkLoop {
     }
     const acknowledge: ShareTask['acknowledge'] = (verdict, error) => {
       freeSlot()
+      if (records.length === 1) return this.#consumer.acknowledge(records[0]!, verdict, error).then((one) => [one])
       return Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict, error)))
     }
     this.#freeSlots--

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
 import type { Job } from '../../../src/queue/types.ts'
 import { readCopies } from '../../../src/server/testing/schedules.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
@@ -57,6 +58,7 @@ test('schedulers are listed, replaced and removed, and a duplicate is dropped', 
     code: 'refused',
     message: /not a cron pattern/,
   })
+  await assert.rejects(queue.add('welcome', { name: 'Ada' }), /looks like BullMQ's add/)
   await app.until(/^completed tick/, 2)
   assert.deepEqual(
     (await app.settle(queue.getJobSchedulers())).map(({ every, tz }) => every ?? tz),
@@ -96,6 +98,18 @@ test('clean keeps the jobs that no group has run', async () => {
   await app.cluster.pass(6000)
   assert.equal(await app.settle(queue.clean(0)), 0)
   assert.equal(app.count(/no group has run the jobs of skipped-0 below offset 1/), 1)
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
+test('clean keeps a job that failed without a dead letter before its topic was a queue', async () => {
+  const topicConfig = { 'chronik.queue.enable': false }
+  const queue = app.queue('dropped', { topicConfig })
+  await app.settle(queue.add(1))
+  const worker = app.worker('dropped', fail, { attempts: 1, deadLetterTopic: false })
+  await app.until(/^dead/)
+  await app.settle(alterConfig(app.admin, { type: 'topic', name: 'dropped' }, { 'chronik.queue.enable': 'true' }))
+  assert.equal(await app.settle(queue.clean(0)), 0)
+  assert.equal(app.count(/without a dead letter/), 1)
   await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 
