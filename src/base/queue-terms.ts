@@ -11,7 +11,10 @@ export const DEAD_LETTER_TOPICS_CONFIG = 'chronik.share.dead.letter.topics'
 export const ATTEMPTS_HEADER = 'chronik-attempts'
 /** On a job: how long it waits after a failure. */
 export const BACKOFF_HEADER = 'chronik-backoff'
+/** On a job: how long a `Worker` lets one attempt run. */
+export const TIMEOUT_HEADER = 'chronik-timeout'
 
+export const JOB_TIMEOUT_MS_MAX = 30 * 24 * 60 * 60 * 1000
 export const JOB_ATTEMPTS_MAX = 1000
 /** The longest wait for one retry. An exponential back-off stops growing here. */
 export const JOB_BACKOFF_MS_MAX = 30 * 24 * 60 * 60 * 1000
@@ -49,6 +52,9 @@ export function formatBackoff({ type, delayMs, jitter }: JobBackoff): string {
 export function retryHeaderProblem(name: string, text: string): string | undefined {
   if (name === ATTEMPTS_HEADER && parseAttempts(text) === undefined) {
     return `${name} must be a whole number from 1 to ${JOB_ATTEMPTS_MAX}, as text`
+  }
+  if (name === TIMEOUT_HEADER && !(/^[1-9]\d*$/.test(text) && Number(text) <= JOB_TIMEOUT_MS_MAX)) {
+    return `${name} must be a number of milliseconds from 1 to ${JOB_TIMEOUT_MS_MAX}, as text`
   }
   if (name !== BACKOFF_HEADER || parseBackoff(text) !== undefined) return undefined
   return (

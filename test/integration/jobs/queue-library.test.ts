@@ -239,6 +239,7 @@ test('clean deletes only old jobs that every group has finished', async () => {
 })
 
 test('clean keeps a dead job only if its dead letter has no copy', async () => {
+  await app.cluster.create('dlq.copies', { configs: { 'errors.deadletterqueue.group.enable': 'true' } })
   const queue = app.queue('copies', { topicConfig: { 'max.message.bytes': 2_000_000 } })
   await app.settle(Promise.all(['small', 'x'.repeat(1_500_000), 'small'].map((data) => queue.add(data))))
   const worker = app.worker('copies', () => Promise.reject(new Error('no')), { attempts: 1 })
