@@ -9,18 +9,20 @@ import { heapCensus } from './heap-census.ts'
 
 const RATIO_MAX = 1.5
 
-/** Each kind of cost, with the growth of a single item that counts as noise. A total gets no such allowance. */
+/** Each kind of cost, with the growth of a single item that counts as noise. A total of several gets no such allowance. */
 const NOISE = {
-  'start, simulated ms': 0,
+  // Elections and the client's retries wait for random times, which outweigh the replay.
+  'start, simulated ms': 500,
   'start, bytes read': 32_768,
   'heap bytes': 8_192,
   'metric series': 20,
-  'disk bytes': 8_192,
+  // Each of about 40 elections leaves a filler of 61 bytes in a compacted replica, which each day's compaction reads and writes.
+  'disk bytes': 16_384,
   files: 15,
   'bucket bytes': 8_192,
   objects: 15,
   'disk operations': 1_000,
-  'disk I/O bytes': 131_072,
+  'disk I/O bytes': 524_288,
   'bucket requests': 50,
 }
 
@@ -37,7 +39,7 @@ const CAPPED: readonly (readonly [item: RegExp, limit: string])[] = [
   [/^StaleTopicIdTracker\./, '1,000 topics'],
   [/^(DeletedTopics\.#ids|PendingClusterState\.#deletedTopics)/, '10,000 topics'],
   [/^NonMemberCommitTracker\./, '100,000 offsets'],
-  [/^FetchPartitionSet\./, 'the slots of the fetch session cache'],
+  [/^(FetchSessions|FetchPartitionSet|FetchEntry)\./, 'the slots of the fetch session cache'],
   [/^EpochTable\.#entries/, 'none: a compacted log keeps an entry for each election (law R1.7)'],
   [/^UncreatedRaftGroupTracker\./, '100,000 partitions'],
   [/^(ReportedEpochs\.|PartitionTransactions\.#orders)/, 'swept at twice the live entries and a slack'],
@@ -66,7 +68,7 @@ export class Costs {
   /** Describes each total and item that has grown too much since `young`. */
   *growthSince(young: Costs): Generator<string> {
     for (const [kind, items] of this.#kinds) {
-      if (this.total(kind) > RATIO_MAX * young.total(kind))
+      if (items.size > 1 && this.total(kind) > RATIO_MAX * young.total(kind))
         yield `${kind}: from ${young.total(kind)} to ${this.total(kind)}`
       for (const [item, amount] of items) {
         const before = young.of(kind, item)

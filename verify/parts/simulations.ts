@@ -71,7 +71,7 @@ const PROFILES: readonly Profile[] = [
     what: 'scheduled delivery under failovers, clock jumps, compaction and transactions in the simulation',
     seeds: { gate: 40, soak: 500 },
     budgetSeconds: 20,
-    fixed: [slot(20, sim('--mode schedules --bugs --recorded'))],
+    fixed: [slot(20, sim('--mode schedules --bugs --recorded')), slot(40, sim('--mode schedules --bugs'))],
   },
   {
     name: 'jobs-simulation',
