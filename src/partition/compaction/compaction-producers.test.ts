@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { fillerBatch, isExpiryFillerAt } from '../../records/filler.ts'
@@ -65,7 +65,8 @@ async function retained(
   state.expire(expiredTo, 1)
   await sealSegments(machine, log)
   const producers = {
-    sequencesNeededFrom: (id: number) => state.sequencesNeededFrom(id, asOffset(Math.min(committedTo, 2_000))),
+    sequencesNeededFrom: (id: number, base: Offset) =>
+      state.sequencesNeededFrom(id, base, asOffset(Math.min(committedTo, 2_000))),
   }
   const below = log.end.offset
   await machine.do(
@@ -118,4 +119,16 @@ test('an expiry filler ends the earlier sequences, whether their entries are act
 test('a producer keeps five batches, however many producers came before it', async () => {
   const batches = overwrites(...Array(40).keys(), ...Array<number>(20).fill(99))
   assert.deepEqual(await retained(batches, { expiredTo: 40, committedTo: 0 }), ['expired to 39', 55, 56, 57, 58, 59])
+})
+
+test('the batch of a producer that was forgotten early counts as expired only once it is old enough', () => {
+  const state = new ProducerState()
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
+  state.observe(buildBatch([{ key: null, value: null, timestampMs: 0 }], { producer }), 0, 0)
+  state.forgetBelow(1)
+  const neededFrom = [0, 99, 100].map((nowMs) => {
+    state.expire(nowMs, 100)
+    return state.sequencesNeededFrom(1, asOffset(0), asOffset(1))
+  })
+  assert.deepEqual(neededFrom, [0, 0, undefined])
 })

@@ -11,7 +11,7 @@ const TRACKED_PRODUCERS = { min: 16, max: 50_000 }
 
 export interface CompactionProducerState {
   /** See `ProducerState.sequencesNeededFrom`. */
-  sequencesNeededFrom(producerId: number): Offset | undefined
+  sequencesNeededFrom(producerId: number, base: Offset): Offset | undefined
 }
 
 export class ProducerSequences {
@@ -45,9 +45,9 @@ export class ProducerSequences {
 
   /** Whether a batch without records must stay, or why it may go. Call it in offset order. */
   fateOf(producerId: number, base: Offset): 'needed' | 'unneeded' | 'expired' {
-    // The state never holds an id above 2^53, so its absence proves no expiry.
+    // The state never holds an id above 2^53, so no rebuild needs its batches.
     if (this.#marks.count(Mark.OLD_SEQUENCE, base) > 0 || !Number.isSafeInteger(producerId)) return 'unneeded'
-    const neededFrom = this.#state === undefined ? 0 : this.#state.sequencesNeededFrom(producerId)
+    const neededFrom = this.#state === undefined ? 0 : this.#state.sequencesNeededFrom(producerId, base)
     if (neededFrom === undefined) return 'expired'
     return base >= neededFrom ? 'needed' : 'unneeded'
   }

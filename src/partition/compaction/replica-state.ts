@@ -36,8 +36,8 @@ export function compactorStateOf(replica: Replica, index: AbortedTxnIndex): Comp
     },
     abortedIn: (from, to) => stable.abortedIn(from, to),
     isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
-    sequencesNeededFrom: (producerId) =>
-      producers.isLoaded ? producers.state.sequencesNeededFrom(producerId, log.highWatermark) : asOffset(0),
+    sequencesNeededFrom: (producerId, base) =>
+      producers.isLoaded ? producers.state.sequencesNeededFrom(producerId, base, log.highWatermark) : asOffset(0),
     onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
   }
 }

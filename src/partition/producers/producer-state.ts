@@ -64,6 +64,12 @@ export class ProducerState {
   /** Expired producers, oldest first, each with its last batch. */
   readonly #expired = new SparseMap<number, ProducerEntry>()
   #forgottenBelow = 0
+  /** Every batch below this offset is older than `producer.id.expiration.ms`. */
+  #expiredBelow = 0
+  /** The end of the last observed batch of a producer. */
+  #observedTo = 0
+  /** An earlier value of `#observedTo`. It advances `#expiredBelow` where all entries are evicted before they expire. */
+  #sample: { readonly offset: number; readonly atMs: number } | undefined
 
   get size(): number {
     return this.#entries.size + this.packed.size
@@ -116,13 +122,14 @@ export class ProducerState {
   }
 
   /**
-   * The offset from which a rebuild of the producer's entry may need its batches, or undefined if the producer has expired. It is 0
+   * The offset from which a rebuild of the producer's entry may need its batches, or undefined if its batch at `base` has expired. It is 0
    * unless the entry is known, complete and committed: a truncation would make earlier batches the last again.
    */
-  sequencesNeededFrom(producerId: number, committedTo: Offset): Offset | undefined {
+  sequencesNeededFrom(producerId: number, base: Offset, committedTo: Offset): Offset | undefined {
     if (this.evicted.mayInclude(producerId)) return asOffset(0)
     const batches = this.get(producerId)?.batches
-    if (batches === undefined) return undefined
+    // Absence alone proves no expiry, because a producer with a marker may be forgotten sooner.
+    if (batches === undefined) return base < this.#expiredBelow ? undefined : asOffset(0)
     return (batches.at(-1)?.lastOffset ?? Infinity) < committedTo ? batches[0]!.baseOffset : asOffset(0)
   }
 
@@ -205,6 +212,7 @@ export class ProducerState {
       return
     }
     const lastOffset = asOffset(baseOffset + lastOffsetDeltaAt(bytes, at))
+    this.#observedTo = lastOffset + 1
     if (isTransactional) {
       const firstOffset = baseOffset
       this.ledger.addBatch({ producerId, producerEpoch, firstOffset, lastOffset, startedMs: nowMs })
@@ -249,8 +257,13 @@ export class ProducerState {
   /** Forgets producers last seen at or before `nowMs - expirationMs` (`producer.id.expiration.ms`), unless they have a transaction open. */
   expire(nowMs: number, expirationMs: number): void {
     const seenUpToMs = nowMs - expirationMs
+    if (this.#sample === undefined || this.#sample.atMs <= seenUpToMs) {
+      this.#expiredBelow = Math.max(this.#expiredBelow, this.#sample?.offset ?? 0)
+      this.#sample = this.#observedTo > this.#expiredBelow ? { offset: this.#observedTo, atMs: nowMs } : undefined
+    }
     const unlessIdle = (entry: ProducerEntry): ProducerEntry | undefined => {
       if (entry.lastSeenMs > seenUpToMs || this.#hasOpenTransaction(entry)) return entry
+      this.#expiredBelow = Math.max(this.#expiredBelow, newestOffsetOf(entry) + 1)
       this.#keepNextSequence(entry)
       return undefined
     }
@@ -265,9 +278,8 @@ export class ProducerState {
    * their next sequences are unknown.
    */
   expireBelow(offset: Offset): void {
-    const stays = (entry: ProducerEntry): boolean =>
-      Math.max(entry.batches.at(-1)?.lastOffset ?? -1, entry.marker?.offset ?? -1) >= offset ||
-      this.#hasOpenTransaction(entry)
+    this.#expiredBelow = Math.max(this.#expiredBelow, offset)
+    const stays = (entry: ProducerEntry): boolean => newestOffsetOf(entry) >= offset || this.#hasOpenTransaction(entry)
     this.packed.rewrite(
       (entry) => (stays(entry) ? entry : undefined),
       () => true,
@@ -333,7 +345,8 @@ export class ProducerState {
   }
 
   clear(): void {
-    this.#forgottenBelow = 0
+    this.#forgottenBelow = this.#expiredBelow = this.#observedTo = 0
+    this.#sample = undefined
     this.#entries.clear()
     this.packed.restore([])
     this.evicted.restore([])
@@ -346,6 +359,10 @@ function isEarlier({ batches: [oldest], earlierRecords }: ProducerEntry, first: 
   if (oldest === undefined) return false
   const back = distance(first, oldest.firstSequence)
   return back <= earlierRecords && distance(first, last) < back
+}
+
+function newestOffsetOf({ batches, marker }: ProducerEntry): number {
+  return Math.max(batches.at(-1)?.lastOffset ?? -1, marker?.offset ?? -1)
 }
 
 function forgetOldest(entry: ProducerEntry): void {
