@@ -26,7 +26,7 @@ export interface OffsetsReading extends EncodedOffsets {
   readonly age: OffsetsAge
   /** When the first request was sent, on the monotonic clock. */
   readonly beganMs: number
-  /** False if it lacks groups that a later reading may get, such as those of a coordinator that is loading. */
+  /** False if it lacks consumer groups that a later reading may get, such as those of a coordinator that is loading. */
   readonly hasAllReadable: boolean
   /** Names the groups that could not be read. */
   readonly skipped: readonly BackupProblem[]
@@ -115,7 +115,9 @@ export class GroupOffsetsPoller {
     const [readMs, beganMs] = [cluster.env.clock.nowMs(), cluster.env.clock.monotonicMs()]
     const unread = new Map<string, KafkaError>()
     const unlisted: unknown[] = []
-    const onFailure = (group: string | null, error: unknown): void => {
+    const shareGroups = new Set<string | null>()
+    const onFailure = (group: string | null, error: unknown, ofShareGroup = false): void => {
+      if (ofShareGroup) shareGroups.add(group)
       if (group === null) unlisted.push(error)
       else if (error instanceof KafkaError) unread.set(group, error)
       else throw error
@@ -143,7 +145,8 @@ export class GroupOffsetsPoller {
         : `the backup can't read the ${error.message}`,
       isLasting: true,
     }))
-    const hasAllReadable = isListed && ![...unread.values()].some(({ retriable }) => retriable)
+    const hasAllReadable =
+      isListed && ![...unread].some(([group, { retriable }]) => retriable && !shareGroups.has(group))
     this.#last = { ...encodeOffsets(groups, topicIds, retained), age, beganMs, hasAllReadable, skipped }
     if (isListed) this.#failure = undefined
     else this.#failed(unlisted[0])

@@ -82,6 +82,7 @@ test('a share borrows from idle shares, but not from a half full or a fixed one'
 test("other state does not lower the registry's limit", () => {
   const { budget, used } = pooledBudget()
   for (const share of POOLED) used.set(share, budget.limitOf(share))
+  budget.fixWhile('transactionState', () => true)
   assert.equal(Math.floor(budget.limitOf('schemas') / MIB), 76)
   assert.equal(budget.hasOversizedRegistry, false)
 })

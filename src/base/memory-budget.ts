@@ -152,12 +152,12 @@ export class MemoryBudget {
     let unused = 0
     let lendable = 0
     for (const [other, role] of POOL) {
-      if (other === share || !this.#isPooled(other)) continue
+      if (other === share || (share !== 'schemas' && !this.#isPooled(other))) continue
       const otherSize = this.shares[other]
       // A share that only lends exceeds its size by rules of its own, and not at the expense of the others.
       // Nor do schemas: a registry may predate its share, and must not lower the limits of running applications.
       const counted = Math.min(this.#usedBytes(other), role === 'lends' || other === 'schemas' ? otherSize : Infinity)
-      // In turn, a flood of other state must not push the limit of a registry below what it already holds.
+      // In turn, neither other state nor its configs may push the limit of a registry below what it already holds.
       const used = share === 'schemas' ? 0 : counted
       const taken = Math.max(used, otherSize * LENDER_KEEPS.fractionOfShare)
       unused += otherSize - taken

@@ -91,7 +91,7 @@ async function runUpkeep(parts: UpkeepParts, signal: AbortSignal): Promise<void>
         budgetBytes: memory.limitOf('schemas'),
       })
     }
-    await broker.transactions.expireIfNearLimit()
+    broker.transactions.expireIfNearLimit().catch((error: unknown) => env.host.fatal('early expiry failed', error))
   }
 }
 

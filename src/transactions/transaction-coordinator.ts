@@ -152,7 +152,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     const { fill } = this
     if (fill < EARLY_EXPIRY_FILL.from || !cluster.hasEarlyExpiry()) return
     const usedBeforeMs = env.clock.nowMs() - configs()['chronik.transactional.id.expiration.min.ms']
-    // The partitions commit side by side, so that one without a quorum delays no other.
+    // The partitions commit side by side, so that a round waits for the slowest and not for each in turn.
     const counts: Promise<number>[] = []
     for (const statePartition of this.#serving()) {
       counts.push(statePartition.expireEarly({ fraction: 1 - EARLY_EXPIRY_FILL.to / fill, usedBeforeMs }))

@@ -174,6 +174,8 @@ export class TransactionPartition {
     const { idsMax, bounds, metrics } = this.#options
     return this.#queue.submit(id, (current, context) => {
       if (current === undefined && request.expected !== undefined && this.#table.hasExpiryGuard) {
+        const message = 'fenced a producer whose transactional id may have expired early; create the producer again'
+        this.#options.seldomLog.write('warn', id, message, { transactionalId: truncateForAudit(id) })
         return responseOnlyTransition(ErrorCode.PRODUCER_FENCED)
       }
       if (current === undefined && this.lacksRoomFor(id)) {
