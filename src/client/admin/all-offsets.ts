@@ -42,7 +42,7 @@ interface OffsetsOptions {
    * Called with the id of each group whose offsets cannot be read, or with null if some coordinator could not list its groups. The
    * affected groups are omitted. Without this callback, both cases throw.
    */
-  readonly onFailure?: (groupId: string | null, error: unknown) => void
+  readonly onFailure?: (groupId: string | null, error: unknown, ofShareGroup?: boolean) => void
 }
 
 export const UNSTABLE_OFFSET = -1
@@ -193,7 +193,7 @@ async function startOffsetsOf(
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
     withShareState: options.withShareState === true && connection.isChronik,
   }))
-  return readEach(groups, options, ({ groupId: group, topics, errorCode, errorMessage }) => {
+  return readEach(groups, { ...options, ofShareGroup: true }, ({ groupId: group, topics, errorCode, errorMessage }) => {
     throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)
     return {
       group,
@@ -219,7 +219,7 @@ async function startOffsetsOf(
  */
 function readEach<Group extends { readonly groupId: string; readonly errorCode: number }>(
   groups: readonly Group[],
-  { onFailure }: OffsetsOptions,
+  { onFailure, ofShareGroup }: OffsetsOptions & { readonly ofShareGroup?: boolean },
   read: (group: Group) => GroupCommittedOffsets,
 ): GroupCommittedOffsets[] {
   return groups.filter(stillExists).flatMap((group) => {
@@ -227,7 +227,7 @@ function readEach<Group extends { readonly groupId: string; readonly errorCode: 
       return [read(group)]
     } catch (error) {
       if (onFailure === undefined || !(error instanceof KafkaError)) throw error
-      onFailure(group.groupId, error)
+      onFailure(group.groupId, error, ofShareGroup)
       return []
     }
   })
