@@ -46,6 +46,7 @@ export interface ShareOptions {
 /** How long a stopping node waits for its locks to be stored. It takes that long only without a majority. */
 const HAND_OVER_MS_MAX = 3_000
 const LISTING_REUSE_MS = 400
+const HELD_WARNING_INTERVAL_MS = 3_600_000
 const HELD_WARNING = 'retention keeps expired records of a queue, because they are not known to be finished'
 
 export class ShareManager {
@@ -57,7 +58,8 @@ export class ShareManager {
   readonly receipts: ReceiptRpc
   readonly queues: QueueRpc
   readonly #env: ShareOptions['env']
-  readonly #heldWarnings: QuietLog
+  /** The ids of the queues whose retention was reported as held in the current interval. */
+  #held = { topicIds: new Set<string>(), untilMs: 0 }
   readonly #receiptLocks: ReceiptLocks
   readonly #cluster: ShareCluster
   readonly #client: ShareStateClient
@@ -70,7 +72,6 @@ export class ShareManager {
 
   constructor({ env, cluster, partitionsMax, memory, longPoll, metrics }: ShareOptions) {
     this.#env = env
-    this.#heldWarnings = new QuietLog({ ...env, intervalMs: 3_600_000 })
     this.#cluster = cluster
     this.coordinator = new ShareCoordinator(env, cluster, partitionsMax, (ids) => this.#leaders.resumeDeadLetters(ids))
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
@@ -146,8 +147,18 @@ export class ShareManager {
       errorCode === ErrorCode.NONE
         ? finishedJobsOf(states, of.partition, source)
         : { below: 0, reason: 'a share coordinator is not available' }
-    if (below < expired) this.#heldWarnings.warn(HELD_WARNING, { topic: source.topic, partition: of.partition, reason })
+    if (below < expired && this.#isHeldWarningDue(of.topicId)) {
+      this.#env.log.warn(HELD_WARNING, { topic: source.topic, partition: of.partition, reason })
+    }
     return Math.min(below, expired)
+  }
+
+  #isHeldWarningDue(topicId: string): boolean {
+    const nowMs = this.#env.clock.monotonicMs()
+    if (nowMs >= this.#held.untilMs) this.#held = { topicIds: new Set(), untilMs: nowMs + HELD_WARNING_INTERVAL_MS }
+    if (this.#held.topicIds.has(topicId)) return false
+    this.#held.topicIds.add(topicId)
+    return true
   }
 
   /** The partitions of a topic are checked one after another, and share one listing. */

@@ -163,6 +163,8 @@ function queue(rows: readonly QueueRow[]): string {
   const notes = [...reasons].map(
     (reason) => `records are waiting for dead letters that can't be written: ${escapeControlCharacters(reason)}\n`,
   )
+  const retrying = rows.reduce((sum, row) => sum + (row.retrying ?? 0), 0)
+  if (retrying > 0) notes.push(`retries among the waiting records: ${retrying}\n`)
   return [table, ...notes].join('\n')
 }
 

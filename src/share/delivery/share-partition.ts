@@ -214,9 +214,9 @@ export class SharePartition {
     return this.records?.first() !== undefined
   }
 
-  /** See `DeliveryWindow.dropInherited`. */
+  /** See `DeliveryWindow.dropInherited`. A queue keeps the locks, because Java's consumer fetches ahead while its jobs still run. */
   dropInherited(memberId: string): void {
-    if (!this.isOpen || this.#loaded?.inheritors.delete(memberId) !== true) return
+    if (!this.isOpen || this.#loaded?.inheritors.delete(memberId) !== true || this.#loaded.window.rules.isQueue) return
     this.#loaded.window.dropInherited(memberId)
     this.#afterChange()
   }

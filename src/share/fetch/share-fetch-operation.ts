@@ -124,7 +124,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
     const { session, lastAttempts } = this.#options
     for (const target of this.#targets) {
       if (target.attachment?.partition.isOpen === false) this.#attach(target)
-      // A Kafka client that knows the new leader has discarded its acknowledgements for the old one.
+      // A Kafka client that knows the new leader may have discarded its acknowledgements for the old one.
       if (!session.keepsLocks) target.attachment?.partition.dropInherited(session.memberId)
       this.#confirmIfWanted(target)
     }

@@ -10,7 +10,7 @@ import { describeTopics } from '../../../src/client/admin/topics.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { deadLetterTopicsOf } from '../../../src/client/redrive/dead-letter-topics.ts'
-import { resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
+import { findShareOffsets, resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { TopicPlanner } from '../../../src/link/metadata/topic-planner.ts'
 import { failover } from '../../../src/link/promotion.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
@@ -77,6 +77,7 @@ test('retention deletes a job only after every group has finished it, and keeps 
   assert.equal(await cluster.settle(one.acquire()), '0-3#1')
   assert.equal(await cluster.settle(one.acknowledge([[0, 3, ACCEPT, REJECT, RELEASE, ACCEPT]])), 'NONE')
   assert.equal(await logStart(), 2)
+  assert.partialDeepStrictEqual(await cluster.settle(findShareOffsets(client, 'g')), [{ lag: 1, retrying: 1 }])
   const topics = await cluster.settle(Promise.all(['g', 'late'].map((group) => deadLetterTopicsOf(client, group))))
   assert.deepEqual(topics, [['dlq.jobs'], ['dlq.b']])
 })
@@ -124,7 +125,11 @@ test('locks survive a leader move for every client, and a restart for one that c
   await cluster.settle(cluster.node(1).admin.transferLeader({ ...JOBS, to }))
   assert.equal(await cluster.settle((await member('idle')).acquire({ maxWaitMs: 300 })), '')
   assert.equal(await cluster.settle(java.acknowledge([[0, 0, ACCEPT]])), 'NONE', 'forwarded')
-  assert.equal(await cluster.settle((await member('other')).acquire()), '1-1#1', 'given up by its fetch')
+  assert.equal(
+    await cluster.settle((await member('other')).acquire({ maxWaitMs: 300 })),
+    '',
+    'kept although it fetches ahead',
+  )
   await cluster.stop(to)
   const again = await member('worker')
   assert.equal(await cluster.settle(again.acquire({ keepsLocks: true, maxWaitMs: 300 })), '')
