@@ -22,6 +22,8 @@ export interface SharePartitionProgress extends TopicPartition {
   readonly redelivered: number | null
   readonly archived: number | null
   readonly deadLettered: number | null
+  /** How many unfinished records await a further attempt. Absent if none is known to. */
+  readonly retrying?: number
   /** Why dead letters can't be written now. Their records stay unfinished. */
   readonly deadLetterError: string | null
 }
@@ -55,6 +57,7 @@ export async function shareOffsetsAtCoordinator(
           redelivered: known(one.redelivered),
           archived: known(one.archived),
           deadLettered: known(one.deadLettered),
+          ...(one.retrying > 0 && { retrying: one.retrying }),
           deadLetterError: one.deadLetterError,
         }
       }),
