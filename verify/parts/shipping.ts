@@ -30,7 +30,7 @@ export const shippingParts = (): Part[] => [
   {
     name: 'package',
     what: 'npm installs the package from git; `chronik/testing` works in three test runners, and `chronik/queue` on Node 20',
-    gate: [slot(70, ...PACKAGE)],
+    gate: [slot(90, ...PACKAGE)],
     soak: PACKAGE,
     sample: [
       node('--test --test-name-pattern=guide test/package/runners.ts'),

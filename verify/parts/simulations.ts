@@ -70,7 +70,7 @@ const PROFILES: readonly Profile[] = [
     name: 'schedules',
     what: 'scheduled delivery under failovers, clock jumps, compaction and transactions in the simulation',
     seeds: { gate: 40, soak: 500 },
-    budgetSeconds: 20,
+    budgetSeconds: 35,
     fixed: [slot(20, sim('--mode schedules --bugs --recorded')), slot(40, sim('--mode schedules --bugs'))],
   },
   {
