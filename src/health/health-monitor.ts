@@ -8,7 +8,7 @@ import type { Env } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { Demotion } from './demotion.ts'
 import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC } from './health-rpc.ts'
-import { type SignalLimits, signalLimits, symptomsOf, Urgency } from './judge.ts'
+import { isSpreading, type SignalLimits, signalLimits, symptomsOf, Urgency } from './judge.ts'
 import { LinkCapacity } from './link-capacity.ts'
 import { FROZEN_MS, type LoopSample, LoopWatch } from './loop-watch.ts'
 import { MetadataFreshness, type MetadataProgress } from './metadata-freshness.ts'
@@ -176,6 +176,7 @@ export class HealthMonitor implements NodeHealthView {
     const isCatchingUp = this.#links.get(caller)?.isCatchingUp === true || undefined
     return {
       signals: this.#meter.signals,
+      current: this.#meter.current,
       // A request that is never acted on would keep the place from a peer.
       urgency: this.#options.mayDemote ? this.#demotion.urgency : Urgency.NONE,
       verdict: this.#demotion.verdict,
@@ -232,7 +233,8 @@ export class HealthMonitor implements NodeHealthView {
         .filter(({ cause }) => cause !== 'flapping' || meter.flappingBackOffMs > 0)
         .filter(({ cause }) => cause !== 'link-backlog' || !isLoad)
         .filter(({ cause }) => !explained.includes(cause)),
-      isCurrent: (cause) => (meter.current[cause] ?? 0) >= this.#limits[cause].floor,
+      isCurrent: (cause) =>
+        (meter.current[cause] ?? 0) >= this.#limits[cause].floor && !isSpreading(cause, meter.signals, peers),
       describe: (symptom) => meter.describe(symptom),
       peers: mayDemote && !hasOlderPeer ? peers : [],
       nodes,

@@ -10,6 +10,8 @@ import type { HealthVerdict } from './verdict.ts'
 
 export interface HealthReport {
   readonly signals: HealthSignals
+  /** The newest samples alone. Older versions omit them. */
+  readonly current?: HealthSignals | undefined
   /** See `Urgency`. */
   readonly urgency: number
   readonly verdict: HealthVerdict
@@ -47,6 +49,7 @@ export const HEALTH_REPORT_RPC = defineRpc({
   response: jsonBody<HealthReport>(
     json.object({
       signals: json.record(json.number),
+      current: json.optional(json.record(json.number)),
       urgency: json.integer,
       verdict: json.object({
         isDemoted: json.boolean,

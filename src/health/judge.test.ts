@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { Prng } from '../env/sim/prng.ts'
-import { type HealthSignals, mayBeDemoted, signalLimits, symptomsOf, Urgency } from './judge.ts'
+import { isSpreading, type HealthSignals, mayBeDemoted, signalLimits, symptomsOf, Urgency } from './judge.ts'
 
 const LIMITS = signalLimits(100)
 const found = (own: HealthSignals, ...peers: HealthSignals[]) =>
@@ -53,4 +53,12 @@ test('whatever the nodes ask for, at most a minority is demoted, and the most ur
     const asking = nodes.filter(({ urgency }) => urgency > 0).toSorted((a, b) => b.urgency - a.urgency)
     assert.deepEqual(new Set(nodes.filter(({ isDemoted }) => isDemoted)), new Set(asking.slice(0, places)))
   }
+})
+
+test('a symptom is spreading if the newest samples of most peers show it too', () => {
+  const [hung, well, older] = [{ current: { 'disk-writes': 2_000 } }, { current: { 'disk-writes': 5 } }, {}]
+  const spreads = [[hung, hung], [hung, well], [hung, older], []].map((peers) =>
+    isSpreading('disk-writes', { 'disk-writes': 1_000 }, peers),
+  )
+  assert.deepEqual(spreads, [true, false, false, false])
 })

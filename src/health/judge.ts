@@ -70,6 +70,18 @@ export function symptomsOf(own: HealthSignals, peers: readonly HealthSignals[], 
   return symptoms.filter(({ cause, isSevere }) => isSevere || cause === 'pauses' || cause === 'flapping')
 }
 
+/**
+ * Whether the newest samples of most peers are as bad as the node's signal. When a fault strikes all nodes at once, one that had a few
+ * slow samples before shows it seconds ahead of the others.
+ */
+export function isSpreading(
+  cause: HealthCause,
+  own: HealthSignals,
+  peers: readonly { readonly current?: HealthSignals | undefined }[],
+): boolean {
+  return (lowerMedian(peers.map(({ current }) => current?.[cause] ?? 0)) ?? 0) >= (own[cause] ?? Infinity)
+}
+
 /** How urgently a node asks to be demoted. The numbers are sent to other nodes. */
 export const Urgency = { NONE: 0, RECOVERED: 1, FLAPPING: 2, SLOW: 3, FAILED: 4 } as const
 
