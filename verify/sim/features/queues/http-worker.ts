@@ -47,7 +47,13 @@ export class UnseenAcquisitions {
       }),
       replaceMethod(SharePartition.prototype, 'undoAcquire', (self, original, args) => {
         if (self.hasLocksOf(args[0]) && this.settle(args[0], self.id.partition)) world.count('undone acquisitions')
+        const held = self.jobs(true, Infinity)
         original(...args)
+        // The history rarely shows this, because any lost fetch of the partition explains one more attempt.
+        for (const { offset, deliveryCount } of self.jobs(false, Infinity)) {
+          if (!held.some((one) => one.offset === offset && one.deliveryCount === deliveryCount)) continue
+          world.report({ name: 'attempt-lost', where: `offset ${offset}`, text: 'an undone acquisition was counted' })
+        }
       }),
     )
   }
