@@ -52,7 +52,7 @@ for (let kill = 0; kill < kills; kill++) {
 stop.abort()
 await producing
 
-const accepted = (await cluster.records('unique-scheduled')).filter(
+const accepted = (await cluster.records('unique-scheduled', { encoding: 'buffer' })).filter(
   ({ headers }) => DEDUPLICATION_TTL_HEADER in headers,
 ).length
 for (let waits = 0; waits < 60 && (await cluster.records('unique')).length < accepted; waits++) await sleep(500)
