@@ -62,6 +62,8 @@ export class TopicDiscovery {
   readonly #dropped = new Map<string, readonly string[]>()
   readonly #claims: TopicTakeoverPolicy
   readonly #goneRounds = new WeakMap<TopicCopyState, number>()
+  /** The destination's topic ids by name, as last read. */
+  #linkedIds: ReadonlyMap<string, string> = new Map()
   #clusterId: string | undefined
   #plannedMs = -Infinity
 
@@ -185,8 +187,10 @@ export class TopicDiscovery {
       const isHeld = link?.topicId === topic.link.topicId && link.generation === topic.link.generation
       if (isHeld) this.#copier.copy(topic, link.partitionCount)
       else this.#copier.drop(topic)
-      if (link === undefined) destination.forgetTopic(name, topic.link.topicId)
     }
+    // A refused write may have dropped a deleted topic from the copier already.
+    for (const [name, topicId] of this.#linkedIds) if (!links.has(name)) destination.forgetTopic(name, topicId)
+    this.#linkedIds = new Map(Array.from(links, ([name, { topicId }]) => [name, topicId]))
     this.#claims.keepOnly(states.topics)
     this.#notePromoted(links)
     return links
