@@ -10,7 +10,7 @@ export const NEGLIGIBLE_SHARE = 0.002
 /** A client that has used e times as much as another is queued as if it had arrived this much later. */
 const HANDICAP_MS = 100
 /** A client is quiet if it uses less than this fraction of what a typical one does. */
-const QUIET_FRACTION = 1 / 4
+const QUIET_FRACTION = 1 / 2
 /** The CPU time over which the typical client is averaged. */
 const TYPICAL_OVER_MS = 20
 /** A request is charged at most this, the client's usage and its previous request, because a GC pause may have struck it. */
