@@ -7,7 +7,7 @@ import type { Cluster } from '../client/cluster.ts'
 import { readStoredBatches } from '../client/consumer/stored-batches.ts'
 import { Coordinator } from '../client/coordinator.ts'
 import { findOffsets, type TopicPartition } from '../client/partition-offsets.ts'
-import type { DeadLetterOrigin } from '../client/redrive/dead-letter.ts'
+import { type DeadLetterOrigin, parseDeadLetter } from '../client/redrive/dead-letter.ts'
 import { deadLetterTopicsOf } from '../client/redrive/dead-letter-topics.ts'
 import { countPendingDeadLetters } from '../client/redrive/pending-dead-letters.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
@@ -59,7 +59,10 @@ export async function deleteFinishedJobs(
       skippedBelow[partition] = Math.min(skippedBelow[partition] ?? Infinity, one.skippedBelow)
       const start = starts[partition]?.offset ?? Infinity
       // A group without a dead-letter topic has chosen to drop its failed jobs.
-      if (one.deadLetterTopic === '' || one.archived <= one.deadLettered || one.uncopiedBelow <= start) continue
+      if (one.deadLetterTopic === '' || one.uncopiedBelow <= start) continue
+      // A dead letter without a copy keeps its job only until it is redriven. The counters begin again at a reset or a restore.
+      const last = { topic, partition, offset: one.uncopiedBelow - 1, group }
+      if (one.archived <= one.deadLettered && (await hasDeadLetter(cluster, one.deadLetterTopic, last))) continue
       keptFrom[partition] = start
       warn(
         `jobs of ${topic}-${partition} below offset ${one.uncopiedBelow} have failed in group ${group} without a dead letter, ` +
@@ -112,6 +115,34 @@ async function forEachDeadJob(
     )
     await needingAcls(acls, scanning)
   }
+}
+
+/** Whether the topic has a dead letter of the job, redriven or not. */
+async function hasDeadLetter(
+  cluster: Cluster,
+  topic: string,
+  job: TopicPartition & { readonly offset: number; readonly group: string },
+): Promise<boolean> {
+  const isOfJob = (origin: DeadLetterOrigin | undefined): boolean =>
+    origin?.topic === job.topic &&
+    origin.partition === job.partition &&
+    origin.offset === job.offset &&
+    origin.groups.includes(job.group)
+  const search = async (): Promise<boolean> => {
+    if (!(await topicExists(cluster, topic))) return false
+    const { partitions } = (await describeTopics(cluster, [topic]))[0]!
+    const starts = await findOffsets(
+      cluster,
+      partitions.map(({ partition }) => ({ topic, partition, at: 'beginning' })),
+    )
+    for (const { partition, offset } of starts) {
+      for await (const { bytes } of readStoredBatches(cluster, { topic, partition }, offset)) {
+        for (const record of dataRecordsIn(bytes)) if (isOfJob(parseDeadLetter(record))) return true
+      }
+    }
+    return false
+  }
+  return needingAcls(`Read on topic ${topic}`, search())
 }
 
 /** The group's state in each partition. Only Chronik reports what it has skipped and dropped. */

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import type { Job } from '../../../src/queue/types.ts'
 import { readCopies } from '../../../src/server/testing/schedules.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
@@ -110,7 +111,10 @@ test('clean keeps a job that failed without a dead letter before its topic was a
   await app.settle(alterConfig(app.admin, { type: 'topic', name: 'dropped' }, { 'chronik.queue.enable': 'true' }))
   assert.equal(await app.settle(queue.clean(0)), 0)
   assert.equal(app.count(/without a dead letter/), 1)
-  await app.settle(Promise.all([queue.close(), worker.close()]))
+  await app.settle(worker.close())
+  await app.settle(resetShareOffsets(app.admin, 'dropped', [{ topic: 'dropped', partition: 0, offset: 1 }]))
+  assert.equal(await app.settle(queue.clean(0)), 0, 'also after a reset has cleared the counters')
+  await app.settle(queue.close())
 })
 
 test("an older cluster refuses the new options, and clean keeps a dead job's headers there", async () => {
