@@ -65,11 +65,9 @@ export function checkCallbackGuard(request: HttpRequest, guard: RequestGuardOpti
   return checkRequestGuard({ ...request, headers: { host: request.headers['host'] } }, guard)
 }
 
-/** Whether a proxy on this machine has forwarded the request from the console's public address, so that its caller is not local. */
-export function isFromLocalProxy({ headers, remoteHost }: HttpRequest, publicUrl: URL | undefined): boolean {
-  if (publicUrl === undefined || !isLoopback(remoteHost)) return false
-  const name = hostName(headers['host'] ?? '') ?? ''
-  return name === hostName(publicUrl.host) && !isLoopback(name)
+/** Whether a proxy on this machine may have forwarded the request from the console's public address. No header can disprove that. */
+export function isFromLocalProxy({ remoteHost }: HttpRequest, publicUrl: URL | undefined): boolean {
+  return publicUrl !== undefined && isLoopback(remoteHost) && !isLoopback(hostName(publicUrl.host) ?? '')
 }
 
 const OTHER_SITE = 'cross-site requests are not allowed'

@@ -29,7 +29,7 @@ export const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 export type SsoCluster = Awaited<ReturnType<typeof startSsoCluster>>
 
 /** With `isOpen`, anonymous callers are superusers, so a credential that is ignored shows as success. */
-export async function startSsoCluster({ size = 1, isOpen = false } = {}) {
+export async function startSsoCluster({ size = 1, isOpen = false, consoleOrigin = PUBLIC_ORIGIN } = {}) {
   const directory = mkdtempSync(`${tmpdir()}/chronik-sso-`)
   writeFileSync(`${directory}/secret`, `${CLIENT_SECRET}\n`)
   const provider = await startProvider(`${PUBLIC_ORIGIN}/oidc/callback`, GROUPS)
@@ -71,7 +71,7 @@ export async function startSsoCluster({ size = 1, isOpen = false } = {}) {
         'http.oauth.listener': 'sso',
         'http.oidc.client.id': 'console',
         'http.oidc.client.secret.file': `${directory}/secret`,
-        'http.oidc.redirect.url': `${PUBLIC_ORIGIN}/oidc/callback`,
+        'http.oidc.redirect.url': `${consoleOrigin}/oidc/callback`,
         'http.oidc.audience': AUDIENCE,
         'chronik.schema.registry.address': `${host}:${base + size + i}`,
         'delegation.token.secret.key': 'the key of delegation tokens',

@@ -20,7 +20,7 @@ import { bearer, type SsoCluster, startSsoCluster } from './sso-cluster.ts'
 let sso: SsoCluster
 let origin: string
 before(async () => {
-  sso = await startSsoCluster({ isOpen: true })
+  sso = await startSsoCluster({ isOpen: true, consoleOrigin: 'http://localhost' })
   origin = `http://127.0.0.1:${sso.nodes[0]!.http!.port}`
 })
 after(() => sso.stop())
@@ -141,14 +141,15 @@ test("a login with groups can't renew a delegation token", async () => {
   assert.equal(errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 })
 
-test("a proxy on the node's machine does not make its visitors local anonymous callers", async () => {
+test("a proxy on the node's machine does not make its visitors local anonymous callers", async (t) => {
+  const proxied = await startSsoCluster({ isOpen: true })
+  t.after(() => proxied.stop())
+  const url = `http://127.0.0.1:${proxied.nodes[0]!.http!.port}${API_PATH}/topics`
   const statusAt = async (host: string) => {
-    const [response] = (await once(get(`${origin}${API_PATH}/topics`, { headers: { host } }), 'response')) as [
-      IncomingMessage,
-    ]
+    const [response] = (await once(get(url, { headers: { host } }), 'response')) as [IncomingMessage]
     return response.resume().statusCode
   }
-  assert.deepEqual([await statusAt('localhost'), await statusAt('CONSOLE.invalid:443')], [200, 401])
+  assert.deepEqual([await statusAt('localhost'), await statusAt('CONSOLE.invalid:443')], [401, 401])
 })
 
 test('a streamed response ends when its token expires', async (t) => {
