@@ -53,6 +53,8 @@ test('what a directory has beside its YAML files and their schemas is named', as
     said.map((line) => line.split(' ')[1]),
     ['d/b.json', 'd/team/'],
   )
+  const pruning = readClusterFiles(memorySource(files), ['d'], { isStrict: true, passwords: 'unread', isPruning: true })
+  await assert.rejects(pruning, /d\/team\/ is not read/)
 })
 
 test('a mistake is reported with its file and line, and never with a password', async () => {

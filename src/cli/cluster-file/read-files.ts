@@ -37,6 +37,8 @@ export interface ClusterFileReadOptions {
   readonly isStrict: boolean
   /** With `optional`, a password that can't be read causes a warning. */
   readonly passwords: 'required' | 'optional' | 'unread'
+  /** Makes a skipped file or subdirectory an error, because what it declares would be deleted. */
+  readonly isPruning?: boolean
 }
 
 export const TOPIC_ENTRY_KEYS = ['partitions', 'replicationFactor', 'config'] as const
@@ -53,8 +55,12 @@ export async function readClusterFiles(
 ): Promise<ClusterSpec> {
   const reader = new Reader(source, options)
   for (const path of paths) await reader.readPath(path)
-  for (const path of reader.unreadPaths())
-    source.say(`warning: ${path} is not read; if it holds cluster files, name it too`)
+  for (const path of reader.unreadPaths()) {
+    const problem = `${path} is not read; if it holds cluster files, name it too`
+    if (options.isPruning === true)
+      reader.problems.push(`${problem}, and otherwise give --prune the files instead of their directory`)
+    else source.say(`warning: ${problem}`)
+  }
   throwIfSpecProblems(reader.problems)
   return reader.spec
 }

@@ -93,6 +93,7 @@ async function apply(world: ClusterFileCliContext, paths: readonly string[], giv
   const spec = await readClusterFiles(world, paths, {
     isStrict: false,
     passwords: isDevelopment ? 'optional' : 'required',
+    isPruning: (given.prune ?? []).length > 0,
   })
   return withCluster(world, given, async (cluster) => {
     let registry: RegistryClient | undefined
