@@ -61,7 +61,7 @@ export function startCoordinatorUpkeep(parts: UpkeepParts): void {
     {
       name: 'chronik_state_fill_ratio',
       help:
-        'How full each kind of coordinator state is, where 1 means that new entries are refused: ' +
+        'How full coordinator state is; 1 refuses new entries. Kinds: ' +
         'groups, offsets, members, transactionalIds, sharePartitions or schemas',
       labels: ['state'],
     },
