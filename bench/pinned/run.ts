@@ -137,7 +137,8 @@ async function measureOnNodes(
     if (measured === undefined) continue
     const result = { ...about, systems: measured }
     results[workload.name] = result
-    if (given.save) publishResults(ROOT, { [workload.name]: result })
+    const published = { ...about, systems: measured.filter(({ system }) => system !== 'release') }
+    if (given.save) publishResults(ROOT, { [workload.name]: published })
   }
   for (const broker of brokers) await broker.stop()
   return results
@@ -146,7 +147,8 @@ async function measureOnNodes(
 async function main(directory: string): Promise<void> {
   const workloads = chosenWorkloads()
   const systems = chosenSystems()
-  if (given.save && systems.join() !== 'chronik,kafka') throw new Error('--save needs --systems chronik,kafka')
+  if (given.save && systems.filter((system) => system !== 'release').join() !== 'chronik,kafka')
+    throw new Error('--save needs --systems chronik,kafka')
   const cores = chooseCores()
   const about = { hardware: describeHardware(), commit: await describeCommit(), at: new Date().toISOString() }
   if (systems.includes('kafka')) await install('java')
