@@ -137,11 +137,19 @@ function addStored(costs: Costs, { source, destination, buckets }: AgedCluster):
   }
 }
 
+/** A file counts at most with its size. A start reads a small log two to four times, depending on the indexes that the kill has left. */
 async function addStart(costs: Costs, cluster: AgedCluster): Promise<void> {
-  const { simulation } = cluster.source
+  const { simulation, ids } = cluster.source
+  const unread = new Map<string, number>()
+  for (const { path, file } of ids.flatMap((id) => cluster.source.host(id).files.files())) {
+    unread.set(path, (unread.get(path) ?? 0) + file.bytes)
+  }
   const killedMs = simulation.nowMs
   const remove = replaceMethod(SimDisk.prototype, 'perform', (_self, perform, [plan]) => {
-    if (plan.operation === 'read') costs.add('start, bytes read', ownerOf(plan.path), plan.bytes ?? 0)
+    const left = unread.get(plan.path) ?? 0
+    const bytes = plan.operation === 'read' ? Math.min(left, plan.bytes ?? 0) : 0
+    unread.set(plan.path, left - bytes)
+    costs.add('start, bytes read', ownerOf(plan.path), bytes)
     return perform(plan)
   })
   await cluster.restart()
