@@ -15,6 +15,9 @@ function comparisons(page: string): { readonly figures: string; readonly ratio: 
   return Array.from(rows, ([, figures = '', ratio]) => ({ figures, ratio: Number(ratio) }))
 }
 
+/** Removes the figure and the ratio of Kafka with fsync, because the README compares with default Kafka. */
+const withoutFsyncColumns = (table: string): string => table.replaceAll(/[^|\n]*\|([^|\n]*\|)[^|\n]*\|$/gm, '$1')
+
 test('the README has at most 800 words', () => {
   const words = readme.split(/\s+/).filter(Boolean).length
   assert.ok(words <= 800, `${words} words`)
@@ -22,7 +25,12 @@ test('the README has at most 800 words', () => {
 
 test("the README's five figures are those of the benchmarks, and the last is their worst", () => {
   const page = readFileSync(path.join(ROOT, 'docs/reference/benchmarks.md'), 'utf8')
-  const all = (page.match(/^\|.*\| Ratio \|\n(?:\|.*\n)+/gm) ?? []).flatMap(comparisons)
+  const tablesEndingIn = (title: string): string[] =>
+    page.match(new RegExp(`^\\|.*\\| ${title} \\|\n(?:\\|.*\n)+`, 'gm')) ?? []
+  const all = [
+    ...tablesEndingIn('Ratio'),
+    ...tablesEndingIn('Ratio to Kafka with fsync').map(withoutFsyncColumns),
+  ].flatMap(comparisons)
   const shown = comparisons(readme)
   assert.equal(shown.length, 5)
   for (const { figures } of shown) {
