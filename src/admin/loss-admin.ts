@@ -1,4 +1,4 @@
-// The interface through which an operator inspects and accepts data loss (docs/operations/production.md, "Most replicas are lost").
+// The interface through which an operator inspects and accepts data loss (docs/operations/lost-disks.md, "Most replicas are lost").
 
 /** The methods return undefined if this node lacks the information. Another node may have it. */
 export interface DataLossAdmin {

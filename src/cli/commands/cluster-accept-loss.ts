@@ -26,7 +26,7 @@ const helpEnd = `
 Use this when a partition cannot elect a leader because a majority of its replicas lost data: their disks were replaced, or their
 journals were damaged. The partition continues from the longest remaining replica, like an unclean leader election. Records that only
 the lost replicas held are lost permanently, even if they were acknowledged.
-Without --yes nothing is changed. See "Most replicas are lost" in docs/operations/production.md.`
+Without --yes nothing is changed. See "Most replicas are lost" in docs/operations/lost-disks.md.`
 
 export function acceptLossSubcommand(world: () => AdminCliContext): Command {
   return addAdminConnectionOptions(new Command('accept-loss'))
