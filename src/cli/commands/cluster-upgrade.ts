@@ -17,7 +17,7 @@ interface UpgradeGiven extends AdminConnectionOptions {
 const helpEnd = `
 After a rolling upgrade, the cluster stays at its old feature level, so that every node can still be downgraded. This command raises it
 to the latest feature level; versions that do not support that level then refuse the data. If you do not run it, the level is raised
-automatically after a day (chronik.upgrade.delay.ms). See "Rolling upgrade" in docs/operations/production.md.`
+automatically after a day (chronik.upgrade.delay.ms). See docs/operations/upgrade.md.`
 
 export function clusterUpgradeCommand(world: () => AdminCliContext): Command {
   return addAdminConnectionOptions(new Command('upgrade'))

@@ -1,5 +1,5 @@
 // Upgrades a cluster from a released build to the current one, rolls it back, and upgrades it again, under load. It follows
-// docs/operations/production.md, except that one node per round is killed. Restarts of the released build alone serve as a baseline:
+// docs/operations/upgrade.md, except that one node per round is killed. Restarts of the released build alone serve as a baseline:
 // clients may see no kind of error that they do not see there. Then the upgrade is finalized, and clients that are already connected
 // use transactions and the new group types.
 

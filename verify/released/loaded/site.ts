@@ -124,7 +124,7 @@ export class Site {
     return JSON.parse(text) as T
   }
 
-  /** Restarts a node with another build, as docs/operations/production.md describes. */
+  /** Restarts a node with another build, as docs/operations/upgrade.md describes. */
   async restart(id: number, program: string): Promise<void> {
     this.nodes.expectExit(id)
     this.nodes.signal(id, 'SIGTERM')

@@ -1,4 +1,4 @@
-// A rolling upgrade of a secured, loaded cluster from the last release, as in docs/operations/production.md: the nodes, then the backup and
+// A rolling upgrade of a secured, loaded cluster from the last release, as in docs/operations/upgrade.md: the nodes, then the backup and
 // the Iceberg writer, and then the feature level. The released build creates everything, and the applications run throughout.
 //
 //   node verify/released/loaded/upgrade.ts

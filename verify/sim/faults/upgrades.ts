@@ -1,4 +1,4 @@
-// Upgrades and downgrades of one node, or of all nodes in turn as docs/operations/production.md describes. Each build must continue
+// Upgrades and downgrades of one node, or of all nodes in turn as docs/operations/upgrade.md describes. Each build must continue
 // from the data that the other has written.
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
