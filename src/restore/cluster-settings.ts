@@ -166,7 +166,7 @@ async function restoreAcls(cluster: Cluster, settings: Settings, { leftOut, remo
     for (const acl of deactivated) {
       leftOut.push(
         `the effect of the ACL "${formatAclBinding(acl)}", which matched no client and is restored as inactive ` +
-          '(docs/operations/acls.md#inactive-acls)',
+          '(docs/operations/upgrade.md#inactive-acls)',
       )
     }
     return rules.length

@@ -57,7 +57,7 @@ const intro = [
   '',
   '- **Access**: only callers on the same machine are accepted, unless `http.api` is `all`. HTTP callers must authenticate if Kafka',
   '  clients have to, or if a bearer token is configured; see',
-  '  [authentication and TLS for HTTP](../operations/security.md#the-http-api-and-the-console).',
+  '  [authentication and TLS for HTTP](security.md#the-http-api-and-the-console).',
   '  With an authorizer, [ACLs](../operations/acls.md) apply, and a 403',
   '  response names the ACL operation that the caller lacks. Other web sites cannot call the API through a browser.',
   '- **Quotas**: [client quotas](../operations/quotas.md) apply. A caller that exceeds a quota',

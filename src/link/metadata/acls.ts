@@ -57,7 +57,7 @@ function whyMatchesNobody(acl: AclBinding, { canEnforceSubnets, userGroupProblem
     if (problem !== undefined) return problem
   }
   if (isAllow(acl) && acl.host.startsWith(INACTIVE_HOST_PREFIX)) {
-    return 'an Allow for a subnet or a user group is active only if both clusters enforce it (docs/operations/acls.md#inactive-acls)'
+    return 'an Allow for a subnet or a user group is active only if both clusters enforce it (docs/operations/upgrade.md#inactive-acls)'
   }
   if (isUserGroupAcl(acl)) return userGroupProblem?.(acl.principal)
   return /^(User|Token):/.test(acl.principal) ? undefined : 'no client has this type of principal'

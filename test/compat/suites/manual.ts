@@ -15,24 +15,24 @@ const root = path.resolve(import.meta.dirname, '../../..')
 
 /** Each page, with a script that creates its prerequisites. The first page starts the node, and the last restarts it. */
 const PAGES: Readonly<Record<string, string>> = {
-  'docs/operations/security.md':
-    'mkdir bucket etc && openssl rand -hex 32 > etc/secret && openssl rand -hex 16 > prometheus-password',
+  'docs/operations/security.md': 'mkdir bucket && openssl rand -hex 32 > secret',
   'README.md': '',
-  'docs/guides/command-line.md': `chronik topic delete orders --yes && chronik topic create orders --partitions 4
-    echo first | chronik produce orders && chronik consume orders --until-end --group billing
-    echo '[{"id":"1"}]' > orders.json
+  'docs/guides/command-line.md': 'chronik topic delete orders --yes',
+  'docs/reference/produce.md': `echo '[{"id":"1"}]' > orders.json
     printf 'Prices of January;;\\n\\nArticle;Price\\nM5;1,50\\nM6;2,10\\n' > prices.csv
-    printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh
-    echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc
     chronik topic create prices`,
+  'docs/reference/consume.md': `printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh`,
+  'docs/guides/schema-commands.md': `echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc`,
   'docs/guides/queues.md': '',
-  'docs/operations/production.md': `chronik topic delete orders --yes
-    chronik topic create payments --partitions 3 && echo paid | chronik produce payments`,
+  'docs/operations/production.md':
+    'chronik topic create payments --partitions 3 && echo paid | chronik produce payments',
+  'docs/operations/upgrade.md': '',
   'docs/operations/acls.md': '',
   'docs/operations/quotas.md': '',
   'docs/guides/cluster-file.md': '',
   'docs/operations/tiered-storage.md': 'echo first | chronik produce orders',
   'docs/operations/backup.md': 'mkdir backups && head -c 32 /dev/urandom | base64 > backup.key',
+  'docs/operations/restore.md': 'chronik topic delete orders --yes',
   'docs/operations/authentication.md': 'rm alice.properties alice.kcat',
 }
 
@@ -47,10 +47,9 @@ const SKIPPED: Readonly<Record<string, string>> = {
 
 /** Replaces the manual's addresses and paths with those of the test. */
 const substitutions = (port: number): readonly [RegExp, string][] => [
-  [/(node\d|new1|10\.0\.0\.\d):9092/g, `127.0.0.1:${port}`],
+  [/(node\d|10\.0\.0\.\d):9092/g, `127.0.0.1:${port}`],
   [/127\.0\.0\.1:9099/g, `127.0.0.1:${port + 2}`],
   [/\/etc\/chronik\/chronik\.toml/g, 'secure/node-1/chronik.toml'],
-  [/\/etc\/chronik\/secret/g, 'etc/secret'],
   [/\/mnt\/backups/g, '"$PWD/backups"'],
 ]
 
@@ -66,10 +65,10 @@ const ADAPTED: readonly [RegExp, string][] = [
     /--copy \d+-\w+/,
     `--copy "$(chronik backup list --store backups | grep -oE '[0-9]{14}-[0-9a-f]{12}' | sort | sed -n 1p)"`,
   ],
-  [/^chronik restore .* --dry-run$/, 'chronik topic delete orders --yes && $&'],
   [/^(chronik restore .*--at) \S+/, '$1 now'],
   // Pass --yes, because the test has no terminal to answer the confirmation prompt.
   [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
+  [/^chronik user add prometheus .*/, 'openssl rand -hex 16 > prometheus-password && $&'],
   [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],
 ]
 
