@@ -16,7 +16,7 @@ export const layers: readonly (readonly string[])[] = [
   ['admin'],
   ['server'],
   ['chaos'],
-  ['cli'],
+  ['cli', 'test-cluster'],
 ]
 
 export const moduleNames: readonly string[] = layers.flat()
@@ -40,5 +40,5 @@ export const allowedImportsOutsideSrc: Readonly<Record<string, readonly string[]
   verify: ['src', 'harness'],
 }
 
-/** The folders that may use real I/O, clocks and randomness: the environment adapters, and the chaos tool. */
-export const foldersWithRealIo: readonly string[] = ['src/env/node', 'src/chaos']
+/** The folders that may use real I/O, clocks and randomness: the environment adapters, the chaos tool, and `chronik/testing`. */
+export const foldersWithRealIo: readonly string[] = ['src/env/node', 'src/chaos', 'src/test-cluster']

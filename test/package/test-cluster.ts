@@ -7,7 +7,7 @@ import { after, before, beforeEach, describe, test, type TestContext } from 'nod
 import kafkajs from 'kafkajs'
 import { loadBuiltLibrary } from '../../harness/built-library.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
-import type { TestCluster } from '../../src/chaos/test-cluster/types.ts'
+import type { TestCluster } from '../../src/test-cluster/types.ts'
 import { alterConfig, describeConfig } from '../../src/client/admin/configs.ts'
 import { listAllGroups } from '../../src/client/admin/groups.ts'
 import { alterQuotas, listQuotas } from '../../src/client/admin/quotas.ts'

@@ -39,7 +39,7 @@ export async function bundle(outDir) {
       { in: 'src/cli/kafka-tools/main.ts', out: 'cli/kafka-tools' },
       { in: SERVER, out: 'server/chronik' },
       { in: 'src/cli/test-node.ts', out: 'cli/test-node' },
-      { in: 'src/chaos/test-cluster/supervisor.ts', out: 'load/test-supervisor' },
+      { in: 'src/test-cluster/supervisor.ts', out: 'load/test-supervisor' },
       { in: `${CLIENTS}/chronik.ts`, out: 'load/chronik' },
       { in: `${CLIENTS}/kcat.ts`, out: 'load/kcat' },
       { in: `${CLIENTS}/pipeline-worker.ts`, out: 'load/pipeline-worker' },

@@ -9,7 +9,7 @@ import { exampleClusterFile } from '../../harness/docs/cluster-file-example.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { childProcessEnvironment, killAll, Program } from '../../harness/program.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import type * as Testing from '../../src/chaos/test-cluster/start-cluster.ts'
+import type * as Testing from '../../src/test-cluster/start-cluster.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 
 const CHRONIK = path.join(ROOT, 'bin/chronik')

@@ -4,7 +4,7 @@
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { types } from 'node:util'
-import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../../base/arguments.ts'
+import { configArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
 import {
   TEST_CALL_BYTES_MAX,
   TEST_CALL_TIMEOUT_MS,

@@ -1,10 +1,10 @@
 // The supervisor's own clients, one for each node. They bypass the proxies and stay connected, which keeps a reset short.
 
-import type { ClientEnv } from '../../client/client-env.ts'
-import { Cluster, type ClusterInfo } from '../../client/cluster.ts'
-import { retryKafkaRequest } from '../../client/retrying.ts'
-import { withRedirectedPorts } from '../../env/node/network/redirected-ports.ts'
-import { poll } from '../../env/retry.ts'
+import type { ClientEnv } from '../client/client-env.ts'
+import { Cluster, type ClusterInfo } from '../client/cluster.ts'
+import { retryKafkaRequest } from '../client/retrying.ts'
+import { withRedirectedPorts } from '../env/node/network/redirected-ports.ts'
+import { poll } from '../env/retry.ts'
 import type { TestClusterNodes } from './nodes.ts'
 
 const POLL_MS = 5

@@ -1,28 +1,28 @@
 // Deletes what clients have created in a test cluster, apart from schemas. It uses only Kafka's APIs, so the nodes keep
 // running and clients stay connected.
 
-import { findAcls, removeAcls } from '../../client/admin/acls.ts'
-import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
-import { deleteGroup, findGroup, listAllGroups } from '../../client/admin/groups.ts'
-import { alterQuotas, listQuotas } from '../../client/admin/quotas.ts'
-import { callController, createTopic, deleteTopic, listTopics, type NewTopic } from '../../client/admin/topics.ts'
-import { listUsers, removeUser } from '../../client/admin/users.ts'
-import { KafkaError, throwIfError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import type { BrokerConnection } from '../../client/connection.ts'
-import { Coordinator } from '../../client/coordinator.ts'
+import { findAcls, removeAcls } from '../client/admin/acls.ts'
+import type { DescribedGroup } from '../client/admin/group-descriptions.ts'
+import { deleteGroup, findGroup, listAllGroups } from '../client/admin/groups.ts'
+import { alterQuotas, listQuotas } from '../client/admin/quotas.ts'
+import { callController, createTopic, deleteTopic, listTopics, type NewTopic } from '../client/admin/topics.ts'
+import { listUsers, removeUser } from '../client/admin/users.ts'
+import { KafkaError, throwIfError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import type { BrokerConnection } from '../client/connection.ts'
+import { Coordinator } from '../client/coordinator.ts'
 import {
   findTransactions,
   requestTransactionAbort,
   UNFINISHED_TRANSACTION_STATES,
-} from '../../client/transactions/admin-transactions.ts'
-import { poll, retry } from '../../env/retry.ts'
-import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts'
-import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
-import { leaveGroup } from '../../protocol/messages/leave-group.ts'
-import { listConfigResources } from '../../protocol/messages/list-config-resources.ts'
-import { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
-import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
+} from '../client/transactions/admin-transactions.ts'
+import { poll, retry } from '../env/retry.ts'
+import { ErrorCode, type ErrorName } from '../protocol/error-codes.ts'
+import { alterConfigs } from '../protocol/messages/alter-configs.ts'
+import { leaveGroup } from '../protocol/messages/leave-group.ts'
+import { listConfigResources } from '../protocol/messages/list-config-resources.ts'
+import { shareGroupHeartbeat } from '../protocol/messages/share-group-heartbeat.ts'
+import { MATCH_ALL_ACL_FILTER } from '../security/acl-index.ts'
 
 const RETRY_MS = 5
 const BROKER_RESOURCE = 4

@@ -2,7 +2,7 @@
 // a test's fake timers, blocked event loop or sudden death can't affect the cluster. Why: docs/decisions/0100-test-clusters.md
 
 import { isUtf8 } from 'node:buffer'
-import { integerArgument, objectArgument, optionalIntegerArgument } from '../../base/arguments.ts'
+import { integerArgument, objectArgument, optionalIntegerArgument } from '../base/arguments.ts'
 import { planArgument, recordsArgument, timeoutArgument, topicArgument, topicNameArgument } from './arguments.ts'
 import { fromWireBytes, type WireBytes, type WireStoredRecord } from './protocol.ts'
 import { TestSupervisorProcess } from './supervisor-process.ts'

@@ -2,12 +2,12 @@
 
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import type { NetAddress } from '../../env/network.ts'
-import { poll } from '../../env/retry.ts'
-import { RaftLinkProxies } from '../processes/links.ts'
-import { ClusterProcesses } from '../processes/nodes.ts'
-import { realClockAndTimers } from '../processes/process.ts'
-import { waitForKafkaPort } from '../processes/server.ts'
+import type { NetAddress } from '../env/network.ts'
+import { poll } from '../env/retry.ts'
+import { RaftLinkProxies } from '../chaos/processes/links.ts'
+import { ClusterProcesses } from '../chaos/processes/nodes.ts'
+import { realClockAndTimers } from '../chaos/processes/process.ts'
+import { waitForKafkaPort } from '../chaos/processes/server.ts'
 import { TEST_NODE_PROGRAM } from './programs.ts'
 import type { TestClusterPlan } from './protocol.ts'
 

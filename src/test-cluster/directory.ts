@@ -5,9 +5,9 @@ import { existsSync, lstatSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { messageOfError } from '../../base/error-text.ts'
-import { DiskError } from '../../env/disk.ts'
-import { lockFile } from '../../env/node/disk/disk-lock.ts'
+import { messageOfError } from '../base/error-text.ts'
+import { DiskError } from '../env/disk.ts'
+import { lockFile } from '../env/node/disk/disk-lock.ts'
 
 const PREFIX = 'chronik-test-cluster-'
 const LOCK = 'supervisor.lock'

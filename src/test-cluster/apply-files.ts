@@ -1,6 +1,6 @@
-// Applies a test's cluster files by running `chronik apply`, which belongs to a higher layer.
+// Applies a test's cluster files by running `chronik apply`, which this module may not import.
 
-import { run } from '../processes/process.ts'
+import { run } from '../chaos/processes/process.ts'
 import { TEST_NODE_PROGRAM } from './programs.ts'
 import type { TestClusterPlan } from './protocol.ts'
 

@@ -1,16 +1,16 @@
 // Writes and reads the records of a test cluster with Chronik's own client.
 
-import { messageOfError } from '../../base/error-text.ts'
-import { KafkaError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { describeTopics } from '../../client/admin/topics.ts'
-import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
-import { decodeRecordsFromOffset } from '../../client/consumer/fetch-request.ts'
-import { fetchFromLeader } from '../../client/consumer/leader-fetch.ts'
-import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
-import { Producer } from '../../client/producer/producer.ts'
-import { RetryLoop } from '../../env/retry.ts'
-import type { LogRecord } from '../../records/read.ts'
+import { messageOfError } from '../base/error-text.ts'
+import { KafkaError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { describeTopics } from '../client/admin/topics.ts'
+import { AbortedBatchFilter } from '../records/aborted-batch-filter.ts'
+import { decodeRecordsFromOffset } from '../client/consumer/fetch-request.ts'
+import { fetchFromLeader } from '../client/consumer/leader-fetch.ts'
+import { findOffsets, type TopicPartition } from '../client/partition-offsets.ts'
+import { Producer } from '../client/producer/producer.ts'
+import { RetryLoop } from '../env/retry.ts'
+import type { LogRecord } from '../records/read.ts'
 import {
   fromWireBytes,
   TEST_CALL_BYTES_MAX,

@@ -2,7 +2,7 @@
 // standard input ends, because the test has stopped the cluster or has died, it kills the nodes and deletes their files.
 
 import { createInterface } from 'node:readline'
-import { messageOfError } from '../../base/error-text.ts'
+import { messageOfError } from '../base/error-text.ts'
 import { TestClusterDirectory } from './directory.ts'
 import type { SupervisorMessage, SupervisorRequest, TestClusterPlan } from './protocol.ts'
 import { TestClusterService } from './service.ts'

@@ -10,4 +10,4 @@ export const TEST_SUPERVISOR_PROGRAM = isBuilt
 
 export const TEST_NODE_PROGRAM = isBuilt
   ? path.join(import.meta.dirname, '../cli/test-node.js')
-  : path.join(import.meta.dirname, '../../cli/test-node.ts')
+  : path.join(import.meta.dirname, '../cli/test-node.ts')
