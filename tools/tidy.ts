@@ -119,11 +119,11 @@ const folders: Rule = {
 
 /** Pure modules that the console shares, so that it parses input and writes output exactly as the CLI does. */
 const sharedWithBrowsers: readonly string[] = [
-  'src/base/csv-cell.ts',
-  'src/base/repeat-text.ts',
-  'src/base/json-field-path.ts',
-  'src/base/point-in-time.ts',
-  'src/base/primitive-formats.ts',
+  'src/base/text/csv-cell.ts',
+  'src/base/text/repeat-text.ts',
+  'src/base/text/json-field-path.ts',
+  'src/base/text/point-in-time.ts',
+  'src/base/text/primitive-formats.ts',
   'src/base/two-replicas.ts',
   'src/admin/api-path.ts',
   'src/query/search.ts',

@@ -1,5 +1,4 @@
-// Writes the tables of scenarios, variants, violations and sizes into pages that are otherwise written by hand, as part of `npm run docs`.
-// Each table stands between two comments, `<!-- table: NAME -->` and `<!-- end -->`.
+// Writes the tables of scenarios, variants and violations into pages that are otherwise written by hand, as part of `npm run docs`.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,8 +13,7 @@ import { transactionVariants } from './model/transactions/variants.ts'
 import { LISTED_DIFFERENCES } from './parity/answers/listed.ts'
 import { INVARIANTS } from './parity/faults/invariants.ts'
 import { problemMeanings } from './sim/world/problems.ts'
-import { sizingTable } from './sizing-table.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { markdownTable, withTables } from '../harness/docs/markdown.ts'
 
 const meanings = (of: Readonly<Record<string, string>>): string =>
   markdownTable(
@@ -50,7 +48,6 @@ const tables: Readonly<Record<string, () => string>> = {
       ['scenario', 'what is done', 'what must hold'],
       scenarios.map(({ name, what, holds }) => [`\`${name}\``, what, holds]),
     ),
-  sizing: sizingTable,
   transactions: () => brokenRules(transactionVariants.map(({ name, breaks }) => [name, breaks])),
   variants: () =>
     markdownTable(
@@ -59,25 +56,16 @@ const tables: Readonly<Record<string, () => string>> = {
     ),
 }
 
-const place = /(<!-- table: ([a-z]+) -->\n).*?(<!-- end -->)/gs
-
 export const PAGES = [
   'guides/chaos',
   'internals/failures',
   'internals/model',
   'internals/parity',
   'internals/simulation',
-  'operations/memory',
   'reference/kafka-differences',
 ].map((name) => join(ROOT, `docs/${name}.md`))
 
 /** Returns the page with its tables regenerated from the code. */
-export function regenerateDocTables(page: string): string {
-  return page.replaceAll(place, (_, begin: string, name: string, end: string) => {
-    const table = tables[name]
-    if (table === undefined) throw new Error(`there is no table "${name}"`)
-    return `${begin}\n${table()}\n\n${end}`
-  })
-}
+export const regenerateDocTables = (page: string): string => withTables(page, tables)
 
 if (import.meta.main) for (const path of PAGES) writeFileSync(path, regenerateDocTables(readFileSync(path, 'utf8')))

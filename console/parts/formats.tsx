@@ -1,6 +1,10 @@
 // Selects the format for keys and values that were written by one of Kafka's standard serializers.
 
-import { formatsWithByteLength, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
+import {
+  formatsWithByteLength,
+  PRIMITIVE_FORMATS,
+  type PrimitiveFormat,
+} from '../../src/base/text/primitive-formats.ts'
 import type { RecordRow } from '../api/types.ts'
 import type { RecordSearch } from '../live/records.ts'
 

@@ -1,6 +1,6 @@
 // The node's cluster administration interface. It is independent of HTTP; the HTTP API (`api/`) is one of its callers.
 
-import type { NodeDamage } from '../base/scrub-terms.ts'
+import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { HealthVerdict } from '../health/verdict.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 

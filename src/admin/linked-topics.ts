@@ -5,8 +5,8 @@ import {
   LINK_PROBLEM_KINDS,
   LINK_PROBLEM_SEVERITIES,
   type LinkProblemWithSource,
-} from '../base/link-report.ts'
-import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
+} from '../base/features/link-report.ts'
+import { type LinkStatus, linkStatusOf } from '../base/features/link-status.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Clock } from '../env/env.ts'

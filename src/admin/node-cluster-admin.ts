@@ -1,7 +1,7 @@
 // Implements ClusterAdmin from the node's metadata, its view of leaders and its replicas. Peer status and leadership changes are
 // injected (`PeerNodeStatus`, `LeaderMover`).
 
-import { isLinkStagingTopic } from '../base/link-status.ts'
+import { isLinkStagingTopic } from '../base/features/link-status.ts'
 import type {
   DamagedReplicaCounts,
   AdminResult,

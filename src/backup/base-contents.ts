@@ -1,7 +1,7 @@
 // Reads the contents of one base (a full backup copy) and checks whether a newer base makes it redundant. That is so only if
 // everything the newer base lacks was deleted on purpose (by retention, compaction or an operator) and not lost.
 
-import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import { RESTORE_LEDGER_TOPIC } from '../base/features/link-status.ts'
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'

@@ -1,9 +1,9 @@
 // A chunk under construction. Its layout is: record batches as fetched, grouped by partition, then cluster state, then the index.
 
 import { assert } from '../base/assert.ts'
-import { binarySearchBoundary } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/collections/binary-search.ts'
 import { crc32c } from '../base/crc32c.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import {
   type ChunkIndex,

@@ -1,6 +1,6 @@
 // Follows the transactions in the batches of a backup, to count those that a restore will abort.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { batchPositionsIn, isControlAt, isTransactionalAt, producerIdAt } from '../records/batch-header.ts'
 
 export class OpenTransactions {

@@ -1,6 +1,6 @@
 // One partition in one backup copy, read in order to compare it with another copy. The methods throw ObjectStoreError.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import {
   baseOffsetAt,

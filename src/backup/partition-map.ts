@@ -1,6 +1,6 @@
 // A map by topic id and partition that builds no key, because a scan of a backup looks up millions of pieces.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 
 export class PartitionMap<T> {
   readonly #topics = new Map<string, Map<number, T>>()

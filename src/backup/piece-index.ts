@@ -1,6 +1,6 @@
 // Finds a partition's pieces by offset. It remembers which offsets each section of the chain has, and reads sections again as needed.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { PointInTimeBackupView } from './open-backup.ts'
 import { partIn, type BackedUpLog, type StoredRecordRange } from './partition-history.ts'
 import { PartitionMap } from './partition-map.ts'

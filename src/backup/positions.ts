@@ -1,6 +1,6 @@
 // The backup's position in each partition.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { type ChainTail, decodeChunks } from './chain.ts'
 import type { ChunkIndex, ChunkRecordRange, BackupIndexPage } from './chunk-index.ts'
 

@@ -2,7 +2,7 @@
 // so nothing relies on the types. Values may come from another realm, so nothing uses `instanceof`.
 
 import { inspect } from 'node:util'
-import { nearestName } from './nearest.ts'
+import { nearestName } from './text/nearest.ts'
 
 const INT32_MAX = 2 ** 31 - 1
 

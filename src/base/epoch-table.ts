@@ -5,7 +5,7 @@
 import { assert } from './assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from './brand.ts'
 import type { Position } from './position.ts'
-import { pushTightly } from './push-tightly.ts'
+import { pushTightly } from './collections/push-tightly.ts'
 import type { VoterSet } from './voter-set.ts'
 
 export interface EpochStart {

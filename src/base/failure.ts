@@ -1,7 +1,7 @@
 // The error that a CLI command throws for an expected failure. Its message is for the user and says what to do. Any other error that
 // reaches the top level is a bug and is printed with its stack trace.
 
-import { withoutSecrets } from './redaction.ts'
+import { withoutSecrets } from './text/redaction.ts'
 
 /** 1 if the operation failed, 2 for a usage error. */
 export type ExitCode = 1 | 2

@@ -5,7 +5,7 @@ import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { stackOfError } from '../base/error-text.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
   partitionDirectoryName,

@@ -1,7 +1,7 @@
 // Removes repeated names from the requests that describe state. A group's members or a partition's producers can take megabytes, so
 // answering every repetition would let a small request build a response of any size.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { ApiName } from '../protocol/api-keys.ts'
 
 /** Read-only APIs whose clients find results by name, not by position. */

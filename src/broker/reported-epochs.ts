@@ -1,7 +1,7 @@
 // The highest leader epoch that this node has reported for each partition, which never decreases (law R15). A client that gets -1
 // forgets the epoch that it had, and then believes any older response.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { Clock } from '../env/env.ts'
 

@@ -3,7 +3,7 @@
 // as offline.
 
 import type { NodeId } from '../base/brand.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { PartitionImage } from '../controller/metadata/metadata-image.ts'
 import { hasMajority } from '../controller/reassignment/steps.ts'
 import type { Clock } from '../env/env.ts'

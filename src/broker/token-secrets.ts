@@ -1,6 +1,6 @@
 // Derives the secrets (HMACs) of delegation tokens from this node's key. A client that presents one authenticates as the token's owner.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { type DelegationToken, tokenCredential, tokenSecret } from '../security/delegation-token.ts'
 import type { ScramCredential, ScramMechanism } from '../security/sasl/scram-credential.ts'

@@ -2,7 +2,7 @@
 
 import { Failure, usageError } from '../base/failure.ts'
 import { parseWholeNumber, parseAddresses } from '../base/parse-options.ts'
-import { nearestName } from '../base/nearest.ts'
+import { nearestName } from '../base/text/nearest.ts'
 import { thisProgram } from '../env/node/processes/this-program.ts'
 import { SICKNESSES } from '../env/sickness.ts'
 import { loadClientNames, loadClients, type NamedLoadClient } from './clients/load-clients.ts'

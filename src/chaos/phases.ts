@@ -1,6 +1,6 @@
 // Computes the statistics of each phase. A record counts towards the phase in which it was sent, even if it completed later.
 
-import { binarySearchBoundary } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/collections/binary-search.ts'
 import type { ProduceAttempt } from './clients/driver.ts'
 import type { Expectation } from './expectations.ts'
 import type { ProduceLatencyStats, Phase } from './report-data.ts'

@@ -1,7 +1,7 @@
 // The key and value format options that `produce`, `consume`, `sql` and `search` share.
 
 import { Option } from 'commander'
-import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
+import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/text/primitive-formats.ts'
 
 export interface FormatOptions {
   readonly keyFormat?: PrimitiveFormat

@@ -6,8 +6,8 @@ import { commands, type CommandEntry } from './commands.ts'
 import { warnOfOverriddenOptions } from './repeated-options.ts'
 import { sanitizeForTerminal } from './terminal/terminal-text.ts'
 import { Failure } from '../base/failure.ts'
-import { nearestName } from '../base/nearest.ts'
-import { withoutSecrets } from '../base/redaction.ts'
+import { nearestName } from '../base/text/nearest.ts'
+import { withoutSecrets } from '../base/text/redaction.ts'
 import { VERSION } from '../base/version.ts'
 
 const about = `An event log that speaks the Kafka protocol and does not lose acknowledged messages.

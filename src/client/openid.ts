@@ -3,7 +3,7 @@
 
 import * as openid from 'openid-client'
 import { isProtectedUrl } from '../base/config/http-login-configs.ts'
-import { escapeControlCharacters } from '../base/visible-text.ts'
+import { escapeControlCharacters } from '../base/text/visible-text.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingHttp } from '../env/outgoing-http.ts'
 

@@ -12,10 +12,10 @@ import {
   validateTopicConfigs,
 } from '../base/config/validate.ts'
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
-import { ICEBERG_TABLES_MAX } from '../base/iceberg-table.ts'
+import { ICEBERG_TABLES_MAX } from '../base/features/iceberg-table.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { DEAD_LETTER_TOPICS_CONFIG } from '../base/queue-terms.ts'
-import { isLinked, isDestinationOwnedConfig, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
+import { DEAD_LETTER_TOPICS_CONFIG } from '../base/features/queue-terms.ts'
+import { isLinked, isDestinationOwnedConfig, linkedTopicReadOnlyMessage } from '../base/features/topic-link.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import {

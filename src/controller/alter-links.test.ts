@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../base/format-level.ts'
-import { LINK_REPORTS_MAX, LINK_REPORT_LENGTH_MAX } from '../base/link-report.ts'
+import { LINK_REPORTS_MAX, LINK_REPORT_LENGTH_MAX } from '../base/features/link-report.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'

@@ -8,7 +8,7 @@ import {
   LINK_REPORT_LENGTH_MAX,
   linkReportKey,
   linkReportTextLength,
-} from '../base/link-report.ts'
+} from '../base/features/link-report.ts'
 import {
   isDestinationOwnedConfig,
   isLinked,
@@ -17,7 +17,7 @@ import {
   SOURCE_EPOCHS_MAX,
   STOP_REASON_LENGTH_MAX,
   type TopicLink,
-} from '../base/topic-link.ts'
+} from '../base/features/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { LinkAction, linkChange } from '../protocol/messages/link.ts'

@@ -2,7 +2,7 @@
 // cluster, and deciding it at once would exceed the heartbeat timeout. Each chunk is decided like a separate request, against the
 // state after all earlier chunks, committed or not. A single item is never split.
 
-import { duplicatesIn } from '../base/duplicates.ts'
+import { duplicatesIn } from '../base/collections/duplicates.ts'
 import type { Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'

@@ -1,6 +1,6 @@
 // Decides renewals of the cluster's lease on the tiered storage bucket. If several nodes renew the same lease, only one succeeds.
 
-import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../base/features/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'

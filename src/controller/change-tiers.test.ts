@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset, type LogId } from '../base/brand.ts'
-import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/features/tier-state.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ResourceType } from './commands.ts'
 import type { ConditionalTierChange } from './change-tiers.ts'

@@ -2,7 +2,7 @@
 // late or duplicate change finds a different manifest active, and is either rejected or recognized as already applied.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
-import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/features/tier-state.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, COMMAND_OK, commandError } from './commands.ts'

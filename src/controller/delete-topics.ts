@@ -2,7 +2,7 @@
 
 import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { isLinked, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
+import { isLinked, linkedTopicReadOnlyMessage } from '../base/features/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'

@@ -1,6 +1,6 @@
 // The internal topics in which coordinators keep their state, with the feature level that introduces each and its layout.
 
-import { isLinkStagingTopic, RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import { isLinkStagingTopic, RESTORE_LEDGER_TOPIC } from '../base/features/link-status.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'

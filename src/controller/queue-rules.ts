@@ -3,7 +3,11 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { deadLetterTopicOfQueue, deadLetterTopicsIn, queueTopicConfigs } from '../base/config/queue-configs.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
-import { DEAD_LETTER_TOPICS_CONFIG, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/queue-terms.ts'
+import {
+  DEAD_LETTER_TOPICS_CONFIG,
+  QUEUE_CONFIG,
+  QUEUE_DEAD_LETTER_TOPIC_CONFIG,
+} from '../base/features/queue-terms.ts'
 import { AclOperation } from '../security/acl-operations.ts'
 import { deadLetterNameProblem } from './group-config-rules.ts'
 import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'

@@ -2,7 +2,7 @@
 
 import { scheduleTargetOf, scheduleTopicConfigs } from '../base/config/schedule-configs.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
-import { SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import { topicNameProblem } from '../base/topic-names.ts'
 import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
 import { isTiered } from './tiering-rules.ts'

@@ -2,7 +2,7 @@
 // pool, where it would delay journal commits.
 
 import { assert } from '../base/assert.ts'
-import { Queue } from '../base/queue.ts'
+import { Queue } from '../base/collections/queue.ts'
 
 export class Limiter {
   readonly #max: number

@@ -1,6 +1,6 @@
 // The human-readable log line format, shared by the real logger and the simulated one.
 
-import { escapeControlCharacters } from '../base/visible-text.ts'
+import { escapeControlCharacters } from '../base/text/visible-text.ts'
 import type { LogFields, LogLevel } from './env.ts'
 
 export function formatLine(time: string, level: LogLevel, message: string, fields: LogFields): string {

@@ -1,6 +1,6 @@
 // Many long timers on a single real one. A Node.js timer takes about 500 bytes, which is too much to spend on each partition.
 
-import { Heap } from '../base/heap.ts'
+import { Heap } from '../base/collections/heap.ts'
 import { type Clock, type Timer, TIMER_MS_MAX, type Timers } from './env.ts'
 
 /** More timers than this that are due together fire over several event loop turns. */

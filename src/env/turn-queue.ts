@@ -1,6 +1,6 @@
 // A FIFO queue for bursts of thousands of tasks. It limits how many start per event loop turn and how many run concurrently.
 
-import { Queue } from '../base/queue.ts'
+import { Queue } from '../base/collections/queue.ts'
 import type { Timers } from './env.ts'
 
 export interface TurnQueueLimits {

@@ -2,8 +2,8 @@
 // reports, and decides its own verdict. No node decides for another, so a sick controller cannot prevent its own demotion.
 
 import type { NodeId } from '../base/brand.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
-import type { NodeDamage } from '../base/scrub-terms.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
+import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { Env } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { Demotion } from './demotion.ts'

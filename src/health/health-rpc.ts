@@ -1,7 +1,7 @@
 // The RPCs by which nodes exchange their health reports and measure their links.
 
 import { FeatureLevel } from '../base/format-level.ts'
-import { type NodeDamage, REPAIR_STATES } from '../base/scrub-terms.ts'
+import { type NodeDamage, REPAIR_STATES } from '../base/features/scrub-terms.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
 import { emptyBody, jsonBody, opaqueBody } from '../peers/rpc-bodies.ts'
 import { json } from '../protocol/json.ts'

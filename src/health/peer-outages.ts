@@ -2,7 +2,7 @@
 // node that crashes forgets.
 
 import type { NodeId } from '../base/brand.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { Incidents } from './incidents.ts'
 import { minorityOf } from './judge.ts'
 

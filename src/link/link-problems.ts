@@ -1,8 +1,8 @@
 // Collects what a link process could not copy, and how long ago each kind of metadata was last copied.
 
 import { messageOfError } from '../base/error-text.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
-import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemKind } from '../base/link-report.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
+import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemKind } from '../base/features/link-report.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import { isoTimeOf } from '../objects/iso-time.ts'
 

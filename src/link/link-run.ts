@@ -3,7 +3,7 @@
 import { messageOfError } from '../base/error-text.ts'
 import { Condition } from '../env/condition.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import type { LinkProblem, LinkProblemKind } from '../base/link-report.ts'
+import type { LinkProblem, LinkProblemKind } from '../base/features/link-report.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../client/admin/all-offsets.ts'
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'

@@ -2,7 +2,7 @@
 // KafkaError or RequestError.
 
 import { assert } from '../base/assert.ts'
-import type { LinkReport } from '../base/link-report.ts'
+import type { LinkReport } from '../base/features/link-report.ts'
 import { callController } from '../client/admin/topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'

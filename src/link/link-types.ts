@@ -1,7 +1,7 @@
 // The options and results of a link, a promotion and a failover.
 
-import type { LinkProblem, LinkProblemWithSource } from '../base/link-report.ts'
-import type { TopicLink } from '../base/topic-link.ts'
+import type { LinkProblem, LinkProblemWithSource } from '../base/features/link-report.ts'
+import type { TopicLink } from '../base/features/topic-link.ts'
 import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../client/cluster.ts'
 import type { TopicPartition } from '../client/partition-offsets.ts'

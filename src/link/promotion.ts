@@ -2,8 +2,8 @@
 // PromotionRefused and PromotionUnfinished), KafkaError or RequestError.
 
 import { messageOfError } from '../base/error-text.ts'
-import { distinctLinkProblems, summarizeLinkProblems } from '../base/link-report.ts'
-import { LinkPhase } from '../base/topic-link.ts'
+import { distinctLinkProblems, summarizeLinkProblems } from '../base/features/link-report.ts'
+import { LinkPhase } from '../base/features/topic-link.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { clientPartitionKey } from '../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'

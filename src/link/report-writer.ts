@@ -6,7 +6,7 @@ import {
   LINK_REPORT_LENGTH_MAX,
   linkReportTextLength,
   summarizeLinkProblems,
-} from '../base/link-report.ts'
+} from '../base/features/link-report.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { alterLinks } from './link-state.ts'
 import type { LinkOptions } from './link-types.ts'

@@ -1,6 +1,6 @@
 // Lists the files under a directory the way a bucket lists its objects: by full name, page by page.
 
-import { binarySearchBoundary } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/collections/binary-search.ts'
 import { isObjectName } from '../base/object-name.ts'
 import { type DirectoryEntry, type Disk, DiskError } from '../env/disk.ts'
 import type { ListedObject, ObjectList } from './object-store.ts'

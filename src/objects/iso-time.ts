@@ -1,6 +1,6 @@
 // Converts between S3's timestamp formats and milliseconds since the Unix epoch.
 
-import { parsePointInTime } from '../base/point-in-time.ts'
+import { parsePointInTime } from '../base/text/point-in-time.ts'
 
 const DAY_MS = 86_400_000
 const DAYS_OF_400_YEARS = 146_097

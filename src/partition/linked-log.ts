@@ -8,7 +8,7 @@ import {
   LinkPhase,
   type TopicLink,
   LOG_END_QUERY_SENTINEL,
-} from '../base/topic-link.ts'
+} from '../base/features/topic-link.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {

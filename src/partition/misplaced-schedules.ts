@@ -7,7 +7,7 @@ import {
   SCHEDULE_TOPIC_SUFFIX,
   scheduleTopicOf,
   SCHEDULING_HEADERS,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { openRecordCursor } from '../records/read.ts'
 import type { ProduceTarget } from './produce.ts'

@@ -2,11 +2,11 @@
 // watermark, waiting readers and deletion. The log owns the data and the leadership. Every result that depends on leadership uses the
 // log's role at the time of the result.
 
-import { Bag, type BagHandle } from '../base/bag.ts'
+import { Bag, type BagHandle } from '../base/collections/bag.ts'
 import { isRestoring, type TopicConfigs } from '../base/config/topic-configs.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
-import { isLinked, type TopicLink } from '../base/topic-link.ts'
+import { isLinked, type TopicLink } from '../base/features/topic-link.ts'
 import { staggerFactor } from '../base/stagger.ts'
 import type { Env, Logger } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'

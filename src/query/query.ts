@@ -1,6 +1,6 @@
 // The types that callers of `runQuery` use: what a query needs, its limits, and what it returns.
 
-import type { PrimitiveFormat } from '../base/primitive-formats.ts'
+import type { PrimitiveFormat } from '../base/text/primitive-formats.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { ConfinedProcesses } from '../env/confined-process.ts'
 import type { FramedSchemaId } from '../schemas/records/framing.ts'

@@ -3,7 +3,7 @@
 // Why: docs/decisions/0112-the-queue-library.md
 
 import { FeatureLevel } from '../base/format-level.ts'
-import { DEAD_LETTER_TOPICS_CONFIG, defaultDeadLetterTopic, formatBackoff } from '../base/queue-terms.ts'
+import { DEAD_LETTER_TOPICS_CONFIG, defaultDeadLetterTopic, formatBackoff } from '../base/features/queue-terms.ts'
 import { alterConfig, type ConfigEntry, describeConfig } from '../client/admin/configs.ts'
 import { alterListConfig } from '../client/admin/list-configs.ts'
 import { KafkaError } from '../client/client-error.ts'

@@ -10,7 +10,7 @@ import {
   formatBackoff,
   retryHeaderProblem,
   TIMEOUT_HEADER,
-} from '../base/queue-terms.ts'
+} from '../base/features/queue-terms.ts'
 import {
   DEDUPLICATION_ID_HEADER,
   REPEAT_COUNT_HEADER,
@@ -18,7 +18,7 @@ import {
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_ID_HEADER,
   TARGET_KEY_HEADER,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { timingHeaders } from '../client/admin/schedule-records.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'

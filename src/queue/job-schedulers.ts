@@ -1,6 +1,6 @@
 // Lists a queue's repeating schedules in BullMQ's terms.
 
-import { SCHEDULE_LIST_MAX, scheduleTopicOf } from '../base/schedule-terms.ts'
+import { SCHEDULE_LIST_MAX, scheduleTopicOf } from '../base/features/schedule-terms.ts'
 import { findScheduleTopic, listSchedules, type ScheduleCursor } from '../client/admin/schedules.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { toQueueError } from './errors.ts'

@@ -2,7 +2,7 @@
 
 import { types } from 'node:util'
 import { integerArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
-import { DEDUPLICATION_ID_BYTES_MAX, parseDeliverAt, REPEAT_EVERY_MS_MIN } from '../base/schedule-terms.ts'
+import { DEDUPLICATION_ID_BYTES_MAX, parseDeliverAt, REPEAT_EVERY_MS_MIN } from '../base/features/schedule-terms.ts'
 import type { ScheduleTiming } from '../client/admin/schedule-records.ts'
 import type { Clock } from '../env/env.ts'
 import { optionsArgument, textArgument } from './options.ts'

@@ -9,7 +9,12 @@ import {
 } from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
 import { parseAddresses } from '../base/parse-options.ts'
-import { JOB_ATTEMPTS_MAX, JOB_BACKOFF_MS_MAX, JOB_TIMEOUT_MS_MAX, type JobBackoff } from '../base/queue-terms.ts'
+import {
+  JOB_ATTEMPTS_MAX,
+  JOB_BACKOFF_MS_MAX,
+  JOB_TIMEOUT_MS_MAX,
+  type JobBackoff,
+} from '../base/features/queue-terms.ts'
 import { topicNameProblem } from '../base/topic-names.ts'
 import type { BootstrapOptions } from '../client/cluster.ts'
 import { type ClientLogin, LOGIN_MECHANISMS } from '../client/login.ts'

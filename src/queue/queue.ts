@@ -3,7 +3,7 @@
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument } from '../base/arguments.ts'
-import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '../base/schedule-terms.ts'
+import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '../base/features/schedule-terms.ts'
 import { Cluster } from '../client/cluster.ts'
 import { type ProducedRecordMetadata, ProduceError } from '../client/producer/produce-batch.ts'
 import { Producer } from '../client/producer/producer.ts'

@@ -1,7 +1,7 @@
 // Creates a queue's topics if they are missing, makes an existing topic a queue, and warns of configs that would lose jobs.
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
-import { defaultDeadLetterTopic, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/queue-terms.ts'
+import { defaultDeadLetterTopic, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../base/features/queue-terms.ts'
 import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '../client/admin/configs.ts'
 import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
 import { noDeliveryWarning } from '../client/admin/schedule-warnings.ts'

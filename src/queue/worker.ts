@@ -4,8 +4,8 @@
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
-import { JOB_ERROR_BYTES_MAX } from '../base/queue-terms.ts'
-import { scheduleTopicOf, SCHEDULING_HEADERS } from '../base/schedule-terms.ts'
+import { JOB_ERROR_BYTES_MAX } from '../base/features/queue-terms.ts'
+import { scheduleTopicOf, SCHEDULING_HEADERS } from '../base/features/schedule-terms.ts'
 import { isTransient } from '../client/client-error.ts'
 import { Cluster } from '../client/cluster.ts'
 import { type ShareTask, ShareWorkLoop } from '../client/share/share-work-loop.ts'

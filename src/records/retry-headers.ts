@@ -1,6 +1,6 @@
 // Finds the headers with which jobs set their own attempts and back-off.
 
-import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem, TIMEOUT_HEADER } from '../base/queue-terms.ts'
+import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem, TIMEOUT_HEADER } from '../base/features/queue-terms.ts'
 import { baseOffsetAt, BATCH_RECORDS_AND_HEADERS_MAX, batchBytesAt, codecIdAt } from './batch-header.ts'
 import { BadBatchError, selectedRecordsOf } from './read.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from './validate.ts'

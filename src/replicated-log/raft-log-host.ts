@@ -2,7 +2,7 @@
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
 import type { PeerDoubt } from '../peers/peer-doubts.ts'

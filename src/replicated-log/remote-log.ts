@@ -1,7 +1,7 @@
 // The interface through which a partition reads records from tiered storage once they are no longer on its local disk.
 
 import type { Offset } from '../base/brand.ts'
-import type { TierState } from '../base/tier-state.ts'
+import type { TierState } from '../base/features/tier-state.ts'
 import type { ReadRequest, SegmentInfo, LogReadResult } from '../storage/store.ts'
 
 /** An aborted transaction, from its first batch to its marker. */

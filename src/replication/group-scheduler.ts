@@ -1,7 +1,7 @@
 // Schedules the work of a node's Raft groups. Groups with something to send get one `pump` call per event loop turn, and groups whose
 // deadline has passed get a `tick`, a bounded number at a time. A group with neither costs nothing here.
 
-import { Heap } from '../base/heap.ts'
+import { Heap } from '../base/collections/heap.ts'
 import type { Env, Timer } from '../env/env.ts'
 import { RoundBatch } from '../env/scheduler/round-batch.ts'
 import { forEachInTurns } from '../env/turns.ts'

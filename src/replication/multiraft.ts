@@ -4,7 +4,7 @@
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../base/format-level.ts'
-import { InternPool } from '../base/intern-pool.ts'
+import { InternPool } from '../base/collections/intern-pool.ts'
 import { VoterSet } from '../base/voter-set.ts'
 import { forEachInTurns, type PassEnv } from '../env/turns.ts'
 import { ClusterNode, type ClusterHandlers } from '../peers/cluster-node.ts'

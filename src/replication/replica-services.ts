@@ -2,7 +2,7 @@
 // to the peers.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import type { RepairState } from '../base/scrub-terms.ts'
+import type { RepairState } from '../base/features/scrub-terms.ts'
 import { isLevelInRange, FeatureLevel } from '../base/format-level.ts'
 import { comparePositions } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'

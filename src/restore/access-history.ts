@@ -1,7 +1,7 @@
 // Keeps a repeated restore from bringing back users, ACLs and quotas that an operator has removed since (decision 0105). The target
 // records in a ledger which of the backup's items it has had.
 
-import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import { RESTORE_LEDGER_TOPIC } from '../base/features/link-status.ts'
 import { readAcls } from '../client/admin/acls.ts'
 import { listQuotas } from '../client/admin/quotas.ts'
 import { listUsers } from '../client/admin/users.ts'

@@ -2,7 +2,7 @@
 
 import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
-import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import { isTopicIncludedInBackup } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 

@@ -1,7 +1,7 @@
 // Restores cluster-level settings: users, ACLs, quotas and cluster-wide configs. Existing settings in the target are left unchanged.
 
 import { topicConfigs } from '../base/config/topic-configs.ts'
-import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import { RESTORE_LEDGER_TOPIC } from '../base/features/link-status.ts'
 import { addAcls } from '../client/admin/acls.ts'
 import { unmatchedUserGroupWarnings } from '../client/admin/user-groups.ts'
 import { alterConfig, describeConfig } from '../client/admin/configs.ts'

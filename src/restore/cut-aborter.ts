@@ -1,6 +1,6 @@
 // Turns the commit markers of one partition that lie beyond the cut into abort markers (law R13), and records whose they were.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { baseOffsetAt, batchPositionsIn, isControlAt, producerIdAt } from '../records/batch-header.ts'
 import { type Cut, isCommitBeyondCutAt } from '../records/cut.ts'
 import { isTransactionalOrControlAt, turnIntoAbortMarker } from '../records/markers.ts'

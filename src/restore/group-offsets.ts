@@ -6,7 +6,7 @@ import {
   type PartitionOffsetToRestore,
 } from '../backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Coordinator } from '../client/coordinator.ts'

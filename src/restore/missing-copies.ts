@@ -2,7 +2,7 @@
 // two partitions, which a backup or a link reads at different moments (law R14).
 
 import { messageOfError } from '../base/error-text.ts'
-import { escapeControlCharacters } from '../base/visible-text.ts'
+import { escapeControlCharacters } from '../base/text/visible-text.ts'
 import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { readStoredBatches } from '../client/consumer/stored-batches.ts'

@@ -1,7 +1,7 @@
 // Sends copied batches to the leaders of their partitions, for a restore or a link. Each node gets a few requests at a time, each for many
 // partitions, and a partition has one write in flight.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, ConnectionPoolKey } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'

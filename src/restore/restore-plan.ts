@@ -4,7 +4,7 @@
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '../backup/stale-items.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { RESTORE_LEDGER_TOPIC } from '../base/link-status.ts'
+import { RESTORE_LEDGER_TOPIC } from '../base/features/link-status.ts'
 import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
 import { createTopic } from '../client/admin/topics.ts'
 import { KafkaError } from '../client/client-error.ts'

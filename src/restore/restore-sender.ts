@@ -1,6 +1,6 @@
 // Writes restored batches with Produce requests. After a leader change or a lost response, the next response gives the log end offset.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { RecopyPart } from '../backup/chunk-index.ts'
 import { CutBackup } from '../backup/testing/cut-backup.ts'
 import { testRecordRange, TOPIC_ID } from '../backup/testing/written-backup.ts'
-import { SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { finishRestoredSchedules } from './restored-schedules.ts'
 

@@ -2,7 +2,7 @@
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
-import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/schedule-terms.ts'
+import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'

@@ -1,7 +1,7 @@
 // Groups the copies of due schedules into batches for their target's partitions, and sends each to its leader.
 
 import type { NodeId } from '../base/brand.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { partitionOfKey } from '../records/partitioner.ts'
 import type { Clock } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'

@@ -5,7 +5,7 @@
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
 import { hash } from 'node:crypto'
 import { assert } from '../base/assert.ts'
-import { DEDUPLICATION_UNTIL_HEADER } from '../base/schedule-terms.ts'
+import { DEDUPLICATION_UNTIL_HEADER } from '../base/features/schedule-terms.ts'
 import { scheduleHeader } from './schedule-headers.ts'
 import type { ScheduleRecord } from './schedule-record.ts'
 

@@ -4,7 +4,7 @@ import {
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_TTL_HEADER,
   DEDUPLICATION_UNTIL_HEADER,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import type { RecordToAppend } from '../records/build.ts'
 import { type DeliveryReceipt, receiptHeader } from '../records/delivery-receipt.ts'

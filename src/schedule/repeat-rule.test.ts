@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { RepeatRule } from '../base/schedule-terms.ts'
+import type { RepeatRule } from '../base/features/schedule-terms.ts'
 import { CronTimes } from './cron-times.ts'
 import { firstDueMs, nextOccurrence, type Occurrence } from './repeat-rule.ts'
 

@@ -8,7 +8,7 @@ import {
   REPEAT_EVERY_MS_MIN,
   REPEAT_HEADERS,
   type RepeatRule,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER_NAME } from '../records/delivery-receipt.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import type { CronTimes } from './cron-times.ts'

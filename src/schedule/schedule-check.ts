@@ -1,6 +1,6 @@
 // Checks a producer's batch before it enters a schedule topic, so that a schedule which could never be delivered is refused at once.
 
-import { retryHeaderProblem } from '../base/queue-terms.ts'
+import { retryHeaderProblem } from '../base/features/queue-terms.ts'
 import {
   DELIVER_AT_HEADER,
   REPEAT_HEADERS,
@@ -8,7 +8,7 @@ import {
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_TARGET_CONFIG,
   TARGET_KEY_HEADER,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { partitionOfKey } from '../records/partitioner.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {

@@ -7,7 +7,11 @@ import type { LeaderEpoch } from '../base/brand.ts'
 import { isRestoring } from '../base/config/topic-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG, type SchedulePartitionState } from '../base/schedule-terms.ts'
+import {
+  SCHEDULE_PAUSED_CONFIG,
+  SCHEDULE_TARGET_CONFIG,
+  type SchedulePartitionState,
+} from '../base/features/schedule-terms.ts'
 import type { Env, Timer } from '../env/env.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { backoffMs, RetryLoop } from '../env/retry.ts'

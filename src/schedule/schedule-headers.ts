@@ -1,6 +1,6 @@
 // The headers of a schedule that Chronik interprets, as text. Of a repeated header, the last one counts, as in Kafka's clients.
 
-import { parseDeliverAt } from '../base/schedule-terms.ts'
+import { parseDeliverAt } from '../base/features/schedule-terms.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 
 const PREFIX = Buffer.from('chronik-')

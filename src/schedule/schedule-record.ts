@@ -1,7 +1,7 @@
 // A schedule's record and its copy in the target: their headers and their sizes.
 
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
-import type { TimeParseResult } from '../base/point-in-time.ts'
+import type { TimeParseResult } from '../base/text/point-in-time.ts'
 import {
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_TTL_HEADER,
@@ -14,7 +14,7 @@ import {
   SCHEDULE_ID_HEADER,
   SCHEDULE_SOURCE_HEADER,
   TARGET_KEY_HEADER,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../records/build.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER } from '../records/delivery-receipt.ts'

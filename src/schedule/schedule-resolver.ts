@@ -13,7 +13,7 @@ import {
   REPEAT_HEADERS,
   type RepeatRule,
   SCHEDULE_DELAY_MAX_CONFIG,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER_NAME } from '../records/delivery-receipt.ts'
 import type { CronTimes } from './cron-times.ts'
 import { DROPPED_DUPLICATE, windowKeyOf, windowTombstoneOf } from './deduplication.ts'

@@ -9,7 +9,7 @@ import {
   SCHEDULE_PENDING_MAX_CONFIG,
   SCHEDULE_TARGET_CONFIG,
   type ScheduleState,
-} from '../base/schedule-terms.ts'
+} from '../base/features/schedule-terms.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../protocol/message.ts'
 import type { describeSchedulesApi } from '../protocol/messages/schedules.ts'

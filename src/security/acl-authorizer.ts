@@ -1,7 +1,7 @@
 // Authorizes requests by the cluster's ACLs, like Kafka's StandardAuthorizer. Superusers may do everything. For other principals, a
 // Deny ACL takes precedence over an Allow ACL, whether it names the user or one of the user's groups.
 
-import { isLinkStagingTopic } from '../base/link-status.ts'
+import { isLinkStagingTopic } from '../base/features/link-status.ts'
 import type { AclIndex, AclPrincipalAndHost } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
 import { AclDecision } from './operation-sets.ts'

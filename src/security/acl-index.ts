@@ -2,7 +2,7 @@
 // at the leaves. An authorization check visits only a few entries, however many ACLs there are. A change returns a new index that
 // shares structure with the old one.
 
-import { PersistentMap } from '../base/persistent-map.ts'
+import { PersistentMap } from '../base/collections/persistent-map.ts'
 import {
   type AclBinding,
   type AclBindingFilter,

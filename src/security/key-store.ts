@@ -3,7 +3,7 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { assert } from '../base/assert.ts'
-import { parsePointInTime } from '../base/point-in-time.ts'
+import { parsePointInTime } from '../base/text/point-in-time.ts'
 import { certificatesIn } from '../env/certificates.ts'
 import type { TlsIdentity } from '../env/tls.ts'
 import { readJks, WrongKeyPassword } from './jks.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LINK_PROBLEM_KINDS } from '../base/link-report.ts'
+import { LINK_PROBLEM_KINDS } from '../base/features/link-report.ts'
 import { visibleLinkProblems } from './link-problems.ts'
 import { AclResource } from './acl-operations.ts'
 

@@ -1,6 +1,6 @@
 // Filters a cluster link's reported problems to those that a principal may see.
 
-import type { LinkProblemSummary } from '../base/link-report.ts'
+import type { LinkProblemSummary } from '../base/features/link-report.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME, SUBJECT_RESOURCE_PREFIX } from './acl-operations.ts'
 
 type May = (operation: AclOperation, resource: AclResource, name: string) => boolean

@@ -2,7 +2,7 @@
 // Entries are stored in blocks so that an update copies only one block, which matters because a starting node applies tens of
 // thousands of updates.
 
-import { binarySearchBoundary } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/collections/binary-search.ts'
 
 interface Entry<V> {
   readonly prefix: string

@@ -4,7 +4,7 @@
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { LogId } from '../base/brand.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { filterInTurns, forEachInTurns } from '../env/turns.ts'

@@ -1,6 +1,6 @@
 // Describes this node's damaged replicas for its health report, from which every node's cluster status takes them.
 
-import { type NodeDamage, REPAIR_STATES, type ReplicaDamage } from '../base/scrub-terms.ts'
+import { type NodeDamage, REPAIR_STATES, type ReplicaDamage } from '../base/features/scrub-terms.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../controller/metadata/metadata-image.ts'
 import { partitionOfLog } from '../controller/records/tier.ts'
 import type { DamagedReplica } from '../replication/loss/healing.ts'

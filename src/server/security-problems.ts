@@ -4,7 +4,7 @@ import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
 import { parseListenerConfigName, listenerOverrideValue } from '../base/config/listener-configs.ts'
 import { JWKS_ACCESS_CONFIGS } from '../base/config/authentication-configs.ts'
 import type { RawConfigValues } from '../base/config/resolve.ts'
-import { withoutSecrets } from '../base/redaction.ts'
+import { withoutSecrets } from '../base/text/redaction.ts'
 import {
   protocolUsesSasl,
   protocolUsesTls,

@@ -2,7 +2,7 @@
 
 import { assert } from '../base/assert.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { InternPool } from '../base/intern-pool.ts'
+import { InternPool } from '../base/collections/intern-pool.ts'
 import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
 import { JournalCommitter } from './journal/committer.ts'

@@ -2,7 +2,7 @@
 // candidates cheaply, a thousand objects per request, and each candidate is then confirmed by a read.
 
 import type { LogId } from '../base/brand.ts'
-import type { TierState } from '../base/tier-state.ts'
+import type { TierState } from '../base/features/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import { objectsOfPartition } from './clean/orphans.ts'

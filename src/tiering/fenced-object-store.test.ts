@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId } from '../base/brand.ts'
-import type { TierState } from '../base/tier-state.ts'
+import type { TierState } from '../base/features/tier-state.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { objectBody } from '../objects/object-body.ts'
 import { DeletionGuard } from './clean/deletion-guard.ts'

@@ -2,7 +2,7 @@
 // metadata. The objects that a change leaves behind are deleted once nothing can reference them any more.
 
 import { asOffset, type LeaderEpoch, type LogId, type Offset } from '../base/brand.ts'
-import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/features/tier-state.ts'
 import type { Env } from '../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { DelayedObjectDeleter } from './clean/delayed-deleter.ts'

@@ -1,5 +1,5 @@
 // A manifest lists one partition's tiered segments. Every change writes a new manifest object, and the metadata names the committed
-// one (`base/tier-state.ts`). It also has everything that a cluster without this one's metadata needs to continue the log.
+// one (`base/features/tier-state.ts`). It also has everything that a cluster without this one's metadata needs to continue the log.
 
 import type { Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'

@@ -4,7 +4,7 @@ import { assert } from '../base/assert.ts'
 import type { Offset } from '../base/brand.ts'
 import { type EpochStart, EpochTable, NO_EPOCH } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
-import type { TierState } from '../base/tier-state.ts'
+import type { TierState } from '../base/features/tier-state.ts'
 import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
 import type { TieredSegmentList } from './tiered-segment-list.ts'
 

@@ -1,7 +1,7 @@
 // The interface through which uploaders read and change the tier states in the cluster metadata.
 
 import type { LogId } from '../base/brand.ts'
-import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/features/tier-state.ts'
 
 /**
  * `done`: the change is committed, and `stateOf` reflects it on this node. `refused`: this call changed nothing and never will.

@@ -1,6 +1,6 @@
 // The ordered list of a partition's tiered segments, across the manifest and its pages.
 
-import { binarySearchBoundary } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/collections/binary-search.ts'
 import type { Offset } from '../base/brand.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { decodeManifest, decodeManifestPage } from './manifest-codec.ts'

@@ -3,7 +3,7 @@
 // than the leader.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import type { TierState } from '../base/tier-state.ts'
+import type { TierState } from '../base/features/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TieredSegmentList } from './tiered-segment-list.ts'
 import { type ExpectedObject, expectedObjects, findObjectProblem, verifyAbortedTxnIndex } from './verify-object.ts'

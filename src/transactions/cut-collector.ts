@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { Condition } from '../env/condition.ts'
 import type { Env } from '../env/env.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'

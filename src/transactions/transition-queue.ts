@@ -2,7 +2,7 @@
 // otherwise a timeout and an EndTxn could both decide its transaction. Commands that arrive meanwhile are decided in order once that
 // write is applied, and share the next write.
 
-import { getOrInsert } from '../base/get-or-insert.ts'
+import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { outcomeErrorCode } from '../replicated-log/coordinator-errors.ts'

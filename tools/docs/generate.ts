@@ -3,6 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { withTables } from '../../harness/docs/markdown.ts'
 import { chartSchemaText } from '../ops/chart-schema.ts'
 import { clusterFileSchemaText } from '../ops/cluster-file-schema.ts'
 import { dashboardText } from '../ops/dashboard.ts'
@@ -10,6 +11,7 @@ import { apiPage } from './api.ts'
 import { compatibilityPage } from './compatibility.ts'
 import { configurationPage } from './configuration.ts'
 import { metricsPage } from './metrics.ts'
+import { sizingTable } from './sizing.ts'
 
 export interface GeneratedPage {
   /** Relative to the repository. */
@@ -17,11 +19,13 @@ export interface GeneratedPage {
   readonly text: string
 }
 
+const MEMORY_PAGE = 'docs/operations/memory.md'
 const CHART = 'ops/helm/chronik'
 const fileText = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
 
 export async function generatedPages(): Promise<readonly GeneratedPage[]> {
   return [
+    { path: MEMORY_PAGE, text: withTables(fileText(MEMORY_PAGE), { sizing: sizingTable }) },
     { path: 'docs/reference/api.md', text: apiPage() },
     { path: 'docs/reference/compatibility.md', text: compatibilityPage() },
     { path: 'docs/reference/configuration.md', text: configurationPage() },

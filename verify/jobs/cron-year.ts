@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { parseProgramArguments, wholeNumberOf } from '../../harness/command-line.ts'
 import { installPythonPackages } from '../../harness/install/python.ts'
-import { SCHEDULE_DUE_HEADER } from '../../src/base/schedule-terms.ts'
+import { SCHEDULE_DUE_HEADER } from '../../src/base/features/schedule-terms.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { listSchedules } from '../../src/client/admin/schedules.ts'
 import { Prng } from '../../src/env/sim/prng.ts'

@@ -1,6 +1,6 @@
 // Writes and checks the fixture data that needs feature level 21: a delivered, a cancelled and a pending schedule.
 
-import { scheduleTopicOf } from '../../src/base/schedule-terms.ts'
+import { scheduleTopicOf } from '../../src/base/features/schedule-terms.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import type { ProducerRecord } from '../../src/client/producer/record-partitioner.ts'

@@ -1,7 +1,7 @@
 // Reads and writes the `npm run verify` report. A recorded result is valid only while the checked-out sources match its commit.
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { getOrInsert } from '../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../src/base/collections/get-or-insert.ts'
 import type { Checkout } from './checkout.ts'
 import {
   formatReport,

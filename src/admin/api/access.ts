@@ -1,7 +1,7 @@
 // Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
 import { deadLetterTopicsIn } from '../../base/config/queue-configs.ts'
-import { isLinkStagingTopic } from '../../base/link-status.ts'
+import { isLinkStagingTopic } from '../../base/features/link-status.ts'
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { scheduleTargetOf, scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'

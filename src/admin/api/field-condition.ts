@@ -1,6 +1,6 @@
 // Parses a condition on a JSON field, such as `items[0].price>=10`. Other query syntaxes are rejected with a hint at the right one.
 
-import { parseJsonFieldPath } from '../../base/json-field-path.ts'
+import { parseJsonFieldPath } from '../../base/text/json-field-path.ts'
 import { ApiError } from '../errors.ts'
 import { decimalOf } from './decimals.ts'
 

@@ -1,7 +1,7 @@
 // Tests a condition on the keys or values of records, and counts those that it could not test, so that an empty result can be explained.
 
-import { formatJsonFieldPath } from '../../base/json-field-path.ts'
-import { nearestName } from '../../base/nearest.ts'
+import { formatJsonFieldPath } from '../../base/text/json-field-path.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import { type UndecodedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { compareDecimals, type Decimal, decimalOf } from './decimals.ts'
 import type { FieldCondition, ComparisonOperator } from './field-condition.ts'

@@ -1,6 +1,6 @@
 // The position of one group in each of its partitions: committed offsets, or a share group's start offsets and delivery counts.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { partitionsWithoutCommit, emptyShareProgress } from '../../client/admin/groups.ts'
 import type { Coordinator } from '../../client/coordinator.ts'
 import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'

@@ -1,7 +1,7 @@
 // Decodes records for one request of the record browser. Schemas are looked up with the caller's ACLs, so they are cached only for that
 // request. The payloads are parsed in a worker thread.
 
-import type { DecodedPrimitive } from '../../base/primitive-formats.ts'
+import type { DecodedPrimitive } from '../../base/text/primitive-formats.ts'
 import type { Clock } from '../../env/env.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { LogRecord } from '../../records/read.ts'

@@ -1,7 +1,7 @@
 // Turns the key and value of a produce request into bytes: as given, in a primitive format, or with a schema of the registry.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
-import { encodePrimitive } from '../../base/primitive-formats.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { encodePrimitive } from '../../base/text/primitive-formats.ts'
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'

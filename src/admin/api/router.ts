@@ -1,6 +1,6 @@
 // Routes a request to its operation, authorizes and validates it, and turns the handler's result into a response.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { Logger } from '../../env/env.ts'
 import type { HttpRequest, HttpResponse } from '../../env/http.ts'
 import type { AuditOutcome } from '../../security/audit.ts'

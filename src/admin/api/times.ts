@@ -1,6 +1,6 @@
 // Parses timestamps in API requests.
 
-import { parsePointInTime } from '../../base/point-in-time.ts'
+import { parsePointInTime } from '../../base/text/point-in-time.ts'
 import { localClock } from '../../env/node/dates.ts'
 import { ApiError } from '../errors.ts'
 

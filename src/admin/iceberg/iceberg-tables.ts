@@ -9,7 +9,7 @@ import {
   type IcebergTableState,
   isWriterLive,
   liveWriterIds,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { isReadyForIceberg } from '../../controller/iceberg/iceberg-rules.ts'
 import type { MetadataImage, TopicImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'

@@ -7,7 +7,7 @@ import {
   ICEBERG_METADATA_HEAD_BYTES,
   icebergLocationOf,
   type IcebergTableRecord,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { type ObjectStoreEnv, openObjectStore } from '../../objects/open-object-store.ts'

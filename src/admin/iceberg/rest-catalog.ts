@@ -1,7 +1,7 @@
 // The read-only subset of Iceberg's REST catalog protocol: config, namespaces, the list of tables, and a table's metadata.
 
 import { parseObjectStoreUrl } from '../../base/config/object-store-configs.ts'
-import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE, icebergLocationOf } from '../../base/iceberg-table.ts'
+import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE, icebergLocationOf } from '../../base/features/iceberg-table.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { HttpRequest, HttpResponse } from '../../env/http.ts'

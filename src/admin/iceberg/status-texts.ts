@@ -6,7 +6,7 @@ import {
   type IcebergProblem,
   type IcebergReport,
   type IcebergTableState,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 
 export type StatusText = Omit<IcebergProblem, 'isStopped'>
 

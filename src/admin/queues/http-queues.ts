@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { MemoryBudget } from '../../base/memory-budget.ts'
 import type { Cluster, ConnectionPoolKey } from '../../client/cluster.ts'
 import { isRequestFailure } from '../../client/share/share-session.ts'

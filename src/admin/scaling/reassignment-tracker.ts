@@ -3,7 +3,7 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { majorityOf } from '../../base/voter-set.ts'
 import type { ClusterProbe } from '../../controller/balance/cluster-load.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata/metadata-image.ts'

@@ -8,7 +8,7 @@ import { defineRpc, type PeerBuild, type RpcResponseOf } from '../../peers/defin
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
-import { REPAIR_STATES, type RepairState } from '../../base/scrub-terms.ts'
+import { REPAIR_STATES, type RepairState } from '../../base/features/scrub-terms.ts'
 import { SCRUB_PASS_FIELDS } from '../../storage/scrub/scrub-state.ts'
 import type { KnownDamage, Scrubber } from '../../storage/scrub/scrubber.ts'
 

@@ -1,7 +1,7 @@
 // Computes the group offsets that match a cut (law R13), as changes to a reading of the offsets that was made before the cut. It
 // replays `__consumer_offsets` from a last stable offset that precedes the reading, and remembers only keys that a transaction wrote.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { decodeGroupRecord, type OffsetRecord } from '../../groups/group-records.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { baseOffsetAt, isControlAt, isTransactionalAt, producerIdAt } from '../../records/batch-header.ts'

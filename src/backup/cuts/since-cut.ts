@@ -1,7 +1,7 @@
 // Follows what the backup has read of each partition since a cut was requested. The writer does so until it stores the cut, and a
 // restore continues from there to the restored point.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { fetchPositionKey } from '../../client/consumer/fetch-session.ts'
 import type { ChunkRecordRange } from '../chunk-index.ts'
 import type { BackupPosition } from '../positions.ts'

@@ -1,6 +1,6 @@
 // Redacts config values for the audit log.
 
-import { REDACTED, redactedConfigValue } from '../redaction.ts'
+import { REDACTED, redactedConfigValue } from '../text/redaction.ts'
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { ConfigTable } from './definition.ts'
 import { groupConfigs } from './group-configs.ts'

@@ -1,7 +1,7 @@
 // Parses the text of a config into its value, or into an error message.
 
 import { unreachable } from '../assert.ts'
-import { REDACTED, redactedConfigValue } from '../redaction.ts'
+import { REDACTED, redactedConfigValue } from '../text/redaction.ts'
 import { parseAmountInConfigUnit } from './amount.ts'
 import { type AnyConfigDefinition, type ConfigValue, LONG_MAX } from './definition.ts'
 

@@ -7,7 +7,7 @@ import {
   JOB_BACKOFF_MS_MAX,
   QUEUE_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
-} from '../queue-terms.ts'
+} from '../features/queue-terms.ts'
 import { booleanConfig, type ConfigValues, intConfig, longConfig, stringConfig } from './definition.ts'
 import type { GroupConfigs } from './group-configs.ts'
 

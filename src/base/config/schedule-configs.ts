@@ -1,6 +1,6 @@
 // The configs of scheduled delivery. The topic configs have no broker-level defaults, because naming a target needs ACLs.
 
-import { SCHEDULE_TARGET_CONFIG } from '../schedule-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../features/schedule-terms.ts'
 import { booleanConfig, intConfig, longConfig, stringConfig } from './definition.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000

@@ -1,7 +1,7 @@
 // The handlers that list schedule topics and their pending schedules.
 
 import { scheduleTargetOf } from '../../base/config/schedule-configs.ts'
-import { SCHEDULE_LIST_MAX, SCHEDULE_PAUSED_CONFIG } from '../../base/schedule-terms.ts'
+import { SCHEDULE_LIST_MAX, SCHEDULE_PAUSED_CONFIG } from '../../base/features/schedule-terms.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import { describeSchedulesApi, listScheduleTopicsApi } from '../../protocol/messages/schedules.ts'

@@ -1,6 +1,6 @@
 // The client of a connection as request handlers see it: its principal, its SASL authentication and its quotas.
 
-import { Bag } from '../../base/bag.ts'
+import { Bag } from '../../base/collections/bag.ts'
 import type { Principal } from '../../security/principal.ts'
 import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
 import type { SaslLogin } from '../login/login.ts'

@@ -1,6 +1,6 @@
 // One partition of a fetch: the consumer's position, the result of the last read, and what the consumer was last sent.
 
-import type { BagHandle } from '../../base/bag.ts'
+import type { BagHandle } from '../../base/collections/bag.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import type { Partition, PartitionDataListener } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

@@ -3,7 +3,7 @@
 import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { deadLetterTopicsIn } from '../../base/config/queue-configs.ts'
 import { scheduleTargetsIn } from '../../base/config/schedule-configs.ts'
-import { QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
+import { QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/features/queue-terms.ts'
 import { aclsForQueue } from '../../controller/queue-rules.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'

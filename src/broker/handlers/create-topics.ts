@@ -1,6 +1,6 @@
 // CreateTopics: creates topics through the controller, and responds once they are usable on this node.
 
-import { isLinkStagingTopic } from '../../base/link-status.ts'
+import { isLinkStagingTopic } from '../../base/features/link-status.ts'
 import { describeTopicConfigs } from '../../base/config/resolve.ts'
 import type { CreateTopicResult } from '../../controller/create-topics.ts'
 import { Turns } from '../../env/turns.ts'

@@ -8,7 +8,7 @@ import {
   ConfigSource,
   type DescribedConfig,
 } from '../../base/config/resolve.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { topicNameProblem } from '../../base/topic-names.ts'
 import { ResourceType } from '../../controller/commands.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'

@@ -1,6 +1,6 @@
 // DescribeLogDirs: the size of each partition on this node (KIP-113), and the disk's total and usable space (KIP-827).
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

@@ -1,6 +1,6 @@
 // DescribeTopicPartitions: describes topics in name order, with pagination (KIP-966).
 
-import { isLinkStagingTopic } from '../../base/link-status.ts'
+import { isLinkStagingTopic } from '../../base/features/link-status.ts'
 import { topicNameProblem } from '../../base/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

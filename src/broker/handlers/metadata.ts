@@ -1,6 +1,6 @@
 // Metadata: the nodes with their addresses on the client's listener, and the topics with their partition leaders.
 
-import { isLinkStagingTopic } from '../../base/link-status.ts'
+import { isLinkStagingTopic } from '../../base/features/link-status.ts'
 import { topicNameProblem } from '../../base/topic-names.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

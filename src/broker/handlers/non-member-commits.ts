@@ -2,7 +2,7 @@
 // the same request every few seconds, which would flood the audit log. So a commit is not audited if it continues a run of commits on
 // one connection and only advances offsets that the run has already committed.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
 import { truncateForAudit } from '../../security/audit.ts'
 import type { RequestContext } from '../handler.ts'

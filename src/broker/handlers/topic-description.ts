@@ -1,6 +1,6 @@
 // Describes a topic's partitions for Metadata and DescribeTopicPartitions.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClusterView } from '../cluster-view.ts'

@@ -2,7 +2,7 @@
 // sends a request for each affected partition. Describing thousands of partitions for each would stall the node until its peers take it
 // for dead, which changes more leaders.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import type { Services } from '../services.ts'
 import { describePartitions, type DescribePartitionOptions, type PartitionDescription } from './topic-description.ts'

@@ -2,7 +2,7 @@
 // unauthenticated clients can trigger it. So checks run one at a time, round-robin by client, with pauses that leave most of the time
 // to other work. A password that was verified before is accepted at once.
 
-import { FairQueue } from '../../base/fair-queue.ts'
+import { FairQueue } from '../../base/collections/fair-queue.ts'
 import type { Clock, Random, Timers } from '../../env/env.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'

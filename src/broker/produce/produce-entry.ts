@@ -1,7 +1,7 @@
 // One partition of a Produce request, from its look-up to its result. The codec reads the partition's response from this object.
 
 import { copyOf } from '../../base/copy-bytes.ts'
-import { isLedgerTopic } from '../../base/link-status.ts'
+import { isLedgerTopic } from '../../base/features/link-status.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'

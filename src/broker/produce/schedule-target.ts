@@ -1,6 +1,6 @@
 // What a batch for a schedule topic needs from that topic's target: the Write ACL, and valid schema ids.
 
-import { SCHEDULE_TARGET_CONFIG } from '../../base/schedule-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../../base/features/schedule-terms.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { ProduceRefused } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

@@ -1,7 +1,7 @@
 // Reports throttling. The metrics give the throttle time by configured quota entity, and the log occasionally names one of the
 // throttled clients.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { Counter, type Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'

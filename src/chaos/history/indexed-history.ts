@@ -1,6 +1,6 @@
 // Indexes a history by partition, once for all checks.
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import {
   type HighWatermarkRead,

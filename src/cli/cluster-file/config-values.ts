@@ -3,7 +3,7 @@
 import type { AnyConfigDefinition, ConfigTable } from '../../base/config/definition.ts'
 import { parseConfig } from '../../base/config/parse.ts'
 import { configDefinitionOf } from '../../base/config/validate.ts'
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import type { ConfigEntry } from '../../client/admin/configs.ts'
 import type { DeclaredConfigs } from './spec.ts'
 import type { YamlValue } from './yaml-value.ts'

@@ -1,7 +1,7 @@
 // Plans the section `schemas`. A new schema is parsed and checked here, because the registry can't check it against references,
 // earlier versions or a compatibility level that the same plan has yet to store.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { contextOfSubject, qualifySubject } from '../../schema-registry/subjects.ts'
 import {
   asSchemaResult,

@@ -1,7 +1,11 @@
 // Checks the configs that name another topic, as they will be after a plan: the targets of schedules, and dead-letter topics.
 
-import { defaultDeadLetterTopic, QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '../../base/queue-terms.ts'
-import { SCHEDULE_TARGET_CONFIG } from '../../base/schedule-terms.ts'
+import {
+  defaultDeadLetterTopic,
+  QUEUE_CONFIG,
+  QUEUE_DEAD_LETTER_TOPIC_CONFIG,
+} from '../../base/features/queue-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '../../base/features/schedule-terms.ts'
 import { deadLetterListOf } from './config-values.ts'
 import { brokerSetting, type PlanContext } from './plan-context.ts'
 

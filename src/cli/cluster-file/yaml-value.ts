@@ -2,7 +2,7 @@
 // no keeps its name, and a 64-bit number keeps its digits. No error quotes a value, because it could be a misplaced password.
 
 import { isAlias, isScalar, isSeq, LineCounter, parseAllDocuments, type ParsedNode, type YAMLError } from 'yaml'
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 
 /** A mistake in a cluster file. Its message begins with the file and line. */
 export class ClusterFileError extends Error {}

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import {
   compareTopicPartitions,
   describeGroup,

@@ -3,7 +3,7 @@
 import { Command } from 'commander'
 import { asOffset } from '../../base/brand.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { type ConfigEntry, describeConfig } from '../../client/admin/configs.ts'
 import { findGroup } from '../../client/admin/groups.ts'
 import { describeTopics } from '../../client/admin/topics.ts'

@@ -29,7 +29,7 @@ import {
 } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { EMPTY_ICEBERG_REPORT } from '../../base/iceberg-table.ts'
+import { EMPTY_ICEBERG_REPORT } from '../../base/features/iceberg-table.ts'
 import {
   claimIcebergTable,
   commitIcebergTable,

@@ -1,7 +1,7 @@
 // `chronik topic trim`: deletes the oldest records of a topic, up to a position given as for `consume --from`.
 
 import { Command } from 'commander'
-import { parsePointInTime } from '../../base/point-in-time.ts'
+import { parsePointInTime } from '../../base/text/point-in-time.ts'
 import { deleteRecordsBefore, describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets, consumerLagAtPosition, type TopicPartition } from '../../client/partition-offsets.ts'

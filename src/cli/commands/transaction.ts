@@ -2,7 +2,7 @@
 
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { compareTopicPartitions } from '../../client/admin/groups.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'

@@ -3,7 +3,7 @@
 import { Command } from 'commander'
 import type { HttpAuthMethod } from '../../admin/callers/auth-methods.ts'
 import { Failure } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import {
   addAdminConnectionOptions,
   AdminClient,

@@ -6,7 +6,7 @@ import { parsePositiveNumber, type Address, parseAddresses } from '../../base/pa
 import { hostPort } from '../../base/hosts.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
-import { parsePointInTime } from '../../base/point-in-time.ts'
+import { parsePointInTime } from '../../base/text/point-in-time.ts'
 import { localOffsetMs } from '../../env/node/dates.ts'
 import { BOOTSTRAP_ENV_VAR, COMMAND_CONFIG_ENV_VAR } from './access-variables.ts'
 import { type CommandConfig, EMPTY_COMMAND_CONFIG, readCommandConfig } from './command-config.ts'

@@ -22,7 +22,7 @@ import { tryDecodeTextFile } from '../text-encoding.ts'
 import type { ClusterLogin } from '../login/stored-logins.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { passwordLoginFromProperties, OAUTH_PROPERTIES } from './login-config.ts'
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import { parseProperties } from '../options/properties.ts'
 
 export interface CommandConfig {

@@ -3,7 +3,7 @@
 
 import type { Disk } from '../../env/disk.ts'
 import { usageError } from '../../base/failure.ts'
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import {
   BOOTSTRAP_ENV_VAR,
   COMMAND_CONFIG_ENV_VAR,

@@ -3,7 +3,7 @@
 
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
-import { formatsWithByteLength } from '../../base/primitive-formats.ts'
+import { formatsWithByteLength } from '../../base/text/primitive-formats.ts'
 import { hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import { plural } from '../terminal/amounts.ts'

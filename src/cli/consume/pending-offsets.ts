@@ -2,7 +2,7 @@
 // If the application was killed, the wait lasts until its transaction times out.
 
 import { Failure } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import type { ConsumePlan } from './consume-plan.ts'
 import type { CliContext } from '../cli-context.ts'
 

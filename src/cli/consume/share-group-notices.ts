@@ -1,6 +1,6 @@
 // Messages from a share group worker to its user: where a new group starts reading, and why the queue does not drain.
 
-import { QUEUE_CONFIG } from '../../base/queue-terms.ts'
+import { QUEUE_CONFIG } from '../../base/features/queue-terms.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'

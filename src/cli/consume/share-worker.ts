@@ -1,7 +1,7 @@
 // `chronik consume --share`: a worker of a queue. It accepts a record only after printing it, or after a command has processed it.
 
 import { Failure } from '../../base/failure.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { ICEBERG_EARLIER_TABLE } from '../../base/iceberg-table.ts'
+import { ICEBERG_EARLIER_TABLE } from '../../base/features/iceberg-table.ts'
 import { AdminClient, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LinkPhase } from '../../base/topic-link.ts'
+import { LinkPhase } from '../../base/features/topic-link.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { SchemaOfLinkError } from '../../iceberg/writer/cached-schemas.ts'
 import type { LinkStates } from '../../link/link-state.ts'

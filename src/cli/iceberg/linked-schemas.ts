@@ -1,9 +1,9 @@
 // The cluster's own registry, as the writer sees it for linked topics. A link copies records at once and schemas only every 5 to 60
 // seconds, or not at all. A row is permanent, so the writer waits for a schema that may still come, and takes none of another topic.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
-import { isLinkReportLive } from '../../base/link-report.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { isLinkReportLive } from '../../base/features/link-report.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
 import { SchemaOfLinkError } from '../../iceberg/writer/cached-schemas.ts'
 import { type LinkStates, readLinkStates } from '../../link/link-state.ts'

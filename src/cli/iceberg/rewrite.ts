@@ -2,7 +2,11 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE, type IcebergTableState } from '../../base/iceberg-table.ts'
+import {
+  ICEBERG_DELETED_NAMESPACE,
+  ICEBERG_NAMESPACE,
+  type IcebergTableState,
+} from '../../base/features/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Logger } from '../../env/env.ts'

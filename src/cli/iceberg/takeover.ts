@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { ICEBERG_EARLIER_TABLE, icebergLocationOf, icebergOriginOf } from '../../base/iceberg-table.ts'
+import { ICEBERG_EARLIER_TABLE, icebergLocationOf, icebergOriginOf } from '../../base/features/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'

@@ -1,7 +1,7 @@
 // `chronik iceberg verify`: compares a table's rows with its topic's records.
 
 import { Failure } from '../../base/failure.ts'
-import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE } from '../../base/iceberg-table.ts'
+import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE } from '../../base/features/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { Findings } from '../../iceberg/verify/findings.ts'

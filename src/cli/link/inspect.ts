@@ -1,9 +1,9 @@
 // The link commands that change nothing: check, status and verify.
 
 import { Failure } from '../../base/failure.ts'
-import { currentLinkProblems, linkSourcesWithoutReport } from '../../base/link-report.ts'
-import { type LinkState, linkStatusOf } from '../../base/link-status.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { currentLinkProblems, linkSourcesWithoutReport } from '../../base/features/link-report.ts'
+import { type LinkState, linkStatusOf } from '../../base/features/link-status.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import { LinkCheck, findUserMismatchWarnings } from '../../link/inspect/check.ts'
 import { verifyLink } from '../../link/inspect/verify.ts'
 import { readLinkStates } from '../../link/link-state.ts'

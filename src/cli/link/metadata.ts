@@ -1,9 +1,9 @@
 // The metadata that a link copies beside topics and group offsets: ACLs, quotas and schemas.
 
 import { Failure } from '../../base/failure.ts'
-import { isLinkReportLive, type LinkProblemKind } from '../../base/link-report.ts'
-import { LinkPhase } from '../../base/topic-link.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { isLinkReportLive, type LinkProblemKind } from '../../base/features/link-report.ts'
+import { LinkPhase } from '../../base/features/topic-link.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'

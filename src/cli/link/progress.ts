@@ -1,7 +1,7 @@
 // The progress output of a running link.
 
-import { LINK_PROBLEM_KIND_TITLES } from '../../base/link-report.ts'
-import { linkStatusOf } from '../../base/link-status.ts'
+import { LINK_PROBLEM_KIND_TITLES } from '../../base/features/link-report.ts'
+import { linkStatusOf } from '../../base/features/link-status.ts'
 import type { LinkProgress } from '../../link/link-types.ts'
 import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
 import type { LinkCommandOptions, LinkCliContext } from './options.ts'

@@ -1,9 +1,9 @@
 // How the link commands print their results.
 
 import { FeatureLevel } from '../../base/format-level.ts'
-import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemSummary } from '../../base/link-report.ts'
-import type { LinkStatus } from '../../base/link-status.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemSummary } from '../../base/features/link-report.ts'
+import type { LinkStatus } from '../../base/features/link-status.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { plural, timeLeftText } from '../terminal/amounts.ts'
 import type { LinkCommandOptions, LinkCliContext } from './options.ts'
 

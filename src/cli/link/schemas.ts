@@ -3,7 +3,7 @@
 // promotion or failover ends it.
 
 import { Failure, usageError } from '../../base/failure.ts'
-import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
+import type { LinkProblem, LinkProblemSeverity } from '../../base/features/link-report.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import { readLinkLedger } from '../../link/metadata/ledger.ts'

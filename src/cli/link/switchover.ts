@@ -9,9 +9,9 @@ import {
   type LinkReport,
   distinctLinkProblems,
   linkSourcesWithoutReport,
-} from '../../base/link-report.ts'
-import { linkStatusOf } from '../../base/link-status.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+} from '../../base/features/link-report.ts'
+import { linkStatusOf } from '../../base/features/link-status.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { STOPPED_PARTITION_ADVICE } from '../../link/copy/partition-copy.ts'
 import { findUserMismatchWarnings } from '../../link/inspect/check.ts'
@@ -63,7 +63,7 @@ import { isRegistryInImportMode, endRegistryImportMode, uncopiedRegistryWarnings
 import { linkOptionsOf } from './start.ts'
 import { failoverCaution, transactionParagraphs } from './transactions.ts'
 import { readLinkStates } from '../../link/link-state.ts'
-import { isLinked, reportedLinkLag, LinkPhase } from '../../base/topic-link.ts'
+import { isLinked, reportedLinkLag, LinkPhase } from '../../base/features/topic-link.ts'
 
 export interface SwitchoverOptions extends LinkCommandOptions {
   readonly yes?: boolean

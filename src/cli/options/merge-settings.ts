@@ -4,8 +4,8 @@
 import { findKafkaOnlyConfig } from '../../base/config/kafka-configs.ts'
 import { parseConfig } from '../../base/config/parse.ts'
 import { usageError } from '../../base/failure.ts'
-import { nearestName } from '../../base/nearest.ts'
-import { looksLikeConfigName } from '../../base/redaction.ts'
+import { nearestName } from '../../base/text/nearest.ts'
+import { looksLikeConfigName } from '../../base/text/redaction.ts'
 import {
   CONFIG_FILE_ENV_VAR,
   ENV_VAR_PREFIX,

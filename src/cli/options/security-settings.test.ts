@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
-import { withoutSecrets } from '../../base/redaction.ts'
+import { withoutSecrets } from '../../base/text/redaction.ts'
 import { readCommandConfig } from '../connect/command-config.ts'
 import { translateServerProperties } from './kafka-file.ts'
 import { mergeSettings, type SettingSources } from './merge-settings.ts'

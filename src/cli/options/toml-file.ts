@@ -2,7 +2,7 @@
 
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { looksLikeConfigName, redactedConfigValue } from '../../base/redaction.ts'
+import { looksLikeConfigName, redactedConfigValue } from '../../base/text/redaction.ts'
 import { findSetting } from './options.ts'
 import { quoteDottedKeys } from './toml-names.ts'
 

@@ -3,7 +3,7 @@
 
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
-import { formatsWithByteLength } from '../../base/primitive-formats.ts'
+import { formatsWithByteLength } from '../../base/text/primitive-formats.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { sampleNewestRecords } from '../../client/consumer/newest-sample.ts'

@@ -1,9 +1,9 @@
 // `chronik produce --delay`, `--at`, `--every`, `--cron` and `--deduplicate`: turns each record into a schedule for its topic.
 
 import { Failure, usageError } from '../../base/failure.ts'
-import { parseDuration } from '../../base/point-in-time.ts'
-import { repeatText } from '../../base/repeat-text.ts'
-import { type RepeatRule, scheduleTopicOf } from '../../base/schedule-terms.ts'
+import { parseDuration } from '../../base/text/point-in-time.ts'
+import { repeatText } from '../../base/text/repeat-text.ts'
+import { type RepeatRule, scheduleTopicOf } from '../../base/features/schedule-terms.ts'
 import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import {
   randomScheduleId,

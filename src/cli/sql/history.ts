@@ -1,6 +1,6 @@
 // The history of the SQL prompt. Only its owner can read the file, because queries may hold personal data.
 
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { SqlCliContext } from './sql-context.ts'
 

@@ -1,6 +1,6 @@
 // Formats a query's rows as JSON lines or CSV. No format lets a control character of a record reach a terminal.
 
-import { csvResultCell, csvVerbatimCell, isMarkedCsvCell } from '../../base/csv-cell.ts'
+import { csvResultCell, csvVerbatimCell, isMarkedCsvCell } from '../../base/text/csv-cell.ts'
 import { usageError } from '../../base/failure.ts'
 import type { Cell, ResultColumn, Row } from '../../query/query.ts'
 import { cellAsJson, distinctNames } from '../../query/sql-text.ts'

@@ -1,6 +1,6 @@
 // Formats a query's rows as a table for people to read. No cell is ever shortened.
 
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import type { Cell, ResultColumn, Row } from '../../query/query.ts'
 import { jsonInOneLine, type ResultFormatter } from './result-formats.ts'
 

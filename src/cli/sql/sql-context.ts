@@ -1,7 +1,7 @@
 // The I/O dependencies of `chronik sql` and `chronik search`, and the options that both have.
 
 import { type Command, Option } from 'commander'
-import type { PrimitiveFormat } from '../../base/primitive-formats.ts'
+import type { PrimitiveFormat } from '../../base/text/primitive-formats.ts'
 import type { ConfinedProcesses } from '../../env/confined-process.ts'
 import type { LineEditor, LineEditorOptions } from '../../env/node/line-editor.ts'
 import type { CliContext } from '../cli-context.ts'

@@ -8,7 +8,7 @@ import {
   CLUSTER_HTTP_ENV_VAR,
   TOKEN_FILE_ENV_VAR,
 } from '../connect/access-variables.ts'
-import { REDACTED } from '../../base/redaction.ts'
+import { REDACTED } from '../../base/text/redaction.ts'
 import type { CliContext } from '../cli-context.ts'
 import { quoteShellCommand } from './shell-words.ts'
 

@@ -1,7 +1,7 @@
 // Escapes control characters in everything that a command prints. Output contains names and values chosen by clients, which must not
 // be able to control the terminal.
 
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import type { CliContext } from '../cli-context.ts'
 
 /** Keeps line feeds and tabs. JSON keeps its meaning, because control characters become JSON escapes. */

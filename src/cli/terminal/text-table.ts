@@ -1,6 +1,6 @@
 // Formats a table for the terminal, with columns sized to fit and numbers right-aligned.
 
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 
 export type TextTableCell = string | number
 

@@ -1,7 +1,7 @@
 // Reads and changes the state of Iceberg tables in the cluster's metadata. The functions retry within the request timeout, and throw
 // KafkaError or RequestError.
 
-import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/features/bucket-lease.ts'
 import {
   ICEBERG_GAPS_MAX,
   ICEBERG_ID_LENGTH_MAX,
@@ -11,7 +11,7 @@ import {
   type IcebergReport,
   type IcebergTableState,
   isLateStart,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import { alterIcebergApi, describeIcebergApi, IcebergAction } from '../../protocol/messages/iceberg.ts'

@@ -9,7 +9,7 @@ import {
   type RepeatRule,
   SCHEDULE_ID_BYTES_MAX,
   TARGET_KEY_HEADER,
-} from '../../base/schedule-terms.ts'
+} from '../../base/features/schedule-terms.ts'
 import type { Random } from '../../env/env.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import { ClientError } from '../client-error.ts'

@@ -1,6 +1,6 @@
 // Says why a schedule topic does not deliver, or why its list is incomplete.
 
-import { SCHEDULE_PAUSED_CONFIG, type SchedulePartitionState } from '../../base/schedule-terms.ts'
+import { SCHEDULE_PAUSED_CONFIG, type SchedulePartitionState } from '../../base/features/schedule-terms.ts'
 import type { ScheduleList } from './schedules.ts'
 
 const STATES: Readonly<Record<Exclude<SchedulePartitionState, 'active'>, string>> = {

@@ -11,7 +11,7 @@ import {
   type SchedulePartitionState,
   type ScheduleState,
   scheduleTopicOf,
-} from '../../base/schedule-terms.ts'
+} from '../../base/features/schedule-terms.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { describeSchedulesApi, listScheduleTopicsApi } from '../../protocol/messages/schedules.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'

@@ -1,6 +1,6 @@
 // Finds where a share group's dead letters go.
 
-import { DEAD_LETTER_TOPICS_CONFIG } from '../../base/queue-terms.ts'
+import { DEAD_LETTER_TOPICS_CONFIG } from '../../base/features/queue-terms.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
 import { describeConfig } from '../admin/configs.ts'
 import { throwIfError } from '../client-error.ts'

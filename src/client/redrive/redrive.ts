@@ -3,8 +3,8 @@
 
 import { messageOfError } from '../../base/error-text.ts'
 import { derivedTopicName } from '../../base/derived-topic-name.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
-import { retryHeaderProblem } from '../../base/queue-terms.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { retryHeaderProblem } from '../../base/features/queue-terms.ts'
 import { contentBytes } from '../../records/content-bytes.ts'
 import { describeTopics } from '../admin/topics.ts'
 import { isTransient, KafkaError } from '../client-error.ts'

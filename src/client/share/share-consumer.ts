@@ -1,7 +1,7 @@
 // A member of a share group (KIP-932): it acquires records from the leaders of its partitions, and accepts, releases or rejects each
 // one. Nothing is acknowledged implicitly. A record that is not acknowledged is delivered again once its lock expires.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { Condition } from '../../env/condition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'

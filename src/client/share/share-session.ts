@@ -3,7 +3,7 @@
 // whole request the epoch is uncertain, so the session ends and closes its connection; the node then releases its records.
 
 import { messageOfError } from '../../base/error-text.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'

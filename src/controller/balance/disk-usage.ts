@@ -2,7 +2,7 @@
 // oscillation: balancing starts at the START thresholds and continues to the finer STOP thresholds. Sizes must then drift by more
 // than 2% before it starts again.
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import {
   nodesByAscendingTotal,
   type ReplicaLayout,

@@ -8,7 +8,7 @@ import {
   type IcebergOffset,
   icebergOffsetsOf,
   type IcebergTableRecord,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { ICEBERG_TABLE_FIELDS, icebergReportType } from '../../protocol/messages/iceberg.ts'
 import { array, field, int32, int64, string, uuid } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from '../records/definition.ts'

@@ -6,7 +6,7 @@ import {
   ICEBERG_LEASE_MS_MIN,
   ICEBERG_WRITERS_MAX,
   isWriterLive,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { json } from '../../protocol/json.ts'
 import { leaseAfter, leaseChangeJson } from '../change-bucket-lease.ts'
 import { changed, defineIcebergCommand, refused } from './iceberg-command.ts'

@@ -2,8 +2,8 @@
 
 import { warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { icebergFolderOf, type IcebergTableRecord } from '../../base/iceberg-table.ts'
-import { LinkPhase } from '../../base/topic-link.ts'
+import { icebergFolderOf, type IcebergTableRecord } from '../../base/features/iceberg-table.ts'
+import { LinkPhase } from '../../base/features/topic-link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { CommandContext } from '../commands.ts'
 import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'

@@ -8,7 +8,7 @@ import {
   ICEBERG_WRITERS_MAX,
   icebergFolderOf,
   icebergLocationOf,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { isObjectName } from '../../base/object-name.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { type CommandResult, ResourceType } from '../commands.ts'

@@ -19,9 +19,9 @@ import {
   isIcebergMetadataName,
   isLateStart,
   isWriterLive,
-} from '../../base/iceberg-table.ts'
+} from '../../base/features/iceberg-table.ts'
 import { isObjectName } from '../../base/object-name.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import { json } from '../../protocol/json.ts'
 import type { CommandContext } from '../commands.ts'
 import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'

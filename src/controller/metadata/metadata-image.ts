@@ -2,12 +2,12 @@
 // which shares its unchanged parts with the previous one.
 
 import { asLogId, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
-import type { ObjectStoreLease } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease } from '../../base/features/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
-import type { TierState } from '../../base/tier-state.ts'
-import type { IcebergTableState, IcebergWriterLease } from '../../base/iceberg-table.ts'
-import type { LinkReport } from '../../base/link-report.ts'
-import type { TopicLink } from '../../base/topic-link.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
+import type { IcebergTableState, IcebergWriterLease } from '../../base/features/iceberg-table.ts'
+import type { LinkReport } from '../../base/features/link-report.ts'
+import type { TopicLink } from '../../base/features/topic-link.ts'
 import type { AclIndex } from '../../security/acl-index.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { QuotaEntity, QuotaValues } from '../../security/client-quota.ts'

@@ -1,8 +1,8 @@
 // The metadata state, which changes only by applying records. Replaying the log gives the same state on every node.
 
 import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
-import { PersistentMap } from '../../base/persistent-map.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import { PersistentMap } from '../../base/collections/persistent-map.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import { AclIndex } from '../../security/acl-index.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import { metadataRecordKindOf, type MetadataRecord } from './metadata-records.ts'

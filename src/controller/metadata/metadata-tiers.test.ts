@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
-import type { TierStateUpdate } from '../../base/tier-state.ts'
+import type { TierStateUpdate } from '../../base/features/tier-state.ts'
 import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
 import type { ConditionalTierChange } from '../change-tiers.ts'
 import { MetadataTierStateStore } from './metadata-tiers.ts'

@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
-import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../../base/features/tier-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type CommandResult, isCommandOutcomeUnknown } from '../commands.ts'
 import type { ConditionalTierChange } from '../change-tiers.ts'

@@ -1,7 +1,7 @@
 // The metadata record with a cluster link's problem report. It replaces the earlier report for the same source cluster and topic selection.
 
 import { assert } from '../../base/assert.ts'
-import { LINK_REPORTS_MAX, linkReportKey } from '../../base/link-report.ts'
+import { LINK_REPORTS_MAX, linkReportKey } from '../../base/features/link-report.ts'
 import { LINK_REPORT_FIELDS } from '../../protocol/messages/link.ts'
 import { bool, field } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'

@@ -1,7 +1,7 @@
 // The metadata record with a log's complete tiered storage state. The state outlives its topic, because the objects are deleted afterwards.
 
 import { asLeaderEpoch, asLogId, asOffset, type LogId } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import { field, int32, int64, nullable, string, struct, uuid } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 

@@ -1,7 +1,7 @@
 // The state of a topic's cluster link. Partitions that a record leaves out keep their state.
 
 import { assert } from '../../base/assert.ts'
-import { LinkPhase, type TopicLink } from '../../base/topic-link.ts'
+import { LinkPhase, type TopicLink } from '../../base/features/topic-link.ts'
 import { TOPIC_LINK_FIELDS } from '../../protocol/messages/link.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 import { splitPartitionsIntoRecords, topicOf } from './topics.ts'

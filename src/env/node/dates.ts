@@ -1,6 +1,6 @@
 // Local time zone helpers. They use only the parts of `Date` that depend on their argument and the time zone, never the current time.
 
-import type { UserClock } from '../../base/point-in-time.ts'
+import type { UserClock } from '../../base/text/point-in-time.ts'
 
 /** The local time zone's offset from UTC at `atMs`, positive east of Greenwich. */
 export function localOffsetMs(atMs: number): number {

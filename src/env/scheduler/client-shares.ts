@@ -1,6 +1,6 @@
 // The clients that wait for the event loop, in the order in which they get it, and which clients count as bulk.
 
-import { Heap } from '../../base/heap.ts'
+import { Heap } from '../../base/collections/heap.ts'
 import { RecentUsage } from './recent-usage.ts'
 
 /** Longer than a bulk producer waits for its responses, so that it does not look quiet after each wait. */

@@ -1,6 +1,6 @@
 // A priority queue of simulated events, ordered by virtual time and then by scheduling order.
 
-import { Heap } from '../../base/heap.ts'
+import { Heap } from '../../base/collections/heap.ts'
 
 export interface SimEvent {
   readonly atMs: number

@@ -1,6 +1,6 @@
 // Sets of partitions, in the shape that records and messages share.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 
 interface TopicPartitions {
   readonly topicId: string

@@ -3,7 +3,7 @@
 // one. Members keep their partitions where possible, because each change makes a client open or close a share session.
 
 import { assert } from '../../base/assert.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import type { NamedTopicPartitions } from './state-partitions.ts'
 

@@ -1,8 +1,8 @@
 // The built-in catalog. A commit writes a new metadata file to the warehouse, and then swaps the name that the controller holds. So
 // the store needs no conditional writes.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
-import { ICEBERG_METADATA_BYTES_MAX } from '../../base/iceberg-table.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { ICEBERG_METADATA_BYTES_MAX } from '../../base/features/iceberg-table.ts'
 import type { Random } from '../../env/env.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'

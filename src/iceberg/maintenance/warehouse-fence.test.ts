@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/features/bucket-lease.ts'
 import { MemoryTable } from '../testing/memory-table.ts'
 import { WarehouseFence, type WarehouseLeaseRecord } from './warehouse-fence.ts'
 

@@ -2,7 +2,7 @@
 // next generation to the cluster's metadata, and then writes its marker to the warehouse. A marker that the metadata does not know
 // was written by another copy. Timing only decides how long a new process waits, never whose marker it is.
 
-import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/features/bucket-lease.ts'
 import type { Env } from '../../env/env.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import {

@@ -2,7 +2,7 @@
 // uploaded before its commit, so it may name rows that still exist.
 
 import { tryParseJson } from '../../base/try-parse.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import { json } from '../../protocol/json.ts'
 import type { ErasedRow } from '../convert/converter.ts'

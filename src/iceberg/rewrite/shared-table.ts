@@ -3,7 +3,7 @@
 
 import { Failure } from '../../base/failure.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { ICEBERG_UNCLAIMED, type IcebergTableState } from '../../base/iceberg-table.ts'
+import { ICEBERG_UNCLAIMED, type IcebergTableState } from '../../base/features/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { RetryLoop, wideJitter } from '../../env/retry.ts'
 import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'

@@ -1,6 +1,6 @@
 // The name of a deleted topic's table, in the namespace `chronik_deleted`.
 
-import type { IcebergTableRecord } from '../../base/iceberg-table.ts'
+import type { IcebergTableRecord } from '../../base/features/iceberg-table.ts'
 
 export const deletedTableNameOf = ({ topic, tableId }: Pick<IcebergTableRecord, 'topic' | 'tableId'>): string =>
   `${topic}_${Buffer.from(tableId, 'base64url').toString('hex').slice(0, 8)}`

@@ -1,6 +1,6 @@
 // Finds the tables that a warehouse has for a topic's name, and their latest versions, without the clusters that wrote them.
 
-import { icebergTopicFolderOf } from '../../base/iceberg-table.ts'
+import { icebergTopicFolderOf } from '../../base/features/iceberg-table.ts'
 import { isObjectName } from '../../base/object-name.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import { BuiltInCatalog } from '../catalog/built-in-catalog.ts'

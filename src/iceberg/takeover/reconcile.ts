@@ -2,7 +2,7 @@
 // table exact for that log. It goes by the records themselves, so it needs to know nothing about the restores and failovers between.
 
 import { assert } from '../../base/assert.ts'
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { isSameRecord } from '../convert/compare-rows.ts'
 import type { RowRange, RowDigest } from '../convert/converter.ts'
 import type { ExcludedOffsets, LogChunk } from '../verify/compare-partition.ts'

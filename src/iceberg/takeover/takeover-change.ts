@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { Failure } from '../../base/failure.ts'
-import { ICEBERG_GAPS_MAX } from '../../base/iceberg-table.ts'
+import { ICEBERG_GAPS_MAX } from '../../base/features/iceberg-table.ts'
 import type { Converter, RowRange, RowChange } from '../convert/converter.ts'
 import { storedBody } from '../convert/stored-body.ts'
 import type { DataFile, DataFileRef } from '../table/data-file.ts'

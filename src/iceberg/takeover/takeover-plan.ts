@@ -1,7 +1,7 @@
 // Works out what a takeover must change in one version of a table. It only reads.
 
 import { Failure } from '../../base/failure.ts'
-import { isLateStart } from '../../base/iceberg-table.ts'
+import { isLateStart } from '../../base/features/iceberg-table.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { poll } from '../../env/retry.ts'
 import { hasValueColumns } from '../convert/base-schema.ts'

@@ -2,8 +2,8 @@
 
 import { warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
 import { Failure } from '../../base/failure.ts'
-import { icebergOriginOf, type IcebergTableState } from '../../base/iceberg-table.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { icebergOriginOf, type IcebergTableState } from '../../base/features/iceberg-table.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { callController } from '../../client/admin/topics.ts'

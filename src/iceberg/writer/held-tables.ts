@@ -1,6 +1,6 @@
 // The tables that a writer holds, and their reconciliation with the cluster's metadata.
 
-import type { IcebergTableState } from '../../base/iceberg-table.ts'
+import type { IcebergTableState } from '../../base/features/iceberg-table.ts'
 import {
   claimIcebergTable,
   type IcebergDescription,

@@ -2,7 +2,7 @@
 // where to continue. Its loops run side by side, so that none waits for another: the leases, discovery, and the tables' turns.
 
 import { messageOfError } from '../../base/error-text.ts'
-import { ICEBERG_ID_LENGTH_MAX } from '../../base/iceberg-table.ts'
+import { ICEBERG_ID_LENGTH_MAX } from '../../base/features/iceberg-table.ts'
 import { describeIceberg, renewIcebergLease } from '../../client/admin/iceberg.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../../client/client-error.ts'
 import { QuietLog } from '../../env/quiet-log.ts'

@@ -1,7 +1,7 @@
 // Connects a table's record in the cluster's metadata with its warehouse and its catalog.
 
 import { Failure } from '../../base/failure.ts'
-import type { IcebergTableRecord } from '../../base/iceberg-table.ts'
+import type { IcebergTableRecord } from '../../base/features/iceberg-table.ts'
 import { commitIcebergTable, describeIceberg } from '../../client/admin/iceberg.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { BuiltInCatalog, type MetadataPointer } from '../catalog/built-in-catalog.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ICEBERG_GAPS_MAX } from '../../base/iceberg-table.ts'
+import { ICEBERG_GAPS_MAX } from '../../base/features/iceberg-table.ts'
 import { ledgerOf, ledgerProperties, reportedLedgerOf, withGap } from './table-ledger.ts'
 
 test('the stored form of a ledger stays readable', () => {

@@ -1,7 +1,12 @@
 // What a table says about the records that it could not hold as they were: gaps and undecodable records. It is stored in the table's
 // properties, so it changes atomically with the offsets and survives snapshot expiry.
 
-import { ICEBERG_GAPS_MAX, ICEBERG_LATE_START, type IcebergGap, type IcebergReport } from '../../base/iceberg-table.ts'
+import {
+  ICEBERG_GAPS_MAX,
+  ICEBERG_LATE_START,
+  type IcebergGap,
+  type IcebergReport,
+} from '../../base/features/iceberg-table.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { REMARK_KINDS, Remarks } from '../convert/remarks.ts'
 import type { TablePosition } from '../table/checkpoint.ts'

@@ -1,6 +1,6 @@
 // The lease on each warehouse that a writer uses, which keeps a copy of the cluster from changing the original's tables.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { changeWarehouseLease, describeIceberg } from '../../client/admin/iceberg.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { ObjectFolder } from '../../objects/object-folder.ts'

@@ -1,6 +1,6 @@
 // Holds a new topic back until an ACL round that began after its discovery has completed, so that its ACLs precede its copy.
 
-import type { LinkProblem } from '../../base/link-report.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { Condition } from '../../env/condition.ts'
 import type { Env } from '../../env/env.ts'

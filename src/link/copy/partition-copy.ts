@@ -4,14 +4,14 @@
 import type { FetchablePartition } from '../../backup/node-reader.ts'
 import { assert } from '../../base/assert.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { truncateWithEllipsis } from '../../base/link-report.ts'
+import { truncateWithEllipsis } from '../../base/features/link-report.ts'
 import {
   isLinkStoppedPermanently,
   type LinkBatchFingerprint,
   type PartitionLink,
   STOP_REASON_LENGTH_MAX,
   TRANSIENT_STOP_REASON_PREFIX,
-} from '../../base/topic-link.ts'
+} from '../../base/features/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'

@@ -1,7 +1,7 @@
 // Checks the batches of a fetch response before they are copied.
 
 import { crc32c } from '../../base/crc32c.ts'
-import type { LinkBatchFingerprint } from '../../base/topic-link.ts'
+import type { LinkBatchFingerprint } from '../../base/features/topic-link.ts'
 import * as header from '../../records/batch-header.ts'
 import { copiedBatchHeaderProblem } from '../../records/copied-batches.ts'
 import { isFillerAt } from '../../records/filler.ts'

@@ -5,7 +5,7 @@
 // and old brokers fetch by topic name. So at startup, and with such brokers after every interruption, the cursor first refetches an
 // already copied batch (the anchor) and compares it. If the source no longer has that batch as it was, the cursor goes on, and says so.
 
-import type { LinkBatchFingerprint } from '../../base/topic-link.ts'
+import type { LinkBatchFingerprint } from '../../base/features/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { baseOffsetAt, BATCH_HEADER_BYTES, crcAt } from '../../records/batch-header.ts'

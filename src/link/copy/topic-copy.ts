@@ -1,6 +1,6 @@
 // The state of copying one topic, from when this process takes the topic over until it loses or releases it.
 
-import { initialPartitionLink } from '../../base/topic-link.ts'
+import { initialPartitionLink } from '../../base/features/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
 import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkChangeRequest } from '../link-state.ts'

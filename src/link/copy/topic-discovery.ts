@@ -2,8 +2,8 @@
 // when one is deleted or re-created. It never deletes anything.
 
 import { assert } from '../../base/assert.ts'
-import type { LinkProblem } from '../../base/link-report.ts'
-import { LinkPhase } from '../../base/topic-link.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
+import { LinkPhase } from '../../base/features/topic-link.ts'
 import { hasTwoReplicas, threeReplicasAdvice, TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

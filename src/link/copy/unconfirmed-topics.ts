@@ -1,7 +1,7 @@
 // The topics without ids that the source may have re-created unnoticed, because it no longer had the copied batch that would show it.
 // The link's ledger remembers them, since the next process finds only batches that were copied later (decision 0120).
 
-import type { LinkProblem } from '../../base/link-report.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'

@@ -9,7 +9,7 @@ import {
   type PartitionLink,
   SOURCE_EPOCHS_MAX,
   type SourceEpoch,
-} from '../../base/topic-link.ts'
+} from '../../base/features/topic-link.ts'
 import { baseOffsetAt, batchBytesAt, batchPositionsIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from '../../restore/batch-cut.ts'
 import type { SameEpochBatches } from './source-batches.ts'

@@ -4,7 +4,7 @@
 
 import { messageOfError } from '../../base/error-text.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
-import type { LinkProblem } from '../../base/link-report.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
 import { isoTimeOf } from '../../objects/iso-time.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
 import type { RecordCopier } from '../copy/record-copier.ts'

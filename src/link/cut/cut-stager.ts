@@ -1,7 +1,7 @@
 // Writes a link's cuts to its staging topic, and deletes the cuts that no failover can need any more.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
-import { LinkPhase } from '../../base/topic-link.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { LinkPhase } from '../../base/features/topic-link.ts'
 import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
 import type { TopicCopyState } from '../copy/topic-copy.ts'

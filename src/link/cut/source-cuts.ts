@@ -2,7 +2,7 @@
 
 import { type CutFailure, CutTaker } from '../../backup/cuts/cut-taker.ts'
 import { applyOffsetChanges, type OffsetChange } from '../../backup/cuts/offsets-replay.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'

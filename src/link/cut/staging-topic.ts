@@ -1,7 +1,7 @@
 // A link's redo log in the destination (decision 0109). Before a cut's commit markers are appended, everything that makes the cut whole
 // is stored here, so a failover can complete it. Partition 1 has the batches, and partition 0 one manifest for each cut.
 
-import { LINK_STAGING_TOPIC_PREFIX } from '../../base/link-status.ts'
+import { LINK_STAGING_TOPIC_PREFIX } from '../../base/features/link-status.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'

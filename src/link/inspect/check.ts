@@ -1,7 +1,7 @@
 // A dry run of a link: reports what it would copy and what would not work in the destination. It writes to neither cluster.
 
 import { FeatureLevel } from '../../base/format-level.ts'
-import { isLinked, isLinkStoppedPermanently } from '../../base/topic-link.ts'
+import { isLinked, isLinkStoppedPermanently } from '../../base/features/topic-link.ts'
 import { readAcls } from '../../client/admin/acls.ts'
 import { createTopic, listTopics } from '../../client/admin/topics.ts'
 import { listUsers } from '../../client/admin/users.ts'

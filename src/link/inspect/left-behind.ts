@@ -1,6 +1,6 @@
 // Finds data in the source's selected topics that no promotion will bring to the destination, and group offsets that it won't remove.
 
-import { isLinked } from '../../base/topic-link.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'

@@ -1,6 +1,6 @@
 // Reads the linked topics from both clusters and compares them. It writes nothing, and may run beside the link.
 
-import { isLinked, isLinkStoppedPermanently } from '../../base/topic-link.ts'
+import { isLinked, isLinkStoppedPermanently } from '../../base/features/topic-link.ts'
 import { configsOfTopics } from '../../client/admin/configs.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'

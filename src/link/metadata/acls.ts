@@ -1,6 +1,6 @@
 // Keeps the ACLs that a link created equal to the source's (decision 0053).
 
-import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
+import type { LinkProblem, LinkProblemSeverity } from '../../base/features/link-report.ts'
 import { toAclCreation, toAclRequestFilter, readAcls } from '../../client/admin/acls.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import type { Cluster } from '../../client/cluster.ts'

@@ -1,8 +1,8 @@
 // After a failover, the former source keeps its ACLs, quotas and users, also those that are removed in the new one. A link in the other
 // direction (a fail-back) must not bring them back into effect (decision 0105).
 
-import { isLedgerTopic, LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { isLedgerTopic, LINK_LEDGER_TOPIC } from '../../base/features/link-status.ts'
+import { isLinked } from '../../base/features/topic-link.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { listUsers } from '../../client/admin/users.ts'
 import { KafkaError } from '../../client/client-error.ts'

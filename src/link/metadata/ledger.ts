@@ -1,7 +1,7 @@
 // Remembers in the destination which ACLs and quotas a link created, so that it never removes an operator's (decision 0053). An item is
 // recorded before it is created, and forgotten after it is removed.
 
-import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { LINK_LEDGER_TOPIC } from '../../base/features/link-status.ts'
 import { Ledger } from '../../restore/ledger.ts'
 import { type LinkScope, withAclHint } from './scope.ts'
 

@@ -1,6 +1,6 @@
 // Keeps the client quotas that a link set equal to the source's. A value that an operator set here stays.
 
-import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
+import type { LinkProblem, LinkProblemSeverity } from '../../base/features/link-report.ts'
 import { listQuotas } from '../../client/admin/quotas.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'

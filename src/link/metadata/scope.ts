@@ -1,6 +1,6 @@
 // Shared options and helpers for the parts of a link that copy or inspect metadata.
 
-import type { LinkProblem } from '../../base/link-report.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
 

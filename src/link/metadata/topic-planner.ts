@@ -2,7 +2,7 @@
 
 import { readTopicDefaults } from '../../backup/topic-defaults.ts'
 import { deadLetterTopicOfQueue } from '../../base/config/queue-configs.ts'
-import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { LINK_LEDGER_TOPIC } from '../../base/features/link-status.ts'
 import { configsOfTopics } from '../../client/admin/configs.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'

@@ -1,7 +1,12 @@
 // Asks the leaders of linked partitions for their log ends, which also fences earlier generations there, or has them seal their logs.
 
 import { messageOfError } from '../../base/error-text.ts'
-import { initialPartitionLink, LinkPhase, LOG_END_QUERY_SENTINEL, type PartitionLink } from '../../base/topic-link.ts'
+import {
+  initialPartitionLink,
+  LinkPhase,
+  LOG_END_QUERY_SENTINEL,
+  type PartitionLink,
+} from '../../base/features/topic-link.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, groupByLeader } from '../../client/partition-offsets.ts'

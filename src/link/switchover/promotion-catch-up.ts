@@ -1,7 +1,7 @@
 // Copies the remaining data of an idle source before a promotion. It runs its own link, which fences any running link process, so the
 // promotion does not depend on another process.
 
-import type { LinkProblem } from '../../base/link-report.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { RunningClusterLink } from '../link-run.ts'

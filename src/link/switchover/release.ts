@@ -2,7 +2,7 @@
 // the leaders seal their logs with transaction markers, and the controller records where the sealed logs end.
 
 import { assert } from '../../base/assert.ts'
-import { LinkPhase, type PartitionLink } from '../../base/topic-link.ts'
+import { LinkPhase, type PartitionLink } from '../../base/features/topic-link.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'

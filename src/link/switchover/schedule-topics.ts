@@ -1,8 +1,8 @@
 // What a promotion and a failover do for schedule topics, which begin to deliver as soon as they are writable (law R14).
 
 import { messageOfError } from '../../base/error-text.ts'
-import type { LinkProblemWithSource } from '../../base/link-report.ts'
-import { SCHEDULE_PAUSED_CONFIG } from '../../base/schedule-terms.ts'
+import type { LinkProblemWithSource } from '../../base/features/link-report.ts'
+import { SCHEDULE_PAUSED_CONFIG } from '../../base/features/schedule-terms.ts'
 import { alterConfig } from '../../client/admin/configs.ts'
 import { listScheduleTopics, type ScheduleTopic } from '../../client/admin/schedules.ts'
 import { KafkaError } from '../../client/client-error.ts'

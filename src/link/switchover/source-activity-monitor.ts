@@ -1,8 +1,8 @@
 // Finds out whether the source's topics are still in use, by comparing samples of their end offsets and group offsets.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { isLinkStoppedPermanently, type PartitionLink } from '../../base/topic-link.ts'
-import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { isLinkStoppedPermanently, type PartitionLink } from '../../base/features/topic-link.ts'
+import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import { type GroupCommittedOffsets, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'

@@ -1,6 +1,6 @@
 // Finds the staged cut of each linked topic in the destination's staging topics (decision 0109).
 
-import { LinkPhase } from '../../base/topic-link.ts'
+import { LinkPhase } from '../../base/features/topic-link.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { type StagedCut, type StagedTopic, StagingTopic } from '../cut/staging-topic.ts'
 import { describeLinks } from '../link-state.ts'

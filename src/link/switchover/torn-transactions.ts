@@ -2,7 +2,7 @@
 // aborted it in one partition, or its commit marker is so recent that another partition may lack its records.
 
 import { messageOfError } from '../../base/error-text.ts'
-import { isLinkStoppedPermanently } from '../../base/topic-link.ts'
+import { isLinkStoppedPermanently } from '../../base/features/topic-link.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, findOffsets } from '../../client/partition-offsets.ts'
 import { findProducers } from '../../client/transactions/admin-transactions.ts'

@@ -2,7 +2,7 @@
 // are kept by ranges of the log, and only one range is sorted in memory at a time.
 
 import { assert } from '../../base/assert.ts'
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { SpillList, type SpillLists } from './spill-lists.ts'
 
 export const Mark = {

@@ -1,7 +1,7 @@
 // The producers whose entries a partition evicted although they may still retry (law R12). It keeps a bounded number of id ranges,
 // so it may include producers that were never evicted, but never omits one that was.
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { kindOf, type ProducerEntry } from './producer-entry.ts'
 
 /** As a range's `producerEpochMax`: its producers had written only their first batch, at sequence 0 of epoch 0. */

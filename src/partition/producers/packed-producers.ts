@@ -1,6 +1,6 @@
 // The packed entries of one partition's producers: pages with disjoint, ascending ranges of producer ids (`entry-page.ts`).
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { entriesOf, type EntryPage, findEntry, insertEntry, pageOf, takeEntry } from './entry-page.ts'
 import { kindOf, type ProducerEntry, type ProducerKind } from './producer-entry.ts'
 

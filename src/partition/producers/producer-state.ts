@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
-import { SparseMap } from '../../base/sparse-map.ts'
+import { SparseMap } from '../../base/collections/sparse-map.ts'
 import {
   baseOffsetAt,
   baseSequenceAt,

@@ -1,7 +1,7 @@
 // Test support: a fake tiered storage log whose reads a test can delay or fail.
 
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { type ReadRequest, type LogReadResult, StoreError } from '../../storage/store.ts'

@@ -1,11 +1,11 @@
 // The aborted transactions of one replica, in the order of their markers. They are kept in `.txnindex` files of a bounded size; memory
 // holds a summary of each, the entries that are not saved yet, and the files that were read last.
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { SparseMap } from '../../base/sparse-map.ts'
+import { SparseMap } from '../../base/collections/sparse-map.ts'
 import { StoreError, type TxnIndexStore, type TxnIndexUpdate } from '../../storage/store.ts'
 import {
   putTxnIndexEntry,

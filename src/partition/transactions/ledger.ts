@@ -2,7 +2,7 @@
 // uncommitted. Pure, and part of the producer state, which follows the log (law R9).
 
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { SparseMap } from '../../base/sparse-map.ts'
+import { SparseMap } from '../../base/collections/sparse-map.ts'
 
 const NO_MARKER = asOffset(-1)
 

@@ -1,7 +1,7 @@
 // Decimals whose schema gives no DECIMAL type: those wider than 38 digits, and those whose values each have their own scale. As text
 // they would compare wrongly, so the sample chooses a type for them.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
 import { utf8Text } from './json/cursor.ts'

@@ -1,6 +1,6 @@
 // Finds the overrides that had no effect on a query, which usually means that a name is misspelt.
 
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import { quoteExcerpt } from '../../schemas/errors.ts'
 import type { ColumnBuffer } from './buffer.ts'
 import type { Column } from './types.ts'

@@ -1,6 +1,6 @@
 // Writes the keys, values and headers that no schema decodes as text, and counts the binary ones, in which a search can find nothing.
 
-import { decodePrimitive, formatsWithByteLength } from '../../base/primitive-formats.ts'
+import { decodePrimitive, formatsWithByteLength } from '../../base/text/primitive-formats.ts'
 import type { RecordFormats } from '../query.ts'
 import type { ColumnBuffer } from './buffer.ts'
 import { isJson } from './json/cursor.ts'

@@ -1,6 +1,6 @@
 // Finds the schemas of a topic's keys or values, and limits how many are looked up.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { AvroVersions } from '../../schemas/avro/evolution.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '../../schemas/errors.ts'
 import {

@@ -1,8 +1,8 @@
 // Decodes records into a chunk of rows that has only the columns that the query uses.
 
 import { assert } from '../../base/assert.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
-import { decodePrimitive } from '../../base/primitive-formats.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { decodePrimitive } from '../../base/text/primitive-formats.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { QueryError } from '../result.ts'

@@ -1,6 +1,6 @@
 // Rewrites DuckDB's messages about columns, so that they name the likely cause and its remedy.
 
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import { columnOption } from '../columns/messages.ts'
 import type { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'

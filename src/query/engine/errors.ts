@@ -1,6 +1,6 @@
 // Turns what DuckDB throws into the query's errors.
 
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import type { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob, UnknownTopic } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'

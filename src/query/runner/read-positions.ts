@@ -1,7 +1,7 @@
 // Detects log truncation during a query. After an unclean leader election or an accepted loss, a partition has other records at
 // offsets that the query has read (KIP-320).
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, groupByLeader, type TopicPartition } from '../../client/partition-offsets.ts'

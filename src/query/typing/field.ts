@@ -1,6 +1,6 @@
 // The parts of a topic that a statement names: columns, the fields and elements inside them, and paths into JSON.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { type Column, type ColumnType, isIntegerKind, UNKNOWN_TYPE } from '../columns/types.ts'
 import { foldName } from '../engine/syntax-tree.ts'
 import { Seen, SeenValues } from './seen-values.ts'

@@ -14,7 +14,7 @@
 // If the leader has the range only in tiered storage, the replica deletes its local copy too.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
-import type { RepairState } from '../../base/scrub-terms.ts'
+import type { RepairState } from '../../base/features/scrub-terms.ts'
 import type { Position } from '../../base/position.ts'
 import type { Env, Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'

@@ -2,7 +2,7 @@
 // that nobody has noticed stops nothing, so noticing it must not stop a partition for good either.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { RepairState } from '../../base/scrub-terms.ts'
+import type { RepairState } from '../../base/features/scrub-terms.ts'
 import type { DamagedRange } from '../../storage/store.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { DiscardAnswer } from './discard-permits.ts'

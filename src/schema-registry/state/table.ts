@@ -1,8 +1,8 @@
 // The registry's state and its indexes. Only `apply` changes it. Schemas are kept as text, so a replay parses none.
 
 import { assert, unreachable } from '../../base/assert.ts'
-import { binarySearchBoundary } from '../../base/binary-search.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
 import type { MinimumSchemaIds, RegistryRecord } from './records.ts'

@@ -1,7 +1,7 @@
 // Checks whether a reader's schema can resolve a writer's (Avro specification, "Schema Resolution"). The results and rule names match
 // Apache Avro's Java checker, against which test/compat/schemas compares them.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { SchemaTraversalBudget } from '../errors.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'

@@ -1,6 +1,6 @@
 // Prints Avro values as JSON text: a sink for the reader of `read.ts`.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { decimalTextOfBytes } from '../decimals.ts'
 import type { JsonKind } from '../records/codec.ts'
 import { AvroCursor } from './cursor.ts'

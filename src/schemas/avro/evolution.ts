@@ -1,7 +1,7 @@
 // Finds what the later versions of a schema say about the records of an earlier one: the new names of its fields, and the defaults of
 // the fields that it lacks (Avro specification, "Schema Resolution").
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '../errors.ts'
 import { InvalidRecordError } from '../records/codec.ts'
 import type { SchemaWithReferences } from '../schema.ts'

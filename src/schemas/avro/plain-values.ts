@@ -1,7 +1,7 @@
 // Reads Avro into plain values: a sink for the reader of `read.ts`. A record is an object, a map is an array of `{key, value}`, a long is
 // a bigint, bytes are a Uint8Array, and a union is its branch's value. Logical types are ignored.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { type AvroRead, AvroReader, type AvroSink } from './read.ts'
 import type { AvroField, AvroType } from './types.ts'
 

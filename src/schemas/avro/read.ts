@@ -1,7 +1,7 @@
 // The one reader of Avro's binary encoding. It compiles a type into closures that check the bytes and hand each value to a sink, so
 // JSON text, SQL columns and Iceberg's manifests accept the same data and report the same errors.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { InvalidRecordError } from '../records/codec.ts'
 import { type AvroCursor, AvroDataError } from './cursor.ts'
 import type { AvroCollection, AvroField, AvroRecord, AvroType, AvroUnion } from './types.ts'

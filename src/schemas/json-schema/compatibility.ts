@@ -3,7 +3,7 @@
 // proved, the schemas count as incompatible. As in Confluent's registry, `oneOf` is treated as `anyOf`.
 
 import { RE2JS, RE2JSException } from 're2js'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { SchemaTraversalBudget } from '../errors.ts'
 import { type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'

@@ -1,7 +1,7 @@
 // Validates a schema against its draft's meta-schema. Ajv compiles only the meta-schemas, never the user's schema.
 
 import type { Ajv } from 'ajv'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonObject, toPlainJson } from '../exact-json.ts'
 import { createAjv } from './ajv.ts'

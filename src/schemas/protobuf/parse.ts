@@ -3,7 +3,7 @@
 
 import { create } from '@bufbuild/protobuf'
 import * as pb from '@bufbuild/protobuf/wkt'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { quoteExcerpt } from '../errors.ts'
 import { defaultJsonName, ENUM_NUMBER_MAX, FIELD_NUMBER_MAX, mapEntryName, PROTO_SCALARS, ProtoFile } from './file.ts'
 import { parseProtoOption } from './options.ts'

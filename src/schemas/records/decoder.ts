@@ -1,7 +1,7 @@
 // Decodes the keys and values of many records: finds their schemas, caches them, and sends each schema's payloads to the worker thread
 // in batches.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
 import { schemaTextLength } from '../worker.ts'
 import type { RecordCodecs } from './codecs.ts'

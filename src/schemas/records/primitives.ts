@@ -1,6 +1,6 @@
 // Decodes keys and values for which the user specified a primitive format. The schema registry is not consulted.
 
-import { decodePrimitive, type PrimitiveFormat, type DecodedPrimitive } from '../../base/primitive-formats.ts'
+import { decodePrimitive, type PrimitiveFormat, type DecodedPrimitive } from '../../base/text/primitive-formats.ts'
 import type { UndecodedRecord, RecordPart } from './decoder.ts'
 
 export const RECORD_PARTS: readonly RecordPart[] = ['key', 'value']

@@ -1,6 +1,6 @@
 // Checks the names and types of the options of `Chronik.start`, for JavaScript callers. `checkOptions` checks their values.
 
-import { nearestName } from '../../base/nearest.ts'
+import { nearestName } from '../../base/text/nearest.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { SCRAM_MECHANISMS } from '../../security/sasl/scram-credential.ts'
 import { SECURITY_PROTOCOLS } from '../../security/security-protocol.ts'

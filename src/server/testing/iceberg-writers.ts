@@ -1,6 +1,6 @@
 // Test support: a simulated cluster with a warehouse in memory, and Iceberg writers on hosts of their own.
 
-import type { IcebergTableState } from '../../base/iceberg-table.ts'
+import type { IcebergTableState } from '../../base/features/iceberg-table.ts'
 import { describeIceberg } from '../../client/admin/iceberg.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { Env } from '../../env/env.ts'

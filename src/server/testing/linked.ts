@@ -1,6 +1,6 @@
 // Test support: two simulated clusters with a link between them, and dumps of their logs.
 
-import { currentLinkProblems } from '../../base/link-report.ts'
+import { currentLinkProblems } from '../../base/features/link-report.ts'
 import { AbortedBatchFilter } from '../../records/aborted-batch-filter.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError, throwIfError } from '../../client/client-error.ts'

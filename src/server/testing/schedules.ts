@@ -5,7 +5,7 @@ import {
   SCHEDULE_TARGET_CONFIG,
   scheduleTopicOf,
   TARGET_KEY_HEADER,
-} from '../../base/schedule-terms.ts'
+} from '../../base/features/schedule-terms.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { readStoredBatches } from '../../client/consumer/stored-batches.ts'
 import { Producer } from '../../client/producer/producer.ts'

@@ -1,6 +1,6 @@
 // Validates one request's acknowledgements for one partition, and splits them into offset spans of a single type.
 
-import { JOB_ERROR_BYTES_MAX } from '../../base/queue-terms.ts'
+import { JOB_ERROR_BYTES_MAX } from '../../base/features/queue-terms.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { SHARE_SUCCESS, type ShareErrorStatus } from '../ports.ts'

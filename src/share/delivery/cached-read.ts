@@ -2,7 +2,7 @@
 // every response have released it.
 
 import { assert } from '../../base/assert.ts'
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import * as header from '../../records/batch-header.ts'
 import { type BatchPosition, excerptOfBatch } from '../../records/excerpt.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'

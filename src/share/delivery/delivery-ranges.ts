@@ -2,7 +2,7 @@
 // cover millions of offsets. The last range is open-ended and holds what was never delivered.
 
 import { assert } from '../../base/assert.ts'
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
 import { NO_RETRY_OPTIONS, type RetryOptions } from './delivery-rules.ts'
 

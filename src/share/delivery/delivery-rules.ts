@@ -2,8 +2,8 @@
 // configs of the group and the queue.
 
 import type { ShareConfigs } from '../../base/config/queue-configs.ts'
-import { InternPool } from '../../base/intern-pool.ts'
-import { JOB_BACKOFF_MS_MAX, type JobBackoff, parseBackoff } from '../../base/queue-terms.ts'
+import { InternPool } from '../../base/collections/intern-pool.ts'
+import { JOB_BACKOFF_MS_MAX, type JobBackoff, parseBackoff } from '../../base/features/queue-terms.ts'
 import { backoffMs } from '../../env/retry.ts'
 
 export interface ShareDeliveryConfig {

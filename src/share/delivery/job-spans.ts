@@ -1,6 +1,6 @@
 // Divides the records of a queue's batch by their own retry options.
 
-import { ATTEMPTS_HEADER, retryHeaderProblem } from '../../base/queue-terms.ts'
+import { ATTEMPTS_HEADER, retryHeaderProblem } from '../../base/features/queue-terms.ts'
 import { retryHeadersIn } from '../../records/retry-headers.ts'
 import type { OffsetSpan } from '../state/share-state.ts'
 import { NO_RETRY_OPTIONS, type RetryOptions, retryOptionsOf } from './delivery-rules.ts'

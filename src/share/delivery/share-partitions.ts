@@ -1,7 +1,7 @@
 // The share partitions loaded on this node, which leads their topic partitions. Each stays in memory while a session uses it, a record
 // is locked, or its dead letters are pending.
 
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import {
   SHARE_NOT_LEADER,
   type ShareErrorStatus,

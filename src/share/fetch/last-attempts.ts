@@ -12,7 +12,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster } from '../ports.ts'

@@ -1,6 +1,6 @@
 // Handles ShareFetch and ShareAcknowledge on the partition leader: first the session, then the acknowledgements, then the fetch.
 
-import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem } from '../../base/queue-terms.ts'
+import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem } from '../../base/features/queue-terms.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

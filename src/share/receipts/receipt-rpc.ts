@@ -4,7 +4,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { defineRpc, type RpcDefinition, type RpcRequestOf, type RpcResponseOf } from '../../peers/define-rpc.ts'
 import { emptyBody, structBody } from '../../peers/rpc-bodies.ts'

@@ -1,7 +1,7 @@
 // The state that a backup or a link carries beside a start offset. One retry can hold the start offset back for days, so without it a
 // restore would run all jobs of those days again.
 
-import { JOB_ATTEMPTS_MAX } from '../../base/queue-terms.ts'
+import { JOB_ATTEMPTS_MAX } from '../../base/features/queue-terms.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '../../protocol/message.ts'
 import { bytes, field, int64 } from '../../protocol/schema.ts'

@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { pushTightly } from '../../base/push-tightly.ts'
+import { pushTightly } from '../../base/collections/push-tightly.ts'
 import {
   baseOffsetAt,
   batchBytesAt,

@@ -5,7 +5,7 @@
 // Both are caches that a scan of the segment can rebuild. Only speed depends on them, and each entry is checked against the batch it
 // points to when it is used (law R3).
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import type { Offset } from '../../base/brand.ts'
 import { int32At, int64At, putInt32, putInt64, type BatchSummary } from '../../records/batch-header.ts'
 

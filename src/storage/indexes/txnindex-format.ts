@@ -2,7 +2,7 @@
 //
 //   int16 version (0) · int64 producer id · int64 first offset · int64 offset of the marker · int64 last stable offset after the marker
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { int64At, putInt64 } from '../../records/batch-header.ts'
 

@@ -1,6 +1,6 @@
 // The read path of a log: reads from memory (synchronously) or from segment files, timestamp lookups, and the list of accepted segments.
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { baseOffsetAt, batchBytesAt, lastOffsetAt } from '../../records/batch-header.ts'
 import { isFillerAt, trimmedFiller } from '../../records/filler.ts'

@@ -2,7 +2,7 @@
 // finds a flipped bit again, and recovery finds a missing file.
 
 import type { Offset } from '../../base/brand.ts'
-import { SparseMap } from '../../base/sparse-map.ts'
+import { SparseMap } from '../../base/collections/sparse-map.ts'
 import type { LogStartOffsets } from '../log/start-offsets.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import type { DamagedRange } from '../store.ts'

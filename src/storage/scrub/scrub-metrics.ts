@@ -2,7 +2,7 @@
 
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { ScrubSettings } from './scrub-schedule.ts'
-import { SCRUB_FINDING_KINDS } from '../../base/scrub-terms.ts'
+import { SCRUB_FINDING_KINDS } from '../../base/features/scrub-terms.ts'
 import type { Scrubber, ScrubberOptions } from './scrubber.ts'
 
 export function declareScrubCounters(metrics: Metrics): Pick<ScrubberOptions, 'onVerified' | 'onFinding'> {

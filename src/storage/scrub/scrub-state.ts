@@ -4,7 +4,7 @@
 // Format: {"format": "chronik-scrub", "version": 1, "state": …, "crc": the CRC-32C of the state's JSON text}.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { SCRUB_FINDING_KINDS, type ScrubFindingKind } from '../../base/scrub-terms.ts'
+import { SCRUB_FINDING_KINDS, type ScrubFindingKind } from '../../base/features/scrub-terms.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { json } from '../../protocol/json.ts'
 

@@ -7,7 +7,7 @@ import type { Log } from '../log/log.ts'
 import type { SnapshotFiles } from '../log/snapshots.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import type { ScrubReader } from './scrub-reader.ts'
-import type { ScrubFindingKind } from '../../base/scrub-terms.ts'
+import type { ScrubFindingKind } from '../../base/features/scrub-terms.ts'
 
 export interface ScrubTarget {
   readonly directory: string

@@ -18,7 +18,7 @@ import { ScrubProgressFile } from './scrub-progress.ts'
 import { ScrubReader } from './scrub-reader.ts'
 import { isPassDue, passBytesPerSecond, type ScrubSettings, scrubTickMs } from './scrub-schedule.ts'
 import { SegmentScrub } from './scrub-segments.ts'
-import type { ScrubFindingKind } from '../../base/scrub-terms.ts'
+import type { ScrubFindingKind } from '../../base/features/scrub-terms.ts'
 import type { DamagedPlace, ScrubPass, ScrubState } from './scrub-state.ts'
 import type { CheckedFile, ScrubContext, ScrubTarget, UnrepairedFile } from './scrub-target.ts'
 

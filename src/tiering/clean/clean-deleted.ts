@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { Turns } from '../../env/turns.ts'
 import { type ListedObject, LIST_PAGE_OBJECTS_MAX } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'

@@ -4,7 +4,7 @@
 
 import { asOffset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 

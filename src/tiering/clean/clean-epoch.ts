@@ -3,7 +3,7 @@
 // the metadata rejects changes from earlier epochs.
 
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { Random } from '../../env/env.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'

@@ -1,7 +1,7 @@
 // The view of the cluster metadata that the tiered storage cleanup needs.
 
 import type { LogId } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { KnownTopics } from './orphans.ts'
 import type { TierStateStore } from '../tier-state-store.ts'
 

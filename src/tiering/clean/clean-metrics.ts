@@ -1,7 +1,7 @@
 // Metrics for tiered and local log sizes and for the bucket cleanup, named after Kafka's where it has them.
 
 import type { Counter, Metrics, ScrapeYieldPoint, MetricSeries } from '../../base/metrics/registry.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import type { FoundOrphans } from './orphan-check.ts'

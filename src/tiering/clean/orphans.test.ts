@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { encodeManifest, encodeManifestPage } from '../manifest-codec.ts'

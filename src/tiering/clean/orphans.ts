@@ -4,7 +4,7 @@
 // from the committed one. So the rule is safe even if this node's metadata is stale.
 
 import { asOffset, type LogId } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { ListedObject, ObjectStore } from '../../objects/object-store.ts'
 import { partitionFolder, tieredPartitionOf, TOPICS_FOLDER, topicFolder } from '../object-names.ts'
 import { listKeyAfterTopic, topicIdOfObject, parseTierObjectName } from './orphan-names.ts'

@@ -5,7 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { Env } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'

@@ -9,7 +9,7 @@
 // The state is not stored: each check derives it from the bucket and the metadata. Timing only determines how long a node waits,
 // never whether a marker belongs to another cluster.
 
-import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/features/bucket-lease.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env, Timer } from '../../env/env.ts'

@@ -2,7 +2,7 @@
 // ever given other content, so the store needs no conditional writes.
 
 import { assert } from '../../base/assert.ts'
-import type { ObjectStoreLease } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease } from '../../base/features/bucket-lease.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 

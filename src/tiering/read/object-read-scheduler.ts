@@ -1,6 +1,6 @@
 // Schedules reads from the bucket fairly: a heavy reader cannot starve others, and awaited reads take priority over read-ahead.
 
-import { FairQueue } from '../../base/fair-queue.ts'
+import { FairQueue } from '../../base/collections/fair-queue.ts'
 
 export interface ScheduledObjectRead {
   /** Must not reject. */

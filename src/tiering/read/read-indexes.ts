@@ -1,6 +1,6 @@
 // The offset, time and transaction indexes of tiered segments, fetched with their extras and cached for all partitions of a node.
 
-import { binarySearchBoundary } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
 import type { Offset } from '../../base/brand.ts'
 import { int32At, int64At } from '../../records/batch-header.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'

@@ -1,7 +1,7 @@
 // Remembers where each reader of a partition stopped, so that its next read needs no index lookup, and how far to read ahead for it.
 
 import type { LogId, Offset } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { SequentialReadPosition } from '../../storage/segments/read-batches.ts'
 import type { SegmentScanStart } from '../../storage/indexes/segment-index.ts'
 import type { TieredSegment } from '../manifest.ts'

@@ -6,7 +6,7 @@
 import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import type { EpochTable } from '../../base/epoch-table.ts'
 import { messageOfError } from '../../base/error-text.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'

@@ -1,7 +1,7 @@
 // Test support: the tier states in the metadata, with changes decided as the controller does.
 
 import type { LogId } from '../../base/brand.ts'
-import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../../base/features/tier-state.ts'
 import type { TierMetadata } from '../clean/clean-metadata.ts'
 import type { TierChangeOutcome } from '../tier-state-store.ts'
 

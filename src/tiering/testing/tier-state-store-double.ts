@@ -2,7 +2,7 @@
 // possibly stale view for each node.
 
 import type { LogId } from '../../base/brand.ts'
-import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../../base/features/tier-state.ts'
 import type { TierChangeOutcome, TierStateStore } from '../tier-state-store.ts'
 
 /**

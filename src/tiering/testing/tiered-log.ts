@@ -2,7 +2,7 @@
 
 import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import { type BatchSummary, assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'

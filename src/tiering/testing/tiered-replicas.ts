@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type LogId, type Offset } from '../../base/brand.ts'
-import type { TierState } from '../../base/tier-state.ts'
+import type { TierState } from '../../base/features/tier-state.ts'
 import { baseOffsetAt, assignBatchOffsetsAndEpoch, summarizeBatches } from '../../records/batch-header.ts'
 import { COMMITTED } from '../../replicated-log/commit-waiters.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'

@@ -3,7 +3,7 @@
 // reached.
 
 import type { NodeId } from '../../base/brand.ts'
-import { getOrInsert } from '../../base/get-or-insert.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { BatchedRpcSpec } from './messages.ts'

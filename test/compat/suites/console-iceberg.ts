@@ -1,7 +1,7 @@
 // The console's page of Iceberg tables. The test takes the writer's place, so that it can report any problem.
 
 import path from 'node:path'
-import { EMPTY_ICEBERG_REPORT } from '../../../src/base/iceberg-table.ts'
+import { EMPTY_ICEBERG_REPORT } from '../../../src/base/features/iceberg-table.ts'
 import { createCommandRunner } from '../../../src/cli/testing/run-command.ts'
 import {
   claimIcebergTable,

@@ -2,7 +2,7 @@
 // Nodes and workers are killed in turn. COMPAT_JOB_KILLS says how often (default 50).
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { scheduleTopicOf } from '../../../src/base/schedule-terms.ts'
+import { scheduleTopicOf } from '../../../src/base/features/schedule-terms.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { listSchedules } from '../../../src/client/admin/schedules.ts'
 import { Queue, QueueError } from '../../../src/queue/library.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RESTORE_LEDGER_TOPIC } from '../../../src/base/link-status.ts'
+import { RESTORE_LEDGER_TOPIC } from '../../../src/base/features/link-status.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'

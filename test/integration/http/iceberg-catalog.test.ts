@@ -13,7 +13,11 @@ import {
 } from '../../../src/admin/iceberg/catalog-tokens.ts'
 import { reportedProblem } from '../../../src/admin/iceberg/status-texts.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
-import { EMPTY_ICEBERG_REPORT, icebergLocationOf, type IcebergTableState } from '../../../src/base/iceberg-table.ts'
+import {
+  EMPTY_ICEBERG_REPORT,
+  icebergLocationOf,
+  type IcebergTableState,
+} from '../../../src/base/features/iceberg-table.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import * as iceberg from '../../../src/client/admin/iceberg.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isLinkStagingTopic } from '../../../src/base/link-status.ts'
+import { isLinkStagingTopic } from '../../../src/base/features/link-status.ts'
 import { listTopics } from '../../../src/client/admin/topics.ts'
 import { RequestError } from '../../../src/client/client-error.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'

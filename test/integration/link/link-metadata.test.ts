@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { parseAddresses } from '../../../src/base/parse-options.ts'
-import { LINK_LEDGER_TOPIC } from '../../../src/base/link-status.ts'
+import { LINK_LEDGER_TOPIC } from '../../../src/base/features/link-status.ts'
 import { addAcls, removeAcls, readAcls } from '../../../src/client/admin/acls.ts'
 import { alterQuotas, listQuotas } from '../../../src/client/admin/quotas.ts'
 import { Cluster } from '../../../src/client/cluster.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LINK_STAGING_TOPIC_PREFIX } from '../../../src/base/link-status.ts'
+import { LINK_STAGING_TOPIC_PREFIX } from '../../../src/base/features/link-status.ts'
 import { command } from '../../../src/cli/commands/link.ts'
 import type { LinkCliContext } from '../../../src/cli/link/options.ts'
 import { addAcls, removeAcls, readAcls } from '../../../src/client/admin/acls.ts'

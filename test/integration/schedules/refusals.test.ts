@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
-import { SCHEDULE_ID_BYTES_MAX, SCHEDULE_TARGET_CONFIG } from '../../../src/base/schedule-terms.ts'
+import { SCHEDULE_ID_BYTES_MAX, SCHEDULE_TARGET_CONFIG } from '../../../src/base/features/schedule-terms.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { ensureScheduleTopic, findScheduleTopic, listSchedules } from '../../../src/client/admin/schedules.ts'

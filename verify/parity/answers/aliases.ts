@@ -1,6 +1,6 @@
 // Translates between the values that one broker chooses and aliases that are the same for both. Sequences see only the aliases.
 
-import { getOrInsert } from '../../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../../src/base/collections/get-or-insert.ts'
 import { ZERO_UUID } from '../../../src/protocol/schema.ts'
 import * as header from '../../../src/records/batch-header.ts'
 import { type BatchOptions, buildBatch } from '../../../src/records/build.ts'

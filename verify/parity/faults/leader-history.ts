@@ -1,6 +1,6 @@
 // Checks what the nodes report about one sequence's topics and their leaders.
 
-import { getOrInsert } from '../../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../../src/base/collections/get-or-insert.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import type { Report } from './invariants.ts'
 

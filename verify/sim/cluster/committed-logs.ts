@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { asLogId, type LogId } from '../../../src/base/brand.ts'
-import { getOrInsert } from '../../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../../src/base/collections/get-or-insert.ts'
 import { RaftGroup } from '../../../src/replication/group/group.ts'
 import type { SimTopicPartition } from '../client/client.ts'
 import { replaceMethod } from '../world/replace.ts'

@@ -2,7 +2,7 @@
 // than the manifest covers, and no orphaned object remains in the end.
 
 import { asLogId, type LogId } from '../../../src/base/brand.ts'
-import type { TierState } from '../../../src/base/tier-state.ts'
+import type { TierState } from '../../../src/base/features/tier-state.ts'
 import type { MetadataImage } from '../../../src/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../../src/controller/metadata/metadata-view.ts'
 import { PROBE_FOLDER } from '../../../src/objects/self-testing-store.ts'

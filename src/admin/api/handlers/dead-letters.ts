@@ -1,6 +1,6 @@
 // Handlers that count and redrive a group's dead letters. The node's client has every permission, so they check each topic themselves.
 
-import { QUEUE_CONFIG } from '../../../base/queue-terms.ts'
+import { QUEUE_CONFIG } from '../../../base/features/queue-terms.ts'
 import { deadLetterTopicsFor } from '../../../client/redrive/dead-letter-topics.ts'
 import type { RecordContent } from '../../../client/redrive/dead-letter.ts'
 import type { DeadLetter } from '../../../client/redrive/dead-letter-scan.ts'

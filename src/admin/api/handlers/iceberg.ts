@@ -9,7 +9,7 @@ import {
   type IcebergTableState,
   isLateStart,
   withoutProblemMessage,
-} from '../../../base/iceberg-table.ts'
+} from '../../../base/features/iceberg-table.ts'
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'

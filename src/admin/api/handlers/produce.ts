@@ -1,6 +1,6 @@
 // Handlers for producing one record or a list.
 
-import { isLedgerTopic } from '../../../base/link-status.ts'
+import { isLedgerTopic } from '../../../base/features/link-status.ts'
 import { ProduceError } from '../../../client/producer/produce-batch.ts'
 import type { ProducerRecord } from '../../../client/producer/record-partitioner.ts'
 import { Turns } from '../../../env/turns.ts'

@@ -1,7 +1,7 @@
 // Handlers for scheduled delivery. The node's client has every permission, so they check the schedule topic and its target themselves.
 
 import { scheduleTargetOf } from '../../../base/config/schedule-configs.ts'
-import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '../../../base/schedule-terms.ts'
+import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '../../../base/features/schedule-terms.ts'
 import {
   cancelSchedule,
   randomScheduleId,

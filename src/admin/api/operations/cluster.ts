@@ -1,7 +1,7 @@
 // Cluster-wide operations: status and partition leadership.
 
 import * as z from 'zod/mini'
-import { REPAIR_STATES } from '../../../base/scrub-terms.ts'
+import { REPAIR_STATES } from '../../../base/features/scrub-terms.ts'
 import { HEALTH_CAUSES } from '../../../health/verdict.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {

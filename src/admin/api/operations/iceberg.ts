@@ -1,7 +1,7 @@
 // Topics as Iceberg tables.
 
 import * as z from 'zod/mini'
-import { ICEBERG_GAPS_MAX, ICEBERG_STATES } from '../../../base/iceberg-table.ts'
+import { ICEBERG_GAPS_MAX, ICEBERG_STATES } from '../../../base/features/iceberg-table.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'

@@ -1,7 +1,7 @@
 // Topics that a cluster link copies.
 
 import * as z from 'zod/mini'
-import { LINK_STATES } from '../../../base/link-status.ts'
+import { LINK_STATES } from '../../../base/features/link-status.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,

@@ -1,7 +1,7 @@
 // Operations with which a worker takes records from a share group, without a Kafka client.
 
 import * as z from 'zod/mini'
-import { JOB_ERROR_BYTES_MAX } from '../../../base/queue-terms.ts'
+import { JOB_ERROR_BYTES_MAX } from '../../../base/features/queue-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   ACKNOWLEDGED_RECEIPTS_MAX,

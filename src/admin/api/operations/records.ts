@@ -1,7 +1,7 @@
 // Operations that read records by offset, timestamp or content.
 
 import * as z from 'zod/mini'
-import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
+import { PRIMITIVE_FORMATS } from '../../../base/text/primitive-formats.ts'
 import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../records/batch-header.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {

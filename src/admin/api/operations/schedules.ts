@@ -1,7 +1,11 @@
 // Operations that schedule records, and list and cancel the pending ones.
 
 import * as z from 'zod/mini'
-import { DEDUPLICATION_ID_BYTES_MAX, REPEAT_EVERY_MS_MIN, SCHEDULE_LIST_MAX } from '../../../base/schedule-terms.ts'
+import {
+  DEDUPLICATION_ID_BYTES_MAX,
+  REPEAT_EVERY_MS_MIN,
+  SCHEDULE_LIST_MAX,
+} from '../../../base/features/schedule-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, jsonBytesSchema, namedSchema, nextPageField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'

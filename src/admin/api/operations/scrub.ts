@@ -1,7 +1,7 @@
 // Scrubbing: starting a pass on all nodes, and their progress and findings.
 
 import * as z from 'zod/mini'
-import { REPAIR_STATES, SCRUB_FINDING_KINDS } from '../../../base/scrub-terms.ts'
+import { REPAIR_STATES, SCRUB_FINDING_KINDS } from '../../../base/features/scrub-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'

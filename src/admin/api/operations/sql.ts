@@ -1,7 +1,7 @@
 // Operations that run SQL queries over topics.
 
 import * as z from 'zod/mini'
-import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
+import { PRIMITIVE_FORMATS } from '../../../base/text/primitive-formats.ts'
 import { HTTP_BODY_BYTES_MAX } from '../../../env/http.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'

@@ -1,6 +1,6 @@
 // AlterIceberg: a writer's leases, claims, commits and reports.
 
-import { ICEBERG_UNCLAIMED } from '../../../base/iceberg-table.ts'
+import { ICEBERG_UNCLAIMED } from '../../../base/features/iceberg-table.ts'
 import { type CommandResult, commandError } from '../../../controller/commands.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import { type alterIcebergApi, IcebergAction } from '../../../protocol/messages/iceberg.ts'

@@ -1,7 +1,7 @@
 // DescribeIceberg: the topics that writers should copy, the tables, and the live writers.
 
 import { warehouseUrlOf } from '../../../base/config/iceberg-configs.ts'
-import { icebergOffsetsOf, liveWriterIds, withoutProblemMessage } from '../../../base/iceberg-table.ts'
+import { icebergOffsetsOf, liveWriterIds, withoutProblemMessage } from '../../../base/features/iceberg-table.ts'
 import { isReadyForIceberg } from '../../../controller/iceberg/iceberg-rules.ts'
 import type { TopicImage } from '../../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -1,6 +1,6 @@
 // CommitLinkedOffsets: stores the source's offsets for a group that has no members here.
 
-import { LinkPhase } from '../../../base/topic-link.ts'
+import { LinkPhase } from '../../../base/features/topic-link.ts'
 import { GroupError } from '../../../groups/group-write-batch.ts'
 import { alterShareOffsets } from '../../../groups/share/offsets.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -1,7 +1,7 @@
 // The `uniform` assignor: spreads partitions evenly over the members, whatever their topics, and moves as few as it can. With equal
 // subscriptions, counts differ by at most one, and no balanced assignment keeps more partitions in place.
 
-import { getOrInsert } from '../../../base/get-or-insert.ts'
+import { getOrInsert } from '../../../base/collections/get-or-insert.ts'
 import type { Assignment } from '../../heartbeat/assignment.ts'
 import type { AssignableMember, AssignableTopic, AssignorInput } from './assignor.ts'
 import { balancePartitionQuotas, type MemberPartitionQuota } from './quotas.ts'

@@ -2,7 +2,7 @@
 // Credentials go only to the configured URLs. Redirects are not followed, and the server's config cannot name another address.
 
 import { tryParseJson } from '../../../base/try-parse.ts'
-import { escapeControlCharacters } from '../../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../../base/text/visible-text.ts'
 import type { Env } from '../../../env/env.ts'
 import { NetError } from '../../../env/network.ts'
 import type { OutgoingAnswer, OutgoingRequest } from '../../../env/outgoing-http.ts'

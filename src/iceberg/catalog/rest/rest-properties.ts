@@ -2,7 +2,7 @@
 // any of them may be a secret in the wrong place.
 
 import { usageError } from '../../../base/failure.ts'
-import { looksLikeConfigName } from '../../../base/redaction.ts'
+import { looksLikeConfigName } from '../../../base/text/redaction.ts'
 
 export interface RestCatalogSettings {
   /** Without a trailing slash. */

@@ -1,7 +1,7 @@
 // Decides what one conversion writes: how many records, in which files, and under which schema. It depends on no file format.
 
 import { assert } from '../../../base/assert.ts'
-import { getOrInsert } from '../../../base/get-or-insert.ts'
+import { getOrInsert } from '../../../base/collections/get-or-insert.ts'
 import { givesKeyFields, UNKNOWN_KEY_IDS_MAX } from '../../../query/columns/key-fields.ts'
 import type { Column } from '../../../query/columns/types.ts'
 import * as header from '../../../records/batch-header.ts'

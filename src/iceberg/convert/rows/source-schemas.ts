@@ -1,6 +1,6 @@
 // Finds the schema of each key or value of one conversion, and the fields that the schema declares.
 
-import { getOrInsert } from '../../../base/get-or-insert.ts'
+import { getOrInsert } from '../../../base/collections/get-or-insert.ts'
 import { envelopeFormats, formatOf } from '../../../query/columns/record-schemas.ts'
 import { Shape } from '../../../query/columns/shape.ts'
 import { type Column, COLUMN_LIMITS } from '../../../query/columns/types.ts'

@@ -1,6 +1,6 @@
 // The warnings about columns that lack some of their field's values, or don't have its name.
 
-import type { IcebergWarning } from '../../../base/iceberg-table.ts'
+import type { IcebergWarning } from '../../../base/features/iceberg-table.ts'
 import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
 import { shadowingColumnOf } from '../../convert/columns/column-names.ts'
 import { KEY_FIELDS_SOURCE, parseOrigin } from '../../convert/columns/column-origin.ts'

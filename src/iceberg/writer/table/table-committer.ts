@@ -1,7 +1,7 @@
 // Loads a table and commits to it, under one claim. The table is the only checkpoint: whenever the outcome of a commit is in doubt,
 // the committer reloads it and believes what it says.
 
-import { ICEBERG_EARLIER_TABLE, icebergOriginOf, type IcebergTableState } from '../../../base/iceberg-table.ts'
+import { ICEBERG_EARLIER_TABLE, icebergOriginOf, type IcebergTableState } from '../../../base/features/iceberg-table.ts'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { isMissingObject } from '../../table/warehouse.ts'
 import { takenOverText } from '../../catalog/table-owner.ts'

@@ -2,7 +2,11 @@
 
 import { messageOfError } from '../../../base/error-text.ts'
 import { Failure } from '../../../base/failure.ts'
-import { ICEBERG_EARLIER_TABLE, type IcebergProblem, type IcebergTableRecord } from '../../../base/iceberg-table.ts'
+import {
+  ICEBERG_EARLIER_TABLE,
+  type IcebergProblem,
+  type IcebergTableRecord,
+} from '../../../base/features/iceberg-table.ts'
 import { ClientError, KafkaError, RequestError } from '../../../client/client-error.ts'
 import { DiskError } from '../../../env/disk.ts'
 import { ObjectStoreError } from '../../../objects/object-store.ts'

@@ -1,6 +1,11 @@
 // Keeps a table's report in the cluster's metadata current, and logs what changes in it.
 
-import type { IcebergProblem, IcebergReport, IcebergTableState, IcebergWarning } from '../../../base/iceberg-table.ts'
+import type {
+  IcebergProblem,
+  IcebergReport,
+  IcebergTableState,
+  IcebergWarning,
+} from '../../../base/features/iceberg-table.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import type { TableLedger } from '../table-ledger.ts'
 import type { TableProblem } from './table-problems.ts'

@@ -1,7 +1,7 @@
 // What the readers of a running table should know, as `chronik iceberg status` prints it. All of it follows from the table's metadata, so
 // every writer reports the same. Only a message may name a field, because a remedy is shown without the Read ACL.
 
-import type { IcebergWarning } from '../../../base/iceberg-table.ts'
+import type { IcebergWarning } from '../../../base/features/iceberg-table.ts'
 import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
 import { isoTimeOf } from '../../../objects/iso-time.ts'
 import { erasureOf } from '../../maintenance/erasure.ts'

@@ -2,7 +2,7 @@
 // failure of the table escapes it.
 
 import { stackOfError } from '../../../base/error-text.ts'
-import type { IcebergProblem, IcebergTableState } from '../../../base/iceberg-table.ts'
+import type { IcebergProblem, IcebergTableState } from '../../../base/features/iceberg-table.ts'
 import { type IcebergTopic, recordIcebergOffsets, reportIcebergTable } from '../../../client/admin/iceberg.ts'
 import { MAINTENANCE_LIMITS } from '../../maintenance/limits.ts'
 import type { WarehouseFence } from '../../maintenance/warehouse-fence.ts'

@@ -3,7 +3,7 @@
 
 import { type DescField, type DescMessage } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
-import { getOrInsert } from '../../../base/get-or-insert.ts'
+import { getOrInsert } from '../../../base/collections/get-or-insert.ts'
 import type { ProtoSchema } from '../../../schemas/protobuf/load.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'

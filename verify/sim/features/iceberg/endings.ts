@@ -1,7 +1,7 @@
 // How an Iceberg seed ends: every table catches up and is checked, and in some seeds a log then loses records that its table holds.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { IcebergTableState } from '../../../../src/base/iceberg-table.ts'
+import type { IcebergTableState } from '../../../../src/base/features/iceberg-table.ts'
 import { describeIceberg } from '../../../../src/client/admin/iceberg.ts'
 import { findOffsets } from '../../../../src/client/partition-offsets.ts'
 import { IcebergTable } from '../../../../src/iceberg/table/table.ts'

@@ -1,7 +1,7 @@
 // Records which versions of each table were ever current, and checks each of them: every retained snapshot holds each committed record
 // below its offsets exactly once, apart from recorded gaps and erased rows, and every file that it refers to exists.
 
-import { getOrInsert } from '../../../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../../../src/base/collections/get-or-insert.ts'
 import { BuiltInCatalog } from '../../../../src/iceberg/catalog/built-in-catalog.ts'
 import { erasureOf, REWRITE_ID_PROPERTY } from '../../../../src/iceberg/maintenance/erasure.ts'
 import { isCheckpointSuccessor, type TableCheckpoint } from '../../../../src/iceberg/table/checkpoint.ts'

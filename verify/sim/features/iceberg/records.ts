@@ -1,6 +1,6 @@
 // The records of the workload, the schemas that they name, and what is known about each record's fate.
 
-import { getOrInsert } from '../../../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../../../src/base/collections/get-or-insert.ts'
 import type { SchemaWithReferences } from '../../../../src/schemas/schema.ts'
 
 const avro = (...fields: (readonly [name: string, type: string])[]): SchemaWithReferences => ({

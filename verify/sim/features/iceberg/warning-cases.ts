@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../../../src/base/format-level.ts'
-import type { IcebergTableState } from '../../../../src/base/iceberg-table.ts'
+import type { IcebergTableState } from '../../../../src/base/features/iceberg-table.ts'
 import { alterConfig } from '../../../../src/client/admin/configs.ts'
 import { describeIceberg } from '../../../../src/client/admin/iceberg.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'

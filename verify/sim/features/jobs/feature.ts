@@ -2,8 +2,8 @@
 // attempts and back-off. After the faults, the cluster is maintained under running jobs.
 
 import type { ReceivedRecord } from '../../../../src/admin/queues/receive.ts'
-import { getOrInsert } from '../../../../src/base/get-or-insert.ts'
-import { ATTEMPTS_HEADER, BACKOFF_HEADER, QUEUE_CONFIG } from '../../../../src/base/queue-terms.ts'
+import { getOrInsert } from '../../../../src/base/collections/get-or-insert.ts'
+import { ATTEMPTS_HEADER, BACKOFF_HEADER, QUEUE_CONFIG } from '../../../../src/base/features/queue-terms.ts'
 import { resetShareOffsets } from '../../../../src/client/share/admin-share-offsets.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
 import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowledge.ts'

@@ -1,8 +1,8 @@
 // Compares the destination with the source, as consumers see them.
 
 import { isDeepStrictEqual } from 'node:util'
-import { LINK_LEDGER_TOPIC } from '../../../../src/base/link-status.ts'
-import type { PartitionLink } from '../../../../src/base/topic-link.ts'
+import { LINK_LEDGER_TOPIC } from '../../../../src/base/features/link-status.ts'
+import type { PartitionLink } from '../../../../src/base/features/topic-link.ts'
 import { listTopics } from '../../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { TopicPartition } from '../../../../src/client/partition-offsets.ts'

@@ -1,6 +1,6 @@
 // The ways in which a link seed ends: a promotion, a failover, or the source's log diverging from the destination's.
 
-import { LinkPhase } from '../../../../src/base/topic-link.ts'
+import { LinkPhase } from '../../../../src/base/features/topic-link.ts'
 import { createTopic, deleteTopic } from '../../../../src/client/admin/topics.ts'
 import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
 import { describeLinks } from '../../../../src/link/link-state.ts'

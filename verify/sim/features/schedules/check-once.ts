@@ -6,7 +6,7 @@ import {
   DELIVER_AT_HEADER,
   REPEAT_COUNT_HEADER,
   SCHEDULE_DUE_HEADER,
-} from '../../../../src/base/schedule-terms.ts'
+} from '../../../../src/base/features/schedule-terms.ts'
 import { SIM_EPOCH_MS } from '../../../../src/env/sim/sim-clock.ts'
 import { receiptIn } from '../../../../src/records/delivery-receipt.ts'
 import type { CommittedRecord } from '../../cluster/committed-log.ts'

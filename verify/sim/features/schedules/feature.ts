@@ -1,7 +1,7 @@
 // Scheduled delivery: clients schedule, replace and cancel a few ids, also in transactions and at the moment of their delivery, while
 // the schedule topic is compacted and clocks jump.
 
-import { SCHEDULE_PAUSED_CONFIG } from '../../../../src/base/schedule-terms.ts'
+import { SCHEDULE_PAUSED_CONFIG } from '../../../../src/base/features/schedule-terms.ts'
 import { listSchedules } from '../../../../src/client/admin/schedules.ts'
 import { createTopic, type NewTopic } from '../../../../src/client/admin/topics.ts'
 import { isTransient, KafkaError } from '../../../../src/client/client-error.ts'

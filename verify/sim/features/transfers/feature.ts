@@ -1,7 +1,7 @@
 // Transfers: an exactly-once pipeline through a chain of topics. It checks its data in every cut that any node takes, and in whatever
 // the backup and the link recover with a cut (law R13).
 
-import { getOrInsert } from '../../../../src/base/get-or-insert.ts'
+import { getOrInsert } from '../../../../src/base/collections/get-or-insert.ts'
 import { takeCut } from '../../../../src/client/transactions/take-cut.ts'
 import type { Cut } from '../../../../src/records/cut.ts'
 import { CutCollector } from '../../../../src/transactions/cut-collector.ts'

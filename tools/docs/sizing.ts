@@ -1,11 +1,11 @@
 // The manual's sizing table, computed by the code that sizes a real node. test/node/heap.test.ts compares it with real processes.
 
-import { CONNECTION_BYTES } from '../src/broker/connection/client-memory.ts'
-import { defaultBudgetBytesOf, heapMibOf, REPLICA_BYTES } from '../src/base/memory-budget.ts'
-import { FakeClock } from '../src/env/testing/fake-clock.ts'
-import { FakeLogger } from '../src/env/testing/fake-logger.ts'
-import { planNodeMemory } from '../src/server/node-memory.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { CONNECTION_BYTES } from '../../src/broker/connection/client-memory.ts'
+import { defaultBudgetBytesOf, heapMibOf, REPLICA_BYTES } from '../../src/base/memory-budget.ts'
+import { FakeClock } from '../../src/env/testing/fake-clock.ts'
+import { FakeLogger } from '../../src/env/testing/fake-logger.ts'
+import { planNodeMemory } from '../../src/server/node-memory.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const GIB = 2 ** 30
 const MACHINE_GIB = [0.5, 1, 2, 4, 8]

@@ -1,8 +1,8 @@
 // Describes the part of a partition's log that is in tiered storage, as recorded in the metadata. An uploaded object belongs to the
 // log only once a committed `TierState` refers to it. No decision is ever based on listing the bucket.
 
-import type { LeaderEpoch, LogId, Offset } from './brand.ts'
-import type { Position } from './position.ts'
+import type { LeaderEpoch, LogId, Offset } from '../brand.ts'
+import type { Position } from '../position.ts'
 
 export interface TierState {
   /** The epoch of the leader that last updated this state. In-flight updates from older epochs are rejected. */

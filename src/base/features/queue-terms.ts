@@ -1,6 +1,6 @@
 // The names, limits and header syntax of queues, which brokers and clients share (docs/guides/queues.md).
 
-import { derivedTopicName } from './derived-topic-name.ts'
+import { derivedTopicName } from '../derived-topic-name.ts'
 
 export const QUEUE_CONFIG = 'chronik.queue.enable'
 export const QUEUE_DEAD_LETTER_TOPIC_CONFIG = 'chronik.queue.dead.letter.topic'

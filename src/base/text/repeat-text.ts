@@ -1,6 +1,6 @@
 // How the command line and the console show the rule of a repeating schedule.
 
-import type { RepeatRule } from './schedule-terms.ts'
+import type { RepeatRule } from '../features/schedule-terms.ts'
 
 const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 })
 

@@ -1,7 +1,7 @@
 // The names and formats of scheduled delivery, which clients and nodes share.
 
-import { derivedTopicName } from './derived-topic-name.ts'
-import { parsePointInTime, type TimeParseResult } from './point-in-time.ts'
+import { derivedTopicName } from '../derived-topic-name.ts'
+import { parsePointInTime, type TimeParseResult } from '../text/point-in-time.ts'
 
 /** When a schedule is due: epoch milliseconds as text, or RFC 3339 with an offset. */
 export const DELIVER_AT_HEADER = 'chronik-deliver-at'
