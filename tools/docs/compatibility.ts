@@ -47,7 +47,7 @@ export function compatibilityPage(): string {
       ['client', 'defect', 'remedy'],
       Object.values(clientDefects).map(({ client, what, remedy }) => [client, what, remedy]),
     ),
-    '### Logins',
+    '### Authentication',
     loginsIntro,
     loginsTable(),
   ].join('\n\n')}\n`

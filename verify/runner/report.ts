@@ -66,7 +66,7 @@ export function formatReport({ seed, gate, soak }: Plan, rows: readonly Row[], i
   ]
   const blocks = [
     '# Verification report',
-    `Written by \`npm run verify\`, with seed ${seed}.`,
+    `Written by \`npm run verify\`, with seed ${seed}.${hasSoaked ? '' : ' The soak (`--soak`) has not run.'}`,
     ...section('Gate', gate),
     ...(hasSoaked ? section('Soak', soak) : []),
   ]

@@ -28,7 +28,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
-    'those that the client is not authorized to describe. The brokers do not include a sick node that leads nothing. ' +
+    'those that the client is not authorized to describe. The brokers do not include a demoted node that leads nothing. ' +
     'A node that does not reach a leader still names it, until it has proof that the leader is down. A partition without a ' +
     'leader keeps its last leader epoch, as far as the node or its peers have learned it.'
   readonly #descriptions = new WideTopicDescriptions()
