@@ -109,6 +109,7 @@ const codeFolders = ['src', 'console', 'harness', 'tools', 'verify', 'bench', 't
 const readings = [
   ['types', [tool('typescript', 'bin/tsc'), '-p', '.']],
   ['types of the console', [tool('typescript', 'bin/tsc'), '-p', 'console']],
+  ['types of the site', [tool('typescript', 'bin/tsc'), '-p', 'tools/site/browser']],
   ['lint', [tool('oxlint', 'bin/oxlint'), '--type-aware', '--deny-warnings']],
   ['format', [tool('oxfmt', 'bin/oxfmt'), '--list-different', ...codeFolders]],
 ]

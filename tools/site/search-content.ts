@@ -1,0 +1,37 @@
+// Chooses what the search indexes: every page in the navigation and every decision. "Moved" stubs and the front page are left out.
+
+import type { Rendering } from './markdown.ts'
+import { type NavigationSection, type Place, placeOf, PROJECT } from './pages.ts'
+import type { PageKind, SearchData, SearchPage, SearchPassage } from './search.ts'
+
+function kindOf(source: string, { section }: Place): PageKind {
+  if (source.startsWith('docs/decisions/') || source === 'CHANGELOG.md') return 'history'
+  if (section === PROJECT || section.title === 'Internals' || source.startsWith('docs/internals/')) return 'internals'
+  return source.startsWith('docs/reference/') ? 'reference' : 'task'
+}
+
+export function searchContentOf(
+  renderings: readonly Rendering[],
+  navigation: readonly NavigationSection[],
+): Omit<SearchData, 'index'> {
+  const pages: SearchPage[] = []
+  const passages: SearchPassage[] = []
+  for (const { source, shownAt, passages: outline } of renderings) {
+    const place = placeOf(source, navigation)
+    if (place === undefined) continue
+    const { item, section } = place
+    const hasRow = item.source === source
+    for (const [at, { anchor, heading, text }] of outline.entries()) {
+      passages.push({ page: pages.length, anchor: at === 0 ? '' : anchor, heading, text: text.replace(/[ ·]+$/, '') })
+    }
+    pages.push({
+      path: shownAt,
+      source,
+      title: outline[0]?.heading ?? item.label,
+      summary: hasRow ? `${item.label}: ${item.summary.replaceAll(/\]\(.*?\)/g, '')}` : '',
+      section: hasRow ? section.title : item.label,
+      kind: kindOf(source, place),
+    })
+  }
+  return { pages, passages }
+}
