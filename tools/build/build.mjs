@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wr
 import { join } from 'node:path'
 import { bundle } from './bundle.mjs'
 import { bundleConsole } from './bundle-console.mjs'
+import { copyChartFiles } from './chart-files.mjs'
 import { hasDeclarations, writeDeclarations } from './declarations.mjs'
 
 const DIST = 'dist'
@@ -14,8 +15,8 @@ const ABANDONED_MS = 3_600_000
 const ESBUILD_GC = { GOGC: 'off', GOMEMLIMIT: '768MiB' }
 
 /**
- * Builds the JavaScript and, with `withTypes`, the type declarations. Returns whether it built anything. The old `dist` stays until
- * the new one is complete.
+ * Builds the JavaScript and, with `withTypes`, what only the package needs: the type declarations and the chart's copied files. Returns
+ * whether it built anything. The old `dist` stays until the new one is complete.
  */
 export async function build({ withTypes, pinnedNode, say, fail }) {
   const stamp = stampOfSources()
@@ -33,7 +34,9 @@ export async function build({ withTypes, pinnedNode, say, fail }) {
     rmSync(DIST, { recursive: true, force: true })
     renameSync(fresh, DIST)
   }
-  if (!withTypes || hasDeclarations(DIST)) return isStale
+  if (!withTypes) return isStale
+  copyChartFiles()
+  if (hasDeclarations(DIST)) return isStale
   say('writing the type declarations …')
   if (!writeDeclarations(DIST, pinnedNode)) fail('tsc failed with the errors above')
   return true

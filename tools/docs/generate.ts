@@ -1,4 +1,4 @@
-// `npm run docs`: generates the reference pages of docs/, the dashboard and the Helm chart's derived files from the tables that the
+// `npm run docs`: generates the reference pages of docs/, the dashboard and the Helm chart's schema from the tables that the
 // program itself uses. A test checks that the committed files are up to date.
 
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -20,7 +20,6 @@ export interface GeneratedPage {
 }
 
 const MEMORY_PAGE = 'docs/operations/memory.md'
-const CHART = 'ops/helm/chronik'
 const fileText = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
 
 export async function generatedPages(): Promise<readonly GeneratedPage[]> {
@@ -32,10 +31,7 @@ export async function generatedPages(): Promise<readonly GeneratedPage[]> {
     { path: 'docs/reference/metrics.md', text: await metricsPage() },
     { path: 'ops/cluster-file.schema.json', text: clusterFileSchemaText() },
     { path: 'ops/grafana/dashboard.json', text: dashboardText() },
-    // Copy these files into the chart, because Helm can't read files outside it.
-    { path: `${CHART}/files/dashboard.json`, text: dashboardText() },
-    { path: `${CHART}/files/alerts.yaml`, text: fileText('ops/prometheus/alerts.yaml') },
-    { path: `${CHART}/values.schema.json`, text: chartSchemaText() },
+    { path: 'ops/helm/chronik/values.schema.json', text: chartSchemaText() },
   ]
 }
 

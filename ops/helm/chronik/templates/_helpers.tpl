@@ -225,3 +225,10 @@ ignores all soft ones on a machine that lacks the label of one of them, as machi
     defaultMode: 0440
 {{- end }}
 {{- end }}
+
+{{/* A file from outside the chart: (list $ NAME). A checkout links to it in files/. npm packs no links, so a package has a copy in packed/. */}}
+{{- define "chronik.file" -}}
+{{- $files := (first .).Files }}
+{{- $name := last . }}
+{{- $files.Get (print "files/" $name) | default ($files.Get (print "packed/" $name)) | required (print "the chart lacks files/" $name "; copy it from a checkout with cp -rL, or use a packaged chart") }}
+{{- end }}

@@ -63,7 +63,7 @@ kind: PrometheusRule
 metadata:
   name: {{ $.Release.Name }}
   labels: {{- mergeOverwrite (include "chronik.labels" $ | fromYaml) (.labels | default dict) | toYaml | nindent 4 }}
-spec: {{- $.Files.Get "files/alerts.yaml" | fromYaml | toYaml | nindent 2 }}
+spec: {{- include "chronik.file" (list $ "alerts.yaml") | fromYaml | toYaml | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- with .Values.monitoring.dashboard }}
@@ -75,6 +75,6 @@ metadata:
   name: {{ $.Release.Name }}-dashboard
   labels: {{- mergeOverwrite (include "chronik.labels" $ | fromYaml) (.labels | default dict) | toYaml | nindent 4 }}
 data:
-  chronik.json: {{ $.Files.Get "files/dashboard.json" | toJson }}
+  chronik.json: {{ include "chronik.file" (list $ "dashboard.json") | toJson }}
 {{- end }}
 {{- end }}
