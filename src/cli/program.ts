@@ -9,6 +9,7 @@ import { Failure } from '../base/failure.ts'
 import { nearestName } from '../base/text/nearest.ts'
 import { withoutSecrets } from '../base/text/redaction.ts'
 import { VERSION } from '../base/version.ts'
+import { packageRoot } from '../env/node/files/package-files.ts'
 
 const about = `An event log that speaks the Kafka protocol and does not lose acknowledged messages.
 
@@ -44,6 +45,7 @@ export async function buildCommandLineParser(
     .usage('[options] [command]')
     .helpOption('-h, --help', 'show help')
     .helpCommand('help [command]', 'show help for a command')
+    .addHelpText('after', () => `\nThe manual, whose pages messages name as docs/…, is in ${packageRoot()}/docs.`)
     .showHelpAfterError('(chronik --help shows the commands)')
   const wanted = args[0] === 'help' ? args[1] : args.find((arg) => !arg.startsWith('-'))
   for (const entry of table) {
