@@ -21,6 +21,7 @@ const programs = {
   'chaos-bugs': 'verify/chaos/bugs/main.ts',
   compat: 'test/compat/run.ts',
   'complete-lock': 'tools/complete-lock.ts',
+  dist: 'tools/dist/main.ts',
   failures: 'verify/cluster/run.ts',
   fuzz: 'verify/storage/fuzz.ts',
   image: 'test/image/run.ts',
@@ -30,6 +31,7 @@ const programs = {
   mutants: 'verify/mutants/main.ts',
   screenshots: 'tools/docs/screenshots.ts',
   sim: 'verify/sim/main.ts',
+  site: 'tools/site/main.ts',
   verify: 'verify/main.ts',
 }
 
@@ -70,9 +72,8 @@ async function main() {
 }
 
 /** The options that would otherwise be dropped without an error, so that a longer or different run would start. */
-const COMMON_OPTIONS = 'again bugs changed list mode regressions report sample scenario seed seeds soak types'.split(
-  ' ',
-)
+const COMMON_OPTIONS =
+  'again bugs changed check list mode out regressions report sample scenario seed seeds soak types'.split(' ')
 
 /** npm keeps the options that come before `--` for itself, and passes them on only in the environment. */
 function refuseOptionsKeptByNpm(name) {

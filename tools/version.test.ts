@@ -24,3 +24,11 @@ test('the Helm chart has the same version, and installs the image of that versio
   const built = [...page.matchAll(/registry\.example\.com\/chronik:(\S+)/g)].map(([, tag]) => tag)
   assert.deepEqual(built, [VERSION, VERSION])
 })
+
+test('the installation instructions name the files and images of this version', () => {
+  for (const name of ['README.md', 'docs/getting-started/install.md']) {
+    const page = readFileSync(new URL(`../${name}`, import.meta.url), 'utf8')
+    const named = page.match(/(?<=chronik(?:-chart|-dev)?[-_:])\d+\.\d+\.\d+(?:-rc\.\d+)?/g)
+    assert.deepEqual([...new Set(named)], [VERSION], name)
+  }
+})
