@@ -31,12 +31,11 @@ export const crdFiles: readonly string[] = modules.flatMap(([module, files]) =>
 
 /** Installs the tools. Returns undefined on success, or the reason for the failure. */
 export async function installTools(): Promise<string | undefined> {
-  return (
-    (await tryInstall('prometheus')) ??
-    (await installFromConda(helm3Directory, ['kubernetes-helm=3.15'])) ??
-    downloadTypes()
-  )
+  return (await tryInstall('prometheus')) ?? (await installHelm3()) ?? downloadTypes()
 }
+
+export const installHelm3 = (): Promise<string | undefined> =>
+  installFromConda(helm3Directory, ['kubernetes-helm=3.15'])
 
 async function downloadTypes(): Promise<string | undefined> {
   if (crdFiles.every((file) => existsSync(file))) return undefined

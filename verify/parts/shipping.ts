@@ -1,6 +1,6 @@
-// The parts of `npm run verify` that check what ships: the package, the Helm chart, the image and the systemd unit.
+// The parts of `npm run verify` that check what ships: the package, the Helm chart, the image, the release artifacts and the systemd unit.
 
-import { type Command, node, type Part, scenarios, shares, slot, task } from '../runner/part.ts'
+import { type Command, node, type Part, scenarios, shares, slot, task, whole } from '../runner/part.ts'
 
 const HELM = node('test/helm/run.ts')
 
@@ -10,6 +10,7 @@ const PACKAGE = [
   node('--test test/package/test-cluster.ts'),
   node('--test test/package/node-versions.ts'),
   node('--test test/package/jobs.ts'),
+  task('site', '--check'),
 ]
 
 const KUBERNETES = [
@@ -20,16 +21,19 @@ const KUBERNETES = [
   'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
   'drain machine-lost disk-lost cut-off',
 ]
-/** Two scenarios take as long as the systemd suite, with which they alternate in the gate. */
+/** Two scenarios take as long as the systemd suite, with which they take turns in the gate. */
 const KUBERNETES_PAIRS = KUBERNETES.join(' ').match(/\S+( \S+)?/g)!
 const SYSTEMD: Command = ['bash', 'test/systemd/run']
+const SYSTEMD_DEB: Command = [...SYSTEMD, 'deb']
+const ARTIFACTS = node('test/dist/run.ts')
+const WORKFLOWS = node('test/dist/workflows.ts')
 
 const kubernetes = (names: string): Command => scenarios('kubernetes', names)
 
 export const shippingParts = (): Part[] => [
   {
     name: 'package',
-    what: 'npm installs the package from git; `chronik/testing` works in three test runners, and `chronik/queue` on Node 20',
+    what: 'npm installs from git; `chronik/testing` works in three runners, and `chronik/queue` on Node 20; the site works in a browser',
     gate: [slot(90, ...PACKAGE)],
     soak: PACKAGE,
     sample: [
@@ -54,9 +58,21 @@ export const shippingParts = (): Part[] => [
   },
   {
     name: 'deployment',
-    what: 'the systemd unit in an emulated machine; the Helm chart on a real Kubernetes: rollouts, scaling, lost machines (Debian, root)',
-    gate: [slot(600, ...KUBERNETES_PAIRS.flatMap((pair) => [SYSTEMD, kubernetes(pair)]))],
-    soak: [...KUBERNETES.map(kubernetes), SYSTEMD],
+    what: 'the release artifacts in a minimal Debian; systemd in an emulated machine; the Helm chart on a real Kubernetes (Debian, root)',
+    gate: [
+      slot(
+        600,
+        ...KUBERNETES_PAIRS.flatMap((pair, i) => [i % 2 === 0 ? SYSTEMD : SYSTEMD_DEB, kubernetes(pair), ARTIFACTS]),
+      ),
+    ],
+    soak: [...KUBERNETES.map(kubernetes), SYSTEMD, SYSTEMD_DEB, ARTIFACTS],
     sample: [],
+  },
+  {
+    name: 'workflows',
+    what: "actionlint accepts the GitHub workflows, and shellcheck the Debian package's scripts",
+    ...whole(3, WORKFLOWS),
+    sample: [WORKFLOWS],
+    isCpuBound: true,
   },
 ]

@@ -1,0 +1,30 @@
+name: Nightly gate
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  gate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    # The suites need Debian's packages, and root for their namespaces.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the suites build the released versions from the history
+          persist-credentials: false
+      - uses: ./.github/actions/suite-tools
+      - run: npm run verify
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v7
+        with:
+          name: verify-report
+          path: verify-report.md
