@@ -9,6 +9,7 @@ import { certificateSubjectOf } from './distinguished-name.ts'
 import {
   caCertificatesOf,
   certificateExpiryMs,
+  isMissingPassword,
   tlsIdentityFromKeyStore,
   type KeyStore,
   pemIdentity,
@@ -64,6 +65,16 @@ test('a truststore yields its CA certificates without a key', () => {
   }
   assert.equal(subjects(caCertificatesOf(store('node.pem'))).length, 2)
   assert.equal(subjects(caCertificatesOf(store('trust.jks', ''))).length, 1)
+})
+
+test('as in Java, the certificates of a PKCS#12 truststore need no password unless they are encrypted', () => {
+  assert.deepEqual(subjects(caCertificatesOf(store('unencrypted-trust.p12', ''))), ['CN=Test authority'])
+  assert.throws(() => caCertificatesOf(store('unencrypted-trust.p12', 'other')), /password is wrong/)
+  assert.throws(() => caCertificatesOf(store('keytool-key.p12', '')), isMissingPassword)
+  assert.throws(
+    () => caCertificatesOf(store('keytool-key.p12', 'other')),
+    (error) => !isMissingPassword(error),
+  )
 })
 
 test("a JKS truststore does not trust the issuers of a key's certificate", () => {

@@ -7,7 +7,7 @@ import { parsePointInTime } from '../base/text/point-in-time.ts'
 import { certificatesIn } from '../env/certificates.ts'
 import type { TlsIdentity } from '../env/tls.ts'
 import { readJks, WrongKeyPassword } from './jks.ts'
-import { type KeyStoreContents, readPkcs12, WrongPassword } from './pkcs12.ts'
+import { type KeyStoreContents, readPkcs12, unencryptedCertificatesOf, WrongPassword } from './pkcs12.ts'
 
 export interface KeyStore {
   readonly bytes: Uint8Array
@@ -21,6 +21,13 @@ export interface KeyStore {
 export class KeyStoreError extends Error {
   override readonly name = 'KeyStoreError'
 }
+
+/** Whether the error says that a store is encrypted and no password is set. Java reads such a truststore as an empty one. */
+export function isMissingPassword(error: unknown): boolean {
+  return error instanceof MissingPassword || (error instanceof KeyStoreError && isMissingPassword(error.cause))
+}
+
+class MissingPassword extends KeyStoreError {}
 
 type StoreKind = 'PEM' | 'PKCS12' | 'JKS'
 
@@ -64,9 +71,20 @@ function withPemLineBreaks([whole, kind = '', body = '']: readonly string[]): st
 
 /** Returns a truststore's CA certificates as PEM. Throws KeyStoreError. */
 export function caCertificatesOf(store: KeyStore): Uint8Array {
-  const certificates = kindOf(store) === 'PEM' ? certificatesIn(store.bytes) : unpacked(store).certificates
+  const certificates = kindOf(store) === 'PEM' ? certificatesIn(store.bytes) : trustedIn(store)
   if (certificates.length === 0) throw new KeyStoreError('it contains no certificate')
   return pemOf(certificates.map(certificate))
+}
+
+function trustedIn(store: KeyStore): readonly Uint8Array[] {
+  try {
+    return unpacked(store).certificates
+  } catch (error) {
+    if (!(error instanceof MissingPassword)) throw error
+    const open = explained(store, () => unencryptedCertificatesOf(store.bytes))
+    if (open.length === 0) throw error
+    return open
+  }
 }
 
 /** Returns the expiry time of the node's own certificate, in milliseconds since 1970. */
@@ -103,18 +121,24 @@ function kindOf({ bytes, type }: KeyStore): StoreKind {
 function unpacked(store: KeyStore, keyPassword?: string): KeyStoreContents {
   const { bytes, password } = store
   const isJks = kindOf(store) === 'JKS'
+  return explained(store, () => (isJks ? readJks(bytes, password, keyPassword) : readPkcs12(bytes, password)))
+}
+
+/** Turns the errors of the readers into KeyStoreError. */
+function explained<T>(store: KeyStore, read: () => T): T {
   try {
-    return isJks ? readJks(bytes, password, keyPassword) : readPkcs12(bytes, password)
+    return read()
   } catch (error) {
     if (error instanceof WrongKeyPassword) {
       throw new KeyStoreError('its private key has another password; set it as ssl.key.password', { cause: error })
     }
     if (error instanceof WrongPassword) {
-      const why = password === '' ? 'it needs a password' : 'the password is wrong'
-      throw new KeyStoreError(`${why}; set the password of this keystore or truststore`, { cause: error })
+      const remedy = 'set the password of this keystore or truststore'
+      if (store.password === '') throw new MissingPassword(`it needs a password; ${remedy}`, { cause: error })
+      throw new KeyStoreError(`the password is wrong; ${remedy}`, { cause: error })
     }
     if (!(error instanceof SyntaxError)) throw error
-    if (isJks) throw new KeyStoreError(error.message, { cause: error })
+    if (kindOf(store) === 'JKS') throw new KeyStoreError(error.message, { cause: error })
     throw new KeyStoreError(
       `${error.message}; convert it: openssl pkcs12 -legacy -in OLD -out ` +
         'all.pem, then use the PEM file directly or export it to PKCS#12 again',

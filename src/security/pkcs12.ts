@@ -1,6 +1,6 @@
 // Reads PKCS#12 stores (RFC 7292) from keytool, openssl and other tools, with or without a key. Node.js reads only those with a key.
 
-import { createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto'
+import { createDecipheriv, createHmac, getCiphers, hash, pbkdf2Sync } from 'node:crypto'
 import {
   derContent,
   type DerValue,
@@ -32,8 +32,13 @@ const Id = {
   certificateBag: '1.2.840.113549.1.12.10.1.3',
   pbes2: '1.2.840.113549.1.5.13',
   pbkdf2: '1.2.840.113549.1.5.12',
-  tripleDes: '1.2.840.113549.1.12.1.3',
 } as const
+
+/** The ciphers whose key and IV come from PKCS#12's own derivation. Node.js has RC2 only with --openssl-legacy-provider. */
+const OLD_CIPHERS: Readonly<Record<string, { readonly name: string; readonly keyBytes: number }>> = {
+  '1.2.840.113549.1.12.1.3': { name: 'des-ede3-cbc', keyBytes: 24 },
+  '1.2.840.113549.1.12.1.6': { name: 'rc2-40-cbc', keyBytes: 5 },
+}
 
 interface HashFacts {
   readonly name: string
@@ -77,6 +82,22 @@ export function readPkcs12(bytes: Uint8Array, password: string): KeyStoreContent
   return found
 }
 
+/** Returns the certificates that are not encrypted, without the integrity check, as Java does if it has no password. Throws SyntaxError. */
+export function unencryptedCertificatesOf(bytes: Uint8Array): readonly Uint8Array[] {
+  const [, authSafe] = derChildren(parseDerValues(bytes)[0])
+  return derChildren(parseDerValues(dataOf(authSafe))[0])
+    .filter((safe) => derObjectId(derChildren(safe)[0]) === Id.data)
+    .flatMap((safe) => derChildren(parseDerValues(dataOf(safe))[0]))
+    .map((bag) => derChildren(bag))
+    .filter(([type]) => derObjectId(type) === Id.certificateBag)
+    .map(([, held]) => certificateOf(derChildren(held, derContextTag(0))[0]))
+}
+
+function certificateOf(bagValue: DerValue | undefined): Uint8Array {
+  const [certificate] = derChildren(derChildren(bagValue)[1], derContextTag(0))
+  return derContent(certificate, DerTag.octets)
+}
+
 function takeBag(
   bag: DerValue,
   password: string,
@@ -85,11 +106,9 @@ function takeBag(
   const [type, held] = derChildren(bag)
   const [value] = derChildren(held, derContextTag(0))
   switch (derObjectId(type)) {
-    case Id.certificateBag: {
-      const [certificate] = derChildren(derChildren(value)[1], derContextTag(0))
-      found.certificates.push(derContent(certificate, DerTag.octets))
+    case Id.certificateBag:
+      found.certificates.push(certificateOf(value))
       return
-    }
     case Id.keyBag:
       if (value !== undefined) found.keys.push(value.whole)
       return
@@ -137,7 +156,8 @@ function cipherOf(
 ): { readonly cipher: string; readonly key: Uint8Array; readonly iv: Uint8Array } {
   const [type, parameters] = derChildren(algorithm)
   const id = derObjectId(type)
-  if (id === Id.tripleDes) {
+  const old = OLD_CIPHERS[id]
+  if (old !== undefined && getCiphers().includes(old.name)) {
     const [salt, count] = derChildren(parameters)
     const made = (purpose: number, length: number): Uint8Array =>
       derivedKey(SHA1, {
@@ -147,7 +167,7 @@ function cipherOf(
         iterations: iterationsOf(count),
         salt: derContent(salt, DerTag.octets),
       })
-    return { cipher: 'des-ede3-cbc', key: made(1, 24), iv: made(2, 8) }
+    return { cipher: old.name, key: made(1, old.keyBytes), iv: made(2, 8) }
   }
   if (id !== Id.pbes2) throw unreadable(id)
   const [derivation, scheme] = derChildren(parameters)

@@ -8,7 +8,7 @@ import type { NetListener } from '../env/network.ts'
 import { readSmallFile } from '../env/small-file.ts'
 import type { ListenTls, TlsTrust } from '../env/tls.ts'
 import { certificateSubjectOf } from '../security/distinguished-name.ts'
-import { certificateExpiryMs, certificateHostChecker, KeyStoreError } from '../security/key-store.ts'
+import { certificateExpiryMs, certificateHostChecker, isMissingPassword, KeyStoreError } from '../security/key-store.ts'
 import type { Principal } from '../security/principal.ts'
 import { PrincipalMapping } from '../security/principal-mapping.ts'
 import {
@@ -33,6 +33,7 @@ export class ListenerCertificates implements ListenerEncryption {
   readonly tls: Omit<ListenTls, 'onRefused'>
   readonly #env: CertificatesEnv
   readonly #text: SettingLookup
+  readonly #auth: string
   readonly #mapping: PrincipalMapping
   #inUse: KeyStoreFilesByPath
   /** The file contents at the last poll. */
@@ -54,10 +55,11 @@ export class ListenerCertificates implements ListenerEncryption {
     this.#env = env
     this.listener = listener
     this.#text = text
+    this.#auth = auth
     this.#inUse = files
     this.#seen = files
     this.#mapping = PrincipalMapping.parse(text('ssl.principal.mapping.rules'))
-    const trust = trustFrom(text, files)
+    const trust = trustFrom(text, files, auth)
     const versions = tlsVersionsFromSettings(text)
     if (auth !== 'none' && trust.authorities === undefined) {
       throw new KeyStoreError(
@@ -131,7 +133,7 @@ export class ListenerCertificates implements ListenerEncryption {
       const isSettled = areSame(files, before)
       if (!isSettled || areSame(files, this.#inUse) || areSame(files, this.#refused)) return
       this.#refused = files
-      const trust = trustFrom(this.#text, files)
+      const trust = trustFrom(this.#text, files, this.#auth)
       for (const port of this.#ports) port.renew?.(trust)
       this.#refused = undefined
       this.#inUse = files
@@ -166,15 +168,21 @@ async function filesOf(env: CertificatesEnv, text: SettingLookup): Promise<KeySt
   return files
 }
 
-function trustFrom(text: SettingLookup, files: KeyStoreFilesByPath): TlsTrust {
+function trustFrom(text: SettingLookup, files: KeyStoreFilesByPath, auth: string): TlsTrust {
   const identity = tlsIdentityFromSettings(text, files)
   if (identity === undefined) {
     throw new KeyStoreError(
       'TLS needs a certificate: set ssl.keystore.location to a file with the certificate and its key',
     )
   }
-  const authorities = caCertificatesFromSettings(text, files)
-  return authorities === undefined ? { identity } : { identity, authorities }
+  try {
+    const authorities = caCertificatesFromSettings(text, files)
+    return authorities === undefined ? { identity } : { identity, authorities }
+  } catch (error) {
+    // A listener that asks for no client certificate never consults the truststore, and Kafka starts without its password.
+    if (auth === 'none' && isMissingPassword(error)) return { identity }
+    throw error
+  }
 }
 
 function areSame(files: KeyStoreFilesByPath, others: KeyStoreFilesByPath | undefined): boolean {

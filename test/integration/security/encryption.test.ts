@@ -1,6 +1,7 @@
 // Tests a simulated TLS listener: certificates are reloaded at run time, and invalid configs are rejected.
 
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { certificatesIn } from '../../../src/env/certificates.ts'
@@ -110,6 +111,23 @@ test('an invalid TLS config is rejected at startup, with advice', async () => {
   const { securityProtocol: _, ...unsaid } = LISTENER
   const open = Chronik.start({ env, dataDir: '/data', listeners: [unsaid] })
   await assert.rejects(simulation.settle(open), /listener SSL: set its securityProtocol/)
+})
+
+test('an encrypted truststore needs its password only if the listener asks for client certificates', async () => {
+  const simulation = new Simulation(1)
+  const env = simulation.host('node').boot()
+  const store = readFileSync(new URL('../../../src/security/fixtures/keytool-key.p12', import.meta.url))
+  await simulation.settle(write(env, KEY_STORE, store))
+  const stores = {
+    'ssl.keystore.location': KEY_STORE,
+    'ssl.keystore.password': 'chronik-test',
+    'ssl.truststore.location': KEY_STORE,
+  }
+  const start = (config: Record<string, string>) =>
+    simulation.settle(Chronik.start({ env, dataDir: '/data', listeners: [LISTENER], config: { ...stores, ...config } }))
+  await assert.rejects(start({ 'ssl.client.auth': 'requested' }), /it needs a password/)
+  await assert.rejects(start({ 'ssl.truststore.password': 'other' }), /the password is wrong/)
+  await simulation.settle((await start({})).stop())
 })
 
 test('a failed TLS handshake is audited', async () => {
