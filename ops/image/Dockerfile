@@ -26,17 +26,23 @@ RUN node tools/development-image.mjs /image/development
 
 FROM ${DEBIAN} AS development
 # What health checks and start scripts call. As in Confluent's image, sh is bash: scripts use /dev/tcp, and variables have hyphens.
-RUN apt-get update && apt-get install --yes --no-install-recommends curl libstdc++6 net-tools netcat-openbsd procps \
+RUN apt-get update && apt-get install --yes --no-install-recommends \
+    curl iproute2 jq libstdc++6 net-tools netcat-openbsd openssl procps wget \
     && rm -rf /var/lib/apt/lists/* && ln -sf bash /usr/bin/sh
+# The users of the images of Apache and Confluent, and of Bitnami, Debezium and Strimzi.
+RUN useradd --uid 1000 --user-group --create-home --shell /bin/bash appuser \
+    && useradd --uid 1001 --user-group --create-home --shell /bin/bash kafka
 COPY --from=build /image/runtime/usr/bin/node /usr/bin/node
 COPY --from=build /image/runtime/usr/share/doc/node /usr/share/doc/node
 COPY --from=build /image/duckdb /
 COPY --from=build /image/program/opt /opt
 COPY --from=build /image/development /
+# The legacy provider opens the PKCS#12 stores of Java 8 to 11, which are encrypted with RC2.
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     KAFKA_HOME=/opt/kafka \
+    NODE_OPTIONS=--openssl-legacy-provider \
     CHRONIK_KAFKA_ENV=true \
-    CHRONIK_HTTP=0.0.0.0:6092 \
+    CHRONIK_DEFAULT_HTTP=0.0.0.0:6092 \
     CHRONIK_REPLICATION_FACTOR_RAISE_TWO=true \
     CHRONIK_SQL_ENABLE=true
 # It runs as root, because the volumes and secrets of compose files belong to the different users of Kafka's images.

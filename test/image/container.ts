@@ -18,11 +18,13 @@ directory=$1 image=$2 number=$3 temporary=$4 writable=$5 name=$6
 shift 6
 echo "$name" > /proc/sys/kernel/hostname
 outside=/proc/1/ns/net link=veth$number
-ip link set lo up
-ip link add eth0 type veth peer name "$link" netns "$outside"
-ip address add "10.88.0.$number/24" dev eth0
-ip link set eth0 up
-nsenter --net="$outside" ip link set "$link" master containers up
+if [ ! /proc/self/ns/net -ef "$outside" ]; then
+  ip link set lo up
+  ip link add eth0 type veth peer name "$link" netns "$outside"
+  ip address add "10.88.0.$number/24" dev eth0
+  ip link set eth0 up
+  nsenter --net="$outside" ip link set "$link" master containers up
+fi
 
 root=$directory/root
 mount -t tmpfs tmpfs "$directory"
@@ -42,7 +44,7 @@ shift
 exec env -i "$@"`
 
 export interface ContainerOptions {
-  /** The host name by which other containers reach this one. */
+  /** The host names by which other containers reach this one, separated by spaces. */
   readonly name?: string
   /** The container's own host name. Default: one that the engine makes up, as Docker does. */
   readonly hostName?: string
@@ -53,8 +55,11 @@ export interface ContainerOptions {
   readonly volumes?: Readonly<Record<string, string>>
   /** Whether /tmp is writable, which it is not with plain `--read-only`. */
   readonly temporary?: boolean
-  /** `uid:gid`, as for `--user`. */
+  /** As for `--user`: a name or an id, optionally followed by a colon and a group. */
   readonly user?: string
+  readonly workingDirectory?: string
+  /** Whether the container shares the host's network, as with `--network host`. */
+  readonly hostNetwork?: boolean
   readonly entrypoint?: readonly string[]
   /** Default: the engine's image. */
   readonly image?: ImageRoot
@@ -86,15 +91,16 @@ export class ContainerEngine {
   start(options: ContainerOptions = {}): Container {
     const { directory, config } = options.image ?? this.#image
     const number = ++this.#last
-    const address = `10.88.0.${number}`
+    const address = `10.88.0.${options.hostNetwork ? 1 : number}`
     const { name = '', hostName = `container-${number}` } = options
     appendFileSync(this.hostsFile, `${address} ${hostName} ${name}\n`)
     const own = path.join(this.#directory, `container-${number}`)
     mkdirSync(own)
-    const [uid, gid] = (options.user ?? (config.user || '0:0')).split(':')
-    const environment = { ...config.environment, ...options.environment }
+    const { uid, gid } = idsOf(options.user ?? (config.user || '0:0'), directory)
+    const environment = { HOSTNAME: hostName, ...config.environment, ...options.environment }
     const mounts = { ...options.volumes, '/etc/hosts': this.hostsFile }
-    const namespaces = ['--net', '--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child']
+    const namespaces = ['--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child']
+    if (!options.hostNetwork) namespaces.push('--net')
     const program = new Program('unshare', [
       ...namespaces,
       '/bin/sh',
@@ -112,7 +118,7 @@ export class ContainerEngine {
       ...Object.entries(environment).map(([name, value]) => `${name}=${value}`),
       '/usr/bin/unshare',
       `--root=${own}/root`,
-      `--wd=${config.workingDirectory}`,
+      `--wd=${options.workingDirectory ?? config.workingDirectory}`,
       `--setgid=${gid}`,
       `--setuid=${uid}`,
       ...(options.entrypoint ?? config.entrypoint),
@@ -121,6 +127,20 @@ export class ContainerEngine {
     const enter = ['--all', '--root', '--wd', `--setgid=${gid}`, `--setuid=${uid}`]
     return new Container(program, { address, enter, environment })
   }
+}
+
+/** Like Docker, looks names up in the image, and gives a user without an entry the group 0. */
+function idsOf(given: string, root: string): { readonly uid: string; readonly gid: string } {
+  if (/^\d+:\d+$/.test(given)) return { uid: given.split(':')[0]!, gid: given.split(':')[1]! }
+  const find = (file: string, key: string): string[] => {
+    const entries = readFileSync(path.join(root, 'etc', file), 'utf8').split('\n')
+    const found = entries.map((line) => line.split(':')).find(([name, , id]) => name === key || id === key)
+    if (found === undefined && !/^\d+$/.test(key)) throw new Error(`the image has no ${key} in /etc/${file}`)
+    return found?.slice(2) ?? [key, '0']
+  }
+  const [user = '', group] = given.split(':')
+  const [uid = '', gid = ''] = find('passwd', user)
+  return { uid, gid: group === undefined ? gid : find('group', group)[0]! }
 }
 
 interface Inside {

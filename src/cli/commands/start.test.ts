@@ -50,6 +50,7 @@ class FakeWorld implements StartCliContext {
   readonly readSecret = readSecretFile
   readonly readText = async (): Promise<undefined> => undefined
   readonly hostName = 'box'
+  readonly hostAddress = (): undefined => undefined
   readonly print = (text: string): void => void this.printed.push(text)
   readonly say = (text: string): void => void this.said.push(text)
   readonly signals = {

@@ -10,7 +10,11 @@ import { HTTP_TOKEN_SECRET_KIND, readSecret, readInitialUserCredentials, type Se
 import { securityWarnings } from '../options/security-warnings.ts'
 import { type ParsedConfigFile, parseConfigFile } from '../options/file.ts'
 import { absolutePath } from '../paths.ts'
-import { gatherStartSettings, type StartSettings, type StartSettingsContext } from '../options/start-settings.ts'
+import {
+  gatherStartSettings,
+  type StartSettingsWithDefaults,
+  type StartSettingsContext,
+} from '../options/start-settings.ts'
 import type { Address } from '../../base/parse-options.ts'
 import { type NodeOptions, type StartOptions, startOptionsFromSettings } from '../options/start.ts'
 import type { ApplyingNode } from '../cluster-file/at-start.ts'
@@ -26,6 +30,7 @@ import {
   SHARD_DIRECTORY,
 } from '../start/reset.ts'
 import type { Container } from '../start/container.ts'
+import { startOnFreeHttpPort } from '../start/free-http-port.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import { type ProcessExitFunction, runUntilStopped, type Signals } from '../start/stopping.ts'
@@ -48,7 +53,7 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
 }
 
 /** The command's I/O dependencies, which tests replace. */
-export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' | 'readText'> {
+export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' | 'hostAddress' | 'readText'> {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   /** The container that this process runs in. Undefined outside a container. */
@@ -137,7 +142,7 @@ function collect(value: string, before: readonly string[] | undefined): readonly
 async function start(given: Given, world: StartCliContext): Promise<void> {
   if (given.asShard !== undefined) return (await import('../shards/run-shard.ts')).runShard(world.signals)
   if (given.yes === true && given.reset !== true) throw usageError('--yes needs --reset')
-  const { options, readsKafkaEnv } = await readOptions(given, world)
+  const { options, readsKafkaEnv, isHttpPortOptional } = await readOptions(given, world)
   const applyFiles = world.environment[APPLY_ENV_VAR]
     ? await (await import('../cluster-file/at-start.ts')).prepareNodeApply(world.say, readsKafkaEnv)
     : undefined
@@ -155,7 +160,9 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
   const signs = isPart ? undefined : await world.lifeSigns?.(env)
   const off = signs && signals.on(() => signs.stopping())
   await runUntilStopped({ ...world, signals }, env, async () => {
-    const node = await startNodes(options, env, world, signs).catch(async (error: unknown) => {
+    const startWith = (chosen: NodeOptions): Promise<RunningNode> => startNodes(chosen, env, world, signs)
+    const starting = isHttpPortOptional ? startOnFreeHttpPort(options, startWith, world.say) : startWith(options)
+    const node = await starting.catch(async (error: unknown) => {
       throw explainStartFailure(await startFailureRootCause(error, options, env), options, world.container)
     })
     const { dataDir, cluster } = options
@@ -216,7 +223,7 @@ async function readFile(path: string, world: StartCliContext): Promise<ParsedCon
 async function readOptions(
   given: Given,
   world: StartCliContext,
-): Promise<{ readonly options: NodeOptions; readonly readsKafkaEnv: boolean }> {
+): Promise<{ readonly options: NodeOptions; readonly readsKafkaEnv: boolean; readonly isHttpPortOptional: boolean }> {
   const flags = settings.flatMap(({ flag }) => {
     const values = flag === undefined ? undefined : given[camelCase(flag.name)]
     return flag === undefined || values === undefined ? [] : [[flag.name, values] as const]
@@ -230,7 +237,7 @@ async function readOptions(
     file,
   }
   const inContainer = world.container !== undefined
-  const { merged, kafka } = await gatherSettingsAndSizeHeap(sources, path, world)
+  const { merged, kafka, isHttpPortOptional } = await gatherSettingsAndSizeHeap(sources, path, world)
   const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(merged, inContainer)
   const { nodeId, dataDir, chaosReportsDir } = options
   const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
@@ -253,7 +260,7 @@ async function readOptions(
         ? undefined
         : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured(options)),
   }
-  return { options: read, readsKafkaEnv: kafka !== undefined }
+  return { options: read, readsKafkaEnv: kafka !== undefined, isHttpPortOptional }
 }
 
 /** The heap is sized before anything is printed, and before the secrets are read, because they may come from a pipe. */
@@ -261,7 +268,7 @@ async function gatherSettingsAndSizeHeap(
   sources: Parameters<typeof gatherStartSettings>[0],
   configPath: string | undefined,
   world: StartCliContext,
-): Promise<StartSettings> {
+): Promise<StartSettingsWithDefaults> {
   const notes: string[] = []
   try {
     const say = (text: string): void => void notes.push(text)

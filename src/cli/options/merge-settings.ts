@@ -8,6 +8,7 @@ import { nearestName } from '../../base/text/nearest.ts'
 import { looksLikeConfigName } from '../../base/text/redaction.ts'
 import {
   CONFIG_FILE_ENV_VAR,
+  DEFAULT_HTTP_ENV_VAR,
   ENV_VAR_PREFIX,
   envVarNameOfSetting,
   findSetting,
@@ -94,6 +95,7 @@ const notSettings = [
   KAFKA_ENV_SWITCH,
   APPLY_ENV_VAR,
   APPLY_ALLOW_ENV_VAR,
+  DEFAULT_HTTP_ENV_VAR,
   'CHRONIK_BOOTSTRAP',
   'CHRONIK_CLUSTER_HTTP',
   'CHRONIK_COMMAND_CONFIG',

@@ -6,7 +6,7 @@ import { type ParsedConfigFile, translateConfigFile } from './file.ts'
 import type { KafkaEnvContext } from './kafka-env/draft.ts'
 import type { KafkaEnvSettings } from './kafka-env/translate.ts'
 import { gatherSettings, type MergedSettings, type SettingSources } from './merge-settings.ts'
-import { KAFKA_ENV_SWITCH } from './options.ts'
+import { DEFAULT_HTTP_ENV_VAR, KAFKA_ENV_SWITCH } from './options.ts'
 import { type ProblemSink, SettingProblems } from './setting-problems.ts'
 import { checkStartSettings } from './start.ts'
 
@@ -20,13 +20,21 @@ export interface StartSettings {
   readonly kafka: KafkaEnvSettings | undefined
 }
 
+export interface StartSettingsWithDefaults extends StartSettings {
+  /** Whether the node stands in for Kafka and nobody chose its HTTP address. Another node may then have taken the port. */
+  readonly isHttpPortOptional: boolean
+}
+
 type Sources = Omit<SettingSources, 'file'> & { readonly file: ParsedConfigFile | undefined }
 
 /** Prints what is ignored, and throws one usage error (exit code 2) with everything that is invalid. */
-export async function gatherStartSettings(sources: Sources, world: StartSettingsContext): Promise<StartSettings> {
+export async function gatherStartSettings(
+  sources: Sources,
+  world: StartSettingsContext,
+): Promise<StartSettingsWithDefaults> {
   const problems = new SettingProblems()
   const gather = readsKafkaEnv(sources.environment, problems) ? withKafkaEnv : withoutKafkaEnv
-  const gathered = await gather(sources, world, problems)
+  const gathered = withDefaultHttp(await gather(sources, world, problems), sources.environment)
   const listeners = checkStartSettings(gathered.merged, world.inContainer, problems)
   const texts = [...gathered.merged].map(([key, { text }]): [string, string] => [key, withRootedPath(key, text)])
   const ofSecurity = listeners === undefined ? [] : securityConfigProblems(listeners, new Map(texts))
@@ -34,6 +42,16 @@ export async function gatherStartSettings(sources: Sources, world: StartSettings
   if (problems.count + ofSecurity.length > 1) for (const text of ofSecurity) problems.add(text)
   problems.throwIfAny()
   return gathered
+}
+
+function withDefaultHttp(
+  { merged, kafka }: StartSettings,
+  environment: Sources['environment'],
+): StartSettingsWithDefaults {
+  if (merged.has('http')) return { merged, kafka, isHttpPortOptional: false }
+  const text = environment[DEFAULT_HTTP_ENV_VAR]
+  if (!text) return { merged, kafka, isHttpPortOptional: kafka !== undefined && !merged.has('port.base') }
+  return { merged: new Map(merged).set('http', { text, place: DEFAULT_HTTP_ENV_VAR }), kafka, isHttpPortOptional: true }
 }
 
 /** Paths are made absolute later, so a relative one is no problem here. */

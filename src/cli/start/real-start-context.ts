@@ -11,7 +11,7 @@ import {
   tuneWhenHeapIsLarge,
 } from '../../env/node/host/garbage-collector.ts'
 import { ensureHeapLimit } from '../../env/node/host/heap-limit.ts'
-import { hostName } from '../../env/node/host/host-name.ts'
+import { hostAddress, hostName } from '../../env/node/host/host-name.ts'
 import { readPrivateFile } from '../../env/node/files/private-file.ts'
 import { readSecretFile } from '../../env/node/files/secret-file.ts'
 import { onInputEnd, onSignal } from '../../env/node/processes/signals.ts'
@@ -61,6 +61,7 @@ export function realStartCliContext(): StartCliContext {
     readSecret: readSecretFile,
     readText: readPrivateFile,
     hostName: hostName(),
+    hostAddress,
     lifeSigns:
       process.env['NOTIFY_SOCKET'] === undefined
         ? undefined

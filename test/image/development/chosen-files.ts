@@ -139,12 +139,16 @@ export const CHOSEN_FILES: readonly ComposeFile[] = [
           >> /etc/confluent/docker/ensure`,
       '/data/message.json': '{}\n',
     },
-    init: [
-      'bash',
-      '-c',
-      `cub kafka-ready -b kafka0:29092 1 30 &&
+    inits: [
+      {
+        command: [
+          'bash',
+          '-c',
+          `cub kafka-ready -b kafka0:29092 1 30 &&
       kafka-topics --create --topic second.users --partitions 3 --replication-factor 1 --if-not-exists --bootstrap-server kafka0:29092 &&
       kafka-console-producer --bootstrap-server kafka0:29092 --topic second.users < /data/message.json`,
+        ],
+      },
     ],
     topics: { 'second.users': 3 },
     brokers: [

@@ -3,8 +3,20 @@
 /** A health check or a command: a line for `sh -c`, or a program with its arguments. */
 export type ServiceCommand = string | readonly string[]
 
-export interface Broker {
+export interface Service {
+  readonly environment?: Readonly<Record<string, string>>
+  readonly user?: string
+  readonly workingDirectory?: string
+  readonly hostNetwork?: boolean
+  readonly entrypoint?: readonly string[]
+  /** Replaces the image's command. */
+  readonly command?: readonly string[]
+}
+
+export interface Broker extends Service {
   readonly name: string
+  /** Its other host names, such as that of its container. */
+  readonly aliases?: readonly string[]
   /** Whether the service sets its host name to its name. */
   readonly hasHostName?: boolean
   readonly environment: Readonly<Record<string, string>>
@@ -12,11 +24,17 @@ export interface Broker {
   readonly ports?: readonly (number | `${number}:${number}`)[]
   /** The mount point of the service's data volume. */
   readonly volume?: string
-  /** Replaces the image's command. */
-  readonly command?: readonly string[]
   readonly health?: ServiceCommand
-  /** The advertised listeners, if no variable lists them in full. */
+  /** The advertised listeners that clients can reach, if no variable lists just those. */
   readonly advertised?: string
+}
+
+/** A service that runs Kafka's tools from the same image. */
+export interface InitService extends Service {
+  /** Whether it starts only when the brokers are healthy. With a plain depends_on, it does not wait. */
+  readonly awaitsHealth?: boolean
+  /** For a service that keeps running: what it prints when it has done its work. */
+  readonly done?: RegExp
 }
 
 export interface ComposeFile {
@@ -24,17 +42,32 @@ export interface ComposeFile {
   readonly source: string
   readonly brokers: readonly Broker[]
   /** The contents of mounted files, by their path in the container. */
-  readonly files?: Readonly<Record<string, string>>
-  /** The names of the keystore, the truststore and the password files in /etc/kafka/secrets. The suite makes its own. */
-  readonly secrets?: { readonly keystore: string; readonly truststore: string; readonly passwords: readonly string[] }
+  readonly files?: Readonly<Record<string, string | Uint8Array>>
+  /** The names of the keystore, the truststore and the password files in their directory. The suite makes its own. */
+  readonly secrets?: {
+    /** Default: /etc/kafka/secrets. */
+    readonly directory?: string
+    readonly keystore: string
+    readonly truststore: string
+    /** Whether the truststore is the same file as the keystore. */
+    readonly isTruststoreCopy?: boolean
+    readonly passwords: readonly string[]
+    /** Whether clients need no certificate. */
+    readonly isOneWay?: boolean
+  }
   /** The host names of ZooKeeper, if the brokers need it to find each other. */
   readonly zooKeepers?: readonly string[]
-  /** The command of a service that runs Kafka's tools from the same image. */
-  readonly init?: readonly string[]
+  readonly zooKeeperPort?: number
+  /** They run one after the other. */
+  readonly inits?: readonly InitService[]
   /** The partition counts of the topics that exist once all services have started. */
   readonly topics?: Readonly<Record<string, number>>
-  /** A SASL/PLAIN user. */
-  readonly login?: { readonly username: string; readonly password: string }
+  /** A SASL user. The default mechanism is PLAIN. */
+  readonly login?: {
+    readonly username: string
+    readonly password: string
+    readonly mechanism?: 'scram-sha-256' | 'scram-sha-512'
+  }
   /** Listeners whose clients the file's ACL settings deny. */
   readonly denied?: readonly string[]
   /** If the file does not work with only the image changed: what the first service must say when it exits. */

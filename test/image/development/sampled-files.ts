@@ -142,11 +142,15 @@ export const SAMPLED_FILES: readonly ComposeFile[] = [
   },
   {
     source: from('3HunnaWeight/authService', '2a901e29'),
-    init: [
-      '/bin/sh',
-      '-c',
-      `while ! kafka-topics --bootstrap-server kafka:9092 --list > /dev/null 2>&1; do sleep 2; done
+    inits: [
+      {
+        command: [
+          '/bin/sh',
+          '-c',
+          `while ! kafka-topics --bootstrap-server kafka:9092 --list > /dev/null 2>&1; do sleep 2; done
       kafka-topics --create --if-not-exists --topic users.events --bootstrap-server kafka:9092 --partitions 3 --replication-factor 1`,
+        ],
+      },
     ],
     topics: { 'users.events': 3 },
     brokers: [
@@ -276,13 +280,17 @@ export const SAMPLED_FILES: readonly ComposeFile[] = [
   {
     source: from('ALFACW/pedidos360', '7114317c'),
     zooKeepers: ['zookeeper1', 'zookeeper2', 'zookeeper3'],
-    init: [
-      '/bin/bash',
-      '-c',
-      `all=kafka1:29092,kafka2:29092,kafka3:29092
+    inits: [
+      {
+        command: [
+          '/bin/bash',
+          '-c',
+          `all=kafka1:29092,kafka2:29092,kafka3:29092
         until [ "$(kafka-broker-api-versions --bootstrap-server $all 2>/dev/null | grep -c id:)" -ge 3 ]; do sleep 3; done
         kafka-topics --bootstrap-server $all --create --if-not-exists --topic pedidos360.intentos-pago.DLT --partitions 3 \\
           --replication-factor 3 --config retention.ms=1209600000`,
+        ],
+      },
     ],
     topics: { 'pedidos360.intentos-pago.DLT': 3 },
     // The file takes the host's address from a variable.

@@ -1,6 +1,7 @@
 // Tests of the development image. ../run.ts runs this file in its own namespaces, where all ports are free.
 
 import './compose-files.ts'
+import './other-images.ts'
 import './testcontainers.ts'
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -14,19 +15,13 @@ import {
   outputOf,
   roundTrip,
   startContainer,
+  startNode,
   startZooKeeper,
-  WAIT_MS,
   withAdmin,
 } from './world.ts'
 
 const SERVER = '--bootstrap-server kafka:9092'
 const ADVERTISED = 'ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092'
-
-async function startNode(...given: Parameters<typeof startContainer>) {
-  const container = await startContainer({ name: 'kafka', ...given[0] }, given[1])
-  await container.program.says(/is ready/, WAIT_MS)
-  return container
-}
 
 describe('the development image', () => {
   test('serves localhost:9092 with an empty environment, and stops on SIGTERM', async () => {
@@ -108,7 +103,7 @@ describe('the development image', () => {
         ADVERTISED_LISTENERS=PLAINTEXT://kafka-${id}:9092`),
     })
     const ofOtherCluster = await startContainer(broker(9, '/other'))
-    startZooKeeper(['zookeeper'])
+    await startZooKeeper(['zookeeper'])
     await Promise.all([startNode(broker(1)), startNode(broker(2))])
     const late = await startNode(broker(3))
     const { brokers } = await withAdmin(clientOf('kafka-3:9092'), (admin) => admin.describeCluster())

@@ -1,7 +1,7 @@
 // The development image in the suite's container engine, and KafkaJS as the client on the host.
 
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, afterEach } from 'node:test'
@@ -32,10 +32,15 @@ afterEach(async () => {
 })
 after(() => rmSync(directory, { recursive: true }))
 
-export const newDirectory = (): string => mkdtempSync(path.join(directory, 'volume-'))
+/** Any user may write to it, as to a volume that inherits the mode of the image's mount point. */
+export function newDirectory(): string {
+  const made = mkdtempSync(path.join(directory, 'volume-'))
+  chmodSync(made, 0o777)
+  return made
+}
 
 /** Writes the files to the host, and returns them as volumes. */
-export function mounted(files: Readonly<Record<string, string>> = {}): Record<string, string> {
+export function mounted(files: Readonly<Record<string, string | Uint8Array>> = {}): Record<string, string> {
   return Object.fromEntries(
     Object.entries(files).map(([inside, text]) => {
       const file = path.join(newDirectory(), 'file')
@@ -60,11 +65,21 @@ export async function startContainer(
   return container
 }
 
+/** Starts a container that is named kafka by default, and waits until its node is ready. */
+export async function startNode(...given: Parameters<typeof startContainer>): Promise<Container> {
+  const container = await startContainer({ name: 'kafka', ...given[0] }, given[1])
+  await container.program.says(/is ready/, WAIT_MS)
+  return container
+}
+
 /** Starts one ZooKeeper server that has all these host names, until the end of the test. */
-export function startZooKeeper(names: readonly string[]): void {
+export function startZooKeeper(names: readonly string[], port = 2181): Promise<unknown> {
   appendFileSync(engine.hostsFile, `10.88.0.1 ${names.join(' ')}\n`)
-  const server = startZooKeeperServer(newDirectory())
+  const server = startZooKeeperServer(newDirectory(), port)
   running.stack.defer(async () => void (await server.kill()))
+  const isListening = async (): Promise<boolean> =>
+    (await runOrThrow('ss', ['-Hltn', `sport = ${port}`])).stdout.length > 0
+  return server.until('its port', isListening, { timeoutMs: WAIT_MS, pollMs: 200 })
 }
 
 /** Runs a line with bash in the container, asserts that it succeeds, and returns its standard output. */

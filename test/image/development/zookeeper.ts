@@ -9,8 +9,8 @@ const libraries = path.join(cacheDirectory, 'zookeeper-3.8.4')
 
 export const installZooKeeper = (): Promise<string> => mavenJars(path.join(import.meta.dirname, 'pom.xml'), libraries)
 
-/** Starts a server on port 2181 of the suite's own network. */
-export function startZooKeeperServer(dataDirectory: string): Program {
+/** Starts a server on a port of the suite's own network. */
+export function startZooKeeperServer(dataDirectory: string, port: number): Program {
   const java = [
     '-XX:TieredStopAtLevel=1',
     '-Xmx128m',
@@ -18,5 +18,5 @@ export function startZooKeeperServer(dataDirectory: string): Program {
     '-cp',
     path.join(libraries, '*'),
   ]
-  return new Program('java', [...java, 'org.apache.zookeeper.server.ZooKeeperServerMain', '2181', dataDirectory])
+  return new Program('java', [...java, 'org.apache.zookeeper.server.ZooKeeperServerMain', `${port}`, dataDirectory])
 }

@@ -9,6 +9,8 @@ import type { KafkaVariable, ProcessEnvironment } from './variables.ts'
 export interface KafkaEnvContext {
   /** The name of this machine or container. */
   readonly hostName: string
+  /** Its IP address in its network, if it has one. */
+  readonly hostAddress: () => string | undefined
   /** Returns undefined if the file does not exist. Throws DiskError. */
   readonly readText: (path: string) => Promise<string | undefined>
   readonly say: (text: string) => void

@@ -7,6 +7,7 @@ import { protocolUsesSasl } from '../../../security/security-protocol.ts'
 import { commaSeparated } from '../kafka-file.ts'
 import type { PropertiesDraft } from './draft.ts'
 import { controllerEndpoint, internalListeners } from './listeners.ts'
+import { NO_ZOOKEEPER } from './variables.ts'
 
 const VOTERS = 'controller.quorum.voters'
 const LIST_ALL_NODES =
@@ -20,6 +21,7 @@ const REPLICATION_FACTORS = [
 /** Returns the cluster secret, if the node needs one and has none. */
 export function deriveQuorum(draft: PropertiesDraft, brokerPassword: string | undefined): string | undefined {
   const clusterId = takeClusterId(draft)
+  takeInitialControllers(draft)
   const voters = commaSeparated(draft.effective(VOTERS))
   const roles = commaSeparated(draft.effective('process.roles'))
   if (roles.join() === 'controller') {
@@ -34,7 +36,7 @@ export function deriveQuorum(draft: PropertiesDraft, brokerPassword: string | un
   const own = voters.find((voter) => voter.startsWith(`${draft.effective('node.id') ?? 1}@`))
   const hasOwnSettings = ['peers', 'join', 'raft'].some((key) => draft.effective(key) !== undefined)
   if (voters.length === 0 && !hasOwnSettings) checkZooKeeperBroker(draft)
-  draft.ignore('zookeeper.connect', 'Chronik does not use ZooKeeper')
+  draft.ignore('zookeeper.connect', NO_ZOOKEEPER)
   const isOnlyBroker = own === undefined && roles.join() === 'broker'
   if (voters.length === 1 && isOnlyBroker && !hasOwnSettings) {
     draft.problems.add(
@@ -49,10 +51,25 @@ export function deriveQuorum(draft: PropertiesDraft, brokerPassword: string | un
   if (isOnlyBroker) draft.setDefault('join', addresses.join(), draft.placeOf(VOTERS))
   const port = parseHostPort(own?.slice(own.indexOf('@') + 1) ?? '')?.port
   const bound = controllerEndpoint(draft)
-  if (isOnlyBroker && !isLocal) draft.setDefault('advertised.raft', `${draft.world.hostName}:9192`)
-  else if (port !== undefined && !isLocal) draft.setDefault('raft', hostPort({ host: bound?.host || '0.0.0.0', port }))
+  if (isOnlyBroker && draft.effective('raft') === undefined) {
+    const host = isLocal ? '127.0.0.1' : draft.world.hostName
+    draft.setDefault('advertised.raft', hostPort({ host, port: raftPortOf(Number(draft.effective('node.id') ?? 1)) }))
+  } else if (port !== undefined && !isLocal)
+    draft.setDefault('raft', hostPort({ host: bound?.host || '0.0.0.0', port }))
   if (draft.effective('cluster.secret.file') !== undefined) return undefined
   return deriveSecret(draft, { clusterId, brokerPassword, isLocal })
+}
+
+/** Each id has a port of its own, because brokers on the host's network share the ports. The image's start script has the same rule. */
+const raftPortOf = (nodeId: number): number => 6200 + ((nodeId || 0) % 1000)
+
+/** Bitnami's image lists the voters of a dynamic quorum as id@host:port:directory. */
+function takeInitialControllers(draft: PropertiesDraft): void {
+  const name = 'KAFKA_INITIAL_CONTROLLERS'
+  const voters = commaSeparated(draft.scriptVariables.get(name)).map((one) => one.replace(/(:\d+):[\w-]+$/, '$1'))
+  if (voters.length === 0) return
+  if (draft.effective(VOTERS) === undefined) draft.set(VOTERS, voters.join(), name)
+  else draft.ignored.add(name, 'the voters are given')
 }
 
 /** Compose files copy a few ids from each other, and Chronik relies on the id to tell clusters apart. */
@@ -81,7 +98,7 @@ function checkZooKeeperBroker(draft: PropertiesDraft): void {
   const replicated = REPLICATION_FACTORS.find((key) => Number(draft.effective(key)) > 1)
   if (replicated === undefined) {
     return draft.world.say(
-      `warning: this node is a cluster of its own, because it does not find other brokers through ZooKeeper; ${remedy}`,
+      `warning: this node is a cluster of its own, because it has found no other brokers through ZooKeeper; ${remedy}`,
     )
   }
   draft.problems.add(

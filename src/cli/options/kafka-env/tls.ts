@@ -94,8 +94,22 @@ async function applyBitnamiFiles(draft: PropertiesDraft, hasSslListener: boolean
   const defaults = {
     ...(hasOther(/ssl\.keystore\.(location|key)$/) ? {} : ofKeystore),
     ...(hasOther(/^ssl\.truststore\.certificates$/) ? {} : ofTruststore),
-    // Bitnami's image requires client certificates by default, also if a property names the keystore.
-    [CLIENT_AUTH]: hasSslListener ? 'required' : undefined,
   }
   for (const [key, text] of Object.entries(defaults)) if (text !== undefined) draft.setDefault(key, text)
+  if (hasSslListener) applyBitnamiClientAuth(draft, isPem)
+}
+
+/**
+ * Bitnami's image requires client certificates by default, also if a property names the keystore. Its versions for ZooKeeper did so
+ * only for the listeners of a protocol map, and the files that rely on that give the truststore no password.
+ */
+function applyBitnamiClientAuth(draft: PropertiesDraft, isPem: boolean): void {
+  const has = (key: string): boolean => draft.effective(key) !== undefined
+  if (has(CLIENT_AUTH)) return
+  const isOld = has('zookeeper.connect') && !has('listener.security.protocol.map')
+  if (!isOld || isPem || has('ssl.truststore.password')) return draft.setDefault(CLIENT_AUTH, 'required')
+  draft.world.say(
+    "warning: as in Bitnami's images for ZooKeeper, SSL listeners ask for no client certificate; " +
+      'to require one, set KAFKA_TLS_CLIENT_AUTH=required',
+  )
 }

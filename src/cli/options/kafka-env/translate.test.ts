@@ -26,8 +26,17 @@ async function start(variables: string, { files = {}, file }: Setup = {}) {
   const environment = { CHRONIK_KAFKA_ENV: 'true', ...Object.fromEntries(pairs) }
   const said: string[] = []
   const say = (text: string): void => void said.push(text)
-  const world = { hostName: 'box', inContainer: true, readText: async (path: string) => files[path], say }
-  const { merged, kafka } = await gatherStartSettings({ flags: {}, sets: [], environment, file }, world)
+  const world = {
+    hostName: 'box',
+    hostAddress: () => '10.0.0.7',
+    inContainer: true,
+    readText: async (path: string) => files[path],
+    say,
+  }
+  const { merged, kafka, isHttpPortOptional } = await gatherStartSettings(
+    { flags: {}, sets: [], environment, file },
+    world,
+  )
   const options = startOptionsFromSettings(merged, true)
   checkOptions({ listeners: options.listeners, config: options.config })
   const listeners = options.listeners.map(
@@ -37,7 +46,7 @@ async function start(variables: string, { files = {}, file }: Setup = {}) {
   const plain = [...(kafka?.plainUsers ?? [])].map(
     ([name, users]) => `${name} ${users.map(({ user, password }) => `${user}:${password}`).join()}`,
   )
-  return { ...options, ...kafka, listeners, plain, said: said.join('\n') }
+  return { ...options, ...kafka, isHttpPortOptional, listeners, plain, said: said.join('\n') }
 }
 
 async function refusal(variables: string, setup?: Setup): Promise<string> {
@@ -225,6 +234,75 @@ test("keystores are found by each image's convention", async () => {
   assert.deepEqual((await named('/own')).config, { 'ssl.keystore.location': '/own', 'ssl.client.auth': 'required' })
 })
 
+test("Bitnami's images for ZooKeeper ask for no client certificate without a protocol map", async () => {
+  const files = { '/opt/bitnami/kafka/config/certs/kafka.keystore.jks': '' }
+  const old = 'KAFKA_CFG_ADVERTISED_LISTENERS=SSL://h:1 | KAFKA_CFG_ZOOKEEPER_CONNECT=z'
+  const { config, said } = await start(old, { files })
+  assert.equal(config['ssl.client.auth'], undefined)
+  assert.match(said, /warning: .* ask for no client certificate/)
+  for (const more of ['KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=SSL:SSL', 'KAFKA_TLS_CLIENT_AUTH=required'])
+    assert.equal((await start(`${old} | ${more}`, { files })).config['ssl.client.auth'], 'required', more)
+})
+
+test('the variables of Debezium and other images stand for KAFKA_ variables', async () => {
+  const table: readonly (readonly [string, string])[] = [
+    ['ZOOKEEPER_CONNECT=z:2181', '0.0.0.0:9092 10.0.0.7:9092'],
+    ['NODE_ID=1 | NODE_ROLE=combined | HOST_NAME=h | PORT=1', 'h:1 h:1'],
+    ['ADVERTISED_HOST_NAME=a | ADVERTISED_PORT=2 | HOST_NAME=0.0.0.0', '0.0.0.0:9092 a:2'],
+    ['ADVERTISED_HOST_NAME=a | KAFKA_ADVERTISED_HOST_NAME=b', '0.0.0.0:9092 b:9092'],
+    ['ADVERTISED_HOST=a | ADVERTISED_PORT=9092', '0.0.0.0:9092 a:9092'],
+    ['ADV_HOST=a | BROKER_PORT=1', '0.0.0.0:1 a:1'],
+    ['PORT=3000', '0.0.0.0:9092 localhost:9092'],
+  ]
+  for (const [variables, listener] of table)
+    assert.deepEqual((await start(variables)).listeners, [`PLAINTEXT ${listener}`], variables)
+  const files = { '/proc/self/mountinfo': '1 2 0:1 / /kafka/data rw' }
+  const { nodeId, topics, dataDir } = await start('BROKER_ID=4 | CREATE_TOPICS=a:3:1', { files })
+  assert.deepEqual([nodeId, topics?.[0]?.partitions, dataDir], [4, 3, '/kafka/data'])
+  assert.equal((await start('NODE_ID=4 | KAFKA_BROKER_ID=5')).nodeId, 5)
+  assert.match(await refusal('ENABLE_SSL=1'), /ENABLE_SSL can not be enforced/)
+})
+
+test('each variable of a known image that has no effect is named', async () => {
+  const names = `PORT CONTROLLER_PORT LOG_LEVEL HEAP_OPTS JMXPORT JMX_PORT LOG_DIR STRIMZI_KAFKA_GC_LOG_ENABLED START_TIMEOUT
+    CONFLUENT_METRICS_ENABLE EXTRA_ARGS JAVA_TOOL_OPTIONS BITNAMI_DEBUG KAFKA_ENABLE_KRAFT KAFKA_CLIENT_SASL_MECHANISM KAFKA_VERSION
+    KAFKA_SKIP_KRAFT_STORAGE_INIT KAFKA_REST_HOST_NAME KAFKA_DATA ZOOKEEPER_IP TOPICS SAMPLEDATA SERVER_HOST`
+  for (const name of names.split(/\s+/)) assert.match((await start(`${name}=1`)).said, RegExp(`^ignored ${name}: `))
+  assert.equal((await start('HOME=/ | KAFKA_HOME=/k | ZOOKEEPER_SERVICE_HOST=z')).said, '')
+})
+
+test("Bitnami's initial controllers are the voters", async () => {
+  const { cluster } = await start(
+    'KAFKA_CFG_NODE_ID=0 | KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=a:1,b:2 | KAFKA_INITIAL_CONTROLLERS=0@a:1:x-A,1@b:2:y_B',
+  )
+  assert.deepEqual(cluster?.peers, [
+    { nodeId: 0, host: 'a', port: 1 },
+    { nodeId: 1, host: 'b', port: 2 },
+  ])
+})
+
+test("brokers on the host's network share no port that nobody asked for", async () => {
+  for (const voters of [VOTERS, 'KAFKA_CONTROLLER_QUORUM_VOTERS=0@localhost:1,1@localhost:2']) {
+    const joining = (id: number) => start(`${voters} | KAFKA_PROCESS_ROLES=broker | KAFKA_NODE_ID=${id}`)
+    assert.deepEqual([(await joining(4)).cluster?.raft.port, (await joining(5)).cluster?.raft.port], [6204, 6205])
+  }
+  const ofImage = await start('CHRONIK_DEFAULT_HTTP=0.0.0.0:6092')
+  assert.deepEqual([ofImage.http, ofImage.isHttpPortOptional], [{ host: '0.0.0.0', port: 6092 }, true])
+  const chosen = await start('CHRONIK_DEFAULT_HTTP=0.0.0.0:6092 | CHRONIK_HTTP=h:1')
+  assert.deepEqual([chosen.http, chosen.isHttpPortOptional], [{ host: 'h', port: 1 }, false])
+})
+
+test('Kerberos is refused by name', async () => {
+  const module = 'KafkaServer { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true; };'
+  for (const variable of [
+    'KAFKA_SASL_ENABLED_MECHANISMS=GSSAPI',
+    'KAFKA_SASL_ENABLED_MECHANISMS=PLAIN,GSSAPI',
+    'KAFKA_SASL_KERBEROS_SERVICE_NAME=kafka',
+    'KAFKA_OPTS=-Djava.security.auth.login.config=/jaas',
+  ])
+    assert.match(await refusal(`${SASL} | ${variable}`, { files: { '/jaas': module } }), /Kerberos/, variable)
+})
+
 test('KAFKA_CREATE_TOPICS lists topics', async () => {
   const expected = [
     { name: 'a', partitions: 3, replicationFactor: 1, configs: {} },
@@ -300,7 +378,7 @@ test('a cluster or a login that cannot be built as Kafka would is refused', asyn
     [`${SASL} | KAFKA_CLIENT_USERS=a,b | KAFKA_CLIENT_PASSWORDS=1`, /give each user a password/],
     [`${jaasFile}/missing`, /KAFKA_OPTS: there is no file \/missing/],
     [`${jaasFile}/open`, /not a valid JAAS file/],
-    [`${jaasFile}/kerberos`, /Krb5LoginModule .*not supported/],
+    [`${jaasFile}/kerberos`, /Kerberos .*not supported/],
     ['CHRONIK_KAFKA_ENV=yes', /give true or false/],
   ] as const) {
     assert.match(await refusal(variables, { files }), reason)

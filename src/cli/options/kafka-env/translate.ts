@@ -1,4 +1,4 @@
-// Translates the environment of a Kafka container (the images of Apache, Confluent, Bitnami and wurstmeister) into node settings. The
+// Translates the environment of a Kafka container (the images of Apache, Confluent, Bitnami and others) into node settings. The
 // variables become Kafka properties, are completed as the images' scripts would do, and then pass the translator of server.properties.
 
 import { STANDARD_AUTHORIZER } from '../../../base/config/broker-configs.ts'
@@ -11,6 +11,7 @@ import { parseProperties } from '../properties.ts'
 import type { ProblemSink } from '../setting-problems.ts'
 import { type DraftSources, type KafkaEnvContext, PropertiesDraft } from './draft.ts'
 import { clientEndpoints, deriveListeners, protocolOfListener } from './listeners.ts'
+import { withOtherImagesVariables } from './other-images.ts'
 import { deriveQuorum } from './quorum.ts'
 import { deriveTlsSettings } from './tls.ts'
 import { topicsToCreate } from './topics.ts'
@@ -40,6 +41,7 @@ const VOLUMES: readonly (readonly [mountPoint: string, below: string])[] = [
   ['/bitnami/kafka/data', ''],
   ['/bitnami/kafka', '/data'],
   ['/bitnami', '/kafka/data'],
+  ['/kafka/data', ''],
   ['/kafka', '/data'],
   ...['kraft-combined-logs', 'kafka-logs'].map((name) => [['/tmp', name].join('/'), ''] as const),
   ['/var/lib/chronik', '/chronik-data'],
@@ -47,10 +49,11 @@ const VOLUMES: readonly (readonly [mountPoint: string, below: string])[] = [
 
 /** Prints what is ignored, and reports what cannot be applied to `problems`. */
 export async function translateKafkaEnv(
-  sources: DraftSources,
+  given: DraftSources,
   world: KafkaEnvContext,
   problems: ProblemSink,
 ): Promise<KafkaEnvSettings> {
+  const sources = { ...given, environment: withOtherImagesVariables(given.environment, world, problems) }
   const variables = withoutPlaceholders(kafkaVariablesIn(sources.environment), problems)
   const draft = new PropertiesDraft(sources, variables, world, problems)
   refuseCommands(draft)

@@ -10,10 +10,12 @@ import { reportingTo } from '../setting-problems.ts'
 import type { PropertiesDraft } from './draft.ts'
 import { clientEndpoints, internalListeners, protocolOfListener } from './listeners.ts'
 import { FORMATTED_USERS_FILE, parseScramArgument } from './scram-arguments.ts'
+import { NO_JVM } from './variables.ts'
 
 const JAAS = 'sasl.jaas.config'
 const MECHANISMS = 'sasl.enabled.mechanisms'
 const JAAS_OPTION = '-Djava.security.auth.login.config'
+const NO_KERBEROS = 'Kerberos (GSSAPI) is not supported; use SCRAM, OAUTHBEARER or mTLS'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 /** The variables whose options reach a broker's JVM. */
 const JAVA_OPTIONS = [
@@ -47,6 +49,7 @@ export async function deriveSaslUsers(draft: PropertiesDraft): Promise<SaslUsers
     .map(({ name }) => name)
     .filter((name) => protocolUsesSasl(protocolOfListener(draft, name)))
   checkJavaOptions(draft)
+  refuseKerberos(draft)
   const inProperties = takeJaasProperties(draft, listeners)
   const inFile = listeners.length === 0 ? new Map<string, Module[]>() : await readJaasFile(draft)
   const bitnami = bitnamiUsers(draft)
@@ -93,11 +96,22 @@ function noteUnusedSasl(draft: PropertiesDraft): void {
   for (const name of names) draft.ignored.add(name, 'no listener uses SASL')
 }
 
+function refuseKerberos(draft: PropertiesDraft): void {
+  for (const [key, { text }] of draft.properties) {
+    if (!key.endsWith(MECHANISMS) || !/\bGSSAPI\b/i.test(text)) continue
+    draft.problems.add(`${draft.placeOf(key)}: ${NO_KERBEROS}`)
+    // The validation of the value would report it again.
+    draft.properties.delete(key)
+  }
+}
+
 function checkJavaOptions(draft: PropertiesDraft): void {
-  const options = draft.sources.environment['KAFKA_OPTS']
-  if (options && !options.includes(JAAS_OPTION)) draft.ignored.add('KAFKA_OPTS', 'there is no JVM')
   for (const name of JAVA_OPTIONS) {
-    const option = /-D(jdk\.tls\.[\w.]+|java\.security\.properties)/.exec(draft.sources.environment[name] ?? '')?.[1]
+    const options = draft.sources.environment[name] ?? ''
+    // The other KAFKA_ variables are reported by name.
+    const isUnreported = name === 'KAFKA_OPTS' || !name.startsWith('KAFKA_')
+    if (isUnreported && options !== '' && !options.includes(JAAS_OPTION)) draft.ignored.add(name, NO_JVM)
+    const option = /-D(jdk\.tls\.[\w.]+|java\.security\.properties)/.exec(options)?.[1]
     if (option !== undefined)
       draft.problems.add(`${name}: ${option} can not be enforced, because there is no JVM; remove it`)
   }
@@ -163,6 +177,8 @@ function usersOfModule(draft: PropertiesDraft, { text, place }: Module): PlainLo
       `the user_ options in ${place}`,
       'as in Kafka, SCRAM users are created with kafka-configs or chronik user',
     )
+  } else if (entry.module.endsWith('.Krb5LoginModule')) {
+    draft.problems.add(`${place}: ${NO_KERBEROS}`)
   } else if (findKafkaOnlyConfig(JAAS)?.harmless?.test(text) !== true) {
     draft.problems.add(
       `${place} can not be enforced: ${entry.module} with these options is not supported; ` +

@@ -12,6 +12,9 @@ const INJECTED_NAME = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP
 /** The value alone does not tell, because a listener may be named tcp. */
 const INJECTED_PORT = /^\w+_PORT=(tcp|udp|sctp):\/\//
 
+export const isInjectedVariable = (name: string, text: string): boolean =>
+  INJECTED_NAME.test(name) || INJECTED_PORT.test(`${name}=${text}`)
+
 /** Variables that the images' scripts turn into something else than the property of the same name. */
 const SCRIPT_VARIABLE = new RegExp(
   `^KAFKA_(${[
@@ -21,17 +24,27 @@ const SCRIPT_VARIABLE = new RegExp(
     'TLS_(TYPE|TRUSTSTORE_FILE|(\\w+_)?CLIENT_AUTH)|CERTIFICATE_PASSWORD(_FILE)?',
     '(CLIENT_(USERS?|PASSWORDS?)|(INTER_BROKER|BROKER|CONTROLLER)_(USER|PASSWORD))(_FILE)?',
     '(NODE_ID|BROKER_ID|CONTROLLER_QUORUM_VOTERS)_COMMAND',
-    '(KRAFT_)?CLUSTER_ID',
+    '(KRAFT_)?CLUSTER_ID|INITIAL_CONTROLLERS',
   ].join('|')})$`,
 )
 
-/** Variables without effect, with the reason. An empty reason marks one that is not worth a message. */
+export const NO_JVM = 'there is no JVM; metrics are served at /metrics'
+export const NO_CONFLUENT = "Confluent's components are not included"
+export const NO_ZOOKEEPER = 'Chronik does not use ZooKeeper'
+
+/** Variables without effect, with the reason. An empty reason marks one that the image sets, or that is handled elsewhere. */
 const WITHOUT_EFFECT: readonly (readonly [names: RegExp, why: string])[] = [
-  [/^KAFKA_(HOME|VERSION|OPTS|ENABLE_KRAFT|KRAFT_MODE|CLIENT_LISTENER_NAME|KRAFT_BOOTSTRAP_SCRAM_USERS)$/, ''],
-  [/^KAFKA_(JMX_\w+|(HEAP|JVM_PERFORMANCE|GC_LOG)_OPTS|DEBUG)$/, 'there is no JVM; metrics are served at /metrics'],
-  [/^KAFKA_CONFLUENT_(METRICS_REPORTER|TELEMETRY|SUPPORT|LICENSE|BALANCER)/, "Confluent's components are not included"],
+  [/^KAFKA_(HOME|OPTS|MOUNTED_CONF_DIR)$/, ''],
+  [/^KAFKA_(VERSION|ENABLE_KRAFT|KRAFT_MODE|KRAFT_VERSION)$/, 'the node has one version and one mode'],
+  [
+    /^KAFKA_(SKIP_KRAFT_STORAGE_INIT|KRAFT_BOOTSTRAP_SCRAM_USERS)$/,
+    'the node formats its data directory, and creates its users, when it first starts',
+  ],
+  [/^KAFKA_CLIENT_(LISTENER_NAME|SASL_MECHANISM)$/, 'the image writes no properties for clients'],
+  [/^KAFKA_(JMX_\w+|(HEAP|JVM_PERFORMANCE|GC_LOG)_OPTS|DEBUG)$/, NO_JVM],
+  [/^KAFKA_(CONFLUENT_(METRICS_REPORTER|TELEMETRY|SUPPORT|LICENSE|BALANCER)|REST_)/, NO_CONFLUENT],
   [/^KAFKA_(TOOLS_)?LOG4J_/, 'the log level is CHRONIK_LOG_LEVEL'],
-  [/^KAFKA_(CFG_)?ZOOKEEPER_(?!CONNECT$)/, 'Chronik does not use ZooKeeper'],
+  [/^KAFKA_(CFG_)?ZOOKEEPER_(?!CONNECT$)/, NO_ZOOKEEPER],
 ]
 
 /** Old names of Bitnami's image. */
@@ -55,7 +68,7 @@ export function kafkaVariablesIn(environment: ProcessEnvironment): KafkaVariable
     .toSorted((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
     .flatMap((name): KafkaVariable[] => {
       const text = environment[name]
-      if (text === undefined || INJECTED_NAME.test(name) || INJECTED_PORT.test(`${name}=${text}`)) return []
+      if (text === undefined || isInjectedVariable(name, text)) return []
       if (SCRIPT_VARIABLE.test(name)) return [{ kind: 'script', name, text }]
       const why = WITHOUT_EFFECT.find(([pattern]) => pattern.test(name))?.[1]
       if (why !== undefined) return [{ kind: 'ignored', name, text, why }]

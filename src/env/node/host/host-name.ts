@@ -1,5 +1,11 @@
-// The name of this machine or pod.
+// The name and address of this machine or pod.
 
-import { hostname } from 'node:os'
+import { hostname, networkInterfaces } from 'node:os'
 
 export const hostName = (): string => hostname()
+
+/** The first IPv4 address that is not a loopback address. */
+export const hostAddress = (): string | undefined =>
+  Object.values(networkInterfaces())
+    .flat()
+    .find((one) => one?.family === 'IPv4' && !one.internal)?.address
