@@ -36,7 +36,7 @@ export async function buildBaseImage(): Promise<string> {
   const local = path.join(directory, 'usr', 'local')
   mkdirSync(path.join(local, 'bin'), { recursive: true })
   copyFileSync(process.execPath, path.join(local, 'bin', 'node'))
-  await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 120_000 })
+  await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 600_000 })
   const settings = ['--env', 'PATH=/usr/local/bin:/usr/bin']
   if (existsSync(CERTIFICATES)) {
     mkdirSync(path.join(directory, path.dirname(CERTIFICATES)), { recursive: true })
@@ -58,7 +58,7 @@ export async function buildDebianImage(): Promise<string> {
   if (await hasImage(name)) return name
   const directory = path.join(cacheDirectory, 'debian')
   rmSync(directory, { recursive: true, force: true })
-  await runOrThrow('mmdebstrap', ['--variant=minbase', RELEASE, directory], { timeoutMs: 600_000 })
+  await runOrThrow('mmdebstrap', ['--variant=minbase', RELEASE, directory], { timeoutMs: 1_800_000 })
   await inContainer('scratch', async (container) => {
     await buildah('copy', container, directory, '/')
     await buildah('commit', container, name)

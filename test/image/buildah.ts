@@ -6,7 +6,7 @@ import { runOrThrow } from '../../src/chaos/processes/process.ts'
 
 export const cacheDirectory = cachePath('image')
 
-const BUILD_MS_MAX = 600_000
+const BUILD_MS_MAX = 1_800_000
 
 /** Runs buildah with a private storage directory, and returns its output. */
 export async function buildah(...args: readonly string[]): Promise<string> {
