@@ -1,6 +1,6 @@
 // Reads PKCS#12 stores (RFC 7292) from keytool, openssl and other tools, with or without a key. Node.js reads only those with a key.
 
-import { createDecipheriv, createHmac, getCiphers, hash, pbkdf2Sync } from 'node:crypto'
+import { createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto'
 import {
   derContent,
   type DerValue,
@@ -141,12 +141,21 @@ function decryptedContentOf(info: DerValue, password: string): Uint8Array {
 }
 
 function decrypted(algorithm: DerValue | undefined, bytes: Uint8Array, password: string): Uint8Array {
-  const { cipher, key, iv } = cipherOf(algorithm, password)
-  const decipher = createDecipheriv(cipher, key, iv)
+  const decipher = decipherOf(algorithm, password)
   try {
     return new Uint8Array(Buffer.concat([decipher.update(bytes), decipher.final()]))
   } catch (error) {
     throw new WrongPassword('the password does not decrypt it', { cause: error })
+  }
+}
+
+function decipherOf(algorithm: DerValue | undefined, password: string): ReturnType<typeof createDecipheriv> {
+  const { cipher, key, iv } = cipherOf(algorithm, password)
+  try {
+    return createDecipheriv(cipher, key, iv)
+  } catch (error) {
+    if ((error as { code?: string }).code === 'ERR_OSSL_EVP_UNSUPPORTED') throw unreadable(cipher)
+    throw error
   }
 }
 
@@ -157,7 +166,7 @@ function cipherOf(
   const [type, parameters] = derChildren(algorithm)
   const id = derObjectId(type)
   const old = OLD_CIPHERS[id]
-  if (old !== undefined && getCiphers().includes(old.name)) {
+  if (old !== undefined) {
     const [salt, count] = derChildren(parameters)
     const made = (purpose: number, length: number): Uint8Array =>
       derivedKey(SHA1, {
