@@ -61,7 +61,7 @@ export const PAGES = [
   'internals/failures',
   'internals/model',
   'internals/parity',
-  'internals/simulation',
+  'internals/simulation/findings',
   'reference/kafka-differences',
 ].map((name) => join(ROOT, `docs/${name}.md`))
 
