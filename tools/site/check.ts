@@ -109,7 +109,7 @@ async function textStaysText({ page }: Visit): Promise<void> {
 
 const CHECKS = { searchFindsTasksFirst, diagramsAreDrawn, worksOnAPhone, themeIsKept, worksFromFiles, textStaysText }
 
-/** Returns what went wrong, including console errors and requests for anything outside the site. */
+/** Returns the failed checks. A console error, or a request for anything outside the site, also fails a check. */
 export async function checkInBrowser(out: string): Promise<string[]> {
   const files = new Map(filesIn(out).map((path) => [BASE_PATH + path, join(out, path)]))
   const server = createServer(({ url = '' }, response) => {
@@ -122,7 +122,7 @@ export async function checkInBrowser(out: string): Promise<string[]> {
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}${BASE_PATH}`
-  const problems: string[] = []
+  const failed: string[] = []
   try {
     await using browser = await openBrowser()
     for (const [name, check] of Object.entries(CHECKS)) {
@@ -135,10 +135,11 @@ export async function checkInBrowser(out: string): Promise<string[]> {
       await check({ page, base, out }).catch((error: Error) => complaints.push(error.message))
       await page.close()
       console.log(`${complaints.length === 0 ? 'ok    ' : 'FAILED'} ${name}`)
-      problems.push(...complaints.map((complaint) => `${name}: ${complaint}`))
+      for (const complaint of complaints) console.log(complaint.replaceAll(/^/gm, '       '))
+      if (complaints.length > 0) failed.push(`${name} failed`)
     }
   } finally {
     server.close()
   }
-  return problems
+  return failed
 }

@@ -2,9 +2,10 @@
 
 export const EVERYDAY_QUERIES: readonly (readonly [query: string, expected: string])[] = [
   ['install', 'getting-started/install.html'],
-  ['restore', 'operations/backup.html'],
+  ['restore', 'operations/restore.html'],
   ['backup', 'operations/backup.html'],
-  ['upgrade', 'operations/production.html'],
+  ['upgrade', 'operations/upgrade.html'],
+  ['secure', 'operations/security.html'],
   ['TLS', 'operations/tls.html'],
   ['docker compose', 'getting-started/compose.html'],
   ['helm', 'operations/kubernetes.html'],

@@ -55,9 +55,8 @@ export function renderPage(site: Site, page: Rendering, content: string): string
 <nav class="pages" aria-label="Pages">${renderNavigation(site, page)}</nav>
 <main id="site:content">
 ${isFront ? renderIntroduction(site, page) : `<p class="section">${escapeHtml(place?.section.title ?? '')}</p>`}
-${isFront ? '' : renderOutline(page, 'inline')}
 <article>
-${content}</article>
+${isFront ? content : content.replace('</h1>', (end) => end + renderOutline(page, 'inline'))}</article>
 ${renderNeighbours(site, page)}
 <footer>
 ${page.sourceUrl === undefined ? '' : `<a href="${escapeHtml(`${page.sourceUrl}/${page.source}`)}">Source of this page</a> ·`}
@@ -82,7 +81,7 @@ function renderIntroduction(site: Site, page: Rendering): string {
   const start = (name: string): string => hrefOf(page, `docs/getting-started/${name}.md`)
   return `<section class="introduction">
 <div>
-<p class="headline">${escapeHtml(site.description)}</p>
+<p class="headline">A Kafka-compatible event log</p>
 ${site.introduction}
 <p class="actions"><a href="${start('install')}">Install</a><a href="${start('tutorial')}">Tutorial</a>
 <a href="${start('coming-from-kafka')}">Coming from Kafka</a></p>

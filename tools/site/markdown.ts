@@ -77,20 +77,21 @@ function translateLinks(children: readonly Token[], context: LinkContext): void 
 /** Labels each cell with its column, for the narrow layout in which a row's cells are stacked, and sets the table's classes. */
 function describeTable(table: Token, following: readonly Token[]): void {
   const columns: string[] = []
-  const isProse: boolean[] = []
-  const cells: Token[] = []
+  const cells: { readonly token: Token; readonly length: number }[] = []
   for (const [at, token] of following.entries()) {
     if (token.type === 'table_close') break
     if (token.type === 'th_open') columns.push(plainTextOf(following[at + 1]))
-    if (token.type !== 'td_open') continue
-    const column = (cells.push(token) - 1) % columns.length
-    if (plainTextOf(following[at + 1]).length > PROSE_CELL_LENGTH) isProse[column] = true
+    if (token.type === 'td_open') cells.push({ token, length: plainTextOf(following[at + 1]).length })
   }
-  if (!isProse.includes(true)) return
+  if (cells.every(({ length }) => length <= PROSE_CELL_LENGTH)) return
   table.info = `prose columns-${Math.min(columns.length, 5)}`
-  for (const [at, cell] of cells.entries()) {
-    cell.attrSet('data-column', columns[at % columns.length] ?? '')
-    if (isProse[at % columns.length] === true) cell.attrSet('class', 'long')
+  for (const [column, label] of columns.entries()) {
+    const own = cells.filter((_, at) => at % columns.length === column)
+    const isLong = own.reduce((sum, { length }) => sum + length, 0) / own.length > PROSE_CELL_LENGTH / 2
+    for (const { token } of own) {
+      token.attrSet('data-column', label)
+      if (isLong) token.attrSet('class', 'long')
+    }
   }
 }
 

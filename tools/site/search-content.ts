@@ -16,7 +16,9 @@ export function searchContentOf(
 ): Omit<SearchData, 'index'> {
   const pages: SearchPage[] = []
   const passages: SearchPassage[] = []
-  for (const { source, shownAt, passages: outline } of renderings) {
+  const listed = navigation.flatMap(({ items }) => items.map(({ source }) => source))
+  const rankOf = ({ source }: Rendering): number => (listed.includes(source) ? listed.indexOf(source) : listed.length)
+  for (const { source, shownAt, passages: outline } of renderings.toSorted((a, b) => rankOf(a) - rankOf(b))) {
     const place = placeOf(source, navigation)
     if (place === undefined) continue
     const { item, section } = place
@@ -28,7 +30,8 @@ export function searchContentOf(
       path: shownAt,
       source,
       title: outline[0]?.heading ?? item.label,
-      summary: hasRow ? `${item.label}: ${item.summary.replaceAll(/\]\(.*?\)/g, '')}` : '',
+      label: hasRow ? item.label : '',
+      summary: hasRow ? item.summary.replaceAll(/\]\(.*?\)/g, '') : '',
       section: hasRow ? section.title : item.label,
       kind: kindOf(source, place),
     })

@@ -8,6 +8,7 @@ export interface SearchPage {
   readonly source: string
   readonly title: string
   /** The page's label and description in the index. */
+  readonly label: string
   readonly summary: string
   readonly section: string
   readonly kind: PageKind
@@ -26,6 +27,7 @@ export interface SearchPassage {
 }
 
 export interface SearchData {
+  /** In the order of the index, which lists first what most readers need. */
   readonly pages: readonly SearchPage[]
   readonly passages: readonly SearchPassage[]
   /** MiniSearch's serialized index of the passages. */
@@ -61,8 +63,17 @@ export interface SearchResult {
 }
 
 const STOP_WORDS = new Set('a an and are do does for how i in is it my of on the to what with'.split(' '))
+/** Words that readers type, and the manual's word for each. */
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ['ssl', 'tls'],
+  ['k8s', 'kubernetes'],
+  ['quickstart', 'tutorial'],
+  ['backing', 'backup'],
+])
 const FIELD_BOOSTS = { title: 4, summary: 2, heading: 3, text: 1, context: 0.3 }
 const KIND_WEIGHTS: Readonly<Record<PageKind, number>> = { task: 1, reference: 0.8, internals: 1, history: 0.5 }
+/** A page at this position in the index counts half as much as the first page. */
+const RANK_OF_HALF_WEIGHT = 100
 const PASSAGES_PER_PAGE = 3
 
 const wordsOf = (text: string): string[] => text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []
@@ -73,7 +84,7 @@ function indexOptionsOf({ stemmer }: SearchLibraries) {
   return {
     fields: Object.keys(FIELD_BOOSTS),
     tokenize: wordsOf,
-    processTerm: (word: string): string | null => (STOP_WORDS.has(word) ? null : stemmer(word)),
+    processTerm: (word: string): string | null => (STOP_WORDS.has(word) ? null : stemmer(SYNONYMS.get(word) ?? word)),
   }
 }
 
@@ -81,8 +92,8 @@ export function buildSearchData(content: Omit<SearchData, 'index'>, libraries: S
   const index = new libraries.MiniSearch(indexOptionsOf(libraries))
   index.addAll(
     content.passages.map(({ page, anchor, heading, text }, id) => {
-      const { title, summary } = content.pages[page] ?? {}
-      return anchor === '' ? { id, title, summary, text } : { id, heading, text, context: title }
+      const { title, label, summary } = content.pages[page] ?? {}
+      return anchor === '' ? { id, title, summary: `${label} ${summary}`, text } : { id, heading, text, context: title }
     }),
   )
   return { ...content, index: index.toJSON() }
@@ -91,16 +102,6 @@ export function buildSearchData(content: Omit<SearchData, 'index'>, libraries: S
 /** Whether the query is a pasted message that the heading quotes. `…` stands for the part of a message that varies. */
 function quotes(heading: string, phrase: string): boolean {
   return heading.split(/…|, /).some((part) => wordsOf(part).length >= 4 && phrase.includes(phraseOf(part)))
-}
-
-/** A factor for what scoring by terms can't see: that the words appear as they were typed. */
-function exactness({ heading, text }: SearchPassage, phrase: string): number {
-  const isSeveralWords = phrase.trim().includes(' ')
-  if (phraseOf(heading) === phrase) return isSeveralWords ? 6 : 1.2
-  if (quotes(heading, phrase)) return 6
-  if (!isSeveralWords) return 1
-  if (phraseOf(heading).includes(phrase)) return 2
-  return phraseOf(text).includes(phrase) ? 1.5 : 1
 }
 
 export class Search {
@@ -128,31 +129,41 @@ export class Search {
     const scored = matches
       .flatMap(({ id, score }) => {
         const passage = this.#data.passages[id]
-        return passage === undefined ? [] : [{ passage, score: score * exactness(passage, phrase) }]
+        return passage === undefined ? [] : [{ passage, score: score * this.#exactness(passage, { phrase, terms }) }]
       })
       .toSorted((a, b) => b.score - a.score)
 
+    const hasAllTerms = (own: readonly string[]): boolean => terms.every((term) => own.includes(term))
     const results = this.#data.pages.flatMap((page, at) => {
       const best = scored.filter(({ passage }) => passage.page === at).slice(0, PASSAGES_PER_PAGE)
       if (best.length === 0) return []
-      const title = this.#termsOf(page.title)
-      const isInTitle = terms.every((term) => title.includes(term))
-      const isTitle = isInTitle && title.length === terms.length
-      const score = best.reduce((sum, one, rank) => sum + one.score / 4 ** rank, 0)
-      return {
-        page,
-        passages: best.map(({ passage }) => passage),
-        isMatch,
-        isInTitle,
-        isTitle,
-        score: score * KIND_WEIGHTS[page.kind] * (isInTitle ? 1.5 : 1) * (isTitle ? 1.5 : 1),
-      }
+      const titles = [page.title, page.label].map((title) => this.#termsOf(title)).filter(hasAllTerms)
+      const isInTitle = titles.length > 0
+      const isTitle = titles.some((title) => title.length === terms.length)
+      const isInIndex = isInTitle || hasAllTerms(this.#termsOf(page.summary))
+      const factor = (KIND_WEIGHTS[page.kind] * (isTitle ? 3 : isInIndex ? 2 : 1)) / (1 + at / RANK_OF_HALF_WEIGHT)
+      const score = factor * best.reduce((sum, one, rank) => sum + one.score / 4 ** rank, 0)
+      return { page, passages: best.map(({ passage }) => passage), isMatch, isInTitle, isTitle, score }
     })
     // A reader who types the title of a background page wants that page, unless a task's title has the same words.
     const hasTaskTitle = results.some(({ page, isInTitle }) => isInTitle && !isBackground(page))
     return results
       .map((result) => ({ ...result, isBackground: isBackground(result.page) && (hasTaskTitle || !result.isTitle) }))
       .toSorted((a, b) => Number(a.isBackground) - Number(b.isBackground) || b.score - a.score)
+  }
+
+  /** A factor for what scoring by terms can't see: that the words appear as they were typed. */
+  #exactness({ anchor, heading, text }: SearchPassage, query: { phrase: string; terms: readonly string[] }): number {
+    const { phrase, terms } = query
+    const isRow = anchor.startsWith('row.')
+    const isSeveralWords = terms.length > 1
+    if (quotes(heading, phrase) || (isSeveralWords && phraseOf(heading) === phrase)) return 6
+    // Short rows match many queries by chance.
+    if (isRow) return isSeveralWords && phraseOf(heading).includes(phrase) ? 1.2 : 0.6
+    if (this.#termsOf(heading).join() === terms.join()) return isSeveralWords ? 4 : 1.2
+    if (!isSeveralWords) return 1
+    if (phraseOf(heading).includes(phrase)) return 2
+    return phraseOf(text).includes(phrase) ? 1.5 : 1
   }
 
   #termsOf(text: string): string[] {

@@ -9,8 +9,8 @@ declare const mermaid: {
   render(id: string, text: string): Promise<{ readonly svg: string }>
 }
 
-/** On a narrow screen a diagram shrinks to this share of its size, and then scrolls, so that its text stays legible. */
-const SCALE_MIN = 0.7
+/** On a narrow screen a large diagram scrolls instead of shrinking below this width, so that its text stays legible. */
+const WIDTH_MIN_PX = 600
 
 export async function showDiagrams(theme: Theme): Promise<void> {
   const diagrams = [...document.querySelectorAll('.diagram')].map((figure) => ({ figure, text: figure.textContent }))
@@ -29,7 +29,7 @@ export async function showDiagrams(theme: Theme): Promise<void> {
     for (const { figure, text } of diagrams) {
       figure.innerHTML = (await mermaid.render(`diagram-${drawn++}`, text)).svg
       const svg = figure.querySelector('svg')
-      svg?.style.setProperty('min-width', `${svg.viewBox.baseVal.width * SCALE_MIN}px`)
+      svg?.style.setProperty('min-width', `${Math.min(svg.viewBox.baseVal.width * 0.7, WIDTH_MIN_PX)}px`)
     }
   }
   theme.onChange(() => void draw())
