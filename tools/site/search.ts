@@ -63,12 +63,14 @@ export interface SearchResult {
 }
 
 const STOP_WORDS = new Set('a an and are do does for how i in is it my of on the to what with'.split(' '))
-/** Words that readers type, and the manual's word for each. */
+/** Words with one meaning that the stemmer does not join. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['ssl', 'tls'],
   ['k8s', 'kubernetes'],
   ['quickstart', 'tutorial'],
   ['backing', 'backup'],
+  ['adding', 'add'],
+  ['added', 'add'],
 ])
 const FIELD_BOOSTS = { title: 4, summary: 2, heading: 3, text: 1, context: 0.3 }
 const KIND_WEIGHTS: Readonly<Record<PageKind, number>> = { task: 1, reference: 0.8, internals: 1, history: 0.5 }
@@ -133,22 +135,27 @@ export class Search {
       })
       .toSorted((a, b) => b.score - a.score)
 
-    const hasAllTerms = (own: readonly string[]): boolean => terms.every((term) => own.includes(term))
+    /** The query's share of the text's terms, or 0 if the text lacks one of the query's. */
+    const shareOf = (text: string): number => {
+      const own = this.#termsOf(text)
+      return terms.every((term) => own.includes(term)) ? terms.length / own.length : 0
+    }
     const results = this.#data.pages.flatMap((page, at) => {
       const best = scored.filter(({ passage }) => passage.page === at).slice(0, PASSAGES_PER_PAGE)
       if (best.length === 0) return []
-      const titles = [page.title, page.label].map((title) => this.#termsOf(title)).filter(hasAllTerms)
-      const isInTitle = titles.length > 0
-      const isTitle = titles.some((title) => title.length === terms.length)
-      const isInIndex = isInTitle || hasAllTerms(this.#termsOf(page.summary))
-      const factor = (KIND_WEIGHTS[page.kind] * (isTitle ? 3 : isInIndex ? 2 : 1)) / (1 + at / RANK_OF_HALF_WEIGHT)
+      const titleShare = Math.max(shareOf(page.title), shareOf(page.label))
+      const share = Math.max(titleShare, shareOf(page.summary))
+      const factor = (KIND_WEIGHTS[page.kind] * (share > 0 ? 1.5 + 3 * share : 1)) / (1 + at / RANK_OF_HALF_WEIGHT)
       const score = factor * best.reduce((sum, one, rank) => sum + one.score / 4 ** rank, 0)
-      return { page, passages: best.map(({ passage }) => passage), isMatch, isInTitle, isTitle, score }
+      return { page, passages: best.map(({ passage }) => passage), isMatch, titleShare, score }
     })
     // A reader who types the title of a background page wants that page, unless a task's title has the same words.
-    const hasTaskTitle = results.some(({ page, isInTitle }) => isInTitle && !isBackground(page))
+    const hasTaskTitle = results.some(({ page, titleShare }) => titleShare > 0 && !isBackground(page))
     return results
-      .map((result) => ({ ...result, isBackground: isBackground(result.page) && (hasTaskTitle || !result.isTitle) }))
+      .map((result) => ({
+        ...result,
+        isBackground: isBackground(result.page) && (hasTaskTitle || result.titleShare < 1),
+      }))
       .toSorted((a, b) => Number(a.isBackground) - Number(b.isBackground) || b.score - a.score)
   }
 
