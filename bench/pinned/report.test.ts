@@ -34,7 +34,7 @@ test('saving a workload replaces its rows in the page, and keeps the other workl
   t.after(() => rmSync(root, { recursive: true }))
   const page = 'docs/reference/benchmarks.md'
   mkdirSync(path.join(root, 'docs/reference/benchmarks'), { recursive: true })
-  cpSync(path.join(ROOT, page), path.join(root, page))
+  for (const one of [page, 'docs/reference/benchmarks/method.md']) cpSync(path.join(ROOT, one), path.join(root, one))
   const result = (rate: number) => resultOf(systemRounds('chronik', [rate]), systemRounds('kafka', [100]))
   publishResults(root, { 'produce-lz4': result(111), 'produce-gzip': result(222) })
   publishResults(root, { 'produce-lz4': result(333) })

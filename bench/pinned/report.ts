@@ -1,4 +1,4 @@
-// Stores the results of the pinned workloads, and writes their tables between the markers in the benchmarks page.
+// Stores the results of the pinned workloads, and writes their tables between the markers in the benchmark pages.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -22,6 +22,8 @@ export interface PinnedResult {
 export type PinnedResults = Record<string, PinnedResult>
 
 const RESULTS_FILE = 'docs/reference/benchmarks/pinned.json'
+const RESULTS_PAGE = 'docs/reference/benchmarks.md'
+const METHOD_PAGE = 'docs/reference/benchmarks/method.md'
 const BEGIN = '<!-- begin: written by `npm run bench -- --save` -->'
 const END = '<!-- end -->'
 const LEGEND =
@@ -115,10 +117,9 @@ export function publishResults(root: string, added: PinnedResults): void {
   const results = { ...stored, ...added }
   if (Object.keys(results).length === 0) throw new Error('there are no stored results: run with --save first')
   writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
-  replaceBetweenMarkers(path.join(root, 'docs/reference/benchmarks.md'), [
+  replaceBetweenMarkers(path.join(root, RESULTS_PAGE), [LEGEND, fullTable(results)])
+  replaceBetweenMarkers(path.join(root, METHOD_PAGE), [
     provenance(results),
-    LEGEND,
-    fullTable(results),
     "The next table shows how busy each core was, as the median of the rounds. The compiler's share is part of the broker's.",
     conditionsTable(results),
   ])
