@@ -1,0 +1,61 @@
+// Assembles the folder that an archive or a Debian package installs: the npm package, its dependencies, and Node.
+
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { type Component, NODE_FOLDER } from './components.ts'
+import type { Downloads } from './downloads.ts'
+import { LICENCES_FILE, type LicensedComponent, licencesText, withLicence } from './licences.ts'
+import type { Platform } from './platforms.ts'
+import { sbomText } from './sbom.ts'
+import { unpackPackage } from './tarballs.ts'
+
+/** Node's package also has C headers and a manual. */
+const NODE_FILES = ['bin/node', 'package.json', 'LICENSE']
+
+export interface InstallationPlan {
+  readonly folder: string
+  readonly platform: Platform
+  readonly npmTarball: string
+  readonly installed: readonly Component[]
+  readonly bundled: readonly LicensedComponent[]
+  /** They have fetched `installed`. */
+  readonly downloads: Downloads
+  readonly epochSeconds: number
+}
+
+/** Fills `folder`, and returns the third-party packages in it. */
+export async function assembleInstallation(plan: InstallationPlan): Promise<LicensedComponent[]> {
+  const { folder, platform, npmTarball, installed, bundled, downloads, epochSeconds } = plan
+  await unpackPackage(npmTarball, folder)
+  for (const component of installed) {
+    const members = component.folder === NODE_FOLDER ? NODE_FILES : []
+    await unpackPackage(downloads.tarballOf(component), path.join(folder, component.folder), members)
+  }
+  // Types and source maps are two thirds of the dependencies' files.
+  for (const file of globSync('node_modules/**/*.{map,ts,cts,mts}', { cwd: folder })) rmSync(path.join(folder, file))
+  const components = [...installed.map((component) => withLicence(component, folder)), ...bundled]
+  writeFileSync(path.join(folder, LICENCES_FILE), licencesText(components))
+  writeFileSync(path.join(folder, 'sbom.cdx.json'), sbomText(new Map([[platform.name, components]]), epochSeconds))
+  return components
+}
+
+/** Where an installation lies on the user's machine. */
+export interface Location {
+  readonly home: string
+  readonly command: string
+}
+
+/** Returns the systemd units of `root` by name, changed from npm's installation in /opt/chronik to another location. */
+export function unitsFor(root: string, { home, command }: Location): Map<string, string> {
+  const folder = path.join(root, 'ops/systemd')
+  const relocated = (name: string): string =>
+    readFileSync(path.join(folder, name), 'utf8')
+      .replaceAll('/opt/chronik/node_modules/.bin/chronik', command)
+      .replaceAll('/opt/chronik/node_modules/.bin:', '')
+      .replaceAll('/opt/chronik/node_modules/chronik', home)
+  return new Map(globSync('*.service', { cwd: folder }).map((name) => [name, relocated(name)]))
+}
+
+export function writeUnits(folder: string, units: ReadonlyMap<string, string>): void {
+  for (const [name, text] of units) writeFileSync(path.join(folder, name), text)
+}
