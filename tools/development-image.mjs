@@ -19,7 +19,11 @@ const TOOLS = [
   'kafka-console-consumer',
   'kafka-console-producer',
   'kafka-consumer-groups',
+  'kafka-delete-records',
+  'kafka-features',
+  'kafka-get-offsets',
   'kafka-metadata-quorum',
+  'kafka-run-class',
   'kafka-storage',
   'kafka-topics',
 ]

@@ -79,7 +79,7 @@ export function checkNewAcls(acls: readonly AclBinding[], say: (text: string) =>
 }
 
 /** Accepts any common spelling: `describeConfigs`, `describe-configs`, `DESCRIBE_CONFIGS`. */
-function operationOf(word: string, place: string): number {
+export function operationOf(word: string, place: string): number {
   const plain = (name: string): string => name.replaceAll(/[-_]/g, '').toLowerCase()
   const found = Object.entries(ACL_OPERATIONS).find(([name]) => plain(name) === plain(word))
   if (found !== undefined) return found[1]

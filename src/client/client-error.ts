@@ -37,11 +37,14 @@ export class KafkaError extends Error {
   readonly retriable: boolean
   /** The message without the name of the error. */
   readonly explanation: string
+  /** The broker's own message, or else the one of the error code. */
+  readonly reason: string
   /** `detail` is the broker's own error message, if it sent one. */
   constructor(code: number, context: string, detail?: string | null) {
     const reason = detail ?? errorMessage(code)
     super(`${context}: ${errorName(code)}: ${reason}`)
     this.explanation = `${context}: ${reason}`
+    this.reason = reason
     this.error = errorName(code)
     this.code = code
     this.retriable = isRetriable(code)

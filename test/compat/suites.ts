@@ -13,6 +13,7 @@ import { debeziumSuite } from './suites/debezium.ts'
 import { ecosystemSuite } from './suites/ecosystem.ts'
 import { groupsSuite } from './suites/groups.ts'
 import { icebergSuite } from './suites/iceberg.ts'
+import { imageToolsSuite } from './suites/image-tools.ts'
 import { kcatSuite } from './suites/kcat.ts'
 import { installsSuite } from './suites/installs.ts'
 import { librarySuites } from './suites/libraries.ts'
@@ -47,6 +48,7 @@ export const suites: readonly Suite[] = [
   ...librarySuites,
   toolsSuite,
   shareToolsSuite,
+  imageToolsSuite,
   redriveSuite,
   reassignmentsSuite,
   groupsSuite,

@@ -88,8 +88,18 @@ export async function readCommandConfig(
   read: FileReader,
   { mayLackLogin = false } = {},
 ): Promise<CommandConfig> {
+  return commandConfigFromProperties(path, propertiesIn(path, await read(path)), read, { mayLackLogin })
+}
+
+/** Like `readCommandConfig`, for parsed properties. A later one overrides an earlier one. `path` names them in messages. */
+export async function commandConfigFromProperties(
+  path: string,
+  properties: readonly { readonly name: string; readonly text: string }[],
+  read: FileReader,
+  { mayLackLogin = false } = {},
+): Promise<CommandConfig> {
   const texts = new Map<string, string>()
-  for (const { name, text } of propertiesIn(path, await read(path))) {
+  for (const { name, text } of properties) {
     const known = LIBRDKAFKA_ALIASES[name] ?? name
     checkName(path, known)
     texts.set(known, text.trim())

@@ -1,26 +1,24 @@
-// The tools with which health checks ask whether a cluster is up: `kafka-broker-api-versions`, `kafka-cluster`,
-// `kafka-metadata-quorum`, and `cub kafka-ready` of Confluent's images.
+// The tools with which health checks ask whether a cluster is up: `kafka-broker-api-versions`, `kafka-cluster`, `kafka-features` and
+// `kafka-metadata-quorum`.
 
 import { Argument, Command } from 'commander'
-import { Failure } from '../../base/failure.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { parseWholeNumber } from '../../base/parse-options.ts'
 import { callController } from '../../client/admin/topics.ts'
-import { RequestError, throwIfError } from '../../client/client-error.ts'
+import { KafkaError, RequestError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster, NodeInfo } from '../../client/cluster.ts'
 import { CLIENT_SOFTWARE } from '../../client/connection.ts'
-import { Deadline, poll } from '../../env/retry.ts'
 import { API_KEYS } from '../../protocol/api-keys.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { describeQuorum } from '../../protocol/messages/describe-quorum.ts'
 import type { CliContext } from '../cli-context.ts'
 import { optionAlias } from '../kafka-option-aliases.ts'
-import { addToolConnectionOptions, printLines, type ToolConnectionOptions, withToolConnection } from './connection.ts'
-
-const POLL_MS = 250
+import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
+import { exactlyOneOf, toolWithoutOperands } from './options.ts'
+import { type ToolColumn, fixed, growing, printLines, tableLines } from './output.ts'
 
 export function apiVersionsTool(world: CliContext): Command {
-  return addToolConnectionOptions(new Command()).action((given: ToolConnectionOptions) =>
+  return addToolConnectionOptions(toolWithoutOperands(world)).action((given: ToolConnectionOptions) =>
     withToolConnection(world, given, async ({ cluster }) => {
       for (const node of (await cluster.refresh([])).nodes) {
         const versions = await versionsOf(cluster, node)
@@ -49,69 +47,129 @@ async function versionsOf(cluster: Cluster, node: NodeInfo): Promise<string> {
   }
 }
 
+/** The metadata lists only the brokers that are not fenced. */
+const ENDPOINT_COLUMNS: readonly ToolColumn<NodeInfo>[] = [
+  fixed('ID', ({ id }) => id, 10),
+  growing('HOST', ({ host }) => host, 4),
+  fixed('PORT', ({ port }) => port, 10),
+  growing('RACK', ({ rack }) => String(rack), 10),
+  fixed('STATE', () => 'unfenced', 10),
+  fixed('ENDPOINT_TYPE', () => 'broker'),
+]
+
 export function clusterTool(world: CliContext): Command {
   return addToolConnectionOptions(new Command(), { config: '-c, --config' })
-    .addArgument(new Argument('<action>').choices(['cluster-id']))
+    .addArgument(new Argument('<action>').choices(['cluster-id', 'list-endpoints']))
     .addOption(optionAlias('-b <host:port>', 'bootstrapServer'))
+    .addOption(optionAlias('-C <host:port>', 'bootstrapController'))
+    .action((action: string, given: ToolConnectionOptions) =>
+      withToolConnection(world, given, async ({ cluster }) => {
+        const { clusterId, nodes } = await cluster.refresh([])
+        await printLines(
+          world,
+          action === 'cluster-id' ? [`Cluster ID: ${clusterId}`] : tableLines(ENDPOINT_COLUMNS, nodes),
+        )
+      }),
+    )
+}
+
+export function featuresTool(world: CliContext): Command {
+  return addToolConnectionOptions(new Command())
+    .addArgument(new Argument('<action>').choices(['describe']))
     .action((_action: string, given: ToolConnectionOptions) =>
-      withToolConnection(world, given, async ({ cluster }) =>
-        printLines(world, [`Cluster ID: ${(await cluster.refresh([])).clusterId}`]),
-      ),
+      withToolConnection(world, given, async ({ cluster }) => {
+        const found = await callController(cluster, true, (connection) =>
+          connection.request(apiVersions, () => CLIENT_SOFTWARE),
+        )
+        throwIfError(found.errorCode, 'features of the cluster')
+        const lines = found.supportedFeatures.map(({ name, minVersion, maxVersion }) => {
+          const level = found.finalizedFeatures.find((one) => one.name === name)?.maxVersionLevel ?? 0
+          const cells = Object.entries({
+            SupportedMinVersion: minVersion,
+            SupportedMaxVersion: maxVersion,
+            FinalizedVersionLevel: level,
+          })
+          const middle = cells.map(([title, value]) => `${title}: ${String(value).padEnd(15)}`).join('  ')
+          return `Feature: ${name.padEnd(40)}  ${middle}  Epoch: ${found.finalizedFeaturesEpoch}`
+        })
+        await printLines(world, lines.toSorted())
+      }),
     )
 }
 
 export function metadataQuorumTool(world: CliContext): Command {
   return addToolConnectionOptions(new Command())
     .addArgument(new Argument('<action>').choices(['describe']))
-    .requiredOption('--status', 'a summary of the quorum')
-    .action((_action: string, given: ToolConnectionOptions) =>
-      withToolConnection(world, given, async ({ cluster }) => {
-        const quorum = await callController(cluster, true, async (connection) => {
-          const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-          const response = await connection.request(describeQuorum, () => ({ topics }))
-          throwIfError(response.errorCode, 'the metadata quorum')
-          const partition = response.topics[0]!.partitions[0]!
-          throwIfError(partition.errorCode, 'the metadata quorum')
-          return partition
+    .option('--status', 'a summary of the quorum')
+    .option('--replication', 'the progress of each replica')
+    .action(
+      async (
+        _action: string,
+        given: ToolConnectionOptions & { readonly status?: boolean; readonly replication?: boolean },
+      ) => {
+        const view = exactlyOneOf(given, ['status', 'replication'])
+        await withToolConnection(world, given, async ({ cluster }) => {
+          const quorum = await describeMetadataQuorum(cluster)
+          await printLines(
+            world,
+            view === 'status' ? statusLines(quorum, (await cluster.refresh([])).clusterId) : replicationLines(quorum),
+          )
         })
-        const replicas = (list: typeof quorum.observers): string =>
-          `[${list.map((one) => `{"id": ${one.replicaId}, "directoryId": "${one.replicaDirectoryId}"}`).join(', ')}]`
-        const ends = quorum.currentVoters.map(({ logEndOffset }) => logEndOffset)
-        const rows = {
-          ClusterId: (await cluster.refresh([])).clusterId,
-          LeaderId: quorum.leaderId,
-          LeaderEpoch: quorum.leaderEpoch,
-          HighWatermark: quorum.highWatermark,
-          MaxFollowerLag: Math.max(...ends) - Math.min(...ends),
-          CurrentVoters: replicas(quorum.currentVoters),
-          CurrentObservers: replicas(quorum.observers),
-        }
-        await printLines(
-          world,
-          Object.entries(rows).map(([name, value]) => `${`${name}:`.padEnd(24)}${value}`),
-        )
-      }),
+      },
     )
 }
 
-export function readinessTool(world: CliContext): Command {
-  return addToolConnectionOptions(new Command(), { config: '-c, --config' })
-    .addArgument(new Argument('<action>').choices(['kafka-ready']))
-    .argument('<brokers>', 'the number of brokers to wait for')
-    .argument('<seconds>', 'how long to wait')
-    .addOption(optionAlias('-b <host:port>', 'bootstrapServer'))
-    .addOption(optionAlias('-z <host:port>', 'zookeeper'))
-    .action(async (_action: string, brokers: string, seconds: string, given: ToolConnectionOptions) => {
-      const wanted = parseWholeNumber(brokers, 'the number of brokers')
-      const waitMs = parseWholeNumber(seconds, 'the timeout') * 1000
-      const deadline = new Deadline(world.env.clock, waitMs)
-      const found = await withToolConnection(world, { ...given, waitMs }, ({ cluster }) =>
-        poll(
-          world.env,
-          { delay: POLL_MS, timeoutMs: deadline.leftMs, until: (count) => count >= wanted },
-          async () => (await cluster.refresh([])).nodes.length,
-        ),
-      )
-      if (found < wanted) throw new Failure(`Expected ${wanted} brokers but found only ${found}.`)
-    })
+const describeMetadataQuorum = (cluster: Cluster) =>
+  callController(cluster, true, async (connection) => {
+    const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
+    const response = await connection.request(describeQuorum, () => ({ topics }))
+    throwIfError(response.errorCode, 'the metadata quorum')
+    const partition = response.topics[0]!.partitions[0]!
+    throwIfError(partition.errorCode, 'the metadata quorum')
+    const leader = partition.currentVoters.find(({ replicaId }) => replicaId === partition.leaderId)
+    if (leader === undefined) throw new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, 'the metadata quorum')
+    return { ...partition, leader }
+  })
+
+type Quorum = Awaited<ReturnType<typeof describeMetadataQuorum>>
+
+function statusLines({ leader, currentVoters, observers, ...quorum }: Quorum, clusterId: string | null): string[] {
+  const replicas = (list: Quorum['observers']): string =>
+    `[${list.map((one) => `{"id": ${one.replicaId}, "directoryId": "${one.replicaDirectoryId}"}`).join(', ')}]`
+  const last = currentVoters.reduce((a, b) => (b.logEndOffset < a.logEndOffset ? b : a), leader)
+  const isTimed = last === leader || Math.min(leader.lastCaughtUpTimestamp, last.lastCaughtUpTimestamp) >= 0
+  const rows = {
+    ClusterId: clusterId,
+    LeaderId: quorum.leaderId,
+    LeaderEpoch: quorum.leaderEpoch,
+    HighWatermark: quorum.highWatermark,
+    MaxFollowerLag: leader.logEndOffset - last.logEndOffset,
+    MaxFollowerLagTimeMs: isTimed ? leader.lastCaughtUpTimestamp - last.lastCaughtUpTimestamp : -1,
+    CurrentVoters: replicas(currentVoters),
+    CurrentObservers: replicas(observers),
+  }
+  return Object.entries(rows).map(([name, value]) => `${`${name}:`.padEnd(24)}${value}`)
+}
+
+function replicationLines({ leader, currentVoters, observers }: Quorum): string[] {
+  const roles = { Leader: [leader], Follower: currentVoters.filter((one) => one !== leader), Observer: observers }
+  const rows = [
+    ['NodeId', 'DirectoryId', 'LogEndOffset', 'Lag', 'LastFetchTimestamp', 'LastCaughtUpTimestamp', 'Status'],
+    ...Object.entries(roles).flatMap(([role, replicas]) =>
+      replicas.map((one) =>
+        [
+          one.replicaId,
+          one.replicaDirectoryId,
+          one.logEndOffset,
+          leader.logEndOffset - one.logEndOffset,
+          one.lastFetchTimestamp,
+          one.lastCaughtUpTimestamp,
+          role,
+        ].map(String),
+      ),
+    ),
+  ]
+  return rows.map((row) =>
+    row.map((cell, i) => `${cell.padEnd(Math.max(...rows.map((other) => other[i]!.length)))}\t`).join(''),
+  )
 }

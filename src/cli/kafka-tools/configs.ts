@@ -1,115 +1,202 @@
-// `kafka-configs` for the configs of topics and the passwords of users, and `kafka-storage`, which start scripts call.
+// `kafka-configs`: its options, and the configs of topics, brokers and groups. Quotas and passwords are in `configs-clients.ts`.
 
-import { Argument, Command, Option } from 'commander'
-import { Failure, usageError } from '../../base/failure.ts'
-import { alterConfig, describeConfig } from '../../client/admin/configs.ts'
-import { setPassword } from '../../client/admin/users.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { newUuid } from '../../controller/controller.ts'
-import { DiskError } from '../../env/disk.ts'
-import type { CliContext } from '../cli-context.ts'
-import { collectRepeatedOption, parseNameValueOption } from '../connect/cluster-access.ts'
-import { optionAlias } from '../kafka-option-aliases.ts'
-import { FORMATTED_USERS_FILE, parseScramArgument } from '../options/kafka-env/scram-arguments.ts'
+import { type Command, Option } from 'commander'
+import { usageError } from '../../base/failure.ts'
 import {
-  addToolConnectionOptions,
-  chosenAction,
-  printLines,
-  type ToolConnectionOptions,
-  withToolConnection,
-} from './connection.ts'
+  alterConfig,
+  type ConfigOrigin,
+  type ConfigResource,
+  type ConfigWithSynonyms,
+  describeConfigWithSynonyms,
+  listConfiguredGroups,
+} from '../../client/admin/configs.ts'
+import { listAllGroups } from '../../client/admin/groups.ts'
+import { listTopics } from '../../client/admin/topics.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { CliContext } from '../cli-context.ts'
+import { collectRepeatedOption } from '../connect/cluster-access.ts'
+import { readProperties } from './client-properties.ts'
+import { alterClientEntity, type ClientEntity, type ConfigChanges, describeClientEntities } from './configs-clients.ts'
+import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
+import { exactlyOneOf, refuseWith, toolWithoutOperands } from './options.ts'
+import { printLines } from './output.ts'
 
-interface Given extends ToolConnectionOptions {
-  readonly alter?: boolean
-  readonly describe?: boolean
-  readonly entityType?: 'topics' | 'users'
-  readonly entityName?: string
-  readonly topic?: string
-  readonly user?: string
-  readonly addConfig?: string
-  readonly deleteConfig?: string
+/** In the order in which Kafka reads the options of these names. */
+const TYPES = ['topic', 'client', 'user', 'broker', 'ip', 'group'] as const
+const WITH_DEFAULTS = ['client', 'user', 'broker', 'ip'] as const
+type EntityType = (typeof TYPES)[number]
+
+interface Entity {
+  readonly type: EntityType
+  /** Null is the default entity, and undefined every entity of the type. */
+  readonly name: string | null | undefined
 }
 
-/** Splits at the commas outside square brackets. */
-const listItems = (text = ''): string[] => (text.match(/(?:\[[^\]]*\]|[^,])+/g) ?? []).map((item) => item.trim())
+interface Given
+  extends
+    ToolConnectionOptions,
+    Partial<Record<EntityType | 'addConfig' | 'addConfigFile', string>>,
+    Partial<Record<`${EntityType}Defaults` | 'alter' | 'describe' | 'all', boolean>> {
+  readonly entityType?: readonly string[]
+  readonly deleteConfig?: readonly string[]
+}
 
 export function configsTool(world: CliContext): Command {
-  return addToolConnectionOptions(new Command())
+  // Names and defaults pair with the types in the order of the command line.
+  const names: (string | null)[] = []
+  const command = addToolConnectionOptions(toolWithoutOperands(world))
     .option('--alter', 'change configs')
-    .option('--describe', "list a topic's own configs")
-    .addOption(new Option('--entity-type <type>').choices(['topics', 'users']))
-    .option('--entity-name <name>')
-    .option('--topic <name>')
-    .option('--user <name>')
-    .option('--add-config <name=value,...>', 'for a user: SCRAM-SHA-256=[password=…]')
-    .option('--delete-config <name,...>')
-    .action(async (given: Given) => {
-      const action = chosenAction(given, ['alter', 'describe'])
-      const name = given.topic ?? given.user ?? (given.entityType && given.entityName)
-      if (name === undefined) throw usageError('give --topic, --user, or --entity-type with --entity-name')
-      const isUser = given.user !== undefined || given.entityType === 'users'
-      if (isUser && (action === 'describe' || given.deleteConfig !== undefined)) {
-        throw usageError('for users, this tool only sets passwords; use chronik user')
-      }
-      await withToolConnection(world, given, async ({ cluster }) => {
-        if (action === 'describe') return printLines(world, await topicDescription(cluster, name))
-        await (isUser ? setPasswords(cluster, name, given) : alterTopic(cluster, name, given))
-        return printLines(world, [`Completed updating config for ${isUser ? 'user' : 'topic'} ${name}.`])
-      })
-    })
-}
-
-async function topicDescription(cluster: Cluster, name: string): Promise<string[]> {
-  const own = (await describeConfig(cluster, { type: 'topic', name })).filter(({ source }) => source === 'topic')
-  const pairs = own.map((one) => `${one.name}=${one.value}`)
-  return [
-    `Dynamic configs for topic ${name} are:`,
-    ...pairs.map((pair) => `  ${pair} sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:${pair}}`),
-  ]
-}
-
-function alterTopic(cluster: Cluster, name: string, { addConfig, deleteConfig }: Given): Promise<void> {
-  const changes: Record<string, string | null> = Object.fromEntries([
-    ...listItems(addConfig).map((pair) => parseNameValueOption(pair.replace(/=\[(.*)\]$/, '=$1'), '--add-config')),
-    ...listItems(deleteConfig).map((key): [string, null] => [key, null]),
-  ])
-  if (Object.keys(changes).length === 0) throw usageError('--alter needs --add-config or --delete-config')
-  return alterConfig(cluster, { type: 'topic', name }, changes)
-}
-
-async function setPasswords(cluster: Cluster, name: string, { addConfig }: Given): Promise<void> {
-  const credentials = listItems(addConfig).map((text) => parseScramArgument(text, name))
-  if (credentials.length === 0) throw usageError('--alter needs --add-config')
-  for (const { password, mechanism } of credentials) await setPassword(cluster, name, password, mechanism)
-}
-
-export function storageTool(world: CliContext): Command {
-  const command = new Command()
-    .addArgument(new Argument('<action>').choices(['random-uuid', 'format']))
-    .option('-S, --add-scram <credential>', 'a first user: SCRAM-SHA-256=[name=…,password=…]', collectRepeatedOption)
-  const unused = [
-    '-t, --cluster-id <id>',
-    '-c, --config <file>',
-    '-g, --ignore-formatted',
-    '-s, --standalone',
-    '-N, --no-initial-controllers',
-  ]
-  for (const flags of [
-    ...unused,
-    '-I, --initial-controllers <list>',
-    '-r, --release-version <version>',
-    '-f, --feature <level>',
-  ]) {
-    command.addOption(optionAlias(flags, 'unused'))
-  }
-  return command.action(async (action: string, { addScram = [] }: { readonly addScram?: readonly string[] }) => {
-    if (action === 'random-uuid') return printLines(world, [newUuid(world.env.random)])
-    for (const text of addScram) parseScramArgument(text)
-    if (addScram.length > 0) {
-      await world.writeSecret(FORMATTED_USERS_FILE, addScram.join('\n')).catch((error: unknown) => {
-        throw error instanceof DiskError ? new Failure(`--add-scram: ${error.message}`, { cause: error }) : error
-      })
+    .option('--describe', 'list the dynamic configs')
+    .option('--all', 'with --describe: all configs')
+    .option('--entity-type <type>', TYPES.map((type) => `${type}s`).join(', '), collectRepeatedOption)
+    .option('--entity-name <name>', 'the entity', collectRepeatedOption)
+    .option('--entity-default', 'the default of all entities of the type')
+    .on('option:entity-name', (name: string) => names.push(name))
+    .on('option:entity-default', () => names.push(null))
+    .option('--add-config <name=value,...>', 'square brackets enclose a value with commas')
+    .addOption(new Option('--add-config-file <file>', 'a properties file').conflicts('addConfig'))
+    .option('--delete-config <name,...>', 'reset configs to their defaults', collectRepeatedOption)
+    .option('--force', 'never ask; this tool has no question')
+  for (const type of TYPES) command.option(`--${type} <name>`, `short for --entity-type ${type}s --entity-name`)
+  for (const type of WITH_DEFAULTS)
+    command.option(`--${type}-defaults`, `short for --entity-type ${type}s --entity-default`)
+  return command.action(async (given: Given) => {
+    const action = exactlyOneOf(given, ['alter', 'describe'])
+    refuseWith(given, 'describe', ['addConfig', 'addConfigFile', 'deleteConfig'])
+    refuseWith(given, 'alter', ['all'])
+    const entities = entitiesOf(given, names)
+    const { type, name } = entities[0]!
+    const clients = entities.filter((one): one is Entity & ClientEntity => !isResource(one.type))
+    if (action === 'describe') {
+      return withToolConnection(world, given, async ({ cluster }) =>
+        printLines(
+          world,
+          await (isResource(type)
+            ? describeResources(cluster, type, name, given.all === true)
+            : describeClientEntities(cluster, clients)),
+        ),
+      )
     }
-    return printLines(world, ['A Chronik node formats its data directory when it first starts.'])
+    if (entities.some((one) => one.name === undefined))
+      throw usageError('--alter needs --entity-name or --entity-default for each type')
+    const changes = await changesOf(world, given)
+    return withToolConnection(world, given, async ({ cluster }) => {
+      await (isResource(type)
+        ? alterConfig(cluster, { type, name: name ?? '' }, Object.fromEntries(changes))
+        : alterClientEntity(cluster, clients, changes))
+      await printLines(world, [
+        name === null
+          ? `Completed updating default config for ${type}s in the cluster.`
+          : `Completed updating config for ${type} ${name}.`,
+      ])
+    })
   })
+}
+
+const isResource = (type: EntityType): type is ConfigResource['type'] => ['topic', 'broker', 'group'].includes(type)
+
+function entitiesOf(given: Given, names: readonly (string | null)[]): Entity[] {
+  const short: Entity[] = [
+    ...TYPES.filter((type) => given[type] !== undefined).map((type) => ({ type, name: given[type] })),
+    ...WITH_DEFAULTS.filter((type) => given[`${type}Defaults`]).map((type) => ({ type, name: null })),
+  ]
+  const long = (given.entityType ?? []).map((plural, i): Entity => {
+    const type = TYPES.find((one) => `${one}s` === plural)
+    if (type !== undefined) return { type, name: names[i] }
+    throw usageError(
+      `--entity-type ${plural} is not supported; the types are ${TYPES.map((one) => `${one}s`).join(', ')}`,
+    )
+  })
+  const entities = [...short, ...long]
+  if (entities.length === 0) throw usageError('give --entity-type, or an option such as --topic')
+  if (names.length > long.length) throw usageError('each --entity-name or --entity-default needs an --entity-type')
+  if (
+    entities.length > 1 &&
+    entities
+      .map(({ type }) => type)
+      .toSorted()
+      .join() !== 'client,user'
+  ) {
+    throw usageError('only the entity types users and clients can be combined')
+  }
+  for (const { type, name } of entities) {
+    if (name === '') throw usageError(`the name of the ${type} is empty; --entity-default names the default`)
+    if (name === null && (type === 'topic' || type === 'group')) throw usageError(`${type}s have no default entity`)
+    if (type === 'broker' && !/^\d*$/.test(name ?? '')) throw usageError(`the name of a broker is its id, not ${name}`)
+  }
+  return entities
+}
+
+async function changesOf(
+  world: CliContext,
+  { addConfig = '', addConfigFile, deleteConfig = [] }: Given,
+): Promise<ConfigChanges> {
+  const changes = new Map<string, string | null>(
+    await readProperties(world, { file: addConfigFile, option: '--add-config' }),
+  )
+  // Commas within square brackets belong to the value.
+  for (const item of addConfig.match(/(?:\[[^\]]*\]|[^,])+/g) ?? []) {
+    const [, name, value = ''] = /^\s*([$\w.-]+)\s*=([^]*)$/.exec(item) ?? []
+    // Do not quote the item, which may be a part of a password.
+    if (name === undefined) throw usageError('--add-config needs name=value, or name=[one,two] for a value with commas')
+    changes.set(
+      name,
+      value
+        .trim()
+        .replace(/^\[([^]*)\]$/, '$1')
+        .trim(),
+    )
+  }
+  for (const name of deleteConfig.flatMap((list) => list.split(',')).map((one) => one.trim())) {
+    if (typeof changes.get(name) === 'string') throw usageError(`${name} is both added and deleted`)
+    changes.set(name, null)
+  }
+  if (changes.size === 0) throw usageError('--alter needs --add-config, --add-config-file or --delete-config')
+  return changes
+}
+
+const SOURCE_NAMES: Readonly<Record<ConfigOrigin, string>> = {
+  unknown: 'UNKNOWN',
+  topic: 'DYNAMIC_TOPIC_CONFIG',
+  group: 'DYNAMIC_GROUP_CONFIG',
+  node: 'DYNAMIC_BROKER_CONFIG',
+  'default of all nodes': 'DYNAMIC_DEFAULT_BROKER_CONFIG',
+  'file or flags': 'STATIC_BROKER_CONFIG',
+  'built in': 'DEFAULT_CONFIG',
+}
+
+function configLine({ name, value, isSensitive, synonyms }: ConfigWithSynonyms): string {
+  const list = synonyms.map((one) => `${SOURCE_NAMES[one.source]}:${one.name}=${one.value}`).join(', ')
+  return `  ${name}=${value} sensitive=${isSensitive} synonyms={${list}}`
+}
+
+/** The empty name is the default of all brokers. */
+async function namesOf(cluster: Cluster, type: ConfigResource['type']): Promise<string[]> {
+  if (type === 'topic') return (await listTopics(cluster)).map(({ name }) => name)
+  if (type === 'broker') return [...(await cluster.refresh([])).nodes.map(({ id }) => String(id)), '']
+  const active = (await listAllGroups(cluster)).map(({ groupId }) => groupId)
+  return [...new Set([...active, ...((await listConfiguredGroups(cluster)) ?? [])])].toSorted()
+}
+
+async function describeResources(
+  cluster: Cluster,
+  type: ConfigResource['type'],
+  wanted: Entity['name'],
+  isAll: boolean,
+): Promise<string[]> {
+  if (typeof wanted === 'string' && !isAll && !(await namesOf(cluster, type)).includes(wanted)) {
+    return [`The ${type} '${wanted}' doesn't exist and doesn't have dynamic config.`]
+  }
+  const lines: string[] = []
+  for (const name of wanted === undefined ? await namesOf(cluster, type) : [wanted ?? '']) {
+    const own: ConfigOrigin = type !== 'broker' ? type : name === '' ? 'default of all nodes' : 'node'
+    const configs = await describeConfigWithSynonyms(cluster, { type, name })
+    lines.push(
+      name === ''
+        ? `Default configs for ${type}s in the cluster are:`
+        : `${isAll ? 'All' : 'Dynamic'} configs for ${type} ${name} are:`,
+      ...configs.filter(({ source }) => isAll || source === own).map(configLine),
+    )
+  }
+  return lines
 }

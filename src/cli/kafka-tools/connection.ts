@@ -1,28 +1,32 @@
 // Connects Kafka's tools to a cluster. Like Kafka's clients, they wait for a broker that is still starting, and init containers rely
 // on that.
 
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { usageError } from '../../base/failure.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { parseAddresses } from '../../base/parse-options.ts'
+import { parseAddress, parseAddresses, parseWholeNumber } from '../../base/parse-options.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
+import { NetError } from '../../env/network.ts'
 import { retry } from '../../env/retry.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { explainClientError } from '../connect/cluster-errors.ts'
-import { readCommandConfig } from '../connect/command-config.ts'
+import type { CommandConfig } from '../connect/command-config.ts'
 import { optionAlias } from '../kafka-option-aliases.ts'
+import { readClientProperties } from './client-properties.ts'
+import { announcedBootstrap } from './find-brokers.ts'
+import { repeatedAlias } from './options.ts'
 
 /** Kafka's default.api.timeout.ms. */
 const WAIT_MS = 60_000
 const RETRY_MS = 250
-/** The name in messages if the properties come from no file. */
-const NO_FILE = 'the client properties'
+const CONNECT_MS = 5000
 
 export interface ToolConnectionOptions {
   readonly bootstrapServer?: string
-  readonly zookeeper?: string
+  readonly bootstrapController?: string
+  readonly zookeeper?: string | undefined
   readonly commandConfig?: string
   readonly commandProperty?: readonly string[]
 }
@@ -35,82 +39,115 @@ export function addToolConnectionOptions(
   command
     .option('--bootstrap-server <host:port>', 'the brokers to connect to')
     .addOption(optionAlias('--broker-list <host:port>', 'bootstrapServer'))
-    .option('--zookeeper <host:port>', "connect to this container's node instead")
+    .option('--bootstrap-controller <host:port>', "connect to this container's node instead")
+    .option('--zookeeper <host:port>', "connect to this container's node, or to one that has announced itself there")
     .option('--command-config <file>', 'client properties')
-    .addOption(new Option('--command-property <name=value>', 'a client property').argParser(collectRepeatedOption))
+    .option('--command-property <name=value>', 'a client property', collectRepeatedOption)
     .showHelpAfterError(
       '(this image has the common options of this tool; --help lists them, and chronik does the rest)',
     )
   if (aliases.config) command.addOption(optionAlias(`${aliases.config} <file>`, 'commandConfig'))
-  if (aliases.property) {
-    command.addOption(
-      optionAlias(`${aliases.property} <name=value>`, 'commandProperty').argParser(collectRepeatedOption),
-    )
-  }
+  if (aliases.property) command.addOption(repeatedAlias(`${aliases.property} <name=value>`, 'commandProperty'))
   return command
 }
 
 export interface ToolConnection {
   readonly cluster: Cluster
-  /** The addresses without listener names. */
-  readonly bootstrap: string
   /** Looks up a client property. An unset one is empty. */
-  readonly property: (name: string) => string
-  /** The name under which `readFile` returns all client properties. */
-  readonly propertiesFile: string
-  readonly readFile: CliContext['readFile']
+  readonly property: CommandConfig['text']
 }
 
-/** Waits up to `waitMs` for a broker, and runs `action`. Client errors become a `Failure` that says what to do. */
+export interface ToolConnectionPlan extends ToolConnectionOptions {
+  /** How long to wait for a broker. */
+  readonly waitMs?: number | undefined
+  /** The default of client.id. */
+  readonly clientId?: string
+  /** The client properties, if the tool has already read them. */
+  readonly clientConfig?: CommandConfig
+}
+
+export const numberProperty = (property: CommandConfig['text'], name: string): number | undefined =>
+  property(name) === '' ? undefined : parseWholeNumber(property(name), name)
+
+/** Reads the client's options from the properties that `names` gives for them. Those that are not set are left out. */
+export function numberOptions<Option extends string>(
+  property: CommandConfig['text'],
+  names: Readonly<Record<Option, string>>,
+): Partial<Record<Option, number>> {
+  const values = Object.entries<string>(names).map(([option, name]) => [option, numberProperty(property, name)])
+  return Object.fromEntries(values.filter(([, value]) => value !== undefined))
+}
+
+/** Waits for a broker, and runs `action`. Client errors become a `Failure` that says what to do. */
 export async function withToolConnection<T>(
   world: CliContext,
-  options: ToolConnectionOptions & { readonly waitMs?: number },
+  plan: ToolConnectionPlan,
   action: (connection: ToolConnection) => Promise<T>,
 ): Promise<T> {
-  const { commandConfig, commandProperty = [] } = options
-  const propertiesFile = commandConfig ?? NO_FILE
-  const inFile = commandConfig === undefined ? [] : [await world.readFile(commandConfig)]
-  const properties = Buffer.concat([...inFile, Buffer.from(['', ...commandProperty].join('\n'))])
-  const readFile = async (path: string) => (path === propertiesFile ? properties : world.readFile(path))
-  const config = await readCommandConfig(propertiesFile, readFile)
-  const isLocal = options.bootstrapServer === undefined && options.zookeeper !== undefined
-  const given = isLocal ? localBroker(world) : (options.bootstrapServer ?? config.bootstrap)
-  if (given === undefined) throw usageError('--bootstrap-server is required')
+  const config = plan.clientConfig ?? (await readClientProperties(world, plan))
+  const waitMs = plan.waitMs ?? numberProperty(config.text, 'default.api.timeout.ms') ?? WAIT_MS
+  const given = await bootstrapOf(world, { ...plan, waitMs }, config)
   // For Kafka's clients, an address without a host is on this machine.
   const bare = given.replaceAll(/[\w-]+:\/\//g, '').replaceAll(/(?<=^|,)\s*(?=:\d+\s*(,|$))/g, '127.0.0.1')
   const addresses = parseAddresses(bare, '--bootstrap-server')
-  const bootstrap = addresses.map(hostPort).join()
   // The bootstrap address comes first, because an address that is advertised to the host may be unreachable in a container.
   const cluster = new Cluster(world.env, {
     ...config.connection,
+    ...numberOptions(config.text, { requestTimeoutMs: 'request.timeout.ms' }),
     bootstrap: addresses,
-    clientId: 'chronik-cli',
+    clientId: config.text('client.id') || (plan.clientId ?? 'chronik-cli'),
     homeFirst: true,
   })
   let isConnected = false
   try {
-    // With --zookeeper, a script may run before the node of its own container starts, so waiting would not help.
-    const timeoutMs = options.waitMs ?? (isLocal ? 0 : WAIT_MS)
-    const isRetriable = (error: unknown): boolean => error instanceof RequestError
-    await retry(world.env, { delay: RETRY_MS, timeoutMs, isRetriable }, () => cluster.refresh([]))
+    // As in Kafka, waiting does not help a certificate that fails verification.
+    const isRetriable = (error: unknown): boolean =>
+      error instanceof RequestError && !/certificate|self.signed|issuer/i.test(error.message)
+    await retry(world.env, { delay: RETRY_MS, timeoutMs: waitMs, isRetriable }, () => cluster.refresh([]))
     isConnected = true
-    return await action({ cluster, bootstrap, property: config.text, propertiesFile, readFile })
+    return await action({ cluster, property: config.text })
   } catch (error) {
-    if (isLocal && !isConnected) {
-      throw usageError(
-        `there is no ZooKeeper, and no node answers in this container at ${bootstrap}; use --bootstrap-server`,
-      )
-    }
     const [usesTls, usesSasl] = [config.connection.tls !== undefined, config.connection.login !== undefined]
-    throw explainClientError(error, {
-      where: bootstrap,
-      isConnected,
-      usesTls,
-      usesSasl,
-      suggest: (words) => `chronik ${words}`,
-    })
+    const where = addresses.map(hostPort).join()
+    throw explainClientError(error, { where, isConnected, usesTls, usesSasl, suggest: (words) => `chronik ${words}` })
   } finally {
     cluster.close()
+  }
+}
+
+/** Neither ZooKeeper nor a controller's port serves these tools, so their options only lead to a broker. */
+async function bootstrapOf(
+  world: CliContext,
+  plan: ToolConnectionOptions & { readonly waitMs: number },
+  config: CommandConfig,
+): Promise<string> {
+  const { bootstrapServer, bootstrapController, zookeeper } = plan
+  if (bootstrapServer !== undefined || (zookeeper ?? bootstrapController) === undefined) {
+    const given = bootstrapServer ?? config.bootstrap
+    if (given === undefined) throw usageError('--bootstrap-server is required')
+    return given
+  }
+  const local = localBroker(world)
+  if (await isListening(world, local)) return local
+  const nobody = `no node listens in this container at ${local}; use --bootstrap-server`
+  if (zookeeper === undefined) throw usageError(`a controller's port does not serve Kafka's protocol, and ${nobody}`)
+  // In a broker's container, a script may run before the node starts, so waiting would not help.
+  const isOfBroker = Object.entries(world.environment).some(
+    ([name, value]) => /^KAFKA_\w*LISTENERS$/.test(name) && value?.includes('://'),
+  )
+  const announced = await announcedBootstrap(world, zookeeper, isOfBroker ? 0 : plan.waitMs)
+  if (announced === '') throw usageError(`no broker has announced itself in ZooKeeper at ${zookeeper}, and ${nobody}`)
+  return announced
+}
+
+async function isListening({ env }: CliContext, address: string): Promise<boolean> {
+  try {
+    const connection = await env.network.connect(parseAddress(address, 'KAFKA_LISTENERS'), { timeoutMs: CONNECT_MS })
+    connection.close()
+    return true
+  } catch (error) {
+    if (error instanceof NetError) return false
+    throw error
   }
 }
 
@@ -124,17 +161,4 @@ function localBroker({ environment }: CliContext): string {
   )
   const [, , host = '', port = /^\d+$/.exec(setting('PORT') ?? '')?.[0] ?? '9092'] = open ?? []
   return `${bound === undefined || ['', '0.0.0.0'].includes(host) ? '127.0.0.1' : host}:${port}`
-}
-
-export const printLines = (world: CliContext, lines: readonly string[]): Promise<void> =>
-  world.output.write(lines.map((line) => `${line}\n`).join(''))
-
-/** Returns the one of `actions` that is given. */
-export function chosenAction<Action extends string>(
-  given: Partial<Record<Action, unknown>>,
-  actions: readonly Action[],
-): Action {
-  const [first, second] = actions.filter((action) => given[action] !== undefined)
-  if (first !== undefined && second === undefined) return first
-  throw usageError(`give exactly one of ${actions.map((action) => `--${action}`).join(', ')}`)
 }

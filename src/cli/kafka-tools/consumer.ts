@@ -1,37 +1,43 @@
-// `kafka-console-consumer`, with the output of Kafka's default formatter, and `kafka-consumer-groups --list`.
+// `kafka-console-consumer`.
 
-import { Command, Option } from 'commander'
-import { usageError } from '../../base/failure.ts'
+import { type Command, Option } from 'commander'
+import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
-import { configsOfTopics } from '../../client/admin/configs.ts'
-import { listAllGroups } from '../../client/admin/groups.ts'
-import { listTopics } from '../../client/admin/topics.ts'
-import { KafkaError } from '../../client/client-error.ts'
+import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { type ConsumedRecord, Consumer } from '../../client/consumer/consumer.ts'
-import type { Isolation } from '../../client/consumer/consumer-options.ts'
-import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
-import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import type { ConsumerOptions, Isolation } from '../../client/consumer/consumer-options.ts'
+import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { Deadline } from '../../env/retry.ts'
+import { isRetriable } from '../../protocol/error-codes.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { optionAlias } from '../kafka-option-aliases.ts'
+import { readClientProperties, readProperties } from './client-properties.ts'
 import {
   addToolConnectionOptions,
-  printLines,
+  numberOptions,
   type ToolConnection,
   type ToolConnectionOptions,
   withToolConnection,
 } from './connection.ts'
-import { lineProperties } from './producer.ts'
-import { wholeNamePattern } from './topics.ts'
+import { GroupSource, partitionSource, type ConsoleSource } from './consumer-source.ts'
+import { FORMATTER_PROPERTIES, formatterOf } from './formatter.ts'
+import { linePropertiesOf } from './line-properties.ts'
+import { exactlyOneOf, refuseWith, repeatedAlias, toolWithoutOperands, wholeNamePattern } from './options.ts'
 
 const POLL_MS = 200
-/** How often the consumer looks for a topic that does not exist yet. */
-const METADATA_MS = 1000
-const DEFAULT_FORMATTERS = ['kafka.tools', 'org.apache.kafka.tools.consumer'].map(
-  (name) => `${name}.DefaultMessageFormatter`,
-)
+const ISOLATIONS = ['read_uncommitted', 'read_committed'] as const
+const FORMATTERS = ['kafka.tools', 'org.apache.kafka.tools.consumer'].flatMap((name) => [
+  `${name}.DefaultMessageFormatter`,
+  `${name}.NoOpMessageFormatter`,
+])
+
+const FETCH_PROPERTIES = {
+  fetchBytesMin: 'fetch.min.bytes',
+  fetchBytesMax: 'fetch.max.bytes',
+  fetchWaitMs: 'fetch.max.wait.ms',
+  partitionBytesMax: 'max.partition.fetch.bytes',
+} satisfies Partial<Record<keyof ConsumerOptions, string>>
 
 interface Given extends ToolConnectionOptions {
   readonly topic?: string
@@ -43,164 +49,170 @@ interface Given extends ToolConnectionOptions {
   readonly maxMessages?: string
   readonly timeoutMs?: string
   readonly isolationLevel?: Isolation
-  readonly property?: readonly string[]
+  readonly formatter?: string
+  readonly formatterProperty?: readonly string[]
+  readonly formatterConfig?: string
+  readonly keyDeserializer?: string
+  readonly valueDeserializer?: string
+  readonly skipMessageOnError?: boolean
 }
 
-interface Source {
-  readonly topics: readonly string[]
-  poll(waitMs: number): Promise<ConsumedRecord[]>
-  /** Commits these offsets if the source is a named group. */
-  printed(next: readonly (TopicPartition & { readonly offset: number })[]): Promise<void>
-  close(): Promise<void> | void
-}
-
-const orNull = (bytes: Uint8Array | null): Uint8Array | string => bytes ?? 'null'
-const textOf = (bytes: Uint8Array | null): string => Buffer.from(orNull(bytes)).toString()
-
-/** The fields that the formatter can print, in Kafka's order. */
-const FIELDS: Readonly<Record<string, (record: ConsumedRecord, timestampType: string) => Uint8Array | string>> = {
-  'print.timestamp': ({ timestampMs }, type) => (timestampMs < 0 ? 'NO_TIMESTAMP' : `${type}:${timestampMs}`),
-  'print.partition': ({ partition }) => `Partition:${partition}`,
-  'print.offset': ({ offset }) => `Offset:${offset}`,
-  'print.headers': ({ headers }) =>
-    headers.map(({ key, value }) => `${textOf(key)}:${textOf(value)}`).join() || 'NO_HEADERS',
-  'print.key': ({ key }) => orNull(key),
-  'print.value': ({ value }) => orNull(value),
-}
-
-async function formatterOf(
-  cluster: Cluster,
-  topics: readonly string[],
-  properties: ReadonlyMap<string, string>,
-): Promise<(record: ConsumedRecord) => Uint8Array> {
-  const types = new Map<string, string>()
-  for (const [topic, configs] of await configsOfTopics(cluster, properties.has('print.timestamp') ? topics : [])) {
-    if (configs instanceof KafkaError) throw configs
-    types.set(topic, configs.find(({ name }) => name === 'message.timestamp.type')?.value ?? 'CreateTime')
-  }
-  const separator = properties.get('key.separator') ?? '\t'
-  const fields = Object.entries(FIELDS).filter(
-    ([name]) => (properties.get(name)?.toLowerCase() ?? String(name === 'print.value')) === 'true',
-  )
-  return (record) => {
-    const parts = fields.flatMap(([, field], i) => [
-      field(record, types.get(record.topic) ?? 'CreateTime'),
-      i === fields.length - 1 ? '\n' : separator,
-    ])
-    return Buffer.concat(parts.map((part) => Buffer.from(part)))
-  }
-}
+type Format = (record: ConsumedRecord) => Uint8Array
 
 export function consoleConsumerTool(world: CliContext): Command {
-  return addToolConnectionOptions(new Command(), { config: '--consumer.config', property: '--consumer-property' })
+  return addToolConnectionOptions(toolWithoutOperands(world), {
+    config: '--consumer.config',
+    property: '--consumer-property',
+  })
     .option('--topic <name>')
-    .option('--include <pattern>', 'the existing topics that match a regular expression')
+    .option('--include <pattern>', 'the topics that match a regular expression; also --whitelist')
     .addOption(optionAlias('--whitelist <pattern>', 'include'))
     .option('--group <id>')
-    .addOption(new Option('--partition <number>').conflicts(['group', 'include']))
+    .option('--partition <number>')
     .option('--offset <offset>', 'with --partition: a number, earliest or latest')
     .option('--from-beginning')
     .option('--max-messages <count>')
     .option('--timeout-ms <ms>', 'stop when no record has arrived for this time')
-    .addOption(new Option('--isolation-level <level>').choices(['read_committed', 'read_uncommitted']))
-    .option('--property <name=value>', `${Object.keys(FIELDS).join(', ')} or key.separator`, collectRepeatedOption)
-    .addOption(new Option('--formatter <class>').choices(DEFAULT_FORMATTERS))
-    .addOption(optionAlias('--formatter-property <name=value>', 'property').argParser(collectRepeatedOption))
+    .addOption(new Option('--isolation-level <level>').choices(ISOLATIONS))
+    .addOption(new Option('--formatter <class>').choices(FORMATTERS))
+    .option(
+      '--formatter-property <name=value>',
+      `also --property: ${FORMATTER_PROPERTIES.join(', ')}`,
+      collectRepeatedOption,
+    )
+    .addOption(repeatedAlias('--property <name=value>', 'formatterProperty'))
+    .option('--formatter-config <file>', 'a file of formatter properties')
+    .option('--key-deserializer <class>')
+    .option('--value-deserializer <class>')
+    .option('--skip-message-on-error', 'go on after a record that a deserializer rejects')
     .action(async (given: Given) => {
-      if ((given.topic === undefined) === (given.include === undefined))
-        throw usageError('give either --topic or --include')
+      exactlyOneOf(given, ['topic', 'include'])
       if (given.offset !== undefined && given.partition === undefined) throw usageError('--offset needs --partition')
+      refuseWith(given, 'partition', ['include'])
+      refuseWith(given, 'offset', ['fromBeginning'])
       const limit = (text: string | undefined, option: string): number =>
         text === undefined || text === '-1' ? Infinity : parseWholeNumber(text, option)
-      const properties = lineProperties(given.property, [...Object.keys(FIELDS), 'key.separator'])
       const limits = { max: limit(given.maxMessages, '--max-messages'), idleMs: limit(given.timeoutMs, '--timeout-ms') }
-      await withToolConnection(world, given, async (connection) => {
-        const source = await openSource(connection, given)
-        try {
-          const format = await formatterOf(connection.cluster, source.topics, properties)
-          world.say(`Processed a total of ${await printRecords(world, source, { ...limits, format })} messages`)
-        } finally {
-          await source.close()
-        }
-      })
+      const format = await formatOf(world, given)
+      const config = await readClientProperties(world, given)
+      const open = prepareSource(given, config.text)
+      await withToolConnection(
+        world,
+        { ...given, clientConfig: config, clientId: 'console-consumer' },
+        async ({ cluster, property }) => {
+          if (given.topic !== undefined) {
+            const { topics } = await cluster.refresh([given.topic], {
+              autoCreate: property('allow.auto.create.topics') !== 'false',
+            })
+            for (const { name, errorCode } of topics)
+              if (!isRetriable(errorCode)) throwIfError(errorCode, `topic ${name}`)
+          }
+          const source = open(cluster)
+          try {
+            await printRecords(world, source, { ...limits, format })
+          } finally {
+            await source.close()
+          }
+        },
+      )
     })
 }
 
-async function openSource({ cluster, property }: ToolConnection, given: Given): Promise<Source> {
-  const { topic, include = '', partition, offset } = given
-  const pattern = wholeNamePattern(include, '--include')
-  const topics =
-    topic === undefined
-      ? (await listTopics(cluster)).map(({ name }) => name).filter((name) => pattern.test(name))
-      : [topic]
-  if (topics.length === 0) throw usageError(`--include: no topic matches ${include}`)
-  await cluster.refresh(topics, { autoCreate: true })
-  const isolation =
-    given.isolationLevel ?? (property('isolation.level') === 'read_committed' ? 'read_committed' : 'read_uncommitted')
-  const isFromStart =
-    given.fromBeginning === true || offset === 'earliest' || property('auto.offset.reset') === 'earliest'
-  const startAt = isFromStart ? 'beginning' : 'end'
-  const groupId = given.group ?? property('group.id')
-  if (partition !== undefined) {
-    const consumer = new Consumer(cluster, { isolation, onOutOfRange: startAt })
-    const isNamed = offset === undefined || offset === 'earliest' || offset === 'latest'
-    const from = isNamed ? startAt : { offset: parseWholeNumber(offset, '--offset') }
-    consumer.assign([{ topic: topics[0]!, partition: parseWholeNumber(partition, '--partition'), from }])
-    return { topics, poll: (waitMs) => consumer.poll(waitMs), printed: async () => {}, close: () => consumer.close() }
-  }
-  const member = new GroupConsumer(cluster, {
-    groupId: groupId || `console-consumer-${Math.floor(cluster.env.random.float() * 1e9)}`,
-    topics,
-    startAt,
-    autoCommitMs: undefined,
-    metadataMs: METADATA_MS,
-    consumer: { isolation },
+async function formatOf(world: CliContext, given: Given): Promise<Format> {
+  const values = await readProperties(world, {
+    file: given.formatterConfig,
+    pairs: given.formatterProperty,
+    option: '--formatter-property',
   })
-  return {
-    topics,
-    poll: (waitMs) => member.poll(waitMs),
-    printed: async (next) => (groupId === '' ? undefined : member.tryCommit(next)),
-    close: () => member.close(),
+  if (given.keyDeserializer) values.set('key.deserializer', given.keyDeserializer)
+  if (given.valueDeserializer) values.set('value.deserializer', given.valueDeserializer)
+  if (given.formatter?.endsWith('NoOpMessageFormatter')) return () => new Uint8Array(0)
+  const format = formatterOf(linePropertiesOf(world, values, FORMATTER_PROPERTIES))
+  return (record) => {
+    try {
+      return format(record)
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error
+      const message = `offset ${record.offset} of ${record.topic}-${record.partition}: ${error.message}`
+      if (!given.skipMessageOnError) throw new Failure(message)
+      world.say(`skipped ${message}`)
+      return new Uint8Array(0)
+    }
   }
 }
 
-/** Returns the number of printed records. */
+/** Checks the options against the client properties, and returns the function that opens the source. */
+function prepareSource(given: Given, property: ToolConnection['property']): (cluster: Cluster) => ConsoleSource {
+  const choice = <const T extends string>(name: string, choices: readonly [T, ...T[]]): T => {
+    const found = choices.find((one) => one === (property(name).toLowerCase() || choices[0]))
+    if (found === undefined) throw usageError(`this tool supports only ${choices.join(' and ')} for ${name}`)
+    return found
+  }
+  const reset = choice('auto.offset.reset', given.fromBeginning ? ['earliest', 'latest'] : ['latest', 'earliest'])
+  if (given.fromBeginning && reset === 'latest')
+    throw usageError('--from-beginning contradicts auto.offset.reset=latest')
+  const startAt = reset === 'earliest' ? 'beginning' : 'end'
+  const consumer = {
+    ...numberOptions(property, FETCH_PROPERTIES),
+    isolation: given.isolationLevel ?? choice('isolation.level', ISOLATIONS),
+    withTimestampTypes: true,
+  }
+  const groupId = given.group ?? property('group.id')
+  if (![groupId, ''].includes(property('group.id')))
+    throw usageError('--group and the property group.id name different groups')
+  const { topic = '', include, offset = given.fromBeginning ? 'earliest' : 'latest' } = given
+  if (given.partition !== undefined) {
+    if (groupId !== '') throw usageError('--partition cannot be used with a group')
+    const partition = parseWholeNumber(given.partition, '--partition')
+    const from = /^earliest$/i.test(offset)
+      ? 'beginning'
+      : /^latest$/i.test(offset)
+        ? 'end'
+        : { offset: parseWholeNumber(offset, '--offset') }
+    return (cluster) => partitionSource(cluster, { topic, partition, from }, { ...consumer, onOutOfRange: startAt })
+  }
+  const subscription = {
+    topics: include === undefined ? [topic] : wholeNamePattern(include, '--include'),
+    protocol: choice('group.protocol', ['classic', 'consumer']),
+    // A subscription to a pattern needs its committed offsets when a new topic matches.
+    commits:
+      choice('enable.auto.commit', groupId === '' && include === undefined ? ['false', 'true'] : ['true', 'false']) ===
+      'true',
+    startAt,
+    consumer,
+  } as const
+  return (cluster) =>
+    new GroupSource(cluster, {
+      ...subscription,
+      groupId: groupId || `console-consumer-${Math.floor(cluster.env.random.float() * 1e9)}`,
+    })
+}
+
 async function printRecords(
   world: CliContext,
-  source: Source,
-  plan: { readonly format: (record: ConsumedRecord) => Uint8Array; readonly max: number; readonly idleMs: number },
-): Promise<number> {
-  const idle = new Deadline(world.env.clock, plan.idleMs)
+  source: ConsoleSource,
+  plan: { readonly format: Format; readonly max: number; readonly idleMs: number },
+): Promise<void> {
   const state = { count: 0, isStopped: false }
   const off = world.onStop(() => (state.isStopped = true))
+  // The timeout starts after the first poll, which waits until the member has joined its group.
+  let idle: Deadline | undefined
   try {
-    while (state.count < plan.max && !state.isStopped && !idle.isExpired) {
-      const records = (await source.poll(POLL_MS)).slice(0, plan.max - state.count)
-      if (records.length === 0) continue
-      await world.output.write(Buffer.concat(records.map(plan.format)))
+    while (state.count < plan.max && !state.isStopped && idle?.isExpired !== true) {
+      const records = await source.poll(POLL_MS)
+      const lines: Uint8Array[] = []
+      try {
+        for (const record of records.slice(0, plan.max - state.count)) lines.push(plan.format(record))
+      } finally {
+        if (lines.length > 0) await world.output.write(Buffer.concat(lines))
+        if (!world.output.isClosed) await source.printed(records.slice(lines.length))
+        state.count += lines.length
+      }
       if (world.output.isClosed) break
-      state.count += records.length
-      const last = new Map(records.map((record) => [clientPartitionKey(record), record]))
-      await source.printed(
-        [...last.values()].map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1 })),
-      )
-      idle.restart()
+      if (idle === undefined || records.length > 0) idle = new Deadline(world.env.clock, plan.idleMs)
     }
   } finally {
     off()
+    world.say(`Processed a total of ${state.count} messages`)
   }
-  return state.count
-}
-
-export function consumerGroupsTool(world: CliContext): Command {
-  return addToolConnectionOptions(new Command())
-    .requiredOption('--list', 'list the groups')
-    .action((given: ToolConnectionOptions) =>
-      withToolConnection(world, given, async ({ cluster }) =>
-        printLines(
-          world,
-          (await listAllGroups(cluster)).map(({ groupId }) => groupId),
-        ),
-      ),
-    )
 }

@@ -1,17 +1,16 @@
 // `find-brokers`, with which the development image's start script gets the peer list for brokers of the ZooKeeper era. Each broker
-// announces itself in ZooKeeper. The first that sees enough of them stores the list, and all use that one. ZooKeeper has no further
-// part: a wrong list cannot split a cluster, because founders must agree on it (law R6).
+// announces itself in ZooKeeper. The first that sees enough of them stores the list, and all use that one. Apart from that, ZooKeeper
+// only tells tools where the brokers are. A wrong list cannot split a cluster, because founders must agree on it (law R6).
 
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
-import { type Address, parseWholeNumber, splitAddress } from '../../base/parse-options.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import { Deadline, poll, retry } from '../../env/retry.ts'
 import { INITIAL_PEERS_MAX } from '../../server/cluster-options.ts'
 import type { CliContext } from '../cli-context.ts'
-import { printLines } from './connection.ts'
-import { ZooKeeperError, ZooKeeperSession } from './zookeeper-session.ts'
+import { printLines } from './output.ts'
+import { zooKeeperAddresses, ZooKeeperError, ZooKeeperSession } from './zookeeper-session.ts'
 
-const ZOOKEEPER_PORT = 2181
 const POLL_MS = 200
 /** How long no further broker must have appeared before the list is stored. A later one joins the cluster instead. */
 const QUIET_MS = 2000
@@ -22,6 +21,32 @@ interface Search {
   /** This broker, as id@host:port. */
   readonly own: string
   readonly count: number
+  /** The address at which clients reach this broker, for tools that are given only --zookeeper. */
+  readonly bootstrap: string | undefined
+}
+
+const prefixOf = (connect: string): string => `${['chronik', ...connect.split('/').slice(1)].join('.')} `
+const BOOTSTRAP = 'bootstrap '
+
+/** Returns the client addresses that brokers have announced, as a list. Waits up to `waitMs` for the first, and is empty after that. */
+export async function announcedBootstrap({ env }: CliContext, connect: string, waitMs: number): Promise<string> {
+  const servers = zooKeeperAddresses(connect)
+  const prefix = prefixOf(connect) + BOOTSTRAP
+  let attempts = 0
+  return poll(env, { delay: POLL_MS, timeoutMs: waitMs }, async () => {
+    try {
+      const session = await ZooKeeperSession.open(env, servers[attempts++ % servers.length]!)
+      const names = await session.list('/').finally(() => session.close())
+      return names
+        .filter((name) => name.startsWith(prefix))
+        .map((name) => name.slice(prefix.length))
+        .join()
+    } catch (error) {
+      // ZooKeeper may still be starting.
+      if (error instanceof ZooKeeperError) return ''
+      throw error
+    }
+  })
 }
 
 export function findBrokersTool(world: CliContext): Command {
@@ -31,13 +56,10 @@ export function findBrokersTool(world: CliContext): Command {
     .argument('<count>', 'the least number of brokers')
     .option('--wait <seconds>', 'how long to wait for ZooKeeper and the other brokers', '120')
     .action(async (connect: string, own: string, count: string, { wait }: { readonly wait: string }) => {
-      const [servers = '', ...chroot] = connect.split('/')
-      const addresses = servers.split(',').map((text): Address => {
-        const { host, port = ZOOKEEPER_PORT } = splitAddress(text.trim(), 'KAFKA_ZOOKEEPER_CONNECT')
-        return { host, port }
-      })
+      const addresses = zooKeeperAddresses(connect)
       const search = {
-        prefix: `${['chronik', ...chroot].join('.')} `,
+        prefix: prefixOf(connect),
+        bootstrap: world.environment['CHRONIK_ANNOUNCE_BOOTSTRAP'],
         own,
         count: Math.min(parseWholeNumber(count, 'the number of brokers'), INITIAL_PEERS_MAX),
       }
@@ -63,7 +85,7 @@ export function findBrokersTool(world: CliContext): Command {
     })
 }
 
-function agreeOnFounders(
+async function agreeOnFounders(
   { env }: CliContext,
   session: ZooKeeperSession,
   search: Search,
@@ -72,6 +94,8 @@ function agreeOnFounders(
   const [stored, announced] = [`/${search.prefix}founders`, `${search.prefix}broker `]
   const quiet = new Deadline(env.clock, QUIET_MS)
   let before = ''
+  if (search.bootstrap)
+    await session.create(`/${search.prefix}${BOOTSTRAP}${search.bootstrap}`, '', { isEphemeral: false })
   return poll(env, { delay: POLL_MS, timeoutMs: deadline.leftMs }, async () => {
     // Repeat the announcement, because the node that exists may belong to an earlier session, and end with it.
     await session.create(`/${announced}${search.own}`, '', { isEphemeral: true })

@@ -1,61 +1,161 @@
-// `kafka-console-producer`, which runs `chronik produce`.
+// `kafka-console-producer`. Unlike Kafka's, it fails if a record is not acknowledged.
 
-import { Command, Option } from 'commander'
-import { usageError } from '../../base/failure.ts'
+import { type Command, Option } from 'commander'
+import { Failure, usageError } from '../../base/failure.ts'
+import type { ProducerOptions } from '../../client/producer/producer-options.ts'
+import { Producer } from '../../client/producer/producer.ts'
+import { CODECS } from '../../records/codecs.ts'
 import type { CliContext } from '../cli-context.ts'
-import { command as produceCommand } from '../commands/produce.ts'
-import { collectRepeatedOption, parseNameValueOption } from '../connect/cluster-access.ts'
+import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { optionAlias } from '../kafka-option-aliases.ts'
-import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
+import { Tally } from '../produce/input-sender.ts'
+import { readClientProperties, readProperties } from './client-properties.ts'
+import {
+  addToolConnectionOptions,
+  numberOptions,
+  numberProperty,
+  type ToolConnection,
+  type ToolConnectionOptions,
+  withToolConnection,
+} from './connection.ts'
+import { linePropertiesOf } from './line-properties.ts'
+import { javaLinesOf, LineReader, READER_PROPERTIES } from './line-reader.ts'
+import { repeatedAlias, toolWithoutOperands } from './options.ts'
+
+/** The options that set a client property. */
+const PROPERTY_OPTIONS = {
+  'compression.type': '--compression-codec [codec]',
+  acks: '--request-required-acks <acks>',
+  'batch.size': '--batch-size <bytes>',
+  'linger.ms': '--timeout <ms>',
+  'request.timeout.ms': '--request-timeout-ms <ms>',
+  'retry.backoff.ms': '--retry-backoff-ms <ms>',
+  'max.block.ms': '--max-block-ms <ms>',
+  'buffer.memory': '--max-memory-bytes <bytes>',
+}
+
+const NUMBER_PROPERTIES = {
+  batchBytes: 'batch.size',
+  lingerMs: 'linger.ms',
+  requestTimeoutMs: 'request.timeout.ms',
+  retryBackoffMs: 'retry.backoff.ms',
+  bufferBytes: 'buffer.memory',
+  deliveryTimeoutMs: 'delivery.timeout.ms',
+  requestBytes: 'max.request.size',
+} satisfies Partial<Record<keyof ProducerOptions, string>>
+
+const LINE_READERS = ['kafka.tools.ConsoleProducer$LineMessageReader', 'org.apache.kafka.tools.LineMessageReader']
 
 interface Given extends ToolConnectionOptions {
   readonly topic: string
-  readonly property?: readonly string[]
-  readonly compressionCodec?: string
-}
-
-/** Options that tune Java's producer. Every record is acknowledged by a majority here, whatever they say. */
-const TUNING = [
-  '--sync',
-  '--request-required-acks <acks>',
-  '--batch-size <size>',
-  '--timeout <ms>',
-  '--request-timeout-ms <ms>',
-]
-
-/** Parses the options of the console tools' reader and formatter. Refuses others than `known`, which would change the records. */
-export function lineProperties(texts: readonly string[] = [], known: readonly string[]): ReadonlyMap<string, string> {
-  const properties = new Map(texts.map((text) => parseNameValueOption(text, '--property')))
-  const unknown = [...properties.keys()].find((name) => !known.includes(name))
-  if (unknown === undefined) return properties
-  throw usageError(`--property ${unknown} is not supported; the properties are ${known.join(', ')}`)
+  readonly readerProperty?: readonly string[]
+  readonly readerConfig?: string
+  readonly sync?: boolean
 }
 
 export function consoleProducerTool(world: CliContext): Command {
-  const command = addToolConnectionOptions(new Command(), {
+  const command = addToolConnectionOptions(toolWithoutOperands(world), {
     config: '--producer.config',
     property: '--producer-property',
   })
-  for (const flags of TUNING) command.addOption(optionAlias(flags, 'unused'))
-  return command
     .requiredOption('--topic <name>')
-    .option('--property <name=value>', 'parse.key or key.separator', collectRepeatedOption)
-    .addOption(optionAlias('--reader-property <name=value>', 'property').argParser(collectRepeatedOption))
-    .addOption(new Option('--compression-codec [codec]').preset('gzip'))
-    .action(async (given: Given) => {
-      const properties = lineProperties(given.property, ['parse.key', 'key.separator'])
-      const hasKeys = properties.get('parse.key')?.toLowerCase() === 'true'
-      await withToolConnection(world, given, async ({ bootstrap, propertiesFile, readFile, property }) => {
-        const args = [
-          `--topic=${given.topic}`,
-          `--bootstrap=${bootstrap}`,
-          `--command-config=${propertiesFile}`,
-          `--codec=${given.compressionCodec ?? (property('compression.type') || 'none')}`,
-          '--quiet',
-          ...(hasKeys ? [`--key-separator=${properties.get('key.separator') ?? '\t'}`] : []),
-        ]
-        const produce = produceCommand(() => ({ ...world, readFile })).exitOverride()
-        await produce.parseAsync(args, { from: 'user' })
-      })
+    .option('--reader-property <name=value>', `also --property: ${READER_PROPERTIES.join(', ')}`, collectRepeatedOption)
+    .addOption(repeatedAlias('--property <name=value>', 'readerProperty'))
+    .option('--reader-config <file>', 'a file of reader properties')
+    .addOption(new Option('--line-reader <class>').choices(LINE_READERS).hideHelp())
+    .option('--sync', 'wait for the acknowledgement of each record')
+    .addOption(optionAlias('--max-partition-memory-bytes <bytes>', 'batchSize'))
+  const options = Object.entries(PROPERTY_OPTIONS).map(([name, flags]) => ({
+    name,
+    option: new Option(flags, `sets ${name}`),
+  }))
+  for (const { option } of options) command.addOption(option.optional ? option.preset('gzip') : option)
+  return command.action(async (given: Given) => {
+    const values = await readProperties(world, {
+      file: given.readerConfig,
+      pairs: given.readerProperty,
+      option: '--reader-property',
     })
+    const reader = new LineReader(linePropertiesOf(world, values, READER_PROPERTIES))
+    const overrides = options.map(({ name, option }) => [name, command.getOptionValue(option.attributeName())])
+    const config = await readClientProperties(
+      world,
+      given,
+      Object.fromEntries(overrides.filter(([, value]) => value !== undefined)),
+    )
+    const producerOptions = producerOptionsOf(config.text)
+    const plan = {
+      ...given,
+      clientConfig: config,
+      clientId: 'console-producer',
+      waitMs: numberProperty(config.text, 'max.block.ms'),
+    }
+    await withToolConnection(world, plan, ({ cluster }) =>
+      sendLines(world, new Producer(cluster, producerOptions), reader, given),
+    )
+  })
+}
+
+function producerOptionsOf(property: ToolConnection['property']): Partial<ProducerOptions> {
+  const codec = CODECS.find((one) => one === (property('compression.type') || 'none'))
+  if (codec === undefined) throw usageError(`the compression codec must be one of ${CODECS.join(', ')}`)
+  const acks = property('acks').toLowerCase() || 'all'
+  if (!['all', '-1', '0', '1'].includes(acks)) throw usageError('acks must be all, -1, 0 or 1')
+  return {
+    ...numberOptions(property, NUMBER_PROPERTIES),
+    codec,
+    acks: acks === '0' ? 0 : acks === '1' ? 1 : 'all',
+    idempotent: property('enable.idempotence').toLowerCase() !== 'false',
+  }
+}
+
+/** As in Kafka, the records before an invalid line are written. */
+async function sendLines(
+  world: CliContext,
+  producer: Producer,
+  reader: LineReader,
+  { topic, sync }: Given,
+): Promise<void> {
+  const tally = new Tally()
+  const reasons: string[] = []
+  let isStopped = false
+  const off = world.onStop(() => {
+    // A second signal gives up the acknowledgements.
+    if (isStopped) producer.abort()
+    isStopped = true
+    world.stopInput()
+  })
+  const prompt = async (): Promise<void> => (world.inputIsTerminal ? world.output.write('>') : undefined)
+  try {
+    await prompt()
+    for await (const lines of javaLinesOf(world.input, {
+      isCut: () => isStopped,
+      warn: (text) => world.say(`warning: ${text}`),
+    })) {
+      for (const line of lines) {
+        if (tally.first !== undefined) break
+        const record = { topic, ...reader.read(line) }
+        await producer.whenRoom()
+        const sent = producer.send(record).then(
+          () => tally.add(record),
+          (error: unknown) => {
+            tally.failed(error)
+            world.stopInput()
+          },
+        )
+        if (sync) await Promise.all([sent, producer.flush()])
+      }
+      if (tally.first !== undefined) break
+      await prompt()
+    }
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    reasons.push(error.message)
+  } finally {
+    await producer.close()
+    off()
+  }
+  if (tally.first !== undefined) reasons.push(tally.first.message)
+  else if (isStopped && !world.inputIsTerminal) reasons.push('stopped before the input ended')
+  if (reasons.length > 0) throw new Failure([...reasons, tally.fates].join('\n'), { cause: tally.first })
 }

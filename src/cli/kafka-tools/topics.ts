@@ -1,26 +1,31 @@
 // `kafka-topics`, with the output of Kafka's TopicCommand.
 
-import { Command, CommanderError } from 'commander'
+import { type Command, CommanderError } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
-import { describeConfig } from '../../client/admin/configs.ts'
+import { alterConfig, describeConfig } from '../../client/admin/configs.ts'
 import { createTopic, deleteTopic, increasePartitionCount, listTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster, PartitionInfo, TopicInfo } from '../../client/cluster.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption, parseNameValueOption } from '../connect/cluster-access.ts'
 import { noteReplicationFactor, warnOfTwoReplicas } from '../notes/replication-warnings.ts'
-import {
-  addToolConnectionOptions,
-  chosenAction,
-  printLines,
-  type ToolConnectionOptions,
-  withToolConnection,
-} from './connection.ts'
+import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
+import { exactlyOneOf, refuseWith, toolWithoutOperands, topicPattern } from './options.ts'
+import { exceptionText, printLines } from './output.ts'
 
 const ACTIONS = ['list', 'describe', 'create', 'alter', 'delete'] as const
 
-interface Given extends ToolConnectionOptions, Partial<Record<(typeof ACTIONS)[number], boolean>> {
+const PARTITION_FILTERS = {
+  underReplicatedPartitions: ({ inSyncReplicas, replicas }) => inSyncReplicas.length < replicas.length,
+  unavailablePartitions: ({ leader }) => leader < 0,
+  underMinIsrPartitions: ({ leader, inSyncReplicas }, minIsr) => leader < 0 || inSyncReplicas.length < minIsr,
+  atMinIsrPartitions: ({ inSyncReplicas }, minIsr) => inSyncReplicas.length === minIsr,
+} satisfies Record<string, (partition: PartitionInfo, minIsr: number) => boolean>
+type PartitionFilter = keyof typeof PARTITION_FILTERS
+const FILTERS = Object.keys(PARTITION_FILTERS) as readonly PartitionFilter[]
+
+interface Given extends ToolConnectionOptions, Partial<Record<(typeof ACTIONS)[number] | PartitionFilter, boolean>> {
   readonly topic?: string
   readonly partitions?: string
   readonly replicationFactor?: string
@@ -28,30 +33,35 @@ interface Given extends ToolConnectionOptions, Partial<Record<(typeof ACTIONS)[n
   readonly ifExists?: boolean
   readonly ifNotExists?: boolean
   readonly excludeInternal?: boolean
-  readonly underReplicatedPartitions?: boolean
-  readonly unavailablePartitions?: boolean
+  readonly topicsWithOverrides?: boolean
+  readonly topicId?: string
+  readonly replicaAssignment?: string
+  readonly deleteConfig?: readonly string[]
 }
 
 export function topicsTool(world: CliContext): Command {
-  const command = addToolConnectionOptions(new Command())
+  const command = addToolConnectionOptions(toolWithoutOperands(world))
   for (const action of ACTIONS) command.option(`--${action}`, `${action} topics`)
   return command
     .option('--topic <name>', 'a topic; except with --create, a regular expression')
     .option('--partitions <number>', 'with --create or --alter')
     .option('--replication-factor <number>', 'with --create')
-    .option('--config <name=value>', 'with --create: a topic config', collectRepeatedOption)
+    .option('--replica-assignment <id:id,...>', 'with --create: the replicas of each partition')
+    .option('--topic-id <id>', 'with --describe: the topic of this id')
+    .option('--config <name=value>', 'with --create or --alter: a topic config', collectRepeatedOption)
+    .option('--delete-config <name>', 'with --alter: reset a topic config', collectRepeatedOption)
     .option('--if-exists', 'succeed if no topic matches')
     .option('--if-not-exists', 'succeed if the topic exists')
     .option('--exclude-internal', 'leave out internal topics')
     .option('--under-replicated-partitions', 'with --describe: only partitions with a replica that is not in sync')
     .option('--unavailable-partitions', 'with --describe: only partitions without a leader')
-    .allowExcessArguments()
+    .option('--under-min-isr-partitions', 'with --describe: only partitions below min.insync.replicas')
+    .option('--at-min-isr-partitions', 'with --describe: only partitions at min.insync.replicas')
+    .option('--topics-with-overrides', 'with --describe: only topics with configs, without their partitions')
+    .option('--force', 'never ask; this tool has no question')
     .action(async (given: Given) => {
-      const action = chosenAction(given, ACTIONS)
-      if (given.topic === undefined && action !== 'list' && action !== 'describe')
-        throw usageError(`--${action} needs --topic`)
-      if (given.config !== undefined && action !== 'create')
-        throw usageError('--config needs --create; use kafka-configs')
+      const action = exactlyOneOf(given, ACTIONS)
+      checkOptions(given, action)
       await withToolConnection(world, given, async ({ cluster }) => {
         try {
           await printLines(
@@ -63,23 +73,51 @@ export function topicsTool(world: CliContext): Command {
           const exists = error instanceof KafkaError && error.error === 'TOPIC_ALREADY_EXISTS'
           if (exists && given.ifNotExists === true) return
           // Scripts look for Kafka's words on standard output.
-          const why = exists ? `Topic '${given.topic}' already exists.` : error.message
+          const why = error instanceof KafkaError ? error.reason : error.message
           await printLines(world, [`Error while executing topic command : ${why}`])
+          if (error instanceof KafkaError) world.say(`ERROR ${exceptionText(error)}`)
           throw new CommanderError(1, 'kafka-topics.failed', why)
         }
       })
     })
 }
 
+function checkOptions(given: Given, action: (typeof ACTIONS)[number]): void {
+  if (given.topic === undefined && action !== 'list' && action !== 'describe')
+    throw usageError(`--${action} needs --topic`)
+  if (action !== 'describe') refuseWith(given, action, [...FILTERS, 'topicsWithOverrides', 'topicId'])
+  if (action !== 'create') refuseWith(given, action, ['replicationFactor', 'replicaAssignment'])
+  if (action !== 'alter')
+    refuseWith(given, action, action === 'create' ? ['deleteConfig'] : ['deleteConfig', 'config', 'partitions'])
+  else if ((given.partitions ?? given.config ?? given.deleteConfig) === undefined)
+    throw usageError('--alter needs --partitions, --config or --delete-config')
+  refuseWith(given, 'replicaAssignment', ['partitions', 'replicationFactor'])
+  refuseWith(given, 'topicsWithOverrides', FILTERS)
+}
+
+const configsOf = ({ config = [] }: Given): Record<string, string> =>
+  Object.fromEntries(config.map((text) => parseNameValueOption(text, '--config').map((part) => part.trim())))
+
+/** Up to Kafka 2.8, this tool also changed configs. */
+async function alter(cluster: Cluster, name: string, given: Given): Promise<void> {
+  const partitions = given.partitions === undefined ? undefined : parseWholeNumber(given.partitions, '--partitions', 1)
+  const changes = { ...configsOf(given), ...Object.fromEntries((given.deleteConfig ?? []).map((key) => [key, null])) }
+  if (Object.keys(changes).length > 0) await alterConfig(cluster, { type: 'topic', name }, changes)
+  if (partitions !== undefined) await increasePartitionCount(cluster, name, partitions)
+}
+
 async function create(world: CliContext, cluster: Cluster, given: Given): Promise<string[]> {
-  const { topic: name = '', partitions, replicationFactor, config = [] } = given
+  const { topic: name = '', partitions, replicationFactor, replicaAssignment } = given
   const count = (text: string | undefined, option: string): number =>
     text === undefined || text === '-1' ? -1 : parseWholeNumber(text, option, 1)
   const topic = {
     name,
     partitions: count(partitions, '--partitions'),
     replicationFactor: count(replicationFactor, '--replication-factor'),
-    configs: Object.fromEntries(config.map((text) => parseNameValueOption(text, '--config'))),
+    assignment: replicaAssignment
+      ?.split(',')
+      .map((ids) => ids.split(':').map((id) => parseWholeNumber(id.trim(), '--replica-assignment'))),
+    configs: configsOf(given),
   }
   const created = await createTopic(cluster, topic, { repeat: true })
   await noteReplicationFactor(world, cluster, created, topic.replicationFactor)
@@ -92,35 +130,28 @@ async function onMatching(
   action: (typeof ACTIONS)[number],
   given: Given,
 ): Promise<string[]> {
-  const pattern = wholeNamePattern(given.topic?.replaceAll(' ', '').replaceAll(',', '|') ?? '.*', '--topic')
+  const pattern = topicPattern(given.topic ?? '.*', '--topic')
   const topics = (await listTopics(cluster)).filter(
-    ({ name, internal }) => pattern.test(name) && !(internal && given.excludeInternal === true),
+    ({ name, topicId, internal }) =>
+      (given.topicId === undefined ? pattern.test(name) : topicId === given.topicId) &&
+      !(internal && given.excludeInternal === true),
   )
   if (action === 'describe' && !cluster.knowsController) {
     world.say('warning: the broker knows no controller, so the leaders and ISRs that it reports may be out of date')
   }
   if (action !== 'delete') await warnOfTwoReplicas(world, cluster, topics)
   if (action === 'list') return topics.length === 0 ? [''] : topics.map(({ name }) => name)
-  if (topics.length === 0 && given.topic !== undefined && given.ifExists !== true) {
-    throw new Failure(`Topic '${given.topic}' does not exist as expected`)
+  const wanted = given.topicId ?? given.topic
+  if (topics.length === 0 && wanted !== undefined && given.ifExists !== true) {
+    throw new Failure(`Topic '${wanted}' does not exist as expected`)
   }
   const lines: string[] = []
   for (const topic of topics) {
     if (action === 'describe') lines.push(...(await description(cluster, topic, given)))
     else if (action === 'delete') await deleteTopic(cluster, topic.name, { repeat: true })
-    else if (given.partitions === undefined) throw usageError('--alter needs --partitions')
-    else await increasePartitionCount(cluster, topic.name, parseWholeNumber(given.partitions, '--partitions', 1))
+    else await alter(cluster, topic.name, given)
   }
   return lines
-}
-
-export function wholeNamePattern(text: string, option: string): RegExp {
-  try {
-    return new RegExp(`^(?:${text})$`)
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
-    throw usageError(`${option}: ${text} is not a regular expression`)
-  }
 }
 
 async function description(
@@ -131,15 +162,15 @@ async function description(
   const lineOf = ({ partition, leader, replicas, inSyncReplicas }: PartitionInfo): string =>
     `\tTopic: ${name}\tPartition: ${partition}\tLeader: ${leader < 0 ? 'none' : leader}` +
     `\tReplicas: ${replicas.join()}\tIsr: ${inSyncReplicas.join()}\tElr: \tLastKnownElr: `
-  const { underReplicatedPartitions: lagging = false, unavailablePartitions: leaderless = false } = given
-  if (lagging || leaderless) {
-    return partitions
-      .filter((one) => (lagging && one.inSyncReplicas.length < one.replicas.length) || (leaderless && one.leader < 0))
-      .map(lineOf)
-  }
-  const configs = (await describeConfig(cluster, { type: 'topic', name })).filter(({ source }) => source !== 'built in')
+  const all = await describeConfig(cluster, { type: 'topic', name })
+  const minIsr = Number(all.find((one) => one.name === 'min.insync.replicas')?.value ?? 1)
+  const filters = FILTERS.filter((filter) => given[filter])
+  if (filters.length > 0)
+    return partitions.filter((one) => filters.some((filter) => PARTITION_FILTERS[filter](one, minIsr))).map(lineOf)
+  const configs = all.filter(({ source }) => source !== 'built in')
   const head =
     `Topic: ${name}\tTopicId: ${topicId}\tPartitionCount: ${partitions.length}` +
     `\tReplicationFactor: ${partitions[0]?.replicas.length ?? 0}\tConfigs: ${configs.map((one) => `${one.name}=${one.value}`).join()}`
+  if (given.topicsWithOverrides) return configs.length > 0 ? [head] : []
   return [head, ...partitions.map(lineOf)]
 }

@@ -2,12 +2,14 @@
 // request is in flight at a time.
 
 import { messageOfError } from '../../base/error-text.ts'
+import { splitAddress } from '../../base/parse-options.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import type { Connection, NetAddress } from '../../env/network.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { FrameSplitter } from '../../protocol/frames.ts'
 
+const DEFAULT_PORT = 2181
 const TIMEOUT_MS = 10_000
 /** ZooKeeper's own limit, jute.maxbuffer. */
 const RESPONSE_BYTES_MAX = 1024 * 1024
@@ -21,6 +23,15 @@ const ALL_PERMISSIONS = 31
 /** The session is over. A new one may succeed. */
 export class ZooKeeperError extends Error {
   override readonly name = 'ZooKeeperError'
+}
+
+/** The servers of a value of zookeeper.connect, without its chroot. */
+export function zooKeeperAddresses(connect: string): NetAddress[] {
+  const [servers = ''] = connect.split('/')
+  return servers.split(',').map((text) => {
+    const { host, port = DEFAULT_PORT } = splitAddress(text.trim(), 'zookeeper.connect')
+    return { host, port }
+  })
 }
 
 function int32(value: number): Buffer {

@@ -160,7 +160,7 @@ class Progress {
 }
 
 /** Counts the records that were written, were refused, or have an unknown outcome. */
-class Tally {
+export class Tally {
   written = 0
   bytes = 0
   refused = 0

@@ -77,8 +77,8 @@ export async function addAcls(cluster: Cluster, rules: readonly AclBinding[]): P
   })
 }
 
-/** Deletes exactly these ACLs. Those that no longer exist are ignored. */
-export async function removeAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
+/** Deletes the ACLs that match. An ACL is a filter that matches only itself, and is ignored if it no longer exists. */
+export async function removeAcls(cluster: Cluster, rules: readonly AclBindingFilter[]): Promise<void> {
   await callController(cluster, true, async (connection) => {
     const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(toAclRequestFilter) }))
     for (const { errorCode, errorMessage } of answer.filterResults) {

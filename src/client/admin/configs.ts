@@ -8,6 +8,7 @@ import { KafkaError, throwIfError } from '../client-error.ts'
 import { callController } from './topics.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 
 export interface ConfigResource {
   readonly type: 'topic' | 'broker' | 'group'
@@ -113,6 +114,51 @@ async function describeSome(
       return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
     })
     return { name: resourceName, error, entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
+  })
+}
+
+export interface ConfigWithSynonyms {
+  readonly name: string
+  readonly value: string | null
+  readonly isSensitive: boolean
+  readonly source: ConfigOrigin
+  /** Every setting that could supply the value, in the order of precedence. */
+  readonly synonyms: readonly Pick<ConfigEntry, 'name' | 'value' | 'source'>[]
+}
+
+/** Like `describeConfig`, with the synonyms. Only a broker itself can describe its own configs, so the request goes there. */
+export function describeConfigWithSynonyms(cluster: Cluster, resource: ConfigResource): Promise<ConfigWithSynonyms[]> {
+  return callOwner(cluster, resource, async (connection) => {
+    const { results } = await connection.request(describeConfigs, () => ({
+      resources: [{ resourceType: TYPES[resource.type], resourceName: resource.name, configurationKeys: null }],
+      includeSynonyms: true,
+    }))
+    const { errorCode, errorMessage, configs } = results[0]!
+    throwIfError(errorCode, `configuration of ${resource.type} ${resource.name}`, errorMessage)
+    const entries = configs.map(({ name, value, isSensitive, configSource, synonyms }) => ({
+      name,
+      value,
+      isSensitive,
+      source: SOURCES[configSource] ?? 'unknown',
+      synonyms: synonyms.map((one) => ({ ...one, source: SOURCES[one.source] ?? 'unknown' })),
+    }))
+    return entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  })
+}
+
+/** Runs `attempt` against the broker that the resource names, or else against the controller. */
+function callOwner<T>(
+  cluster: Cluster,
+  { type, name }: ConfigResource,
+  attempt: (connection: BrokerConnection) => Promise<T>,
+): Promise<T> {
+  if (type !== 'broker' || name === '') return callController(cluster, true, attempt)
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    const { nodes } = await cluster.refresh([])
+    const node = nodes.find(({ id }) => String(id) === name)
+    if (node === undefined) throw new KafkaError(ErrorCode.BROKER_ID_NOT_REGISTERED, `broker ${name}`)
+    // A single broker is also the bootstrap server, whose address is known to be reachable.
+    return attempt(await (nodes.length === 1 ? cluster.anyConnection() : cluster.connectionTo(node)))
   })
 }
 

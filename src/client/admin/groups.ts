@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
+import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
@@ -9,7 +10,13 @@ import { Coordinator } from '../coordinator.ts'
 import { type DescribedGroup, describeGroupsAtCoordinator } from './group-descriptions.ts'
 import { listGroupsAtCoordinator, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from '../consumer/group-offsets.ts'
-import { findOffsets, clientPartitionKey, consumerLagAtPosition, type TopicPartition } from '../partition-offsets.ts'
+import {
+  byTopic,
+  findOffsets,
+  clientPartitionKey,
+  consumerLagAtPosition,
+  type TopicPartition,
+} from '../partition-offsets.ts'
 import { makeRetrySafe } from './repeated-change.ts'
 import { retryKafkaRequest } from '../retrying.ts'
 import type { SharePartitionProgress } from '../share/admin-share-offsets.ts'
@@ -196,4 +203,23 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
   }
   const timeoutMs = cluster.requestTimeoutMs
   await coordinator.call({ timeoutMs }, makeRetrySafe('GROUP_ID_NOT_FOUND', remove))
+}
+
+/** Deletes committed offsets, and returns each partition's error code. Throws KafkaError if the whole request is refused. */
+export function deleteGroupOffsets(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+): Promise<(TopicPartition & { readonly errorCode: number })[]> {
+  const topics = byTopic(partitions).map(([name, list]) => ({
+    name,
+    partitions: list.map(({ partition }) => ({ partitionIndex: partition })),
+  }))
+  return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
+    const response = await connection.request(offsetDelete, () => ({ groupId, topics }))
+    throwIfError(response.errorCode, `delete offsets of group ${groupId}`)
+    return response.topics.flatMap(({ name, partitions: results }) =>
+      results.map(({ partitionIndex, errorCode }) => ({ topic: name, partition: partitionIndex, errorCode })),
+    )
+  })
 }

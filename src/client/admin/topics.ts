@@ -64,10 +64,13 @@ export interface TopicRetryOptions {
 
 export async function createTopic(
   cluster: Cluster,
-  topic: NewTopic,
+  topic: NewTopic & {
+    /** The replicas of each partition, instead of `partitions` and `replicationFactor`. */
+    readonly assignment?: readonly (readonly number[])[] | undefined
+  },
   options: TopicRetryOptions & { readonly validateOnly?: boolean } = {},
 ): Promise<CreatedTopic> {
-  const { name, partitions = -1, replicationFactor = -1, configs = {} } = topic
+  const { name, partitions = -1, replicationFactor = -1, configs = {}, assignment = [] } = topic
   const replaced = cluster.replacingTopic(name)
   const create = async (connection: BrokerConnection) => {
     const response = await connection.request(createTopics, () => ({
@@ -76,7 +79,7 @@ export async function createTopic(
           name,
           numPartitions: partitions,
           replicationFactor,
-          assignments: [],
+          assignments: assignment.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
           configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
         },
       ],

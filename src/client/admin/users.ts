@@ -4,10 +4,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
 import { describeUserScramCredentials } from '../../protocol/messages/describe-user-scram-credentials.ts'
 import {
+  SALT_BYTES,
+  saltPassword,
   saltPasswordForAllMechanisms,
   SCRAM_MECHANISMS,
   type ScramMechanism,
   scramMechanismOf,
+  scramSaltFrom,
 } from '../../security/sasl/scram-credential.ts'
 import { callController } from './topics.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
@@ -21,16 +24,31 @@ export interface ListedUser {
 }
 
 /** Returns the users, sorted by name. Throws KafkaError, RequestError. */
-export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
+export async function listUsers(cluster: Cluster): Promise<ListedUser[]> {
+  return (await listCredentials(cluster)).map(({ name, credentials }) => ({
+    name,
+    mechanisms: credentials.map(({ mechanism }) => mechanism).toSorted(),
+  }))
+}
+
+export interface CredentialInfo {
+  readonly mechanism: ScramMechanism
+  readonly iterations: number
+}
+
+/** Like `listUsers`, with the iteration counts. */
+export function listCredentials(
+  cluster: Cluster,
+): Promise<{ readonly name: string; readonly credentials: readonly CredentialInfo[] }[]> {
   return callController(cluster, true, async (connection) => {
     const answer = await connection.request(describeUserScramCredentials, () => ({ users: null }))
     throwIfError(answer.errorCode, 'list of users', answer.errorMessage)
     const users = answer.results.map(({ user: name, credentialInfos }) => ({
       name,
-      mechanisms: credentialInfos
-        .map(({ mechanism }) => scramMechanismOf(mechanism))
-        .filter((mechanism) => mechanism !== undefined)
-        .toSorted(),
+      credentials: credentialInfos.flatMap(({ mechanism: number, iterations }) => {
+        const mechanism = scramMechanismOf(number)
+        return mechanism === undefined ? [] : [{ mechanism, iterations }]
+      }),
     }))
     return users.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   })
@@ -49,6 +67,24 @@ export async function setPassword(
   await alter(cluster, name, { upsertions, deletions: [] })
 }
 
+/** Sets a password of its own for each mechanism in `set`, and deletes those in `remove`. */
+export function alterCredentials(
+  cluster: Cluster,
+  name: string,
+  changes: {
+    readonly set: readonly (CredentialInfo & { readonly password: string })[]
+    readonly remove: readonly ScramMechanism[]
+  },
+): Promise<void> {
+  const upsertions = changes.set.map(({ mechanism, password, iterations }) => {
+    const options = { salt: scramSaltFrom(cluster.env.random.bytes(SALT_BYTES)), iterations }
+    const saltedPassword = saltPassword(mechanism, password, options)
+    return { name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...options, saltedPassword }
+  })
+  const deletions = changes.remove.map((mechanism) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number }))
+  return alter(cluster, name, { upsertions, deletions })
+}
+
 /** Throws KafkaError, with `RESOURCE_NOT_FOUND` if there is no such user, or RequestError. */
 export async function removeUser(cluster: Cluster, name: string): Promise<void> {
   const user = (await listUsers(cluster)).find((one) => one.name === name)
@@ -62,8 +98,7 @@ export async function removeCredentials(
   name: string,
   mechanisms: readonly ScramMechanism[],
 ): Promise<void> {
-  const deletions = mechanisms.map((mechanism) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number }))
-  await alter(cluster, name, { upsertions: [], deletions })
+  await alterCredentials(cluster, name, { set: [], remove: mechanisms })
 }
 
 /**

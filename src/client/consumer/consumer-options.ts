@@ -22,6 +22,8 @@ export interface ConsumerOptions {
   /** auto.offset.reset: what to do if the fetch offset is out of range. */
   readonly onOutOfRange: 'beginning' | 'end' | 'fail'
   readonly retryBackoffMs: number
+  /** Whether each record has `isLogAppendTime`. */
+  readonly withTimestampTypes?: boolean
 }
 
 export const CONSUMER_DEFAULTS: ConsumerOptions = {

@@ -4,11 +4,10 @@
 
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
-import type { LogRecord } from '../../records/read.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
-import { fetchRecordsFromBroker, type FetchedPartition } from './fetch-request.ts'
+import { fetchRecordsFromBroker, type FetchedPartition, type FetchedRecord } from './fetch-request.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import {
   findOffsets,
@@ -17,7 +16,7 @@ import {
   type TopicPartition,
 } from '../partition-offsets.ts'
 
-export interface ConsumedRecord extends LogRecord, TopicPartition {}
+export interface ConsumedRecord extends FetchedRecord, TopicPartition {}
 
 export interface AssignedPartition extends TopicPartition {
   readonly from: ConsumeStartPosition
@@ -39,7 +38,7 @@ interface Progress extends TopicPartition {
 
 interface Arrived {
   readonly progress: Progress
-  readonly records: readonly LogRecord[]
+  readonly records: readonly FetchedRecord[]
   readonly next: number
 }
 

@@ -8,6 +8,7 @@ import {
   ATTRIBUTES_FIELD_POS,
   crcAt,
   isControlAt,
+  isLogAppendTimeAt,
   nextOffsetAt,
   completeBatchSizeAt,
 } from '../../records/batch-header.ts'
@@ -18,12 +19,17 @@ import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 
+export interface FetchedRecord extends LogRecord {
+  /** Present only with `withTimestampTypes`. */
+  readonly isLogAppendTime?: boolean
+}
+
 export interface FetchedPartition {
   readonly errorCode: number
   readonly highWatermark: number
   readonly lastStableOffset: number
   /** The records from the requested offset on, without control batches and, under `read_committed`, without aborted records. */
-  readonly records: readonly LogRecord[]
+  readonly records: readonly FetchedRecord[]
   /** The offset after the last batch. Undefined if no batch was returned. */
   readonly next: number | undefined
 }
@@ -48,7 +54,15 @@ export async function fetchRecordsFromBroker(
   for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
     const from = offsets.get(key) ?? 0
     const filter = new AbortedBatchFilter(aborted)
-    partitions.set(key, { ...answer, ...decodeRecordsFromOffset(bytes, from, options.checkCrcs, Infinity, filter) })
+    const decoded = decodeRecordsFromOffset(
+      bytes,
+      from,
+      options.checkCrcs,
+      Infinity,
+      filter,
+      options.withTimestampTypes,
+    )
+    partitions.set(key, { ...answer, ...decoded })
   }
   return partitions
 }
@@ -130,8 +144,9 @@ export function decodeRecordsFromOffset(
   checkCrcs: boolean,
   partsMax = Infinity,
   filter?: AbortedBatchFilter,
-): { records: LogRecord[]; next: number | undefined } {
-  const records: LogRecord[] = []
+  withTimestampTypes = false,
+): { records: FetchedRecord[]; next: number | undefined } {
+  const records: FetchedRecord[] = []
   let next: number | undefined
   for (let at = 0; ;) {
     const length = completeBatchSizeAt(bytes, at)
@@ -140,8 +155,9 @@ export function decodeRecordsFromOffset(
       throw new BadBatchError(`a batch at or after offset ${offset} has a wrong CRC`)
     }
     if (filter?.isAborted(bytes, at) !== true && !isControlAt(bytes, at)) {
+      const isLogAppendTime = withTimestampTypes && isLogAppendTimeAt(bytes, at)
       for (const record of recordsOf(bytes, at, undefined, partsMax)) {
-        if (record.offset >= offset) records.push(record)
+        if (record.offset >= offset) records.push(withTimestampTypes ? { ...record, isLogAppendTime } : record)
       }
     }
     next = Math.max(nextOffsetAt(bytes, at), offset)

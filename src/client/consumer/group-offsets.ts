@@ -32,13 +32,19 @@ export const NON_MEMBER_COMMITTER: OffsetCommitter = { generationId: -1, memberI
  * Fetches committed offsets, for all partitions if `partitions` is null. Partitions without one are omitted. With `requireStable`,
  * throws UNSTABLE_OFFSET_COMMIT without retrying while an open transaction has pending offsets for one of them (KIP-447).
  */
-export function fetchCommitted(
+export async function fetchCommitted(...query: Parameters<typeof fetchCommittedWithEpochs>): Promise<FetchedOffset[]> {
+  const found = await fetchCommittedWithEpochs(...query)
+  return found.map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata }))
+}
+
+/** Like `fetchCommitted`, with the leader epoch of each commit, or -1 if it has none. */
+export function fetchCommittedWithEpochs(
   coordinator: Coordinator,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
   timeoutMs: number,
   requireStable = false,
-): Promise<FetchedOffset[]> {
+): Promise<(FetchedOffset & { readonly leaderEpoch: number })[]> {
   const topics =
     partitions === null
       ? null
@@ -54,12 +60,12 @@ export function fetchCommitted(
     )
     const group = answer.groups[0] ?? answer
     throwIfError(group.errorCode, `offsets of group ${groupId}`)
-    const committed: FetchedOffset[] = []
+    const committed: (FetchedOffset & { readonly leaderEpoch: number })[] = []
     for (const { name, partitions: found } of group.topics) {
-      for (const { partitionIndex, committedOffset, metadata, errorCode } of found) {
+      for (const { partitionIndex, committedOffset, committedLeaderEpoch: leaderEpoch, metadata, errorCode } of found) {
         throwIfError(errorCode, `offset of group ${groupId} in ${name}-${partitionIndex}`)
         if (committedOffset < 0) continue
-        committed.push({ topic: name, partition: partitionIndex, offset: committedOffset, metadata })
+        committed.push({ topic: name, partition: partitionIndex, offset: committedOffset, leaderEpoch, metadata })
       }
     }
     return committed

@@ -27,7 +27,7 @@ export interface SaltedPassword extends Pick<ScramCredential, 'salt' | 'iteratio
 }
 
 const SALT_BITS = 130
-const SALT_BYTES = 17
+export const SALT_BYTES = 17
 
 export function scramMechanismOf(number: number): ScramMechanism | undefined {
   const names = Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]

@@ -1,0 +1,197 @@
+// `kafka-consumer-groups`: its options, and listing and deleting. As with Kafka's tool, a refusal by the broker is printed and the exit
+// code is still 0, because scripts with `set -e` delete and reset groups that may not exist.
+
+import type { Command } from 'commander'
+import { usageError } from '../../base/failure.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
+import type { ListedGroup } from '../../client/admin/group-list.ts'
+import { compareTopicPartitions, deleteGroup, deleteGroupOffsets, listAllGroups } from '../../client/admin/groups.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { TopicPartition } from '../../client/partition-offsets.ts'
+import type { CliContext } from '../cli-context.ts'
+import { collectRepeatedOption } from '../connect/cluster-access.ts'
+import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
+import { printGroupTables, VIEWS } from './groups-describe.ts'
+import { partitionsOfTopicOption, prepareReset, RESET_OPTIONS, type ResetOptions } from './groups-reset.ts'
+import { exactlyOneOf, refuseWith, toolWithoutOperands } from './options.ts'
+import { type ToolColumn, exceptionText, fixed, growing, printLines, reasonText, tableLines } from './output.ts'
+
+const ACTIONS = ['list', 'describe', 'resetOffsets', 'deleteOffsets', 'delete'] as const
+const STATES = ['Empty', 'Assigning', 'Reconciling', 'Stable', 'CompletingRebalance', 'PreparingRebalance', 'Dead']
+const TYPES = ['Classic', 'Consumer']
+
+interface Given
+  extends
+    ToolConnectionOptions,
+    ResetOptions,
+    Partial<Record<(typeof ACTIONS)[number] | 'allGroups' | 'members' | 'offsets' | 'verbose', boolean>> {
+  readonly state?: string | true
+  readonly type?: string | true
+  readonly timeout?: string
+}
+
+export function consumerGroupsTool(world: CliContext): Command {
+  return addToolConnectionOptions(toolWithoutOperands(world))
+    .option('--list', 'list the groups')
+    .option('--describe', 'show offsets and lag, members, or the state')
+    .option('--reset-offsets', 'change the committed offsets of inactive groups')
+    .option('--delete-offsets', "delete a group's committed offsets of some topics")
+    .option('--delete', 'delete inactive groups')
+    .option('--group <id>', 'a group', collectRepeatedOption)
+    .option('--all-groups', 'every group')
+    .option('--topic <name[:partition,...]>', 'with --reset-offsets and --delete-offsets', collectRepeatedOption)
+    .option('--all-topics', 'with --reset-offsets: every partition that has a committed offset')
+    .option('--offsets', 'with --describe: offsets and lag (the default)')
+    .option('--members', 'with --describe: the members')
+    .option('--state [states]', 'with --describe: the state; with --list: show the state, and list only these')
+    .option('--type [types]', 'with --list: show the type, and list only these')
+    .option('--verbose', 'with --describe: also epochs and assignments')
+    .option('--to-earliest', 'reset to the log start offset')
+    .option('--to-latest', 'reset to the end of the log')
+    .option('--to-current', 'reset to the committed offset')
+    .option('--to-offset <offset>', 'reset to an offset')
+    .option('--shift-by <count>', 'reset forwards, or backwards if negative')
+    .option('--to-datetime <time>', 'reset to a time, such as 2026-01-31T12:00:00.000 (UTC)')
+    .option('--by-duration <duration>', 'reset to a time before now, such as PT1H30M')
+    .option('--from-file <file>', 'reset to the offsets that --export has printed')
+    .option('--execute', 'commit the new offsets')
+    .option('--dry-run', 'only show the new offsets (the default)')
+    .option('--export', 'print the new offsets as CSV')
+    .option('--timeout <ms>', 'how long to wait for a broker')
+    .action(async (given: Given) => {
+      const run = await prepare(world, given)
+      const waitMs = given.timeout === undefined ? undefined : parseWholeNumber(given.timeout, '--timeout')
+      await withToolConnection(world, { ...given, waitMs }, async ({ cluster }) => {
+        try {
+          const groupIds = given.allGroups
+            ? (await consumerGroups(cluster)).map(({ groupId }) => groupId)
+            : (given.group ?? [])
+          await run(cluster, [...new Set(groupIds)].toSorted())
+        } catch (error) {
+          // An error that a retry could fix means that the cluster is unavailable, which a health check must notice.
+          if (!(error instanceof KafkaError) || (error.retriable && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION'))
+            throw error
+          await printLines(world, ['', `Error: Executing consumer group command failed due to ${exceptionText(error)}`])
+          world.say(`chronik: ${error.message}`)
+        }
+      })
+    })
+}
+
+/** Checks the options, and returns what to do once connected. */
+async function prepare(
+  world: CliContext,
+  given: Given,
+): Promise<(cluster: Cluster, groupIds: readonly string[]) => Promise<void>> {
+  const action = exactlyOneOf(given, ACTIONS)
+  // Kafka accepts --execute with every action, and scripts add it to a deletion.
+  if (action !== 'resetOffsets') refuseWith(given, action, [...RESET_OPTIONS, 'dryRun', 'export', 'allTopics'])
+  if (action !== 'resetOffsets' && action !== 'deleteOffsets') refuseWith(given, action, ['topic'])
+  if (action !== 'describe') refuseWith(given, action, ['members', 'offsets'])
+  if (action === 'list') {
+    refuseWith(given, action, ['group'])
+    const filters = { states: chosen(given.state, STATES, '--state'), types: chosen(given.type, TYPES, '--type') }
+    return async (cluster) => printLines(world, listing(await consumerGroups(cluster), filters))
+  }
+  exactlyOneOf(given, ['group', 'allGroups'])
+  refuseWith(given, action, action === 'describe' ? ['type'] : ['type', 'state'])
+  if (action === 'resetOffsets') return prepareReset(world, given)
+  if (action === 'delete') return async (cluster, groupIds) => printLines(world, await deleteGroups(cluster, groupIds))
+  if (action === 'describe') {
+    if (typeof given.state === 'string') throw usageError('with --describe, --state takes no value')
+    const view = VIEWS.some((one) => given[one]) ? exactlyOneOf(given, VIEWS) : 'offsets'
+    return (cluster, groupIds) =>
+      printGroupTables(world, cluster, groupIds, { view, isVerbose: given.verbose === true })
+  }
+  const { group: [groupId, other] = [], topic: topics } = given
+  if (groupId === undefined || other !== undefined || topics === undefined)
+    throw usageError('--delete-offsets needs one --group, and --topic')
+  return async (cluster) => printLines(world, await deleteOffsets(cluster, groupId, topics))
+}
+
+/** Leaves out share groups, and the groups of other protocols, such as Kafka Connect's. */
+const consumerGroups = async (cluster: Cluster): Promise<ListedGroup[]> =>
+  (await listAllGroups(cluster)).filter(({ protocolType }) => ['', 'consumer'].includes(protocolType))
+
+/** The values that an option with an optional list selects. Undefined if the option is not given. */
+function chosen(
+  list: string | true | undefined,
+  all: readonly string[],
+  option: string,
+): readonly string[] | undefined {
+  if (typeof list !== 'string' || list === '') return list === undefined ? undefined : all
+  return list.split(',').map((word) => {
+    const found = all.find((one) => one.toLowerCase() === word.trim().toLowerCase())
+    if (found === undefined) throw usageError(`${option}: ${word} is not one of ${all.join(', ')}`)
+    return found
+  })
+}
+
+function listing(
+  groups: readonly ListedGroup[],
+  { states, types }: Record<'states' | 'types', readonly string[] | undefined>,
+): string[] {
+  if (states === undefined && types === undefined) return groups.map(({ groupId }) => groupId)
+  const typeOf = ({ type }: ListedGroup): string => type.charAt(0).toUpperCase() + type.slice(1)
+  const rows = groups.filter(
+    (group) => (states?.includes(group.state) ?? true) && (types?.includes(typeOf(group)) ?? true),
+  )
+  const columns: ToolColumn<ListedGroup>[] = [growing('GROUP', ({ groupId }) => groupId + ' '.repeat(10), 25)]
+  if (types !== undefined) columns.push(fixed('TYPE', typeOf, 20))
+  if (states !== undefined) columns.push(fixed('STATE', ({ state }) => state, 20))
+  return tableLines(columns, rows)
+}
+
+async function refusalOf(change: Promise<unknown>): Promise<KafkaError | undefined> {
+  try {
+    await change
+    return undefined
+  } catch (error) {
+    if (error instanceof KafkaError && (!error.retriable || error.error === 'UNKNOWN_TOPIC_OR_PARTITION')) return error
+    throw error
+  }
+}
+
+async function deleteGroups(cluster: Cluster, groupIds: readonly string[]): Promise<string[]> {
+  const [deleted, failures]: [string[], string[]] = [[], []]
+  for (const groupId of groupIds) {
+    const refusal = await refusalOf(deleteGroup(cluster, groupId))
+    if (refusal === undefined) deleted.push(`'${groupId}'`)
+    else failures.push(`* Group '${groupId}' could not be deleted due to: ${exceptionText(refusal)}`)
+  }
+  if (failures.length === 0) return [`Deletion of requested consumer groups (${deleted.join(', ')}) was successful.`]
+  const rest =
+    deleted.length === 0 ? [] : ['', `These consumer groups were deleted successfully: ${deleted.join(', ')}`]
+  return ['', 'Error: Deletion of some consumer groups failed:', ...failures, ...rest]
+}
+
+async function deleteOffsets(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<string[]> {
+  type Row = TopicPartition & { readonly refusal: KafkaError | undefined }
+  const rows: Row[] = []
+  const partitions: TopicPartition[] = []
+  for (const topic of topics) {
+    const refusal = await refusalOf(partitionsOfTopicOption(cluster, topic).then((found) => partitions.push(...found)))
+    if (refusal !== undefined) rows.push({ topic, partition: -1, refusal })
+  }
+  let verdict = `Request succeeded for deleting offsets from group ${groupId}.`
+  const refusal = await refusalOf(
+    deleteGroupOffsets(cluster, groupId, partitions).then((results) => {
+      for (const { errorCode, ...one } of results) {
+        rows.push({ ...one, refusal: errorCode === 0 ? undefined : new KafkaError(errorCode, `group ${groupId}`) })
+        if (errorCode !== 0) verdict = '\nError: Encountered some partition-level error, see the follow-up details.'
+      }
+    }),
+  )
+  if (refusal !== undefined) rows.push(...partitions.map((one) => ({ ...one, refusal })))
+  const columns: ToolColumn<Row>[] = [
+    growing('TOPIC', ({ topic }) => topic),
+    fixed('PARTITION', ({ partition }) => (partition < 0 ? undefined : partition), 10),
+    fixed('STATUS', (row) => (row.refusal === undefined ? 'Successful' : `Error: ${exceptionText(row.refusal)}`)),
+  ]
+  return [
+    refusal === undefined ? verdict : `\nError: ${reasonText(refusal)}`,
+    '',
+    ...tableLines(columns, rows.toSorted(compareTopicPartitions)),
+  ]
+}
