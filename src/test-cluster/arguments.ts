@@ -16,6 +16,7 @@ import {
   wireRecordBytes,
   type WireTopic,
 } from './protocol.ts'
+import { UNNAMED_TEST_CLUSTER } from './shared-clusters.ts'
 
 export const timeoutArgument = (value: unknown): number =>
   optionalIntegerArgument('timeoutMs', value, 1) ?? TEST_CALL_TIMEOUT_MS
@@ -44,6 +45,7 @@ export function planArgument(options: unknown): Omit<TestClusterPlan, 'runnerPid
     'config',
     'portBase',
     'apply',
+    'shared',
   ])
   const topics = objectArgument('topics, such as { orders: 4 },', fields['topics'])
   return {
@@ -57,7 +59,20 @@ export function planArgument(options: unknown): Omit<TestClusterPlan, 'runnerPid
       ),
     },
     portBase: optionalIntegerArgument('portBase', fields['portBase'], 1024, 65_400),
+    sharedAs: sharedArgument(fields['shared']),
   }
+}
+
+function sharedArgument(value: unknown): string | undefined {
+  if (value === undefined || value === false) return undefined
+  if (value === true) return UNNAMED_TEST_CLUSTER
+  return typeof value === 'string' && value !== '' ? value : refuseArgument('shared', value, 'a boolean or a name')
+}
+
+export function clusterNameArgument(value: unknown): string {
+  if (value === undefined) return UNNAMED_TEST_CLUSTER
+  if (typeof value === 'string' && value !== '') return value
+  return refuseArgument('the argument of attachCluster', value, 'omitted, or the name that startCluster got as shared')
 }
 
 function clusterFileArgument(value: unknown): string {

@@ -11,12 +11,16 @@ const POLL_MS = 5
 
 export const TEST_CLIENT_OPTIONS = { homeFirst: true, clientId: 'chronik-testing' }
 
+type Nodes = Pick<TestClusterNodes, 'working' | 'kafkaAddress' | 'listenerPortsByProxy'>
+
 export class TestNodeClients {
   readonly #env: ClientEnv
-  readonly #nodes: TestClusterNodes
+  readonly #nodes: Nodes
   readonly #clients = new Map<number, Cluster>()
+  /** Undefined until the cluster has formed. */
+  #clusterId: string | null | undefined
 
-  constructor(env: ClientEnv, nodes: TestClusterNodes) {
+  constructor(env: ClientEnv, nodes: Nodes) {
     this.#env = { ...env, network: withRedirectedPorts(env.network, nodes.listenerPortsByProxy) }
     this.#nodes = nodes
   }
@@ -52,9 +56,18 @@ export class TestNodeClients {
       const client = this.of(id)
       const timeoutMs = client.requestTimeoutMs
       const ask = () => retryKafkaRequest(client, { timeoutMs, firstBackoffMs: POLL_MS }, () => client.refresh(topics))
-      if (until(await poll(this.#env, { delay: POLL_MS, timeoutMs, until }, ask))) return
+      const isDone = (info: ClusterInfo): boolean => this.#isOfThisCluster(id, info) && until(info)
+      const info = await poll(this.#env, { delay: POLL_MS, timeoutMs, until: isDone }, ask)
+      if (isDone(info)) return void (this.#clusterId ??= info.clusterId)
       throw new Error(`node ${id} does not know all nodes and leaders after ${timeoutMs} ms`)
     })
     await Promise.all(waits)
+  }
+
+  /** Throws if another cluster responds, which can take a node's port just before that node restarts. */
+  #isOfThisCluster(node: number, { clusterId }: ClusterInfo): boolean {
+    if (!clusterId) return false
+    if (clusterId === (this.#clusterId ?? clusterId)) return true
+    throw new Error(`another cluster (${clusterId}) has taken the port of node ${node}, and was left unchanged`)
   }
 }

@@ -42,7 +42,7 @@ export class TestClusterNodes {
   readonly #processes: ClusterProcesses
   readonly #clients: RaftLinkProxies
   /** A proxy to the registry of the first working node. */
-  readonly registryPort: number
+  readonly registryAddress: NetAddress
   readonly #isolated = new Set<number>()
   readonly #latenciesMs = new Map<number, number>()
   /** The cluster may still be recovering from a fault that the test has undone. */
@@ -61,10 +61,10 @@ export class TestClusterNodes {
     })
     this.#processes = processes
     // The nodes' proxy ports start at id 1, so the one of id 0 is free.
-    this.registryPort = processes.tapPort(0)
+    this.registryAddress = { host: '127.0.0.1', port: processes.tapPort(0) }
     this.#clients = new RaftLinkProxies([CLIENT, ...processes.ids], {
       raftPort: (to) => (to === REGISTRY ? processes.registryPort(this.working[0] ?? 1) : processes.kafkaPort(to)),
-      linkPort: (_, to) => (to === REGISTRY ? this.registryPort : processes.tapPort(to)),
+      linkPort: (_, to) => (to === REGISTRY ? this.registryAddress.port : processes.tapPort(to)),
     })
     for (const id of processes.ids) {
       const routes = processes.ids.map((to) => [processes.raftPort(to), processes.links!.portOf(id, to)])

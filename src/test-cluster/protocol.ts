@@ -1,4 +1,5 @@
-// The messages between a test's process and its supervisor: one JSON object per line, over the supervisor's standard input and output.
+// The messages between a test's process and its supervisor: one JSON object per line. The cluster's owner uses the supervisor's
+// standard input and output, and attached test files use its control socket.
 
 import type { TestNode, TestRecordPosition } from './types.ts'
 
@@ -34,6 +35,8 @@ export interface TestClusterPlan {
   /** The absolute paths of cluster files, and the variables for their passwords that the supervisor does not inherit. */
   readonly apply: { readonly paths: readonly string[]; readonly env: Readonly<Record<string, string>> }
   readonly portBase: number | undefined
+  /** The name under which test files attach. Undefined if the cluster is not shared. */
+  readonly sharedAs: string | undefined
   /** The test runner, if the test's process is one of its workers. A worker can outlive a killed runner, but the cluster must not. */
   readonly runnerPid: number | undefined
 }
@@ -45,8 +48,25 @@ export interface WireRecordsQuery {
   readonly timeoutMs: number
 }
 
+export interface TestClusterAddresses {
+  readonly nodes: TestNode[]
+  readonly registryUrl: string
+}
+
+export interface TestFileIdentity {
+  /** The version of the package, because this protocol may differ between versions. */
+  readonly version: string
+  /** Names the process and thread that run the file. */
+  readonly worker: string
+  /** A random id of the file's global object. */
+  readonly realm: string
+}
+
 export interface SupervisorCalls {
-  start(plan: TestClusterPlan): Promise<{ nodes: TestNode[]; registryUrl: string }>
+  /** The owner's first call. */
+  start(plan: TestClusterPlan): Promise<TestClusterAddresses>
+  /** An attached file's first call. */
+  attach(file: TestFileIdentity): Promise<TestClusterAddresses>
   createTopic(topic: WireTopic): Promise<void>
   produce(request: { topic: string; records: readonly WireRecord[]; timeoutMs: number }): Promise<TestRecordPosition[]>
   records(query: WireRecordsQuery): Promise<WireStoredRecord[]>
@@ -70,10 +90,12 @@ export interface SupervisorRequest {
   readonly argument: unknown
 }
 
+/** Sent only to the owner. */
+export type SupervisorNotice = { readonly directory: string } | { readonly warning: string }
+
 export type SupervisorMessage =
   | { readonly id: number; readonly result?: unknown; readonly error?: string }
-  | { readonly directory: string }
-  | { readonly warning: string }
+  | SupervisorNotice
 
 /** The default timeout of a call that waits for the cluster. */
 export const TEST_CALL_TIMEOUT_MS = 10_000

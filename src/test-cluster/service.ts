@@ -1,4 +1,4 @@
-// Carries out the calls of one test on its cluster.
+// Carries out the tests' calls on their cluster.
 
 import { API_PATH } from '../admin/api-path.ts'
 import { messageOfError } from '../base/error-text.ts'
@@ -17,7 +17,13 @@ import { waitUntilSettled } from '../chaos/processes/settled.ts'
 import { applyTestClusterFiles } from './apply-files.ts'
 import { TEST_CLIENT_OPTIONS, TestNodeClients } from './node-clients.ts'
 import { TestClusterNodes } from './nodes.ts'
-import { type SupervisorCalls, TEST_CALL_TIMEOUT_MS, type TestClusterPlan, type WireTopic } from './protocol.ts'
+import {
+  type SupervisorCalls,
+  TEST_CALL_TIMEOUT_MS,
+  type TestClusterAddresses,
+  type TestClusterPlan,
+  type WireTopic,
+} from './protocol.ts'
 import { produceTestRecords, readTestRecords } from './records.ts'
 import { TestRegistryCleaner } from './reset-registry.ts'
 import { abortAllTransactions, createTopicAgain, deleteAllGroups, deleteAllSettings, deleteAllTopics } from './reset.ts'
@@ -31,7 +37,7 @@ const SETUP_MS_MAX = 30_000
 /** How long after a call's timeout the client may take to report its own, more precise error. */
 const GRACE_MS = 500
 
-export class TestClusterService implements SupervisorCalls {
+export class TestClusterService implements Omit<SupervisorCalls, 'start' | 'attach'> {
   readonly #env = {
     clock: new NodeClock(),
     timers: new NodeTimers(),
@@ -64,7 +70,7 @@ export class TestClusterService implements SupervisorCalls {
     return this.#running!.clients
   }
 
-  async start(plan: TestClusterPlan): Result<'start'> {
+  async start(plan: TestClusterPlan): Promise<void> {
     const { portBase } = plan
     // The range stays reserved until this process exits.
     const ports = await (portBase === undefined
@@ -72,8 +78,8 @@ export class TestClusterService implements SupervisorCalls {
       : reservePortRange(portBase, 'portBase'))
     if (this.#isClosed) throw new Error('the cluster was stopped')
     const nodes = new TestClusterNodes(plan, { directory: this.#directory, portBase: ports.first }, this.#warn)
-    const proxy = { host: '127.0.0.1', port: nodes.registryPort }
-    this.#running = { nodes, clients: new TestNodeClients(this.#env, nodes), registry: new TestRegistryCleaner(proxy) }
+    const registry = new TestRegistryCleaner(nodes.registryAddress)
+    this.#running = { nodes, clients: new TestNodeClients(this.#env, nodes), registry }
     this.#topics = plan.topics
     this.#files = plan.apply
     await nodes.open()
@@ -90,6 +96,11 @@ export class TestClusterService implements SupervisorCalls {
       await this.#clients.untilComplete(plan.topics)
     })
     for (const warning of await this.#applyFiles()) this.#warn(warning)
+  }
+
+  get addresses(): TestClusterAddresses {
+    const nodes = this.#nodes
+    const proxy = nodes.registryAddress
     return {
       nodes: nodes.ids.map((id) => ({
         id,
@@ -162,6 +173,8 @@ export class TestClusterService implements SupervisorCalls {
       for (const interrupt of this.#interrupts) interrupt(new Error('the cluster was reset during the call'))
       await this.#heal()
       await this.#setUp(async (cluster) => {
+        // Nothing is deleted until each node has proved to be of this cluster.
+        await this.#clients.untilComplete([])
         await Promise.all([deleteAllSettings(cluster), abortAllTransactions(cluster)])
         const topicsAndGroups = async (): Promise<void> => {
           await deleteAllTopics(cluster)
@@ -226,6 +239,12 @@ export class TestClusterService implements SupervisorCalls {
     if (!(await this.#nodes.heal())) return
     this.#clients.closeAll()
     await this.#setUp(() => this.#clients.untilComplete([]))
+  }
+
+  /** Names the active faults, once the faults and resets that were called so far have taken effect. */
+  async activeFaults(): Promise<string[]> {
+    await this.#lastChange
+    return this.#nodes.faults
   }
 
   async logs(node: number): Promise<string> {

@@ -3,10 +3,20 @@
 
 import { isUtf8 } from 'node:buffer'
 import { integerArgument, objectArgument, optionalIntegerArgument } from '../base/arguments.ts'
-import { planArgument, recordsArgument, timeoutArgument, topicArgument, topicNameArgument } from './arguments.ts'
-import { fromWireBytes, type WireBytes, type WireStoredRecord } from './protocol.ts'
+import {
+  clusterNameArgument,
+  planArgument,
+  recordsArgument,
+  timeoutArgument,
+  topicArgument,
+  topicNameArgument,
+} from './arguments.ts'
+import { connectToSupervisor, identityOfTestFile } from './attachment.ts'
+import { fromWireBytes, type TestClusterAddresses, type WireBytes, type WireStoredRecord } from './protocol.ts'
+import { findSharedCluster, publishSharedCluster } from './shared-clusters.ts'
+import type { SupervisorCaller } from './supervisor-caller.ts'
 import { TestSupervisorProcess } from './supervisor-process.ts'
-import type { TestCluster, TestClusterOptions, TestNode, TestRecord } from './types.ts'
+import type { TestCluster, TestClusterOptions, TestRecord } from './types.ts'
 
 export type {
   TestBytes,
@@ -31,10 +41,27 @@ export async function startCluster(options?: TestClusterOptions): Promise<TestCl
   const isWorker = process.connected === true || process.env['NODE_TEST_CONTEXT'] !== undefined
   const supervisor = new TestSupervisorProcess()
   try {
-    const started = await supervisor.call('start', { ...plan, runnerPid: isWorker ? process.ppid : undefined })
-    return clusterOf(supervisor, started.nodes, started.registryUrl)
+    const started = await supervisor.caller.call('start', { ...plan, runnerPid: isWorker ? process.ppid : undefined })
+    if (plan.sharedAs !== undefined) publishSharedCluster(plan.sharedAs, supervisor.directory!)
+    return clusterOf(supervisor.caller, started, () => supervisor.stop())
   } catch (error) {
     await supervisor.stop()
+    throw error
+  }
+}
+
+/**
+ * Attaches a test file to the cluster that the runner's global setup has started with the `shared` option. `stop()` only detaches.
+ * `reset()` and faults are refused while a file in another process or thread is attached.
+ */
+export async function attachCluster(name?: string): Promise<TestCluster> {
+  refuseUnsupportedRuntime()
+  const supervisor = await connectToSupervisor(findSharedCluster(clusterNameArgument(name)))
+  const detach = (): Promise<void> => supervisor.end('this file has detached from the cluster with stop()')
+  try {
+    return clusterOf(supervisor, await supervisor.call('attach', identityOfTestFile()), detach)
+  } catch (error) {
+    await detach()
     throw error
   }
 }
@@ -51,7 +78,11 @@ function refuseUnsupportedRuntime(): void {
 }
 
 /** The methods are closures, so that a test may destructure them. */
-function clusterOf(supervisor: TestSupervisorProcess, nodes: TestNode[], registryUrl: string): TestCluster {
+function clusterOf(
+  supervisor: SupervisorCaller,
+  { nodes, registryUrl }: TestClusterAddresses,
+  stop: () => Promise<void>,
+): TestCluster {
   const nodeId = (value: unknown): number => integerArgument('the node id', value, 1, nodes.length)
   const partitionOf = (topic: unknown, partition: unknown) => ({
     topic: topicNameArgument(topic),
@@ -97,8 +128,8 @@ function clusterOf(supervisor: TestSupervisorProcess, nodes: TestNode[], registr
       supervisor.call('addLatency', { node: nodeId(node), ms: integerArgument('the latency', ms, 0, LATENCY_MS_MAX) }),
     heal: () => supervisor.call('heal', null),
     logs: async (node) => supervisor.call('logs', nodeId(node)),
-    stop: () => supervisor.stop(),
-    [Symbol.asyncDispose]: () => supervisor.stop(),
+    stop,
+    [Symbol.asyncDispose]: stop,
   }
 }
 

@@ -1,20 +1,25 @@
 // The process behind one `startCluster()`. It runs the nodes in its process group, and serves the test's calls (protocol.ts). When its
-// standard input ends, because the test has stopped the cluster or has died, it kills the nodes and deletes their files.
+// standard input ends, because its owner has stopped the cluster or has died, it kills the nodes and deletes their files.
 
-import { createInterface } from 'node:readline'
+import { assert } from '../base/assert.ts'
 import { messageOfError } from '../base/error-text.ts'
+import { TestControlServer } from './control-server.ts'
 import { TestClusterDirectory } from './directory.ts'
-import type { SupervisorMessage, SupervisorRequest, TestClusterPlan } from './protocol.ts'
+import { onCompleteLines, writeJsonLine } from './json-lines.ts'
+import type { SupervisorMessage, SupervisorRequest, TestClusterAddresses, TestClusterPlan } from './protocol.ts'
 import { TestClusterService } from './service.ts'
 
 const RUNNER_CHECK_MS = 200
 
-const send = (message: SupervisorMessage): void => void process.stdout.write(`${JSON.stringify(message)}\n`)
+const send = (message: SupervisorMessage): void => writeJsonLine(process.stdout, message)
+const warn = (warning: string): void => send({ warning })
 
 const directory = new TestClusterDirectory()
-const service = new TestClusterService(directory.path, (warning) => send({ warning }))
+const service = new TestClusterService(directory.path, warn)
+const control = new TestControlServer(service, warn)
 
 function end(): void {
+  control.close()
   void service.close().finally(() => process.exit())
 }
 
@@ -28,16 +33,21 @@ function endWithRunner(pid: number): void {
   }, RUNNER_CHECK_MS)
 }
 
+async function start(plan: TestClusterPlan): Promise<TestClusterAddresses> {
+  if (plan.runnerPid !== undefined) endWithRunner(plan.runnerPid)
+  await service.start(plan)
+  if (plan.sharedAs !== undefined) await control.listen(directory.path)
+  return service.addresses
+}
+
 async function serve({ id, method, argument }: SupervisorRequest): Promise<void> {
-  const runnerPid = method === 'start' ? (argument as TestClusterPlan).runnerPid : undefined
-  if (runnerPid !== undefined) endWithRunner(runnerPid)
   try {
-    send({ id, result: await service[method](argument as never) })
+    assert(method !== 'attach', 'the owner does not attach')
+    send({ id, result: await (method === 'start' ? start(argument as never) : service[method](argument as never)) })
   } catch (error) {
     send({ id, error: messageOfError(error) })
   }
-  if (method !== 'start') return
-  await directory.removeAbandoned((warning) => send({ warning }))
+  if (method === 'start') await directory.removeAbandoned(warn)
 }
 
 // This also runs after an uncaught exception.
@@ -48,7 +58,5 @@ process.on('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, end)
 for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
 send({ directory: directory.path })
-createInterface({ input: process.stdin })
-  .on('line', (line) => void serve(JSON.parse(line) as SupervisorRequest))
-  .on('error', end)
-  .on('close', end)
+onCompleteLines(process.stdin, (line) => void serve(JSON.parse(line) as SupervisorRequest))
+process.stdin.on('error', end).on('end', end)

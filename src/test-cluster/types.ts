@@ -22,6 +22,8 @@ export interface TestClusterOptions {
   readonly config?: TestConfig
   /** The first of 120 consecutive ports. By default, the cluster reserves a free range. */
   readonly portBase?: number
+  /** Lets test files use the cluster through `attachCluster()`. With several clusters, give each a name, and pass it to `attachCluster`. */
+  readonly shared?: boolean | string
 }
 
 export interface TestNode {
@@ -118,7 +120,10 @@ export interface TestCluster {
   /** The end of the node's log. */
   logs(node: number): Promise<string>
 
-  /** Resolves when the processes have ended and their files are deleted. Idempotent. */
+  /**
+   * Resolves when the processes have ended and their files are deleted. After `attachCluster()`, it only detaches this file and undoes
+   * its faults, and the cluster keeps running. Idempotent.
+   */
   stop(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }

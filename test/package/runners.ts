@@ -4,6 +4,8 @@
 
 import assert from 'node:assert/strict'
 import {
+  cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -46,7 +48,7 @@ before(async () => {
   mkdirSync(temporary)
   const guide = readFileSync(join(ROOT, 'docs/guides/testing.md'), 'utf8')
   for (const [, code, file] of guide.matchAll(/^```js\n(\/\/ (\S+)\n[^]*?)^```/gm)) write(file!, code!)
-  write('jest/package.json', '{}')
+  for (const directory of ['jest', 'shared-jest']) write(`${directory}/package.json`, '{}')
 })
 
 after(() => {
@@ -56,12 +58,22 @@ after(() => {
 
 type Runner = 'jest' | 'vitest' | 'node'
 
-/** Runs the test files in a directory of the application, with four workers. */
-function start(runner: Runner, directory: string, node = process.execPath): Program {
+const FOUR_WORKERS: Record<Runner, string[]> = {
+  jest: ['--maxWorkers=4'],
+  vitest: ['--maxWorkers=4'],
+  node: ['--test-concurrency=4'],
+}
+
+/** Runs the test files in a directory of the application. */
+function start(
+  runner: Runner,
+  directory: string,
+  { node = process.execPath, flags = FOUR_WORKERS[runner] } = {},
+): Program {
   const args = {
-    jest: [join(runners, 'jest/bin/jest.js'), '--maxWorkers=4', '--no-watchman'],
-    vitest: [join(runners, 'vitest/vitest.mjs'), 'run', '--maxWorkers=4'],
-    node: ['--test', '--test-concurrency=4', '--test-reporter=spec'],
+    jest: [join(runners, 'jest/bin/jest.js'), '--no-watchman', ...flags],
+    vitest: [join(runners, 'vitest/vitest.mjs'), 'run', ...flags],
+    node: ['--test', '--test-reporter=spec', ...flags],
   }[runner]
   // A node would refuse the last variable.
   const env = childProcessEnvironment({ TMPDIR: temporary, NO_COLOR: '1', CHRONIK_NOT_A_CONFIG: '1' })
@@ -73,7 +85,7 @@ async function assertPasses(program: Program, tests: number): Promise<void> {
   const { output } = program
   assert.equal(code, 0, output)
   assert.match(output, new RegExp(`Tests:? +${tests} passed|pass ${tests}\n`))
-  assert.doesNotMatch(output, /ChronikWarning|failed to exit/)
+  assert.doesNotMatch(output, /ChronikWarning|failed to exit|did not exit|open handle|close timed out/)
 }
 
 /** The supervisors and nodes of this installation. */
@@ -93,12 +105,12 @@ function untilNothingIsLeft(): Promise<unknown> {
 }
 
 const HEADS: Record<Runner, string> = {
-  jest: `const { startCluster } = require('chronik/testing'); const { Chronik } = require('chronik')
+  jest: `const { attachCluster, startCluster } = require('chronik/testing'); const { Chronik } = require('chronik')
     const fake = () => jest.useFakeTimers()`,
-  vitest: `import { startCluster } from 'chronik/testing'; import { Chronik } from 'chronik'; import { test, vi } from 'vitest'
-    const fake = () => vi.useFakeTimers()`,
-  node: `import { startCluster } from 'chronik/testing'; import { Chronik } from 'chronik'; import { mock, test } from 'node:test'
-    const fake = () => mock.timers.enable()`,
+  vitest: `import { attachCluster, startCluster } from 'chronik/testing'; import { Chronik } from 'chronik'
+    import { test, vi } from 'vitest'; const fake = () => vi.useFakeTimers()`,
+  node: `import { attachCluster, startCluster } from 'chronik/testing'; import { Chronik } from 'chronik'
+    import { mock, test } from 'node:test'; const fake = () => mock.timers.enable()`,
 }
 
 /** Writes one test file for each body, and returns their directory. */
@@ -112,6 +124,43 @@ function project(name: string, runner: Runner, bodies: readonly string[]): strin
   }
   return directory
 }
+
+/** Like `project`, with the guide's global setup and configuration. */
+function sharedProject(name: string, runner: Runner, bodies: readonly string[]): string {
+  const directory = project(name, runner, bodies)
+  const filter = (file: string): boolean => !file.endsWith('.test.js')
+  cpSync(join(app, `shared-${runner}`), join(app, directory), { recursive: true, filter })
+  return directory
+}
+
+const NODE_SETUP = '--test-global-setup=./setup.mjs'
+const SHARED_SERIAL: Record<Runner, string[]> = { jest: [], vitest: [], node: [NODE_SETUP, '--test-concurrency=1'] }
+const SHARED_PARALLEL: Record<Runner, string[]> = {
+  jest: FOUR_WORKERS.jest,
+  vitest: [...FOUR_WORKERS.vitest, '--fileParallelism'],
+  node: [...FOUR_WORKERS.node, NODE_SETUP],
+}
+
+/** Leaves a record, a fault and its attachment to the next file. */
+const ATTACHED_AND_CARELESS = `fake()
+  const kafka = await attachCluster()
+  await kafka.produce('orders', Buffer.from('old'))
+  await kafka.reset()
+  await kafka.produce('orders', 'new')
+  const records = await kafka.records('orders')
+  assert.deepStrictEqual(records.map(({ value, headers }) => ({ value, headers })), [{ value: 'new', headers: {} }])
+  assert.ok(await kafka.records('b').catch((error) => error) instanceof Error)
+  await kafka.pause(1)`
+
+/** Two of these wait for each other before and after the reset. */
+const ATTACHED_IN_PARALLEL = `fake()
+  const kafka = await attachCluster()
+  const meet = (topic) => kafka.produce(topic, 'here').then(() => kafka.records(topic, { count: 2, timeoutMs: ${WAIT_MS_MAX} }))
+  await meet('orders')
+  await assert.rejects(kafka.reset(), /reset: this would disturb the test file that is attached in .*--runInBand/)
+  await meet('refused')
+  assert.equal((await kafka.records('orders')).length, 2)
+  await kafka.stop()`
 
 const UNDER_FAKE_TIMERS = `fake()
   const kafka = await startCluster({ topics: { a: 2 } })
@@ -157,10 +206,23 @@ test("the guide's examples pass, and leave nothing", async () => {
   await assertPasses(start('jest', 'jest'), 2)
   await assertPasses(start('vitest', 'vitest'), 1)
   await assertPasses(start('node', 'node'), 1)
+  await assertPasses(start('jest', 'shared-jest', { flags: ['--detectOpenHandles'] }), 1)
   assert.deepEqual(leftOvers(), [])
 })
 
 for (const runner of ['jest', 'vitest', 'node'] as const) {
+  test(`${runner}: files attach in turn to the cluster of the guide's global setup, under fake timers`, async () => {
+    const directory = sharedProject('serial', runner, [ATTACHED_AND_CARELESS, ATTACHED_AND_CARELESS])
+    await assertPasses(start(runner, directory, { flags: SHARED_SERIAL[runner] }), 2)
+    assert.deepEqual(leftOvers(), [])
+  })
+
+  test(`${runner}: parallel files share a cluster, and can't reset it`, async () => {
+    const directory = sharedProject('parallel', runner, [ATTACHED_IN_PARALLEL, ATTACHED_IN_PARALLEL])
+    await assertPasses(start(runner, directory, { flags: SHARED_PARALLEL[runner] }), 2)
+    assert.deepEqual(leftOvers(), [])
+  })
+
   test(`${runner}: four workers run clusters and an embedded node under fake timers`, async () => {
     const bodies = [UNDER_FAKE_TIMERS, UNDER_FAKE_TIMERS, 'await startCluster()', EMBEDDED_UNDER_FAKE_TIMERS]
     await assertPasses(start(runner, project('fake', runner, bodies)), 4)
@@ -172,6 +234,33 @@ for (const runner of ['jest', 'vitest', 'node'] as const) {
     await untilNothingIsLeft()
   })
 }
+
+for (const pool of ['threads', 'vmThreads']) {
+  test(`vitest: files attach from the pool ${pool}`, async () => {
+    const directory = sharedProject(pool, 'vitest', [ATTACHED_AND_CARELESS, ATTACHED_AND_CARELESS])
+    await assertPasses(start('vitest', directory, { flags: [`--pool=${pool}`] }), 2)
+    assert.deepEqual(leftOvers(), [])
+  })
+}
+
+test('a shared cluster ends with its killed runner, and the attached file that survives is told', async (t) => {
+  const body = `const kafka = await attachCluster()
+    await kafka.pause(1)
+    fs.writeFileSync('paused', '')
+    const failure = await kafka.records('orders', { timeoutMs: ${WAIT_MS_MAX} }).catch(String)
+    fs.writeFileSync('writing', failure + '\\n' + await attachCluster().catch(String))
+    fs.renameSync('writing', 'failures')`
+  const directory = sharedProject('orphan', 'node', [body])
+  const program = start('node', directory, { flags: SHARED_SERIAL.node })
+  t.after(() => program.signal('SIGKILL'))
+  const has = (file: string) => (): boolean => existsSync(join(app, directory, file))
+  await program.until('the node to be paused', has('paused'), { timeoutMs: WAIT_MS_MAX, pollMs: 100 })
+  signalProcess(program.pid, 'SIGKILL')
+  await untilNothingIsLeft()
+  await waitFor('the calls to fail', WAIT_MS_MAX, has('failures'))
+  const failures = readFileSync(join(app, directory, 'failures'), 'utf8')
+  assert.match(failures, /records: the shared cluster has ended.*\n.*attachCluster: the shared cluster has ended/)
+})
 
 test('jest: a job queue works under fake timers', async () => {
   const body = `fake()
@@ -211,9 +300,10 @@ test('the next cluster deletes the files of one whose processes were all killed'
 
 test('the types serve ES modules and CommonJS', () => {
   const code = `import { Chronik } from 'chronik'
-    import { startCluster, type TestRecord } from 'chronik/testing'
+    import { attachCluster, startCluster, type TestCluster, type TestRecord } from 'chronik/testing'
+    export const attach = (): Promise<TestCluster[]> => Promise.all([attachCluster(), attachCluster('billing')])
     export async function use(): Promise<[TestRecord[], Buffer | null, Error]> {
-      await using kafka = await startCluster({ nodes: 3, topics: { orders: 4 } })
+      await using kafka = await startCluster({ nodes: 3, topics: { orders: 4 }, shared: true })
       const [first] = await kafka.records('orders', { encoding: 'buffer' })
       return [await kafka.records('orders'), first.value, await (await Chronik.start()).failed]
     }`
@@ -238,7 +328,8 @@ test(`Node ${OLDEST_NODE} runs the nodes, with zstd and the schema registry`, as
     await kafka.reset()
     await assert.rejects(Chronik.start(), /needs Node 24/)
     await kafka[Symbol.asyncDispose]()`
-  await assertPasses(start('node', project('oldest', 'node', [body]), node), 1)
-  await assertPasses(start('jest', project('oldest', 'jest', [UNDER_FAKE_TIMERS]), node), 1)
+  await assertPasses(start('node', project('oldest', 'node', [body]), { node }), 1)
+  await assertPasses(start('jest', project('oldest', 'jest', [UNDER_FAKE_TIMERS]), { node }), 1)
+  await assertPasses(start('jest', 'shared-jest', { node, flags: [] }), 1)
   assert.deepEqual(leftOvers(), [])
 })

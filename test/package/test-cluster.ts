@@ -1,17 +1,23 @@
-// Tests the calls of `chronik/testing` on real clusters: records, every fault, and what a reset removes.
+// Tests the calls of `chronik/testing` on real clusters: records, every fault, what a reset removes, and attaching.
 //
 //   node --test test/package/test-cluster.ts
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, before, beforeEach, describe, test, type TestContext } from 'node:test'
 import kafkajs from 'kafkajs'
 import { loadBuiltLibrary } from '../../harness/built-library.ts'
+import { ROOT } from '../../harness/paths.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
-import type { TestCluster } from '../../src/test-cluster/types.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { alterConfig, describeConfig } from '../../src/client/admin/configs.ts'
 import { listAllGroups } from '../../src/client/admin/groups.ts'
 import { alterQuotas, listQuotas } from '../../src/client/admin/quotas.ts'
-import { listTopics } from '../../src/client/admin/topics.ts'
+import { createTopic, listTopics } from '../../src/client/admin/topics.ts'
 import { listUsers, setPassword } from '../../src/client/admin/users.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
@@ -21,8 +27,12 @@ import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { consumerGroupHeartbeat } from '../../src/protocol/messages/consumer-group-heartbeat.ts'
 import { joinGroup } from '../../src/protocol/messages/join-group.ts'
 import { shareGroupHeartbeat } from '../../src/protocol/messages/share-group-heartbeat.ts'
+import { Chronik } from '../../src/server/chronik.ts'
+import { TestNodeClients } from '../../src/test-cluster/node-clients.ts'
+import { findSharedCluster } from '../../src/test-cluster/shared-clusters.ts'
+import type { TestCluster } from '../../src/test-cluster/types.ts'
 
-const { startCluster } = await loadBuiltLibrary('testing')
+const { attachCluster, startCluster } = await loadBuiltLibrary('testing')
 let kafka: TestCluster
 
 const values = async (topic: string): Promise<(string | null)[]> =>
@@ -43,12 +53,19 @@ async function registry(path: string, method = 'GET', body?: object): Promise<un
   return JSON.parse(text)
 }
 
+function setVariable(t: TestContext, name: string, value: string): void {
+  const before = process.env[name]
+  t.after(() => (before === undefined ? delete process.env[name] : (process.env[name] = before)))
+  process.env[name] = value
+}
+
 const record = (name: string, type: string): string =>
   JSON.stringify({ type: 'record', name, fields: [{ name: 'f', type }] })
 
 test('bad options are refused by name', async () => {
   const refused = (options: unknown, message: RegExp) => assert.rejects(startCluster(options as never), message)
   await refused({ node: 3 }, /unknown property "node".*did you mean nodes\?/)
+  await refused({ shared: 1 }, /shared must be a boolean or a name/)
   await refused({ nodes: 8 }, /nodes must be an integer from 1 to 7, not 8/)
   await refused({ topics: ['orders'] }, /topics.*must be a plain object/)
   await refused({ config: { 'num.partitons': 2 } }, /num\.partitons/)
@@ -64,7 +81,7 @@ describe('one node', () => {
   after(() => kafka.stop())
 
   test('records come back as they were produced', async () => {
-    const headers = { ['__proto__']: 'a', twice: ['1', null] }
+    const headers = { ['__proto__']: 'a', twice: ['1', null], 'line\u2028separator': 'b' }
     const first = { key: 'ü', value: '\ufeffline\n\u2028', headers, partition: 1, timestamp: 4_102_444_800_000 }
     const positions = await kafka.produce('orders', [first, { value: null, partition: 0, timestamp: new Date(0) }])
     assert.deepEqual(positions, [
@@ -125,6 +142,111 @@ describe('one node', () => {
     const waiting = assert.rejects(kafka.records('orders', { count: 1 }), /was reset during the call/)
     await kafka.logs(1)
     await Promise.all([kafka.reset(), waiting])
+  })
+})
+
+test("a reset leaves another cluster alone that has taken a killed node's port", async (t) => {
+  await using own = await startCluster()
+  // The node's own listener is 100 ports below the proxy that clients know.
+  const port = addressesOf(own.bootstrap)[0]!.port - 100
+  await own.kill(1)
+  const other = await Chronik.start({ listeners: [{ name: 'PLAINTEXT', host: '127.0.0.1', port }] })
+  t.after(() => other.stop())
+  const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(other.bootstrap) })
+  t.after(() => cluster.close())
+  await createTopic(cluster, { name: 'kept', partitions: 1, replicationFactor: 1, configs: {} })
+  await assert.rejects(own.reset(), /port \d+ is in use by another program/)
+  assert.ok((await listTopics(cluster)).some(({ name }) => name === 'kept'))
+})
+
+test("the supervisor's clients notice another cluster that takes a port while its node restarts", async (t) => {
+  const [own, other] = await Promise.all([Chronik.start(), Chronik.start()])
+  let responding = own
+  const kafkaAddress = () => addressesOf(responding.bootstrap)[0]!
+  const clients = new TestNodeClients(nodeEnv(), { working: [1], listenerPortsByProxy: new Map(), kafkaAddress })
+  t.after(() => clients.closeAll())
+  t.after(() => Promise.all([own.stop(), other.stop()]))
+  await clients.untilComplete([])
+  clients.closeAll()
+  responding = other
+  await assert.rejects(clients.untilComplete([]), /another cluster .* has taken the port of node 1/)
+})
+
+describe('a shared cluster', () => {
+  before(async () => (kafka = await startCluster({ shared: true, topics: { orders: 1 } })))
+  beforeEach(() => kafka.reset())
+  after(() => kafka.stop())
+
+  test('a file that stops only detaches, and its faults are undone', async () => {
+    const attached = await attachCluster()
+    assert.deepEqual([attached.nodes, attached.registryUrl], [kafka.nodes, kafka.registryUrl])
+    await Promise.all([attached.reset(), attached.produce('orders', 'after the reset')])
+    await attached.kill(1)
+    await Promise.all([attached.stop(), attached.stop()])
+    await assert.rejects(attached.reset(), /reset: this file has detached/)
+    assert.deepEqual(await values('orders'), ['after the reset'])
+  })
+
+  test('a process that never detaches exits, and its faults are undone', async () => {
+    const code = `const kafka = await (await import('chronik/testing')).attachCluster()
+      await kafka.produce('orders', 'from a child')
+      await kafka.pause(1)`
+    await runOrThrow(process.execPath, ['--input-type=module', '-e', code], { cwd: ROOT, timeoutMs: 120_000 })
+    await using attached = await attachCluster()
+    assert.equal((await attached.records('orders'))[0]?.value, 'from a child')
+  })
+
+  test('a partial or wrong request affects only its connection', async () => {
+    const request = (method: string): string => `${JSON.stringify({ id: 1, method, argument: null })}\n`
+    await kafka.produce('orders', 'kept')
+    for (const text of ['{"id":1,"meth', 'text\n', 'null\n', ...['reset', 'close', 'start', 'attach'].map(request)]) {
+      await once(
+        connect(join(findSharedCluster(''), 'control'))
+          .end(text)
+          .resume(),
+        'close',
+      )
+    }
+    assert.deepEqual(await values('orders'), ['kept'])
+  })
+
+  test('the directory is private, and a file trusts no other', async (t) => {
+    const directory = findSharedCluster('')
+    assert.equal(statSync(directory).mode & 0o777, 0o700)
+    chmodSync(directory, 0o711)
+    t.after(() => chmodSync(directory, 0o700))
+    await assert.rejects(attachCluster(), /must belong to this user, and be closed to all others/)
+  })
+
+  test('clusters are found by name, and each mistake is explained', async (t) => {
+    await assert.rejects(attachCluster('billing'), /no cluster .* \{ shared: 'billing' \}.* have \{ shared: true \}/)
+    await assert.rejects(attachCluster(kafka.bootstrap), /no cluster was started/)
+    await assert.rejects(attachCluster({ bootstrap: kafka.bootstrap } as never), /omitted, or the name/)
+    await assert.rejects(startCluster({ shared: true }), /already runs a cluster with \{ shared: true \}/)
+    const billing = await startCluster({ shared: 'billing' })
+    const attached = await attachCluster('billing')
+    assert.equal(attached.bootstrap, billing.bootstrap)
+    const waiting = assert.rejects(attached.records('never', { count: 1 }), /records: the shared cluster has ended/)
+    await Promise.all([waiting, billing.stop()])
+    await attached.stop()
+    await assert.rejects(attachCluster('billing'), /attachCluster: the shared cluster has ended/)
+    setVariable(t, 'TEST_CHRONIK_CLUSTERS', '')
+    await assert.rejects(attachCluster(), /Call startCluster\(\{ shared: true \}\) in the test runner's global setup/)
+    process.env['TEST_CHRONIK_CLUSTERS'] = kafka.bootstrap
+    await assert.rejects(attachCluster(), /was not set by startCluster/)
+  })
+
+  test('the temporary directory may be too long for the address of a socket', async (t) => {
+    const parent = mkdtempSync(join(tmpdir(), 'chronik-long-'))
+    t.after(() => rmSync(parent, { recursive: true }))
+    const long = join(parent, 'x'.repeat(120))
+    mkdirSync(long)
+    setVariable(t, 'TMPDIR', long)
+    if (process.platform !== 'linux') return assert.rejects(startCluster({ shared: 'long' }), /shorter path/)
+    await using owner = await startCluster({ shared: 'long' })
+    await using attached = await attachCluster('long')
+    assert.equal(attached.bootstrap, owner.bootstrap)
+    assert.ok(statSync(join(findSharedCluster('long'), 'control')).isSocket())
   })
 })
 
