@@ -77,7 +77,7 @@ export async function unpackDebianRoot(directory: string, architecture?: string)
   mkdirSync(path.dirname(directory), { recursive: true })
   const options = [`--include=${PACKAGES}`, `--extract-hook=${NOTE_PACKAGES}`]
   if (architecture !== undefined) options.push(`--architectures=${architecture}`)
-  await runOrThrow('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 240_000 })
+  await runOrThrow('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 900_000 })
 }
 
 /** Installs a tool from Debian if it is missing. Returns undefined on success, or the reason for the failure. */
