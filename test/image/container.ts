@@ -171,6 +171,11 @@ export class Container {
     return this.ended
   }
 
+  /** Kills PID 1 too, because a process that has changed its user no longer ends with its parent. */
+  async remove(): Promise<void> {
+    await Promise.all([this.signal('SIGKILL'), this.program.kill()])
+  }
+
   /** Runs a command in the container, like `docker exec`. */
   execute(...command: readonly string[]): Promise<FinishedProcess> {
     const { enter, environment } = this.#inside

@@ -57,7 +57,7 @@ export async function startContainer(
 ): Promise<Container> {
   const volumes = { '/var/lib/chronik': newDirectory(), ...options.volumes }
   const container = engine.start({ ...options, volumes, writable: true })
-  running.stack.defer(async () => void (await container.program.kill()))
+  running.stack.defer(() => container.remove())
   for (const port of ports) {
     const [published = 0, target = published] = String(port).split(':').map(Number)
     running.stack.use(await publish(published, { address: container.address, port: target }))
