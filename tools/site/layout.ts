@@ -1,6 +1,6 @@
 // The HTML around a page's content: the header, the navigation, the outline of the page, and the front page's introduction.
 
-import { escapeHtml } from './html.ts'
+import { escapeMarkup } from '../../src/chaos/report/markup.ts'
 import { relativeUrl } from './links.ts'
 import type { Rendering } from './markdown.ts'
 import { INDEX, type NavigationItem, type NavigationSection, placeOf, sitePathOf } from './pages.ts'
@@ -23,7 +23,7 @@ const icon = (name: keyof typeof ICONS): string =>
   `<svg viewBox="0 0 20 20" aria-hidden="true"><path d="${ICONS[name]}"/></svg>`
 
 const hrefOf = ({ shownAt }: Rendering, source: string): string =>
-  escapeHtml(relativeUrl(shownAt, sitePathOf(source) ?? source))
+  escapeMarkup(relativeUrl(shownAt, sitePathOf(source) ?? source))
 
 export function renderPage(site: Site, page: Rendering, content: string): string {
   const isFront = page.source === INDEX
@@ -36,8 +36,8 @@ export function renderPage(site: Site, page: Rendering, content: string): string
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${escapeHtml(title)}</title>
-<meta name="description" content="${escapeHtml(isFront ? site.description : description)}">
+<title>${escapeMarkup(title)}</title>
+<meta name="description" content="${escapeMarkup(isFront ? site.description : description)}">
 <link rel="icon" href="${asset('icon.svg')}">
 <link rel="stylesheet" href="${asset('site.css')}">
 <script src="${asset('site.js')}"></script>
@@ -47,19 +47,19 @@ export function renderPage(site: Site, page: Rendering, content: string): string
 <header>
 <button class="menu" aria-label="Menu" aria-expanded="false">${icon('menu')}</button>
 <a class="brand" href="${hrefOf(page, INDEX)}"><img src="${asset('icon.svg')}" alt="">Chronik</a>
-<span class="version">${escapeHtml(site.version)}</span>
+<span class="version">${escapeMarkup(site.version)}</span>
 <button class="search" aria-label="Search">${icon('search')}<span>Search the manual</span><kbd>/</kbd></button>
 <button class="theme" aria-label="Switch between light and dark">${icon('theme')}</button>
 </header>
 <div class="columns">
 <nav class="pages" aria-label="Pages">${renderNavigation(site, page)}</nav>
 <main id="site:content">
-${isFront ? renderIntroduction(site, page) : `<p class="section">${escapeHtml(place?.section.title ?? '')}</p>`}
+${isFront ? renderIntroduction(site, page) : `<p class="section">${escapeMarkup(place?.section.title ?? '')}</p>`}
 <article>
 ${isFront ? content : content.replace('</h1>', (end) => end + renderOutline(page, 'inline'))}</article>
 ${renderNeighbours(site, page)}
 <footer>
-${page.sourceUrl === undefined ? '' : `<a href="${escapeHtml(`${page.sourceUrl}/${page.source}`)}">Source of this page</a> ·`}
+${page.sourceUrl === undefined ? '' : `<a href="${escapeMarkup(`${page.sourceUrl}/${page.source}`)}">Source of this page</a> ·`}
 Apache-2.0. Apache Kafka is a trademark of the Apache Software Foundation; Chronik is not affiliated with it.
 </footer>
 </main>
@@ -95,13 +95,13 @@ function renderNavigation({ navigation }: Site, page: Rendering): string {
   const renderItem = (item: NavigationItem, at: number, items: readonly NavigationItem[]): string => {
     const startsGroup = item.group !== undefined && item.group !== items[at - 1]?.group
     const current = item === place?.item ? ' aria-current="page"' : ''
-    const link = `<a href="${hrefOf(page, item.source)}"${current}>${escapeHtml(item.label)}</a>`
-    return startsGroup ? `<p>${escapeHtml(item.group)}</p>${link}` : link
+    const link = `<a href="${hrefOf(page, item.source)}"${current}>${escapeMarkup(item.label)}</a>`
+    return startsGroup ? `<p>${escapeMarkup(item.group)}</p>${link}` : link
   }
   const sections = navigation.map((section) => {
     const open = section === (place?.section ?? navigation[0]) ? ' open' : ''
     const links = section.items.map(renderItem).join('\n')
-    return `<details${open}><summary>${escapeHtml(section.title)}</summary>\n${links}</details>`
+    return `<details${open}><summary>${escapeMarkup(section.title)}</summary>\n${links}</details>`
   })
   return sections.join('\n')
 }
@@ -110,7 +110,7 @@ function renderNavigation({ navigation }: Site, page: Rendering): string {
 function renderOutline({ passages }: Rendering, position: 'aside' | 'inline'): string {
   const links = passages
     .filter(({ level }) => level === 2 || level === 3)
-    .map(({ level, anchor, heading }) => `<a class="level-${level}" href="#${anchor}">${escapeHtml(heading)}</a>`)
+    .map(({ level, anchor, heading }) => `<a class="level-${level}" href="#${anchor}">${escapeMarkup(heading)}</a>`)
   if (links.length < 2) return ''
   return position === 'aside'
     ? `<nav class="outline" aria-label="On this page"><p>On this page</p>\n${links.join('\n')}</nav>`
@@ -124,7 +124,7 @@ function renderNeighbours({ navigation }: Site, page: Rendering): string {
   const link = (item: NavigationItem | undefined, relation: string, label: string): string =>
     item === undefined
       ? ''
-      : `<a rel="${relation}" href="${hrefOf(page, item.source)}"><small>${label}</small>${escapeHtml(item.label)}</a>`
+      : `<a rel="${relation}" href="${hrefOf(page, item.source)}"><small>${label}</small>${escapeMarkup(item.label)}</a>`
   const links = link(items[at - 1], 'prev', 'Previous') + link(items[at + 1], 'next', 'Next')
   return `<nav class="neighbours" aria-label="Previous and next page">${links}</nav>`
 }

@@ -1,6 +1,6 @@
 // Renders the manual's Markdown as GitHub does, except that HTML stays text: a placeholder such as <NAME> must not disappear.
 
-import { escapeHtml } from './html.ts'
+import { escapeMarkup } from '../../src/chaos/report/markup.ts'
 import { type LinkContext, translateLink } from './links.ts'
 import { outlineOf, type Passage, plainTextOf } from './outline.ts'
 import type { MarkdownIt, Packages, Token } from './packages.ts'
@@ -49,7 +49,7 @@ export function createMarkdown(packages: Packages): MarkdownIt<{ readonly render
 
   const { rules } = markdown.renderer
   rules['heading_close'] = (tokens, at) => {
-    const anchor = escapeHtml(tokens[at - 2]?.attrGet('id') ?? '')
+    const anchor = escapeMarkup(tokens[at - 2]?.attrGet('id') ?? '')
     return `<a class="permalink" href="#${anchor}" aria-label="Link to this section"></a></${tokens[at]?.tag}>\n`
   }
   rules['table_open'] = (tokens, at) => `<div class="table ${tokens[at]?.info}"><table>\n`
@@ -97,14 +97,14 @@ function describeTable(table: Token, following: readonly Token[]): void {
 
 /** Short code stays on one line. A long name may break after its separators. */
 function renderInlineCode(code: string): string {
-  if (code.length <= 22) return `<code class="short">${escapeHtml(code)}</code>`
-  return `<code>${escapeHtml(code).replaceAll(/(?<=\w[._/,])(?=[a-z{])/gi, '<wbr>')}</code>`
+  if (code.length <= 22) return `<code class="short">${escapeMarkup(code)}</code>`
+  return `<code>${escapeMarkup(code).replaceAll(/(?<=\w[._/,])(?=[a-z{])/gi, '<wbr>')}</code>`
 }
 
 function renderFence(language: string, code: string, { highlighter }: Packages): string {
-  if (language === 'mermaid') return `<figure class="diagram"><pre>${escapeHtml(code)}</pre></figure>\n`
+  if (language === 'mermaid') return `<figure class="diagram"><pre>${escapeMarkup(code)}</pre></figure>\n`
   const grammar = language === 'properties' ? 'ini' : language
   const isKnown = highlighter.getLanguage(grammar) !== undefined
-  const html = isKnown ? highlighter.highlight(code, { language: grammar }).value : escapeHtml(code)
-  return `<div class="code" data-language="${escapeHtml(language)}"><pre><code>${html}</code></pre></div>\n`
+  const html = isKnown ? highlighter.highlight(code, { language: grammar }).value : escapeMarkup(code)
+  return `<div class="code" data-language="${escapeMarkup(language)}"><pre><code>${html}</code></pre></div>\n`
 }

@@ -13,6 +13,7 @@ import {
 } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { UsageError } from '../../harness/command-line.ts'
+import { ROOT } from '../../harness/paths.ts'
 
 const LIST = '.site-files'
 
@@ -25,6 +26,9 @@ export function filesIn(directory: string): string[] {
 
 /** Throws a `UsageError` unless the directory is missing, is empty, or holds only files of an earlier build. */
 export function refuseForeignFiles(out: string): void {
+  if (`${out}/`.startsWith(join(ROOT, 'docs/'))) {
+    throw new UsageError('the next build would copy a site in docs/ into itself; choose another --out')
+  }
   if (!existsSync(out)) return
   if (!statSync(out).isDirectory()) throw new UsageError(`${out} is not a directory; choose another --out`)
   const listed = new Set(existsSync(join(out, LIST)) ? readFileSync(join(out, LIST), 'utf8').split('\n') : [])

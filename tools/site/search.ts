@@ -62,7 +62,7 @@ export interface SearchResult {
   readonly isMatch: (word: string) => boolean
 }
 
-const STOP_WORDS = new Set('a an and are do does for how i in is it my of on the to what with'.split(' '))
+const STOP_WORDS = new Set('a an and are as do does for from how i in is it my of on the to what with'.split(' '))
 /** Words with one meaning that the stemmer does not join. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['ssl', 'tls'],

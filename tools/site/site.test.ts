@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
 import { findBrokenLinks } from './broken-links.ts'
 import { sourceUrlOf, translateLink } from './links.ts'
-import { filesIn, publish } from './output.ts'
+import { filesIn, publish, refuseForeignFiles } from './output.ts'
 import { INDEX, navigationOf, placeOf } from './pages.ts'
 
 test('the navigation has every row of the index, and each leads to a page', () => {
@@ -91,6 +91,7 @@ test('a build replaces an earlier build, and nothing else', (context) => {
   const foreign = directoryWith(context, 'index.html')
   assert.throws(() => publish({ from, to: foreign }), /holds index.html/)
   assert.throws(() => publish({ from, to: join(foreign, 'index.html') }), /not a directory/)
+  assert.throws(() => refuseForeignFiles(join(ROOT, 'docs/site')), /into itself/)
 
   rmSync(join(to, 'b'), { recursive: true })
   symlinkSync(join(from, 'b'), join(to, 'b'))

@@ -22,6 +22,7 @@ export async function showDiagrams(theme: Theme): Promise<void> {
       startOnLoad: false,
       suppressErrorRendering: true,
       theme: theme.isDark ? 'dark' : 'neutral',
+      themeVariables: { edgeLabelBackground: getComputedStyle(document.body).backgroundColor },
       look: 'classic',
       fontFamily: getComputedStyle(document.body).fontFamily,
       sequence: { mirrorActors: false, width: 110, actorMargin: 30 },
