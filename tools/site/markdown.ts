@@ -14,7 +14,7 @@ export interface Rendering extends LinkContext {
 /** The only HTML that the manual uses: anchors and line breaks. Comments are dropped. */
 const KNOWN_HTML = /^(?:(<a id="[\w-]+"><\/a>|<br>)|<!--.*?-->)/s
 
-/** A table is prose, not figures, if a cell has more characters than this. */
+/** A table without right-aligned figures is prose if a cell has more characters than this. */
 const PROSE_CELL_LENGTH = 70
 
 export function createMarkdown(packages: Packages): MarkdownIt<{ readonly rendering: Rendering }> {
@@ -83,8 +83,9 @@ function describeTable(table: Token, following: readonly Token[]): void {
     if (token.type === 'th_open') columns.push(plainTextOf(following[at + 1]))
     if (token.type === 'td_open') cells.push({ token, length: plainTextOf(following[at + 1]).length })
   }
-  if (cells.every(({ length }) => length <= PROSE_CELL_LENGTH)) return
-  table.info = `prose columns-${Math.min(columns.length, 5)}`
+  const hasFigures = cells.some(({ token }) => token.attrGet('style') === 'text-align:right')
+  const isProse = !hasFigures && cells.some(({ length }) => length > PROSE_CELL_LENGTH)
+  if (isProse) table.info = `prose columns-${Math.min(columns.length, 5)}`
   for (const [column, label] of columns.entries()) {
     const own = cells.filter((_, at) => at % columns.length === column)
     const isLong = own.reduce((sum, { length }) => sum + length, 0) / own.length > PROSE_CELL_LENGTH / 2
@@ -95,10 +96,11 @@ function describeTable(table: Token, following: readonly Token[]): void {
   }
 }
 
-/** Short code stays on one line. A long name may break after its separators. */
+/** Short code stays on one line. A long name may break after its separators, but a flag not at its hyphens. */
 function renderInlineCode(code: string): string {
   if (code.length <= 22) return `<code class="short">${escapeMarkup(code)}</code>`
-  return `<code>${escapeMarkup(code).replaceAll(/(?<=\w[._/,])(?=[a-z{])/gi, '<wbr>')}</code>`
+  const breakable = escapeMarkup(code).replaceAll(/(?<=\w[._/,])(?=[a-z{])/gi, '<wbr>')
+  return `<code>${breakable.replaceAll(/(?<![\w-])--[\w-]{1,24}/g, '<span class="short">$&</span>')}</code>`
 }
 
 function renderFence(language: string, code: string, { highlighter }: Packages): string {
