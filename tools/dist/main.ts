@@ -10,7 +10,17 @@
 // The same commit gives the same bytes. Files have the commit's time, or SOURCE_DATE_EPOCH. It needs GNU tar.
 
 import { hash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import path from 'node:path'
 import { exitOnUsageError, parseProgramArguments, UsageError } from '../../harness/command-line.ts'
 import { cachePath, ROOT } from '../../harness/paths.ts'
@@ -119,11 +129,18 @@ function publish(artifacts: string, out: string): void {
 /** Creates a directory in `out` for the unfinished artifacts, so that a failed run leaves earlier ones as they were. */
 function stagingIn(out: string): string {
   try {
-    mkdirSync(out, { recursive: true })
+    makeDirectories(out)
     return mkdtempSync(path.join(out, '.unfinished-'))
   } catch (error) {
     throw new UsageError(`--out can't be written: ${(error as Error).message}`)
   }
+}
+
+/** Node's own recursive mkdir never returns where the file system answers ENOENT, as /proc does. */
+function makeDirectories(directory: string): void {
+  if (existsSync(directory)) return
+  makeDirectories(path.dirname(directory))
+  mkdirSync(directory)
 }
 
 const { values } = parseProgramArguments(import.meta.filename, {

@@ -2,6 +2,8 @@
 . /guest/common.sh
 chronik=chronik
 cd "$(mktemp -d)"
+# As in Debian's own images: dpkg need not fsync each of its files here.
+echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/unsafe-io
 
 # The command of the unit, with the package's config file.
 start_node() {
