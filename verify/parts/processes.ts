@@ -55,7 +55,7 @@ function growingPart(seed: number): Part {
 const MAIN_CLIENTS = 'kcat confluent kafka-python kafkajs platformatic java'
 const CLIENT_SUITES = [
   'groups compaction packages schedules',
-  'tools share-tools reassignments responses codec configs access acls delegation-tokens quotas logins',
+  'tools share-tools image-tools reassignments responses codec configs access acls delegation-tokens quotas logins',
   'transactions consumer-protocol share-consumers redrive',
   'registry sql sql-kafka',
   'objects tiering store-versitygw store-seaweedfs store-rclone',

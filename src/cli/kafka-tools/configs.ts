@@ -35,9 +35,10 @@ interface Entity {
 interface Given
   extends
     ToolConnectionOptions,
-    Partial<Record<EntityType | 'addConfig' | 'addConfigFile', string>>,
+    Partial<Record<EntityType | 'addConfigFile', string>>,
     Partial<Record<`${EntityType}Defaults` | 'alter' | 'describe' | 'all', boolean>> {
   readonly entityType?: readonly string[]
+  readonly addConfig?: readonly string[]
   readonly deleteConfig?: readonly string[]
 }
 
@@ -53,7 +54,7 @@ export function configsTool(world: CliContext): Command {
     .option('--entity-default', 'the default of all entities of the type')
     .on('option:entity-name', (name: string) => names.push(name))
     .on('option:entity-default', () => names.push(null))
-    .option('--add-config <name=value,...>', 'square brackets enclose a value with commas')
+    .option('--add-config <name=value,...>', 'square brackets enclose a value with commas', collectRepeatedOption)
     .addOption(new Option('--add-config-file <file>', 'a properties file').conflicts('addConfig'))
     .option('--delete-config <name,...>', 'reset configs to their defaults', collectRepeatedOption)
     .option('--force', 'never ask; this tool has no question')
@@ -129,13 +130,13 @@ function entitiesOf(given: Given, names: readonly (string | null)[]): Entity[] {
 
 async function changesOf(
   world: CliContext,
-  { addConfig = '', addConfigFile, deleteConfig = [] }: Given,
+  { addConfig = [], addConfigFile, deleteConfig = [] }: Given,
 ): Promise<ConfigChanges> {
   const changes = new Map<string, string | null>(
     await readProperties(world, { file: addConfigFile, option: '--add-config' }),
   )
   // Commas within square brackets belong to the value.
-  for (const item of addConfig.match(/(?:\[[^\]]*\]|[^,])+/g) ?? []) {
+  for (const item of addConfig.join().match(/(?:\[[^\]]*\]|[^,])+/g) ?? []) {
     const [, name, value = ''] = /^\s*([$\w.-]+)\s*=([^]*)$/.exec(item) ?? []
     // Do not quote the item, which may be a part of a password.
     if (name === undefined) throw usageError('--add-config needs name=value, or name=[one,two] for a value with commas')

@@ -45,6 +45,7 @@ export async function prepareReset(
 ): Promise<(cluster: Cluster, groupIds: readonly string[]) => Promise<void>> {
   refuseWith(given, 'execute', ['dryRun'])
   if (given.fromFile === undefined) exactlyOneOf(given, ['topic', 'allTopics'])
+  else if (given.topic) world.say('warning: as in Kafka, --topic has no effect with --from-file')
   const target = await targetOf(world, given)
   if (!given.execute && !given.dryRun)
     world.say('WARN: No action will be performed as the --execute option is missing.')

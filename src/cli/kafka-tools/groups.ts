@@ -85,8 +85,8 @@ async function prepare(
   given: Given,
 ): Promise<(cluster: Cluster, groupIds: readonly string[]) => Promise<void>> {
   const action = exactlyOneOf(given, ACTIONS)
-  // Kafka accepts --execute with every action, and scripts add it to a deletion.
-  if (action !== 'resetOffsets') refuseWith(given, action, [...RESET_OPTIONS, 'dryRun', 'export', 'allTopics'])
+  // Scripts add --execute and --all-topics to other actions, which act at once and on all topics anyway.
+  if (action !== 'resetOffsets') refuseWith(given, action, [...RESET_OPTIONS, 'dryRun', 'export'])
   if (action !== 'resetOffsets' && action !== 'deleteOffsets') refuseWith(given, action, ['topic'])
   if (action !== 'describe') refuseWith(given, action, ['members', 'offsets'])
   if (action === 'list') {

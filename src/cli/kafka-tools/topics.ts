@@ -43,7 +43,7 @@ export function topicsTool(world: CliContext): Command {
   const command = addToolConnectionOptions(toolWithoutOperands(world))
   for (const action of ACTIONS) command.option(`--${action}`, `${action} topics`)
   return command
-    .option('--topic <name>', 'a topic; except with --create, a regular expression')
+    .option('--topic <name>', 'a topic; except with --create, a regular expression', onlyTopic)
     .option('--partitions <number>', 'with --create or --alter')
     .option('--replication-factor <number>', 'with --create')
     .option('--replica-assignment <id:id,...>', 'with --create: the replicas of each partition')
@@ -80,6 +80,11 @@ export function topicsTool(world: CliContext): Command {
         }
       })
     })
+}
+
+function onlyTopic(name: string, before: string | undefined): string {
+  if (before !== undefined && before !== name) throw usageError('give --topic once, and run the tool for each topic')
+  return name
 }
 
 function checkOptions(given: Given, action: (typeof ACTIONS)[number]): void {

@@ -35,6 +35,7 @@ const TOPICS: Cases = [
   'kafka-topics --create --topic assigned --replica-assignment 1,1,1',
   'kafka-topics --create --topic assigned-too --replica-assignment 1 --partitions 1',
   'kafka-topics --create --topic plain',
+  'kafka-topics --create --topic one --topic two',
   'kafka-topics --create --topic plain --if-not-exists',
   'kafka-topics --create --topic many --replication-factor 3',
   'kafka-topics --create --topic unknown --config no.such=1',
@@ -168,6 +169,8 @@ const GROUPS: Cases = [
   produce('orders', 'a:1\nb:2\nc:3\nd:4\ne:5\nf:6\ng:7\nh:8\n', reader('parse.key=true', 'key.separator=:')),
   unordered('kafka-console-consumer --topic orders --group depot --from-beginning --max-messages 8'),
   unordered(groups('--describe --group depot')),
+  'kafka-console-consumer --topic orders --group idle --timeout-ms 5000',
+  unordered(groups('--describe --group idle')),
   reset('--group depot --topic orders --to-earliest'),
   reset('--group depot --topic orders --to-earliest --dry-run --export'),
   unordered(groups('--describe --group depot --offsets')),
@@ -200,7 +203,7 @@ const GROUPS: Cases = [
   unordered(groups('--list --type')),
   unordered(groups('--list --state stable,Assigning --type classic')),
   groups('--list --state sleepy'),
-  unordered(groups('--describe --all-groups')),
+  unordered(groups('--describe --all-groups --all-topics')),
   unordered(groups('--describe --group depot --group live --verbose')),
   ...['depot', 'live', 'modern'].flatMap((group) =>
     ['--state', '--state --verbose', '--members', '--members --verbose'].map((view) =>
@@ -314,6 +317,7 @@ const CONFIGS: Cases = [
     '--describe --entity-type brokers --entity-name 1',
     '--describe --entity-type brokers',
     '--describe --broker 7',
+    '--describe --all --broker-defaults',
     '--describe --broker one',
     '--describe --topic tuned-topic',
     '--alter --broker 1 --delete-config log.retention.ms',
