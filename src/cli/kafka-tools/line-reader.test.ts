@@ -32,7 +32,7 @@ test('a line ends at LF, CRLF or CR, wherever the chunks end', async () => {
 })
 
 test('a byte order mark and bytes that are not UTF-8 are stored as Kafka stores them, with one warning each', async () => {
-  const { lines, warnings } = await read('\uFEFFa\n', Buffer.from('K\xf6ln\nM\xfcnster\n', 'latin1'))
+  const { lines, warnings } = await read('\uFEFFa\n', Buffer.from('K\xf6ln\nM\xed\xa0\x80nster\n', 'latin1'))
   assert.deepEqual(lines, ['\uFEFFa', 'K\uFFFDln', 'M\uFFFDnster'])
   assert.deepEqual(
     warnings.map((one) => one.split(';')[0]),

@@ -25,6 +25,10 @@ export const READER_PROPERTIES: readonly string[] = [
 
 export type LineRecord = Pick<ProducerRecord, 'key' | 'value' | 'headers'>
 
+/** Java replaces an encoded surrogate by one U+FFFD, and Node each of its bytes. */
+const javaText = (bytes: Buffer): string =>
+  (isUtf8(bytes) ? bytes : Buffer.from(bytes.toString('latin1').replaceAll(/\xed[\xa0-\xbf][\x80-\xbf]?/g, '\xff'), 'latin1')).toString()
+
 /** Yields the lines of each chunk as Java reads them: they end at LF, CRLF or CR, and bytes that are not UTF-8 become U+FFFD. */
 export async function* javaLinesOf(
   input: AsyncIterable<Uint8Array>,
@@ -34,7 +38,7 @@ export async function* javaLinesOf(
   let hasWarned = false
   for await (const chunk of linesOf(input, isCut)) {
     yield chunk.flatMap((bytes) => {
-      const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
+      const text = javaText(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
       if (count === 0 && text.startsWith('\uFEFF'))
         warn('the input begins with a byte order mark; as in Kafka, it becomes part of the first record')
       if (!hasWarned && !isUtf8(bytes)) {

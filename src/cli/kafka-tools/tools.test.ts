@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { runTool, type ToolOutcome, type ToolSetup } from './testing/run-tool.ts'
@@ -14,7 +15,7 @@ before(async () => {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
   }
-  node = await Chronik.start({ config })
+  node = await Chronik.start({ config, http: { host: '127.0.0.1', port: 0 } })
 })
 after(() => node.stop())
 
@@ -69,6 +70,14 @@ test('a group commits what it has printed and its other positions, and can be re
   assert.deepEqual(await offsets(), ['depot orders 0 1 3 2 - - -'])
   assert.match(await out('kafka-consumer-groups --delete --group depot'), /was successful/)
   assert.match(await out('kafka-consumer-groups --delete --group depot'), /GroupIdNotFoundException/)
+})
+
+test('a pattern also covers the topics that appear later, without repeating records', async () => {
+  await out('kafka-console-producer --topic late-1', { input: 'one\n' })
+  const consumed = out('kafka-console-consumer --include late-.* --group late --from-beginning --max-messages 2')
+  await eventually(async () => (await out('kafka-consumer-groups --describe --group late')).includes('late-1'))
+  await out('kafka-console-producer --topic late-2', { input: 'two\n' })
+  assert.deepEqual((await consumed).split('\n').toSorted(), ['', 'one', 'two'])
 })
 
 test('offsets are listed, and records deleted', async () => {
