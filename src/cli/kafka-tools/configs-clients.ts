@@ -32,23 +32,39 @@ export async function alterClientEntity(
   parts: readonly ClientEntity[],
   changes: ConfigChanges,
 ): Promise<void> {
+  const credentials = credentialChangesOf(parts, changes)
+  await (credentials === undefined
+    ? changeQuotas(cluster, parts, changes)
+    : alterCredentials(cluster, credentials.user, credentials))
+}
+
+export type NewCredential = CredentialInfo & { readonly password: string }
+
+/** Undefined if the changes are not about SCRAM credentials. */
+export function credentialChangesOf(
+  parts: readonly ClientEntity[],
+  changes: ConfigChanges,
+):
+  | { readonly user: string; readonly set: readonly NewCredential[]; readonly remove: readonly ScramMechanism[] }
+  | undefined {
   const mechanisms = [...changes.keys()].filter(isMechanism)
-  if (mechanisms.length === 0) return changeQuotas(cluster, parts, changes)
+  if (mechanisms.length === 0) return undefined
   const [{ type, name } = {}, other] = parts
   if (type !== 'user' || typeof name !== 'string' || other !== undefined)
     throw usageError('a SCRAM credential needs the name of a user, and no other entity')
   if (mechanisms.length < changes.size) throw usageError('change quotas and SCRAM credentials in separate commands')
-  return alterCredentials(cluster, name, {
+  return {
+    user: name,
     set: mechanisms.flatMap((mechanism) => {
       const text = changes.get(mechanism)
       return typeof text === 'string' ? [parseCredential(mechanism, text)] : []
     }),
     remove: mechanisms.filter((mechanism) => changes.get(mechanism) === null),
-  })
+  }
 }
 
 /** As in Kafka, the password is the whole rest of the text, with any commas and quotes. */
-function parseCredential(mechanism: ScramMechanism, text: string): CredentialInfo & { readonly password: string } {
+function parseCredential(mechanism: ScramMechanism, text: string): NewCredential {
   const [, count = '-1', password] = /^(?:iterations=(-1|\d+),)?password=(.+)$/.exec(text) ?? []
   if (password === undefined)
     throw usageError(`give a SCRAM credential as ${mechanism}=[iterations=…,password=…], or without iterations`)

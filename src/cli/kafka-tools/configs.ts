@@ -16,8 +16,20 @@ import type { Cluster } from '../../client/cluster.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { readProperties } from './client-properties.ts'
-import { alterClientEntity, type ClientEntity, type ConfigChanges, describeClientEntities } from './configs-clients.ts'
-import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
+import {
+  alterClientEntity,
+  type ClientEntity,
+  type ConfigChanges,
+  credentialChangesOf,
+  describeClientEntities,
+} from './configs-clients.ts'
+import {
+  addToolConnectionOptions,
+  NodeNotStartedError,
+  type ToolConnectionOptions,
+  withToolConnection,
+} from './connection.ts'
+import { addFirstUser } from './first-users.ts'
 import { exactlyOneOf, refuseWith, toolWithoutOperands } from './options.ts'
 import { printLines } from './output.ts'
 
@@ -81,16 +93,20 @@ export function configsTool(world: CliContext): Command {
     if (entities.some((one) => one.name === undefined))
       throw usageError('--alter needs --entity-name or --entity-default for each type')
     const changes = await changesOf(world, given)
-    return withToolConnection(world, given, async ({ cluster }) => {
-      await (isResource(type)
+    await withToolConnection(world, given, ({ cluster }) =>
+      isResource(type)
         ? alterConfig(cluster, { type, name: name ?? '' }, Object.fromEntries(changes))
-        : alterClientEntity(cluster, clients, changes))
-      await printLines(world, [
-        name === null
-          ? `Completed updating default config for ${type}s in the cluster.`
-          : `Completed updating config for ${type} ${name}.`,
-      ])
+        : alterClientEntity(cluster, clients, changes),
+    ).catch((error: unknown) => {
+      const credentials = error instanceof NodeNotStartedError ? credentialChangesOf(clients, changes) : undefined
+      if (credentials === undefined || credentials.remove.length > 0) throw error
+      return addFirstUser(world, credentials.user, credentials.set)
     })
+    return printLines(world, [
+      name === null
+        ? `Completed updating default config for ${type}s in the cluster.`
+        : `Completed updating config for ${type} ${name}.`,
+    ])
   })
 }
 

@@ -2,7 +2,7 @@
 // on that.
 
 import type { Command } from 'commander'
-import { usageError } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { parseAddress, parseAddresses, parseWholeNumber } from '../../base/parse-options.ts'
 import { RequestError } from '../../client/client-error.ts'
@@ -22,6 +22,9 @@ import { repeatedAlias } from './options.ts'
 const WAIT_MS = 60_000
 const RETRY_MS = 250
 const CONNECT_MS = 5000
+
+/** A tool was given --zookeeper in a broker's container, and no broker runs yet. */
+export class NodeNotStartedError extends Failure {}
 
 export interface ToolConnectionOptions {
   readonly bootstrapServer?: string
@@ -136,8 +139,12 @@ async function bootstrapOf(
     ([name, value]) => /^KAFKA_\w*LISTENERS$/.test(name) && value?.includes('://'),
   )
   const announced = await announcedBootstrap(world, zookeeper, isOfBroker ? 0 : plan.waitMs)
-  if (announced === '') throw usageError(`no broker has announced itself in ZooKeeper at ${zookeeper}, and ${nobody}`)
-  return announced
+  const message = `no running broker has announced itself in ZooKeeper at ${zookeeper}, and ${nobody}`
+  if (announced !== '' && !isOfBroker) return announced
+  if (!isOfBroker) throw usageError(message)
+  // The announcement may be this container's own, from before a restart.
+  for (const address of announced.match(/[^,]+/g) ?? []) if (await isListening(world, address)) return address
+  throw new NodeNotStartedError(message)
 }
 
 async function isListening({ env }: CliContext, address: string): Promise<boolean> {

@@ -27,7 +27,10 @@ export type LineRecord = Pick<ProducerRecord, 'key' | 'value' | 'headers'>
 
 /** Java replaces an encoded surrogate by one U+FFFD, and Node each of its bytes. */
 const javaText = (bytes: Buffer): string =>
-  (isUtf8(bytes) ? bytes : Buffer.from(bytes.toString('latin1').replaceAll(/\xed[\xa0-\xbf][\x80-\xbf]?/g, '\xff'), 'latin1')).toString()
+  (isUtf8(bytes)
+    ? bytes
+    : Buffer.from(bytes.toString('latin1').replaceAll(/\xed[\xa0-\xbf][\x80-\xbf]?/g, '\xff'), 'latin1')
+  ).toString()
 
 /** Yields the lines of each chunk as Java reads them: they end at LF, CRLF or CR, and bytes that are not UTF-8 become U+FFFD. */
 export async function* javaLinesOf(

@@ -1,13 +1,11 @@
 // `kafka-storage`, which start scripts call before they start a broker.
 
 import { Argument, Command } from 'commander'
-import { Failure } from '../../base/failure.ts'
 import { newUuid } from '../../controller/controller.ts'
-import { DiskError } from '../../env/disk.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { optionAlias } from '../kafka-option-aliases.ts'
-import { FORMATTED_USERS_FILE, parseScramArgument } from '../options/kafka-env/scram-arguments.ts'
+import { storeFirstUsers } from './first-users.ts'
 import { printLines } from './output.ts'
 
 export function storageTool(world: CliContext): Command {
@@ -31,12 +29,7 @@ export function storageTool(world: CliContext): Command {
   }
   return command.action(async (action: string, { addScram = [] }: { readonly addScram?: readonly string[] }) => {
     if (action === 'random-uuid') return printLines(world, [newUuid(world.env.random)])
-    for (const text of addScram) parseScramArgument(text)
-    if (addScram.length > 0) {
-      await world.writeSecret(FORMATTED_USERS_FILE, addScram.join('\n')).catch((error: unknown) => {
-        throw error instanceof DiskError ? new Failure(`--add-scram: ${error.message}`, { cause: error }) : error
-      })
-    }
+    if (addScram.length > 0) await storeFirstUsers(world, addScram)
     return printLines(world, ['A Chronik node formats its data directory when it first starts.'])
   })
 }

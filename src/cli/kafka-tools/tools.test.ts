@@ -2,9 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { usageError } from '../../base/failure.ts'
 import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { Chronik } from '../../server/chronik.ts'
+import { parseScramArgument } from '../options/kafka-env/scram-arguments.ts'
 import { runTool, type ToolOutcome, type ToolSetup } from './testing/run-tool.ts'
 
 let node: Chronik
@@ -119,6 +121,31 @@ test("Kafka 2's kafka-topics changes configs through the node of its container",
   assert.match(await out('kafka-topics --describe --topic old'), /Configs: retention.ms=60000\n/)
 })
 
+test("users that a script creates before its container's node starts are kept for the node", async () => {
+  const closed = `127.0.0.1:${await freePorts(1)}`
+  let file: string | undefined
+  const setup: ToolSetup = {
+    environment: { KAFKA_LISTENERS: `PLAINTEXT://${closed}` },
+    readFile: async (path) =>
+      file === undefined ? Promise.reject(usageError(`there is no file ${path}`)) : Buffer.from(file),
+    writeSecret: async (_path, text) => void (file = text),
+  }
+  const statusOf = async (line: string): Promise<number> => (await runTool(line.split(' '), setup)).status
+  const alter = `kafka-configs --zookeeper ${closed} --alter --user`
+  assert.equal(await statusOf('kafka-storage format --add-scram SCRAM-SHA-256=[name=bob,password=b]'), 0)
+  assert.equal(
+    await statusOf(`${alter} ann --add-config SCRAM-SHA-256=[password=old],SCRAM-SHA-512=[password="a=b"]`),
+    0,
+  )
+  assert.equal(await statusOf(`${alter} ann --add-config SCRAM-SHA-256=[password=new]`), 0)
+  assert.equal(await statusOf(`${alter} ann --add-config SCRAM-SHA-256=[password=a,b]`), 1)
+  assert.equal(await statusOf(`${alter} ann --add-config producer_byte_rate=1000`), 1)
+  assert.deepEqual(
+    file?.split('\n').map((line) => Object.values(parseScramArgument(line)).join(' ')),
+    ['bob b SCRAM-SHA-256', 'ann new SCRAM-SHA-256', 'ann "a=b" SCRAM-SHA-512'],
+  )
+})
+
 test('what is not supported is an error that names it, without a password', async () => {
   for (const [line, message] of Object.entries({
     'kafka-console-producer --topic a --socket-buffer-size 1': /unknown option '--socket-buffer-size'/,
@@ -143,7 +170,9 @@ test('cub succeeds only if the service is there', async () => {
     `kafka-ready -b ${node.bootstrap} 2 0`,
     `zk-ready ${node.bootstrap}/a 0`,
     `zk-ready 127.0.0.1:${closed} 0`,
+    `connect-ready 127.0.0.1 ${node.http?.port} 0`,
+    `kr-ready 127.0.0.1 ${node.http?.port} 0`,
     `sr-ready 127.0.0.1 ${closed} 0`,
   ]
-  assert.deepEqual(await Promise.all(lines.map(statusOf)), [0, 1, 0, 1, 1])
+  assert.deepEqual(await Promise.all(lines.map(statusOf)), [0, 1, 0, 1, 0, 1, 1])
 })

@@ -2,7 +2,6 @@
 
 import { Command } from 'commander'
 import { usageError } from '../../base/failure.ts'
-import { readPrivateFile } from '../../env/node/files/private-file.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { CommandEntry } from '../commands.ts'
 import { runProgram } from '../program.ts'
@@ -11,6 +10,7 @@ import { aclsTool } from './acls.ts'
 import { apiVersionsTool, clusterTool, featuresTool, metadataQuorumTool } from './cluster-tools.ts'
 import { configsTool } from './configs.ts'
 import { consoleConsumerTool } from './consumer.ts'
+import { readingPipes } from './files.ts'
 import { findBrokersTool } from './find-brokers.ts'
 import { consumerGroupsTool } from './groups.ts'
 import { deleteRecordsTool, getOffsetsTool } from './offsets.ts'
@@ -77,9 +77,5 @@ export function toolArguments(args: readonly string[]): string[] {
 
 /** Returns the exit code. It is 1 for every failure, as with Kafka's tools, because Docker reserves 2 in health checks. */
 export async function runKafkaTool(args: readonly string[]): Promise<0 | 1> {
-  const real = realCliContext()
-  // Scripts pass client properties through pipes, such as <(echo …), which have no size.
-  const readFile = async (path: string): Promise<Uint8Array> =>
-    path.startsWith('/dev/') ? Buffer.from((await readPrivateFile(path)) ?? '') : real.readFile(path)
-  return (await runProgram(toolArguments(args), toolTable({ ...real, readFile }))) === 0 ? 0 : 1
+  return (await runProgram(toolArguments(args), toolTable(readingPipes(realCliContext())))) === 0 ? 0 : 1
 }

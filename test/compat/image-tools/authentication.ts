@@ -135,7 +135,8 @@ export async function authenticationTest(context: SuiteContext): Promise<void> {
     'jaas.conf',
     `KafkaServer { ${login('Plain', 'other')} };\r\n// clients\r\nKafkaClient {\r\n${login('Scram')}\r\n};\r\n`,
   )
-  const summary = ({ status, out }: ToolOutcome): string => (status === 0 ? out.replace(/^Option .* is deprecated.*\n/, '') : 'refused')
+  const summary = ({ status, out }: ToolOutcome): string =>
+    status === 0 ? out.replace(/^Option .* is deprecated.*\n/, '') : 'refused'
   for (const { name, protocol, properties, jvmOptions, user } of waysToAuthenticate(directory, tokens.tokenUrl)) {
     const lines = [`security.protocol=${protocol}`, ...properties]
     const args = [

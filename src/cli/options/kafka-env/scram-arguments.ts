@@ -4,11 +4,11 @@ import { usageError } from '../../../base/failure.ts'
 import type { ScramMechanism } from '../../../security/sasl/scram-credential.ts'
 import type { InitialUser } from '../../../server/options.ts'
 
-/** Where the development image's `kafka-storage format` leaves its `--add-scram` arguments for the node, one per line. */
+/** Where the development image's `kafka-storage format` and `kafka-configs` leave credentials for the node, one per line. */
 export const FORMATTED_USERS_FILE = '/etc/kafka/formatted-scram-users'
 
-/** `user` is the name for an argument that has none. Throws a usage error, which does not quote the password. */
-export function parseScramArgument(text: string, user?: string): Required<InitialUser> {
+/** Throws a usage error, which does not quote the password. */
+export function parseScramArgument(text: string): Required<InitialUser> {
   const [, mechanism, list = ''] = /^(SCRAM-SHA-(?:256|512))=\[(.*)\]$/.exec(text.trim()) ?? []
   const options = new Map(
     list.split(',').map((pair) => {
@@ -16,7 +16,7 @@ export function parseScramArgument(text: string, user?: string): Required<Initia
       return [name.trim(), value.join('=').replace(/^"(.*)"$/, '$1')]
     }),
   )
-  const [name = user, password] = [options.get('name'), options.get('password')]
+  const [name, password] = [options.get('name'), options.get('password')]
   if (mechanism !== undefined && name && password) return { name, password, mechanism: mechanism as ScramMechanism }
-  throw usageError(`give a SCRAM credential as SCRAM-SHA-256=[${user === undefined ? 'name=…,' : ''}password=…]`)
+  throw usageError('give a SCRAM credential as SCRAM-SHA-256=[name=…,password=…]')
 }

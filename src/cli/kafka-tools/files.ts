@@ -1,0 +1,22 @@
+// How the tools read the files that scripts give them.
+
+import { Failure } from '../../base/failure.ts'
+import { readPrivateFile } from '../../env/node/files/private-file.ts'
+import type { CliContext } from '../cli-context.ts'
+
+/** Scripts pass client properties through pipes, such as <(echo …), which have no size. */
+export const readingPipes = (world: CliContext): CliContext => ({
+  ...world,
+  readFile: async (path) =>
+    path.startsWith('/dev/') ? Buffer.from((await readPrivateFile(path)) ?? '') : world.readFile(path),
+})
+
+export function readFileIfExists(
+  { readFile }: Pick<CliContext, 'readFile'>,
+  path: string,
+): Promise<Uint8Array | undefined> {
+  return readFile(path).catch((error: unknown) => {
+    if (error instanceof Failure && error.message === `there is no file ${path}`) return undefined
+    throw error
+  })
+}
