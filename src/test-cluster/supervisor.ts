@@ -3,8 +3,8 @@
 
 import { assert } from '../base/assert.ts'
 import { messageOfError } from '../base/error-text.ts'
+import { LockedTemporaryDirectory } from '../env/node/files/locked-directory.ts'
 import { TestControlServer } from './control-server.ts'
-import { TestClusterDirectory } from './directory.ts'
 import { onCompleteLines, writeJsonLine } from './json-lines.ts'
 import type { SupervisorMessage, SupervisorRequest, TestClusterAddresses, TestClusterPlan } from './protocol.ts'
 import { TestClusterService } from './service.ts'
@@ -14,7 +14,7 @@ const RUNNER_CHECK_MS = 200
 const send = (message: SupervisorMessage): void => writeJsonLine(process.stdout, message)
 const warn = (warning: string): void => send({ warning })
 
-const directory = new TestClusterDirectory()
+const directory = new LockedTemporaryDirectory('chronik-test-cluster-')
 const service = new TestClusterService(directory.path, warn)
 const control = new TestControlServer(service, warn)
 
@@ -53,7 +53,7 @@ async function serve({ id, method, argument }: SupervisorRequest): Promise<void>
 // This also runs after an uncaught exception.
 process.on('exit', () => {
   service.killNodes()
-  directory.remove()
+  directory.removeSync()
 })
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, end)
 for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
