@@ -40,10 +40,11 @@ interface Given extends ToolConnectionOptions, Partial<Record<(typeof ACTIONS)[n
 }
 
 export function topicsTool(world: CliContext): Command {
+  const names = new Set<string>()
   const command = addToolConnectionOptions(toolWithoutOperands(world))
   for (const action of ACTIONS) command.option(`--${action}`, `${action} topics`)
   return command
-    .option('--topic <name>', 'a topic; except with --create, a regular expression', onlyTopic)
+    .option('--topic <name>', 'a topic; except with --create, a regular expression')
     .option('--partitions <number>', 'with --create or --alter')
     .option('--replication-factor <number>', 'with --create')
     .option('--replica-assignment <id:id,...>', 'with --create: the replicas of each partition')
@@ -59,11 +60,13 @@ export function topicsTool(world: CliContext): Command {
     .option('--at-min-isr-partitions', 'with --describe: only partitions at min.insync.replicas')
     .option('--topics-with-overrides', 'with --describe: only topics with configs, without their partitions')
     .option('--force', 'never ask; this tool has no question')
+    .on('option:topic', (name: string) => names.add(name))
     .action(async (given: Given) => {
       const action = exactlyOneOf(given, ACTIONS)
       checkOptions(given, action)
       await withToolConnection(world, given, async ({ cluster }) => {
         try {
+          if (names.size > 1) throw usageError('Found multiple arguments for option topic, but you asked for only one')
           await printLines(
             world,
             await (action === 'create' ? create(world, cluster, given) : onMatching(world, cluster, action, given)),
@@ -80,11 +83,6 @@ export function topicsTool(world: CliContext): Command {
         }
       })
     })
-}
-
-function onlyTopic(name: string, before: string | undefined): string {
-  if (before !== undefined && before !== name) throw usageError('give --topic once, and run the tool for each topic')
-  return name
 }
 
 function checkOptions(given: Given, action: (typeof ACTIONS)[number]): void {
