@@ -6,7 +6,7 @@ import type { CliContext } from '../cli-context.ts'
 import { redactPropertyName } from '../connect/client-tls.ts'
 import { type CommandConfig, commandConfigFromProperties, propertiesIn } from '../connect/command-config.ts'
 import { textOfFile } from '../text-encoding.ts'
-import { readFileIfExists } from './files.ts'
+import { readOptionalToolFile } from './files.ts'
 
 type World = Pick<CliContext, 'environment' | 'readFile' | 'say'>
 
@@ -113,7 +113,7 @@ function systemProperties({ environment }: World): Map<string, string> {
 
 /** Returns the login module for the mechanism from the section KafkaClient of a JAAS file. */
 async function clientLoginModule(world: World, path: string, mechanism: string): Promise<string> {
-  const bytes = await (BITNAMI_JAAS_FILE.test(path) ? readFileIfExists(world, path) : world.readFile(path))
+  const bytes = await (BITNAMI_JAAS_FILE.test(path) ? readOptionalToolFile(world, path) : world.readFile(path))
   if (bytes === undefined) return bitnamiLoginModule(world)
   const sections = parseJaasFile(textOfFile(bytes, path))
   if (sections === undefined)

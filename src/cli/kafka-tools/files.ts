@@ -11,7 +11,7 @@ export const readingPipes = (world: CliContext): CliContext => ({
     path.startsWith('/dev/') ? Buffer.from((await readPrivateFile(path)) ?? '') : world.readFile(path),
 })
 
-export function readFileIfExists(
+export function readOptionalToolFile(
   { readFile }: Pick<CliContext, 'readFile'>,
   path: string,
 ): Promise<Uint8Array | undefined> {

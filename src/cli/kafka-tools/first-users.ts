@@ -6,12 +6,12 @@ import { SCRAM_ITERATIONS } from '../../security/sasl/scram-credential.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FORMATTED_USERS_FILE, parseScramArgument } from '../options/kafka-env/scram-arguments.ts'
 import type { NewCredential } from './configs-clients.ts'
-import { readFileIfExists } from './files.ts'
+import { readOptionalToolFile } from './files.ts'
 
 /** Adds arguments of the form `SCRAM-SHA-256=[name=…,password=…]`. Each replaces an earlier one of its user and mechanism. */
 export async function storeFirstUsers(world: CliContext, texts: readonly string[]): Promise<void> {
   const stored =
-    Buffer.from((await readFileIfExists(world, FORMATTED_USERS_FILE)) ?? [])
+    Buffer.from((await readOptionalToolFile(world, FORMATTED_USERS_FILE)) ?? [])
       .toString()
       .match(/.+/g) ?? []
   const lines = new Map(
