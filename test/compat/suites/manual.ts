@@ -42,7 +42,7 @@ const SKIPPED: Readonly<Record<string, string>> = {
   'npx chronik dev': 'starts a cluster of its own, on fixed ports',
   'chronik schema import --from': 'needs another registry',
   'chronik cluster drain 2': 'needs several nodes',
-  'chronik backup --bootstrap node1:9092 --store s3://': 'needs an S3 server',
+  'chronik backup --bootstrap 10.0.0.1:9092 --store s3://': 'needs an S3 server',
 }
 
 /** Replaces the manual's addresses and paths with those of the test. */
