@@ -29,7 +29,9 @@ export interface GuardRejection {
 export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptions): GuardRejection | undefined {
   const { headers, method, remoteHost, encrypted = false } = request
   if (guard.access === 'loopback' && !isLoopback(remoteHost)) {
-    return forbidden('the API accepts only callers on the same machine, through a loopback address; set http.api=all to accept others')
+    return forbidden(
+      'the API accepts only callers on the same machine, through a loopback address; set http.api=all to accept others',
+    )
   }
   const host = headers['host']
   const name = host === undefined ? undefined : hostName(host)
