@@ -38,7 +38,7 @@ export interface RequestRecord {
   readonly headers?: readonly RequestRecordHeader[] | undefined
 }
 
-type LatestSchema = Awaited<ReturnType<typeof latestSchema>>
+type SubjectSchema = Awaited<ReturnType<typeof schemaOfSubject>>
 
 /** The timeout for checking whether the topic has a subject. It is short, because the result is only used for a warning. */
 const WARNING_MS_MAX = 1000
@@ -51,7 +51,7 @@ export class RecordEncoder {
   readonly #requester: Requester | undefined
   readonly #topic: string
   readonly #encoding: Encoding
-  readonly #schemas = new Map<RecordPart, Promise<LatestSchema>>()
+  readonly #schemas = new Map<RecordPart, Promise<SubjectSchema>>()
   /** The parts that were written without a schema, and whether the topic has a subject for them. */
   readonly #hasSubject = new Map<RecordPart, boolean>()
 
@@ -66,8 +66,8 @@ export class RecordEncoder {
       if ([encoding.base64, format, subject].filter(Boolean).length > 1) {
         throw bad(`give only one of base64, ${part}Format and ${part}Schema`)
       }
-      if (subject === undefined && encoding[`${part}Message`] !== undefined) {
-        throw bad(`${part}Message needs ${part}Schema`)
+      for (const field of [`${part}Version`, `${part}Message`] as const) {
+        if (subject === undefined && encoding[field] !== undefined) throw bad(`${field} needs ${part}Schema`)
       }
     }
   }
@@ -118,7 +118,8 @@ export class RecordEncoder {
       throw new ApiError('NOT_READY', 'the schema registry is not available')
     }
     const loaded = await registry.load()
-    const schema = await getOrInsert(this.#schemas, part, () => latestSchema(loaded, requester, subject))
+    const version = this.#encoding[`${part}Version`]
+    const schema = await getOrInsert(this.#schemas, part, () => schemaOfSubject(loaded, requester, subject, version))
     if (message !== undefined && schema.type !== 'PROTOBUF') {
       throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
     }
@@ -138,14 +139,21 @@ function textOf(bytes: Uint8Array, part: RecordPart): string {
   return text
 }
 
-async function latestSchema(
+/** Without `wanted`, returns the latest version. */
+async function schemaOfSubject(
   loaded: LoadedRegistry,
   requester: Requester,
   subject: string,
+  wanted: number | undefined,
 ): Promise<SchemaWithReferences & { readonly id: number; readonly version: number }> {
   try {
-    const latest = { kind: 'version', subject, version: LATEST_VERSION, deleted: false } as const
-    const { id, version } = await loaded.registry.run(latest, requester)
+    const command = {
+      kind: 'version',
+      subject,
+      version: wanted ?? LATEST_VERSION,
+      deleted: wanted !== undefined,
+    } as const
+    const { id, version } = await loaded.registry.run(command, requester)
     const schema = await loaded.resolve({ id, subject }, requester)
     if (schema === undefined) throw bad(`the schema of ${subject} was deleted`)
     return { ...schema, id, version }

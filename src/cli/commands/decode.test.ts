@@ -143,6 +143,13 @@ test('plain text for a topic with a schema gets a warning, and the HTTP API enco
   ])
   const newest = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/typed/records?limit=1`)
   assert.equal(((await newest.json()) as RecordPage).records.length, 1)
+  await chronik('schema register typed-value -', ORDER.replace(']', ',{"name":"note","type":"string","default":""}]'))
+  await post({ value, valueSchema, valueVersion: 1 })
+  await post({ value, valueSchema })
+  const versions = (await browse('typed', 'decode=true&latest=2')).records.map((one) => one.valueDecoded?.version)
+  assert.deepEqual(versions, [1, 2])
+  assert.match(await post({ value, valueSchema, valueVersion: 3 }), /BAD_REQUEST.*cannot encode with typed-value/)
+  assert.match(await post({ value, keyVersion: 1 }), /keyVersion needs keySchema/)
 })
 
 test('references are relative to the context of their schema', async () => {

@@ -16,6 +16,10 @@ export const encodingFields = {
     'Encodes the value, which is JSON text, with the latest version of this subject. The caller needs Read on the subject.',
     z.optional(textField(1000)),
   ),
+  valueVersion: withDescription(
+    'The version of `valueSchema` to use instead of the latest, also a soft-deleted one.',
+    z.optional(integerField(1)),
+  ),
   valueMessage: withDescription(
     'The Protobuf message; by default, the first of the schema.',
     z.optional(textField(1000)),
@@ -24,6 +28,7 @@ export const encodingFields = {
     "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is.",
   ),
   keySchema: withDescription('As `valueSchema`. A string key needs no quotes.', z.optional(textField(1000))),
+  keyVersion: withDescription('As `valueVersion`.', z.optional(integerField(1))),
   keyMessage: z.optional(textField(1000)),
   keyFormat: primitiveFormatField('As `valueFormat`.'),
 }
