@@ -1,34 +1,16 @@
-// Chooses the top of a chart's y-axis. One huge spike, such as an import, would flatten the curves for as long as it is on the chart,
-// so spikes older than a minute may be clipped.
+// Chooses the ticks of a chart's y-axis. The first and last tick are the ends of the axis, so every value lies between two labels.
 
-import type { ChartSeries } from './history.ts'
+const INTERVALS_MAX = 4
 
-const LATEST_SECONDS = 60
-/** Values up to this multiple of the typical value are never clipped. */
-const USUAL_TIMES = 4
-
-export interface Scale {
-  readonly top: number
-  /** The largest value if it exceeds `top`, otherwise undefined. */
-  readonly peak: number | undefined
-}
-
-export function yAxisScale({ times, lines }: ChartSeries): Scale {
-  const since = (times.at(-1) ?? 0) - LATEST_SECONDS
-  const all: number[] = []
-  let latest = 0
-  for (const line of lines) {
-    for (const [i, value] of line.entries()) {
-      // Idle periods do not count towards the typical value.
-      if (value === null || value <= 0) continue
-      all.push(value)
-      if ((times[i] ?? 0) >= since) latest = Math.max(latest, value)
-    }
-  }
-  if (all.length === 0) return { top: 1, peak: undefined }
-  all.sort((a, b) => a - b)
-  const usual = all[Math.floor(all.length / 2)] ?? 0
-  const most = all.at(-1) ?? 0
-  const top = Math.max(latest, USUAL_TIMES * usual)
-  return top < most ? { top, peak: most } : { top: most, peak: undefined }
+/** Returns round, evenly spaced ticks that include zero and both arguments. `stepMin` is the finest step that the labels can show. */
+export function axisTicks(least: number, most: number, stepMin = 0): number[] {
+  const [bottom, top] = [Math.min(0, least), Math.max(0, most)]
+  if (bottom === top) return [0, Math.max(1, stepMin)]
+  // Dividing first keeps the span finite, and the lower bound keeps its power of ten from rounding to zero.
+  const wanted = Math.max(top / INTERVALS_MAX - bottom / INTERVALS_MAX, stepMin, 1e-300)
+  const exponent = Math.floor(Math.log10(wanted))
+  const step = [1, 2, 5, 10].map((digit) => Number(`${digit}e${exponent}`)).find((one) => one >= wanted) ?? wanted
+  const [first, last] = [Math.floor(bottom / step), Math.ceil(top / step)]
+  const tickAt = (i: number): number => Math.max(-Number.MAX_VALUE, Math.min((first + i) * step, Number.MAX_VALUE))
+  return Array.from({ length: last - first + 1 }, (_, i) => tickAt(i))
 }

@@ -3,9 +3,8 @@
 import { useMemo, useState } from 'preact/hooks'
 import type uPlot from 'uplot'
 import type { ChartSeries } from '../live/history.ts'
-import { yAxisScale } from '../live/scale.ts'
 import { formatTimeOfDay } from '../words/format.ts'
-import { axisStyle, colourOf, usePlot } from './plot.ts'
+import { axisStyle, colourOf, usePlot, valueAxis } from './plot.ts'
 
 export interface Line {
   readonly name: string
@@ -18,8 +17,13 @@ export interface ChartProps {
   readonly lines: readonly Line[]
   readonly curves: ChartSeries
   readonly format: (value: number | null | undefined) => string
+  /** The smallest difference that `format` shows, if it rounds. */
+  readonly stepMin?: number
   /** The current value, formatted for the heading. */
   readonly now: string
+  /** What `now` and the peak are, if the chart has several lines. */
+  readonly peakLabel?: string
+  readonly nowLabel?: string
 }
 
 const HEIGHT = 150
@@ -29,22 +33,30 @@ export function Chart(props: ChartProps) {
   const { curves, lines, format, title } = props
   const names = lines.map(({ name, colour }) => `${colour}${name}`).join()
   const data = useMemo(() => dataOf(curves), [curves])
-  const place = usePlot(names, data, (element) => optionsOf(element, lines, format, setAt))
+  const place = usePlot(names, data, (element) => optionsOf(element, props, setAt))
   const shown = Math.min(at ?? Infinity, curves.times.length - 1)
   const time = at === null ? undefined : curves.times[at]
-  const { peak } = useMemo(() => yAxisScale(curves), [curves])
-  const known = curves.lines.some((line) => line.some((value) => value !== null))
+  const values = useMemo(() => curves.lines.flat().filter((value) => value !== null), [curves])
+  const peak = values.reduce((most, value) => Math.max(most, value), 0)
   return (
     <figure class="chart">
       <figcaption>
         <span class="title">
           {title}
-          {peak !== undefined && <small> peak {format(peak)}</small>}
+          {peak > 0 && (
+            <small>
+              {' '}
+              {props.peakLabel ?? 'peak'} {format(peak)}
+            </small>
+          )}
         </span>
-        <strong>{props.now}</strong>
+        <strong>
+          {props.nowLabel !== undefined && <small>{props.nowLabel} </small>}
+          {props.now}
+        </strong>
       </figcaption>
       <div class="plot" ref={place} role="img" aria-label={`${title} over the last minutes; now ${props.now}`}>
-        {!known && <span class="no-data">No data yet</span>}
+        {values.length === 0 && <span class="no-data">No data yet</span>}
       </div>
       <div class="legend" aria-hidden="true">
         {lines.map(({ name, colour }, i) => (
@@ -68,51 +80,36 @@ function dataOf({ times, lines }: ChartSeries): uPlot.AlignedData {
 
 function optionsOf(
   element: HTMLElement,
-  lines: readonly Line[],
-  format: ChartProps['format'],
+  { lines, format, stepMin }: ChartProps,
   onCursor: (index: number | null) => void,
 ): uPlot.Options {
   const colour = (name: string): string => colourOf(element, name)
-  const axis = axisStyle(element)
+  const y = valueAxis(element, format, stepMin)
   return {
     width: element.clientWidth,
     height: HEIGHT,
     legend: { show: false },
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false }, sync: { key: 'chronik' } },
-    scales: {
-      x: { range: (_, from, to) => timeRange(from, to) },
-      y: { range: ({ data: [times, ...values] }) => [0, topOf([...times], values)] },
-    },
+    scales: { x: { range: (_, from, to) => timeRange(from, to) }, y: y.scale },
     series: [
       {},
       ...lines.map(({ name, colour: number }) => ({
         label: name,
         stroke: colour(`line-${number}`),
         width: 1.5,
-        // An isolated value between gaps has no line, so draw it as a point.
-        points: { show: isAlone, size: 4 },
+        points: { show: true, filter: isolatedIndexes, size: 5, fill: colour(`line-${number}`) },
       })),
     ],
-    axes: [
-      { ...axis, grid: { show: false }, space: 70, size: 24, values: timeLabels },
-      {
-        ...axis,
-        grid: { stroke: colour('grid'), width: 1 },
-        space: 36,
-        size: 68,
-        values: (_, ticks) => ticks.map(format),
-      },
-    ],
+    axes: [{ ...axisStyle(element), grid: { show: false }, space: 70, size: 24, values: timeLabels }, y.axis],
     hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? null)] },
   }
 }
 
-function topOf(times: number[], lines: unknown[]): number {
-  return yAxisScale({ times, lines: lines as ChartSeries['lines'] }).top * 1.15
-}
-
-function isAlone(_: uPlot, __: number, first: number, last: number): boolean {
-  return last - first < 2
+/** A value between two gaps has no line, so it is drawn as a point. */
+function isolatedIndexes({ data }: uPlot, series: number): number[] {
+  const values = data[series] ?? []
+  const has = (i: number): boolean => typeof values[i] === 'number'
+  return Array.from(values, (_, i) => i).filter((i) => has(i) && !has(i - 1) && !has(i + 1))
 }
 
 const SECONDS_MIN = 60

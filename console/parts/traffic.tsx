@@ -24,10 +24,40 @@ export function TrafficCharts({ nodes }: { readonly nodes: readonly number[] }) 
   const sync = useMemo(() => maxSeries(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
   return (
     <section class="charts" aria-label="Traffic">
-      <Chart title="Produce throughput" lines={lines} curves={written} format={bytesPerSecond} now={sum(written)} />
-      <Chart title="Fetch throughput" lines={lines} curves={read} format={bytesPerSecond} now={sum(read)} />
-      <Chart title="Produce latency" lines={quantiles} curves={produce} format={milliseconds} now={last(produce)} />
-      <Chart title="Fsync latency" lines={quantiles} curves={sync} format={milliseconds} now={last(sync)} />
+      <Chart
+        title="Produce throughput"
+        lines={lines}
+        curves={written}
+        format={bytesPerSecond}
+        now={sum(written)}
+        nowLabel="total"
+        peakLabel="node peak"
+      />
+      <Chart
+        title="Fetch throughput"
+        lines={lines}
+        curves={read}
+        format={bytesPerSecond}
+        now={sum(read)}
+        nowLabel="total"
+        peakLabel="node peak"
+      />
+      <Chart
+        title="Produce latency"
+        lines={quantiles}
+        curves={produce}
+        format={milliseconds}
+        now={last(produce)}
+        nowLabel="p99"
+      />
+      <Chart
+        title="Fsync latency"
+        lines={quantiles}
+        curves={sync}
+        format={milliseconds}
+        now={last(sync)}
+        nowLabel="p99"
+      />
     </section>
   )
 }

@@ -125,6 +125,7 @@ function LagChart({ id, lag }: { readonly id: string; readonly lag: number | nul
       lines={[{ name: 'total lag in messages', colour: 2 }]}
       curves={curves}
       format={count}
+      stepMin={1}
       now={count(lag)}
     />
   )

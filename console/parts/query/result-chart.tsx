@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import type { ResultLine, ResultSeries } from '../../words/query/series.ts'
 import { ClientSuppliedName } from '../name.tsx'
-import { axisStyle, colourOf, usePlot } from '../plot.ts'
+import { axisStyle, colourOf, usePlot, valueAxis } from '../plot.ts'
 
 const HEIGHT = 200
 const DAY_SECONDS = 86_400
@@ -45,33 +45,24 @@ function optionsOf(
   { lines }: ResultSeries,
   onCursor: (index: number | null) => void,
 ): uPlot.Options {
-  const axis = axisStyle(element)
+  const y = valueAxis(element, (tick) => compact.format(tick))
   return {
     width: element.clientWidth,
     height: HEIGHT,
     legend: { show: false },
     tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), 'Etc/UTC'),
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false } },
-    scales: { y: { range: (_, least, most) => valueRange(least, most) } },
+    scales: { y: y.scale },
     series: [
       {},
-      ...lines.map(({ gaps }, i): uPlot.Series => {
+      ...lines.map(({ gaps, cells }, i): uPlot.Series => {
         const stroke = colourOf(element, `line-${i + 1}`)
         // A row between two gaps is only a point, which uPlot would hide in a dense chart.
-        const points = { size: 4, fill: stroke, ...(gaps.length > 0 && { show: true }) }
+        const points = { size: 4, fill: stroke, ...((gaps.length > 0 || cells.includes(null)) && { show: true }) }
         return { stroke, width: 1.5, points, gaps: (plot, _, __, ___, atNulls) => withGaps(plot, gaps, atNulls) }
       }),
     ],
-    axes: [
-      { ...axis, grid: { show: false }, space: 90, size: 24, values: timeLabels },
-      {
-        ...axis,
-        grid: { stroke: colourOf(element, 'grid'), width: 1 },
-        space: 36,
-        size: 56,
-        values: (_, ticks) => ticks.map((tick) => compact.format(tick)),
-      },
-    ],
+    axes: [{ ...axisStyle(element), grid: { show: false }, space: 90, size: 24, values: timeLabels }, y.axis],
     hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? null)] },
   }
 }
@@ -87,12 +78,6 @@ function withGaps(plot: uPlot, gaps: ResultLine['gaps'], atNulls: uPlot.Series.G
     else merged.push([from, to])
   }
   return merged
-}
-
-/** The y-axis always includes zero. uPlot passes null if all values are NULL. */
-function valueRange(least: number | null, most: number | null): [number, number] {
-  const [bottom, top] = [Math.min(0, least ?? 0), Math.max(0, most ?? 0)]
-  return bottom === top ? [0, 1] : [bottom * 1.1, top * 1.1]
 }
 
 /** Labels are as precise as the distance between ticks requires. */
