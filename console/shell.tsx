@@ -1,6 +1,6 @@
 // The frame around every view: navigation, connection status, theme switch and keyboard shortcuts.
 
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { useApp } from './live/app.ts'
 import { useKeyboardShortcuts } from './live/keys.ts'
 import { href, useRoute } from './live/route.ts'
@@ -8,7 +8,8 @@ import { applyTheme, currentTheme, themes } from './live/theme.ts'
 import { useObservable } from './live/use-observable.ts'
 import { Help } from './parts/help.tsx'
 import { CurrentUser } from './parts/current-user.tsx'
-import { views } from './views/views.ts'
+import { Menu } from './parts/menu.tsx'
+import { viewGroups, views } from './views/views.ts'
 import { formatTimeOfDay } from './words/format.ts'
 
 export function Shell() {
@@ -16,9 +17,6 @@ export function Shell() {
   const [help, setHelp] = useState(false)
   useKeyboardShortcuts(views, () => setHelp(true))
   const [name = 'overview', ...rest] = path
-  const current = useRef<HTMLLIElement>(null)
-  // On a phone the navigation is a row wider than the screen, so scroll the current item into view.
-  useEffect(() => current.current?.scrollIntoView({ block: 'nearest', inline: 'center' }), [name])
   const view = views.find((one) => one.path === name)
   return (
     <div class="shell">
@@ -30,19 +28,7 @@ export function Shell() {
           <Mark />
           Chronik
         </a>
-        <ul>
-          {views.map((one) => (
-            <li key={one.path} {...(one === view ? { ref: current } : {})}>
-              <a
-                href={href([one.path])}
-                aria-current={one === view ? 'page' : undefined}
-                aria-keyshortcuts={`g ${one.key}`}
-              >
-                {one.name}
-              </a>
-            </li>
-          ))}
-        </ul>
+        <Menu groups={viewGroups} current={view} />
         <div class="rail-foot">
           <CurrentUser />
           <ConnectionLine />

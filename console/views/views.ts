@@ -1,4 +1,4 @@
-// The views in menu order, with their URL paths and shortcut keys.
+// The views in the menu's groups and order, with their URL paths and shortcut keys.
 
 import type { ComponentType } from 'preact'
 import type { ViewShortcut } from '../live/keys.ts'
@@ -29,21 +29,53 @@ export interface View extends ViewShortcut {
   readonly View: ComponentType<ViewProps>
 }
 
-export const views: readonly View[] = [
-  { path: 'overview', name: 'Overview', key: 'o', View: Overview },
-  { path: 'topics', name: 'Topics', key: 't', View: Topics },
-  { path: 'messages', name: 'Messages', key: 'm', View: Messages },
-  { path: 'query', name: 'Query', key: 'y', View: Query },
-  { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
-  { path: 'queues', name: 'Queues', key: 'j', View: Queues },
-  { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
-  { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },
-  { path: 'iceberg', name: 'Iceberg tables', key: 'i', View: IcebergTablesView },
-  { path: 'links', name: 'Cluster links', key: 'l', View: LinkedTopicsView },
-  { path: 'users', name: 'Users', key: 'u', View: Users },
-  { path: 'acls', name: 'ACLs', key: 'a', View: Acls },
-  { path: 'quotas', name: 'Quotas', key: 'q', View: Quotas },
-  { path: 'events', name: 'Events', key: 'e', View: Events },
-  { path: 'configs', name: 'Configuration', key: 'c', View: Configs },
-  { path: 'chaos', name: 'Chaos reports', key: 'x', View: Chaos },
+export interface ViewGroup {
+  readonly title?: string
+  readonly views: readonly View[]
+}
+
+export const viewGroups: readonly ViewGroup[] = [
+  { views: [{ path: 'overview', name: 'Overview', key: 'o', View: Overview }] },
+  {
+    title: 'Data',
+    views: [
+      { path: 'topics', name: 'Topics', key: 't', View: Topics },
+      { path: 'messages', name: 'Messages', key: 'm', View: Messages },
+      { path: 'query', name: 'Query', key: 'y', View: Query },
+      { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },
+    ],
+  },
+  {
+    title: 'Clients',
+    views: [
+      { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
+      { path: 'queues', name: 'Queues', key: 'j', View: Queues },
+      { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
+    ],
+  },
+  {
+    title: 'Integrations',
+    views: [
+      { path: 'iceberg', name: 'Iceberg tables', key: 'i', View: IcebergTablesView },
+      { path: 'links', name: 'Cluster links', key: 'l', View: LinkedTopicsView },
+    ],
+  },
+  {
+    title: 'Security',
+    views: [
+      { path: 'users', name: 'Users', key: 'u', View: Users },
+      { path: 'acls', name: 'ACLs', key: 'a', View: Acls },
+      { path: 'quotas', name: 'Quotas', key: 'q', View: Quotas },
+    ],
+  },
+  {
+    title: 'Operations',
+    views: [
+      { path: 'events', name: 'Events', key: 'e', View: Events },
+      { path: 'configs', name: 'Configuration', key: 'c', View: Configs },
+      { path: 'chaos', name: 'Chaos reports', key: 'x', View: Chaos },
+    ],
+  },
 ]
+
+export const views: readonly View[] = viewGroups.flatMap((group) => group.views)
