@@ -1,8 +1,9 @@
 // Modal dialogs, built on the browser's `<dialog>`, which traps the focus and closes on Escape.
 
 import type { ComponentChildren } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { ApiError } from '../api/client.ts'
+import { useApp } from '../live/app.ts'
 
 export function Dialog(props: {
   readonly title: string
@@ -11,7 +12,12 @@ export function Dialog(props: {
   readonly children: ComponentChildren
 }) {
   const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => dialog.current?.showModal(), [])
+  useEffect(() => {
+    const opener = document.activeElement
+    dialog.current?.showModal()
+    // The browser restores the focus only if the dialog is closed, and not if it is removed.
+    return () => queueMicrotask(() => opener instanceof HTMLElement && opener.focus({ preventScroll: true }))
+  }, [])
   return (
     <dialog ref={dialog} class={props.wide === true ? 'wide' : ''} aria-label={props.title} onClose={props.onClose}>
       <h2>{props.title}</h2>
@@ -40,13 +46,23 @@ export function FormDialog(props: {
 }) {
   const [problem, setProblem] = useState<{ readonly text: string; readonly input: unknown }>()
   const [busy, setBusy] = useState(false)
+  const { done } = useApp()
+  const form = useRef<HTMLFormElement>(null)
+  // `busy` disables the button only at the next render, which a second submit can precede.
+  const isActing = useRef(false)
+  useLayoutEffect(() => form.current?.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' }), [problem])
   const submit = async (): Promise<void> => {
+    if (isActing.current) return
+    isActing.current = true
     setBusy(true)
     try {
       await props.act()
       props.onClose()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
+      // The user may have closed the dialog while waiting.
+      if (form.current === null) done.say(`${props.title}: ${error.message}`)
+      isActing.current = false
       setProblem({ text: error.message, input: props.input })
       setBusy(false)
     }
@@ -54,6 +70,7 @@ export function FormDialog(props: {
   return (
     <Dialog title={props.title} wide={props.wide === true} onClose={props.onClose}>
       <form
+        ref={form}
         onSubmit={(event) => {
           event.preventDefault()
           void submit()
@@ -74,6 +91,7 @@ export function FormDialog(props: {
             type="submit"
             class={props.danger === true ? 'danger' : 'primary'}
             disabled={busy || props.ready === false}
+            onClick={ignoreSecondClick}
           >
             {props.action}
           </button>
@@ -81,6 +99,11 @@ export function FormDialog(props: {
       </form>
     </Dialog>
   )
+}
+
+/** The first click of a double click may have opened the dialog under the pointer, or already have got its response. */
+function ignoreSecondClick(event: MouseEvent): void {
+  if (event.detail > 1) event.preventDefault()
 }
 
 export function Field(props: { readonly label: string; readonly help?: string; readonly children: ComponentChildren }) {

@@ -2,21 +2,29 @@
 
 import { useApiQuery } from '../live/use-api-query.ts'
 
-export function PartitionSelect(props: {
-  readonly topic: string
+interface Props {
   /** The label of the empty choice. */
   readonly none: string
   readonly value: string
   readonly onChange: (value: string) => void
-}) {
-  const { topic: name, none, value, onChange } = props
+}
+
+export function PartitionSelect({ topic: name, ...props }: Props & { readonly topic: string }) {
   const topic = useApiQuery(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
+  return <PartitionOptions count={topic.data?.partitions ?? 0} {...props} />
+}
+
+/** The same for a caller that knows the number of partitions. */
+export function PartitionOptions({ count, none, value, onChange }: Props & { readonly count: number }) {
+  const partitions = new Set(Array.from({ length: count }, (_, i) => String(i)))
+  // A partition from the URL applies even while the topic is loading, or if it does not exist.
+  if (value !== '') partitions.add(value)
   return (
     <select aria-label="Partition" value={value} onChange={(event) => onChange(event.currentTarget.value)}>
       <option value="">{none}</option>
-      {Array.from({ length: topic.data?.partitions ?? 0 }, (_, i) => (
-        <option key={i} value={String(i)}>
-          Partition {i}
+      {[...partitions].map((partition) => (
+        <option key={partition} value={partition}>
+          Partition {partition}
         </option>
       ))}
     </select>

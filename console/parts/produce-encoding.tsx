@@ -86,7 +86,11 @@ export function EncodingFields(props: {
   )
 }
 
-async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<Readonly<Record<KeyOrValue, Expected>>> {
+export async function expectedOf(
+  api: Api,
+  topic: string,
+  gone: AbortSignal,
+): Promise<Readonly<Record<KeyOrValue, Expected>>> {
   const signal = AbortSignal.any([gone, AbortSignal.timeout(LOOKUP_MS_MAX)])
   const unknown = (error: unknown): undefined => {
     if (!(error instanceof ApiError) && !signal.aborted) throw error

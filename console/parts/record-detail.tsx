@@ -19,12 +19,17 @@ const forms: readonly (readonly [DisplayFormat, string])[] = [
   ['hex', 'Hex'],
 ]
 
-export function RecordDetail({ record }: { readonly record: RecordRow }) {
+/** The dump of a megabyte would freeze the page for seconds, so more is shown only on request. */
+const HEX_BYTES_SHOWN = 32_000
+
+export function RecordDetail({ record, onResend }: { readonly record: RecordRow; readonly onResend: () => void }) {
   const { keyDecoded, valueDecoded, headers, compression, keyBytes, valueBytes } = record
   const [form, setForm] = useState(() => bestDisplayFormat(decodedOrRaw(record.value, valueDecoded)))
   const key = form === 'hex' ? record.key : decodedOrRaw(record.key, keyDecoded)
   const value = form === 'hex' ? record.value : decodedOrRaw(record.value, valueDecoded)
-  const text = useMemo(() => formatKeyOrValue(value, form), [record, form])
+  const [isWhole, setWhole] = useState(false)
+  const isCut = form === 'hex' && !isWhole && valueBytes > HEX_BYTES_SHOWN
+  const text = useMemo(() => formatKeyOrValue(value, form, isCut ? HEX_BYTES_SHOWN : undefined), [record, form, isCut])
   return (
     <>
       <dl class="headers">
@@ -33,14 +38,14 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
           <dd>
             <Bytes data={key} asHex={form === 'hex'} />
           </dd>
-          {key !== null && <Copy key={form} label="Copy key" text={formatFullKeyOrValue(key, form === 'hex')} />}
+          {key !== null && <Copy key={form} label="Copy key" text={() => formatFullKeyOrValue(key, form === 'hex')} />}
         </div>
         <SchemaNote label="Key" decoded={keyDecoded} />
         <SchemaNote label="Value" decoded={valueDecoded} />
         {headers.map((header, i) => (
           <div key={i}>
             <dt>
-              Header <HeaderKey header={header} />
+              Header <HeaderKey name={header.key} base64={header.keyBase64} />
             </dt>
             <dd>
               <Bytes data={header.value} asHex={form === 'hex'} />
@@ -61,21 +66,32 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
         <span class="quiet">
           key {bytes(keyBytes)}, value {bytes(valueBytes)}, compression {compression}
         </span>
-        {value !== null && <Copy key={form} label="Copy value" text={text} />}
+        <div class="actions">
+          {value !== null && <Copy key={form} label="Copy value" text={() => formatKeyOrValue(value, form)} />}
+          <button type="button" onClick={onResend}>
+            Send again
+          </button>
+        </div>
       </div>
       {value !== null && 'base64' in value && form !== 'hex' && (
         <p class="quiet">This value is binary. Only the Hex view shows it exactly.</p>
       )}
       {value !== null && <pre>{text}</pre>}
+      {isCut && (
+        <p class="found">
+          These are the first {bytes(HEX_BYTES_SHOWN)} of {bytes(valueBytes)}.
+          <button type="button" onClick={() => setWhole(true)}>
+            Show all
+          </button>
+        </p>
+      )}
     </>
   )
 }
 
-function HeaderKey({ header }: { readonly header: RecordRow['headers'][number] }) {
-  const { key, keyBase64 } = header
-  return (
-    <b>{keyBase64 === undefined ? <ClientSuppliedName text={key} /> : <Bytes data={{ base64: keyBase64 }} asHex />}</b>
-  )
+/** `base64` is given if the name is not UTF-8. */
+export function HeaderKey({ name, base64 }: { readonly name: string; readonly base64: string | undefined }) {
+  return <b>{base64 === undefined ? <ClientSuppliedName text={name} /> : <Bytes data={{ base64 }} asHex />}</b>
 }
 
 function Bytes({ data, asHex }: { readonly data: KeyOrValueData; readonly asHex: boolean }) {
@@ -90,12 +106,12 @@ function Bytes({ data, asHex }: { readonly data: KeyOrValueData; readonly asHex:
   )
 }
 
-function Copy({ label, text }: { readonly label: string; readonly text: string }) {
+function Copy({ label, text }: { readonly label: string; readonly text: () => string }) {
   const [outcome, setOutcome] = useState<string>()
   // The clipboard API is available only on localhost or over TLS.
   if (!isSecureContext) return null
   const copy = (): void => {
-    navigator.clipboard.writeText(text).then(
+    navigator.clipboard.writeText(text()).then(
       () => setOutcome('Copied'),
       () => setOutcome('The browser refused to copy'),
     )

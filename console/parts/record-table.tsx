@@ -1,7 +1,7 @@
 // A table of records. Each row expands to show the full record.
 
 import { useMemo, useState } from 'preact/hooks'
-import type { RecordRow } from '../api/types.ts'
+import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { previewKeyOrValue } from '../words/data.ts'
 import { count, formatDateTime } from '../words/format.ts'
 import { DEFAULT_FIELDS, type FieldCell, fieldCells } from '../words/record-fields.ts'
@@ -23,6 +23,7 @@ export function RecordTable(props: {
   readonly fields: readonly string[]
   /** Called when the user expands a record. */
   readonly onOpen: () => void
+  readonly onResend: (record: RecordRow) => void
 }) {
   const { fields } = props
   const [open, setOpen] = useState<string | undefined>(undefined)
@@ -54,7 +55,7 @@ export function RecordTable(props: {
               isOpen && (
                 <tr key={`${id} whole`} class="whole">
                   <td colSpan={FIXED_COLUMNS + fields.length}>
-                    <RecordDetail record={record} />
+                    <RecordDetail record={record} onResend={() => props.onResend(record)} />
                   </td>
                 </tr>
               ),
@@ -118,11 +119,16 @@ function Time({ record }: { readonly record: RecordRow }) {
 
 function Short({ cell }: { readonly cell: FieldCell }) {
   if ('note' in cell) return <i class="quiet">{cell.note}</i>
-  const text = previewKeyOrValue(cell.data)
+  return <DataPreview data={cell.data} />
+}
+
+export function DataPreview({ data }: { readonly data: KeyOrValueData }) {
+  if (data === null) return <i class="quiet">null</i>
+  const text = previewKeyOrValue(data)
   if (text === '') return <i class="quiet">empty</i>
   return (
     <>
-      {'base64' in cell.data && <span class="badge">hex</span>}
+      {'base64' in data && <span class="badge">hex</span>}
       {text}
     </>
   )

@@ -1,6 +1,7 @@
-// The message browser: searches a topic's records by offset, time and content, and tails, exports and produces them.
+// The message browser: searches a topic's records by offset, time and content, and tails, exports, produces and resends them.
 
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { RecordRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { isFiltered, RecordReader, type RecordSearch } from '../live/records.ts'
 import { changeQuery, href } from '../live/route.ts'
@@ -12,6 +13,7 @@ import { BlockedPartitionsNotice } from '../parts/held-back.tsx'
 import { Page } from '../parts/page.tsx'
 import { ProduceDialog } from '../parts/produce.tsx'
 import { RecordTable } from '../parts/record-table.tsx'
+import { ResendDialog } from '../parts/resend/resend-dialog.tsx'
 import { SearchForm } from '../parts/search-form.tsx'
 import { WarningBanner, EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
 import { TopicPicker } from '../parts/topic-choice.tsx'
@@ -27,6 +29,7 @@ export function Messages({ path, query }: ViewProps) {
   const [topic, subview] = path
   const [writing, setWriting] = useState(false)
   const [written, setWritten] = useState(0)
+  const [resending, setResending] = useState<RecordRow>()
   if (topic === undefined) {
     return (
       <Page title="Messages">
@@ -80,7 +83,21 @@ export function Messages({ path, query }: ViewProps) {
           <bdi>{ignored.join(', ')}</bdi>
         </WarningBanner>
       )}
-      <Found key={`${JSON.stringify(search)}${written}`} search={search} fields={fields} find={find} />
+      <Found
+        key={`${JSON.stringify(search)}${written}`}
+        search={search}
+        fields={fields}
+        find={find}
+        onResend={setResending}
+      />
+      {resending && (
+        <ResendDialog
+          search={search}
+          record={resending}
+          onSent={(to) => to === topic && setWritten(written + 1)}
+          onClose={() => setResending(undefined)}
+        />
+      )}
       {writing && (
         <ProduceDialog search={search} onWritten={() => setWritten(written + 1)} onClose={() => setWriting(false)} />
       )}
@@ -92,6 +109,7 @@ function Found(props: {
   readonly search: RecordSearch
   readonly fields: readonly string[]
   readonly find: (changed: Partial<RecordSearch>) => void
+  readonly onResend: (record: RecordRow) => void
 }) {
   const { search, fields, find } = props
   const [isChoosing, setChoosing] = useState(false)
@@ -149,7 +167,7 @@ function Found(props: {
           onPointerEnter={({ pointerType }) => reader.hold(newest && pointerType === 'mouse')}
           onPointerLeave={() => reader.hold(false)}
         >
-          <RecordTable records={records} fields={fields} onOpen={() => reader.pause(true)} />
+          <RecordTable records={records} fields={fields} onOpen={() => reader.pause(true)} onResend={props.onResend} />
         </div>
       )}
       {records.length === 0 && !busy && (

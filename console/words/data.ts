@@ -16,9 +16,10 @@ export function bestDisplayFormat(data: KeyOrValueData): DisplayFormat {
   return prettyJson(data) === undefined ? 'text' : 'json'
 }
 
-export function formatKeyOrValue(data: KeyOrValueData, form: DisplayFormat): string {
+/** `hexBytesMax` limits a hex dump. */
+export function formatKeyOrValue(data: KeyOrValueData, form: DisplayFormat, hexBytesMax?: number): string {
   if (data === null) return ''
-  if (form === 'hex') return hexadecimal(bytesOf(data))
+  if (form === 'hex') return hexadecimal(bytesOf(data).subarray(0, hexBytesMax))
   if (form === 'json') return prettyJson(data) ?? formatKeyOrValue(data, 'text')
   return 'text' in data ? data.text : new TextDecoder().decode(bytesOf(data))
 }
@@ -50,7 +51,8 @@ export function previewKeyOrValue(data: NonNullable<KeyOrValueData>): string {
 
 export function bytesOf(data: NonNullable<KeyOrValueData>): Uint8Array {
   if ('text' in data) return new TextEncoder().encode(data.text)
-  return Uint8Array.from(atob(data.base64), (char) => char.charCodeAt(0))
+  const binary = atob(data.base64)
+  return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i))
 }
 
 const hexOf = (bytes: Uint8Array): string[] => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))

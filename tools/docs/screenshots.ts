@@ -43,6 +43,8 @@ WHERE goods IN ('chair', 'lamp', 'table')
 GROUP BY ALL
 ORDER BY time, goods`
 
+const PAYMENT = '{"order":4711,"amount":12.5,"currency":"EURO"}'
+
 const pictures: readonly Picture[] = [
   { name: 'console-overview', place: '', height: 1010 },
   {
@@ -62,7 +64,21 @@ const pictures: readonly Picture[] = [
       await page.getByRole('button', { name: 'price' }).waitFor()
     },
   },
-  { name: 'console-acls', place: 'acls', height: 560 },
+  {
+    name: 'console-resend',
+    place: 'messages/dlq.payments',
+    height: 720,
+    prepare: addDeadLetter,
+    before: async (page) => {
+      await page.locator('.opener').click()
+      await page.getByRole('button', { name: 'Send again' }).click()
+      await page.getByLabel('To topic').fill('payments')
+      await page.getByRole('button', { name: 'Edit value', exact: true }).click()
+      await page.getByLabel('New value').fill(PAYMENT.replace('EURO', 'EUR'))
+      await page.getByRole('button', { name: 'Remove these headers' }).waitFor()
+    },
+  },
+  { name: 'console-acls', place: 'acls', height: 780 },
   { name: 'console-queue', place: 'groups/mailers', prepare: fillQueue },
 ]
 
@@ -95,6 +111,15 @@ async function call<T>(http: string, route: string, body: object, method = 'POST
   const text = await answer.text()
   if (!answer.ok) throw new Error(text)
   return JSON.parse(text || 'null') as T
+}
+
+async function addDeadLetter(http: string): Promise<void> {
+  const headers = [
+    { key: '__dlq.errors.topic', value: 'payments' },
+    { key: '__dlq.errors.message', value: 'unknown currency: EURO' },
+  ]
+  await call(http, '/topics', { name: 'dlq.payments', partitions: 1 })
+  await call(http, '/topics/dlq.payments/records', { key: 'customer-17', value: PAYMENT, headers })
 }
 
 async function fillQueue(http: string): Promise<void> {

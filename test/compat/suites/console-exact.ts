@@ -83,6 +83,7 @@ async function filterAndExport(bench: ConsoleFixture): Promise<void> {
     { key: 'c', value: order('9'), headers: { source: 'app' } },
     { key: 'd', value: order('9'), headers: { source: 'web' } },
   ])
+  await console.press('More filters')
   await console.fill('Header name', 'source')
   await console.fill('Header value', 'web')
   await showsOffsets(console, [3, 1, 0])

@@ -41,6 +41,7 @@ async function aborted(console: ConsolePage, client: Cluster): Promise<void> {
   await console.shows('An open transaction holds back partition 0 from offset 1 on.')
   await page.getByLabel('Start from').selectOption('oldest')
   await listed(['before'])
+  await console.press('More filters')
   await page.getByLabel('Isolation level').selectOption('read_uncommitted')
   await listed(['before', 'undecided', 'behind'])
 

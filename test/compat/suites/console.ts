@@ -12,8 +12,10 @@ import { dataFidelityTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
 import { icebergTests } from './console-iceberg.ts'
 import { jobTests } from './console-jobs.ts'
+import { layoutTests } from './console-layout.ts'
 import { linkTests } from './console-links.ts'
 import { queryTests } from './console-query.ts'
+import { resendTests } from './console-resend.ts'
 import { schemaTests } from './console-schemas.ts'
 import { searchTests } from './console-search.ts'
 import { securityTests } from './console-security.ts'
@@ -46,10 +48,12 @@ export const consoleSuite: Suite = {
       dataFidelityTests,
       encodingTests,
       schemaTests,
+      resendTests,
       transactionTests,
       jobTests,
       queryTests,
       searchTests,
+      layoutTests,
       linkTests,
       icebergTests,
       securityTests,
