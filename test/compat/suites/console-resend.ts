@@ -1,5 +1,6 @@
 // Sends opened messages again, and compares the stored copies with the bytes that were first produced.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { RecordPage, RecordRow } from '../../../console/api/types.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -15,8 +16,13 @@ import type { ConsoleFixture } from './console.ts'
 export function resendTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'send again: unedited messages are byte-identical', run: () => unedited(bench) },
+    { name: 'send again: a large message is sent whole', run: () => large(bench) },
     { name: 'send again: an edit changes nothing else', run: () => edited(bench) },
-    { name: 'send again: Avro and Protobuf keep their schema version', run: () => schemas(bench.console) },
+    ...SCHEMA_KINDS.map((kind) => ({
+      name: `send again: ${kind.schemaType} keeps its schema version`,
+      run: () => ownSchema(bench.console, kind),
+    })),
+    { name: 'send again: to a topic with another schema', run: () => otherSchema(bench.console) },
     { name: 'send again: the partition', run: () => partitions(bench) },
     { name: 'send again: dead letters, schedules and internal topics', run: () => specialTopics(bench) },
     { name: 'send again: double clicks, refusals and lost responses', run: () => once(bench) },
@@ -85,20 +91,28 @@ async function unedited(bench: ConsoleFixture): Promise<void> {
     { key: bytes(''), value: null, headers: [] },
     { key: null, value: bytes(''), headers: [] },
     { key: bytes('\ufeff k\n'), value: bytes('{"id": 9223372036854775807,"id":1.0,\r\n"ü":"\\u00fc"}\r'), headers: [] },
-    { key: bytes('k'.repeat(5000)), value: Buffer.alloc(900_000, BINARY), headers: [] },
   ]
   await fill(bench, { name: 'originals' }, contents)
   await fill(bench, { name: 'copies' })
   for (const offset of contents.keys()) {
     await openDialog(console, 'originals', offset, 'copies')
     // Looking at the editors is no edit.
-    if (offset < 4) for (const part of ['key', 'value']) await console.press(new RegExp(`^Edit ${part}$`))
-    else await console.shows('These are the first 32 kB of 900 kB.')
+    for (const part of ['key', 'value']) await console.press(new RegExp(`^Edit ${part}$`))
     await console.shows('Not edited')
     await console.submit('Send')
     await console.shows(`Sent to copies, partition 0, offset ${offset}.`)
   }
   equal((await stored(console, 'copies')).map(contentOf), contents, 'the copies')
+}
+
+async function large(bench: ConsoleFixture): Promise<void> {
+  const { console } = bench
+  const content = { key: bytes('k'.repeat(5000)), value: Buffer.alloc(900_000, BINARY), headers: [] }
+  await fill(bench, { name: 'bulky' }, [content])
+  await openDialog(console, 'bulky')
+  await console.shows('These are the first 32 kB of 900 kB.')
+  await console.submit('Send')
+  check(isDeepStrictEqual(contentOf((await stored(console, 'bulky'))[1]!), content), 'the copy differs')
 }
 
 async function edited(bench: ConsoleFixture): Promise<void> {
@@ -128,44 +142,59 @@ async function edited(bench: ConsoleFixture): Promise<void> {
   )
 }
 
-async function schemas(console: ConsolePage): Promise<void> {
-  const avro = (...more: object[]): string =>
-    JSON.stringify({ type: 'record', name: 'R', fields: [{ name: 'id', type: 'long' }, ...more] })
-  const proto = (more = ''): string => `syntax = "proto3"; message Other {} message R { int64 id = 1; ${more} }`
-  const kinds = [
-    { schemaType: 'AVRO', first: avro(), second: avro({ name: 'note', type: 'string', default: '' }) },
-    { schemaType: 'PROTOBUF', first: proto(), second: proto('string note = 2;'), valueMessage: 'R' },
-  ]
-  for (const { schemaType, first, second, valueMessage } of kinds) {
-    const topic = `again-${schemaType}`
-    const register = async (schema: string): Promise<void> => {
-      const request = { method: 'POST', headers: { 'content-type': 'application/json' } }
-      const url = `${console.origin}/schema-registry/subjects/${topic}-value/versions`
-      check((await fetch(url, { ...request, body: JSON.stringify({ schemaType, schema }) })).ok, 'not registered')
-    }
-    await console.api('/topics', 'POST', { name: topic, partitions: 1 })
-    await register(first)
-    const value = '{"id":9007199254740993}'
-    await console.api(`/topics/${topic}/records`, 'POST', { value, valueSchema: `${topic}-value`, valueMessage })
-    await register(second)
-    await openDialog(console, topic)
-    await console.submit('Send')
-    await openDialog(console, topic)
-    await console.press(/^Edit value$/)
-    const shown = await console.page.getByLabel('New value').inputValue()
-    await console.fill('New value', shown.replace('993', '995'))
-    await console.submit('Send')
-    const [original, copy, changed] = await stored(console, topic)
-    equal(contentOf(copy!), contentOf(original!), `the ${schemaType} copy`)
-    const wanted = { ...original!.valueDecoded, json: original!.valueDecoded!.json!.replace('993', '995') }
-    equal(changed!.valueDecoded, wanted, `the edited ${schemaType} value`)
+const avro = (...more: object[]): string =>
+  JSON.stringify({ type: 'record', name: 'R', fields: [{ name: 'id', type: 'long' }, ...more] })
+const proto = (more = ''): string => `syntax = "proto3"; message Other {} message R { int64 id = 1; ${more} }`
+
+const SCHEMA_KINDS = [
+  { schemaType: 'AVRO', first: avro(), second: avro({ name: 'note', type: 'string', default: '' }) },
+  { schemaType: 'PROTOBUF', first: proto(), second: proto('string note = 2;'), valueMessage: 'R' },
+  { schemaType: 'JSON', first: '{"type":"object"}', second: '{"type":"object","title":"R"}' },
+]
+
+type SchemaKind = (typeof SCHEMA_KINDS)[number]
+
+/** Creates a topic with one message, whose schema is no longer the latest. */
+async function fillWithSchema(console: ConsolePage, topic: string, kind: SchemaKind): Promise<void> {
+  const { schemaType, first, second, valueMessage } = kind
+  const register = async (schema: string): Promise<void> => {
+    const url = `${console.origin}/schema-registry/subjects/${topic}-value/versions`
+    const response = await console.page.request.post(url, { data: { schemaType, schema } })
+    check(response.ok(), await response.text())
   }
-  await openDialog(console, 'again-AVRO', 0, 'again-PROTOBUF')
-  await console.shows('have the schema again-PROTOBUF-value, but this value has again-AVRO-value')
+  await console.api('/topics', 'POST', { name: topic, partitions: 1 })
+  await register(first)
+  const value = '{"id":9007199254740993}'
+  await console.api(`/topics/${topic}/records`, 'POST', { value, valueSchema: `${topic}-value`, valueMessage })
+  await register(second)
+}
+
+async function ownSchema(console: ConsolePage, kind: SchemaKind): Promise<void> {
+  const topic = `again-${kind.schemaType}`
+  await fillWithSchema(console, topic, kind)
+  await openDialog(console, topic)
+  await console.submit('Send')
+  await openDialog(console, topic)
+  await console.press(/^Edit value$/)
+  const shown = await console.page.getByLabel('New value').inputValue()
+  await console.fill('New value', shown.replace('993', '995'))
+  await console.submit('Send')
+  const [original, copy, changed] = await stored(console, topic)
+  equal(contentOf(copy!), contentOf(original!), 'the copy')
+  const json = original!.valueDecoded!.json!.replace('9007199254740993', '9007199254740995')
+  equal(changed!.valueDecoded, { ...original!.valueDecoded, json }, 'the edited value')
+}
+
+async function otherSchema(console: ConsolePage): Promise<void> {
+  await fillWithSchema(console, 'from-avro', SCHEMA_KINDS[0]!)
+  await fillWithSchema(console, 'to-protobuf', SCHEMA_KINDS[1]!)
+  await openDialog(console, 'from-avro', 0, 'to-protobuf')
+  await console.shows('have the schema to-protobuf-value, but this value has from-avro-value')
   await console.press(/^Edit value$/)
   await console.page.getByLabel('Encoding of value').selectOption('topic-schema')
   await console.submit('Send')
-  equal((await stored(console, 'again-PROTOBUF'))[3]?.valueDecoded?.type, 'PROTOBUF', 'the converted value')
+  const { type, version, message } = (await stored(console, 'to-protobuf'))[1]!.valueDecoded!
+  equal([type, version, message], ['PROTOBUF', 2, 'R'], 'the converted value')
 }
 
 async function partitions(bench: ConsoleFixture): Promise<void> {
