@@ -7,7 +7,14 @@ import { useApp } from '../../live/app.ts'
 import type { RecordSearch } from '../../live/records.ts'
 import { count } from '../../words/format.ts'
 import { isEdited } from '../../words/resend/draft.ts'
-import { editedParts, type MessageDraft, messageDraftOf, PARTS, produceBodyOf } from '../../words/resend/message.ts'
+import {
+  editedParts,
+  type MessageDraft,
+  messageDraftOf,
+  PARTS,
+  produceBodyOf,
+  type TopicSchemas,
+} from '../../words/resend/message.ts'
 import { type ResendNote, resendNotes } from '../../words/resend/notes.ts'
 import { Field, FormDialog } from '../dialog.tsx'
 import { KEY_OR_VALUE_LABELS } from '../formats.tsx'
@@ -43,6 +50,10 @@ export function ResendDialog(props: {
     ...(search.isolation === '' ? [] : [{ text: MAY_BE_ABORTED }]),
     ...(topic === undefined || topic.internal ? [] : resendNotes(draft, topic, schemas)),
   ]
+  const retarget = (text: string): void => {
+    setTyped(text)
+    setChosen(undefined)
+  }
   const send = async (): Promise<void> => {
     const body = produceBodyOf(draft, { partition: partition === '' ? undefined : Number(partition), schemas })
     if (typeof body === 'string') throw invalidInputError(body)
@@ -62,25 +73,7 @@ export function ResendDialog(props: {
         From {search.topic}, partition {record.partition}, offset {count(record.offset)}. The copy gets a new timestamp.
       </p>
       <div class="columns">
-        <Field label="To topic">
-          <input
-            autofocus
-            list="resend-topics"
-            autocomplete="off"
-            spellcheck={false}
-            maxLength={TOPIC_NAME_LENGTH_MAX}
-            value={typed}
-            onInput={(event) => {
-              setTyped(event.currentTarget.value)
-              setChosen(undefined)
-            }}
-          />
-          <datalist id="resend-topics">
-            {target?.suggestions.map((one) => (
-              <option key={one} value={one} />
-            ))}
-          </datalist>
-        </Field>
+        <TopicField value={typed} suggestions={target?.suggestions ?? []} onChange={retarget} />
         <Field label="Partition">
           <PartitionOptions count={topic?.partitions ?? 0} none="Automatic" value={partition} onChange={setChosen} />
         </Field>
@@ -95,6 +88,50 @@ export function ResendDialog(props: {
           )}
         </p>
       )}
+      <MessageEditor draft={draft} schemas={schemas} onChange={setDraft} />
+      {notes.map((note) => (
+        <Note key={note.text} note={note} draft={draft} onChange={setDraft} />
+      ))}
+      <p class="quiet" role="status">
+        {summaryOf(editedParts(draft, record.headers))}
+      </p>
+    </FormDialog>
+  )
+}
+
+function TopicField(props: {
+  readonly value: string
+  readonly suggestions: readonly string[]
+  readonly onChange: (value: string) => void
+}) {
+  return (
+    <Field label="To topic">
+      <input
+        autofocus
+        list="resend-topics"
+        autocomplete="off"
+        spellcheck={false}
+        maxLength={TOPIC_NAME_LENGTH_MAX}
+        value={props.value}
+        onInput={(event) => props.onChange(event.currentTarget.value)}
+      />
+      <datalist id="resend-topics">
+        {props.suggestions.map((one) => (
+          <option key={one} value={one} />
+        ))}
+      </datalist>
+    </Field>
+  )
+}
+
+function MessageEditor(props: {
+  readonly draft: MessageDraft
+  readonly schemas: TopicSchemas
+  readonly onChange: (draft: MessageDraft) => void
+}) {
+  const { draft, schemas, onChange } = props
+  return (
+    <>
       <div class="drafts">
         {PARTS.map((part) => (
           <DraftEditor
@@ -103,18 +140,12 @@ export function ResendDialog(props: {
             title={<b>{KEY_OR_VALUE_LABELS[part]}</b>}
             draft={draft[part]}
             topicSchema={schemas[part]}
-            onChange={(changed) => setDraft({ ...draft, [part]: changed })}
+            onChange={(changed) => onChange({ ...draft, [part]: changed })}
           />
         ))}
       </div>
-      <HeaderEditor headers={draft.headers} onChange={(headers) => setDraft({ ...draft, headers })} />
-      {notes.map((note) => (
-        <Note key={note.text} note={note} draft={draft} onChange={setDraft} />
-      ))}
-      <p class="quiet" role="status">
-        {summaryOf(editedParts(draft, record.headers))}
-      </p>
-    </FormDialog>
+      <HeaderEditor headers={draft.headers} onChange={(headers) => onChange({ ...draft, headers })} />
+    </>
   )
 }
 
