@@ -18,6 +18,8 @@ import { screenshotChaosReport } from './screenshot-report.ts'
 
 const images = path.join(import.meta.dirname, '../..', 'docs', 'images')
 const PORT_BASE = 19_600
+/** The browser shares the machine with three nodes and their load. */
+const PAGE_MS_MAX = 60_000
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
@@ -190,6 +192,7 @@ async function take(browser: Browser, http: string, picture: Picture): Promise<v
     viewport: { width: 1280, height },
     colorScheme: dark ? 'dark' : 'light',
   })
+  page.setDefaultTimeout(PAGE_MS_MAX)
   await page.goto(`${http}/#/${place}`)
   await page.locator('tbody tr, .chart canvas, .cm-editor').first().waitFor()
   await sleep(1_500) // lets the charts and lists load
