@@ -69,7 +69,6 @@ const pictures: readonly Picture[] = [
   {
     name: 'console-resend',
     place: 'messages/dlq.payments',
-    height: 720,
     prepare: addDeadLetter,
     before: async (page) => {
       await page.locator('.opener').click()

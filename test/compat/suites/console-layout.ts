@@ -66,8 +66,10 @@ async function filters(console: ConsolePage): Promise<void> {
     'Protobuf message': ['valueMessage', 'E'],
   }
   for (const [label, [name, value]] of Object.entries(given)) {
+    // Leave the view, so that it forgets which groups were shown.
+    await console.go('nowhere')
+    await console.shows('Page not found')
     await console.go(`messages/folded?${name}=${value}`)
-    await page.reload()
     equal(await page.locator(`[aria-label="${label}"]:visible`).inputValue(), value, label)
   }
   await console.go('messages/folded?partition=7')
