@@ -1,4 +1,4 @@
-// What the console's charts share: a uPlot instance that follows its element's width and the theme, the y-axis, and the colours of its canvas.
+// What the console's charts share: a uPlot instance that follows its element's width and the theme, the y-axis, and the colours.
 
 import type { RefObject } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'

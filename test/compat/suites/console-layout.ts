@@ -140,12 +140,12 @@ async function axes(console: ConsolePage): Promise<void> {
   const { page } = console
   const { nodes, ...history } = await console.api<StatsHistory>('/stats/history')
   const last = nodes[0]!.samples.findLast((sample) => sample.up)!
-  // Ten minutes of 12 B/s, with 22 kB/s in the second one.
+  // Ten minutes of 12 B/s, with 22 kB/s in the second one. The counter is so high that the live samples look like a restart.
   const samples = Array.from({ length: 121 }, (_, i) => ({
     ...last,
     produceMs: { ...last.produceMs, p50: null, p99: i === 60 ? 500 : null },
     atMs: last.atMs - (120 - i) * 5000,
-    producedBytes: 5 * (12 * i + 21_988 * Math.min(12, Math.max(0, i - 12))) - 1e12,
+    producedBytes: 5 * (12 * i + 21_988 * Math.min(12, Math.max(0, i - 12))) + 1e12,
   }))
   const json = { ...history, nodes: [{ nodeId: last.nodeId, samples }] }
   await page.route('**/stats/history*', (route) => route.fulfill({ json }))
