@@ -124,6 +124,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/base/text/json-field-path.ts',
   'src/base/text/point-in-time.ts',
   'src/base/text/primitive-formats.ts',
+  'src/base/features/schedule-terms.ts',
   'src/base/two-replicas.ts',
   'src/admin/api-path.ts',
   'src/query/search.ts',
