@@ -73,6 +73,11 @@ export class LoopScheduler {
     return this.#isBulk
   }
 
+  /** True during a request of a quiet client. Its appends may overtake those of others. */
+  get isQuiet(): boolean {
+    return this.#running !== undefined && !this.#isBulk
+  }
+
   /** Returns true if the client may start one request now, and must then call `end`. Otherwise the client waits for its `resume`. */
   begin(client: ScheduledClient): boolean {
     if (client.isWaiting) return false
