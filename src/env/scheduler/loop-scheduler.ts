@@ -55,6 +55,7 @@ export class LoopScheduler {
   #roundSpentMs = 0
   #roundBytes = 0
   #roundItems = 0
+  #requestItems = 0
   #afterRound: (() => void)[] = []
   #roundEndsMs = 0
   /** True while `#plan` or `#runSlice` is pending. */
@@ -104,7 +105,9 @@ export class LoopScheduler {
     const ms = Math.max(nowMs - this.#beganMs, this.#taskMsMin)
     this.#clients.charge(client, ms, requestBytes, nowMs)
     this.#roundSpentMs += ms
-    this.#roundBytes += requestBytes
+    // One huge batch must not end the round for another tenant's small ones.
+    this.#roundBytes += Math.min(requestBytes, 2 * this.#requestItems * FULL_ROUND.bytesPerItem)
+    this.#requestItems = 0
     this.#spentMs += ms
     this.#lastRequestMs = nowMs
     this.#running = undefined
@@ -123,9 +126,10 @@ export class LoopScheduler {
     this.#activate()
   }
 
-  /** Counts one more log or Raft group that waits for the end of the round. */
-  addRoundItem(): void {
-    this.#roundItems++
+  /** Counts a log or Raft group that the running request leaves to the end of the round. `isNew`: it was not waiting yet. */
+  countRoundItem(isNew: boolean): void {
+    this.#requestItems++
+    if (isNew) this.#roundItems++
   }
 
   /**

@@ -20,7 +20,7 @@ export class RoundBatch<T> {
       this.#scheduler.afterRound(this.#endRound)
     }
     const { size } = this.#items
-    if (this.#items.add(item).size > size) this.#scheduler.addRoundItem()
+    this.#scheduler.countRoundItem(this.#items.add(item).size > size)
     return true
   }
 

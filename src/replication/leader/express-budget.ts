@@ -3,8 +3,9 @@
 
 import type { NodeId } from '../../base/brand.ts'
 
+/** The limit of one append, and of what one group has in flight before its next. */
 export const EXPRESS_APPEND_BYTES_MAX = 16 << 10
-/** No further express append is sent to a node while this much is unacknowledged. A link of 10 Mbit/s carries it in 50 ms. */
+/** No further express message, of up to 32 KiB, is sent to a node while this much is unacknowledged. That is 50 ms at 10 Mbit/s. */
 export const EXPRESS_BYTES_MAX = 64 << 10
 
 export class ExpressBudget {

@@ -3,7 +3,6 @@
 
 import type { LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
-import type { Lane } from '../../peers/transport/transport.ts'
 import type { NextInstallSnapshot, NextReplicationMessage } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { LogReadResult, StoredLog } from '../../storage/store.ts'
@@ -17,6 +16,7 @@ import type { RaftGroupServices } from '../group/group-services.ts'
 import type { GroupSender } from '../group/group-sender.ts'
 import { SnapshotSender } from '../catch-up/snapshot-sender.ts'
 import { EXPRESS_APPEND_BYTES_MAX } from './express-budget.ts'
+import { FollowerLane } from './follower-lane.ts'
 import { SendWindow } from './send-window.ts'
 
 /** The size limit of one append. A single batch that exceeds it is still sent. */
@@ -30,8 +30,7 @@ const BACKLOGGED_WINDOW_BYTES = 128 << 10
 interface Peer {
   reading: boolean
   readonly window: SendWindow
-  /** The lane of the appends in `window`, and of the next one. */
-  lane: Lane
+  readonly lane: FollowerLane
   /** The follower has lost its snapshot and asked for the leader's. */
   snapshotAsked: boolean
   /** Called when the throttle gives this follower its turn. */
@@ -221,7 +220,7 @@ export class Replicator {
   /** Sends one append if the throttle allows it. Returns false if nothing more should be sent to this follower for now. */
   #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const sides = plan.from < plan.below ? this.catchUp.throttleOf(node, plan.from) : undefined
-    if (!this.#chooseLane(node, peer, plan, sides === undefined)) return false
+    if (!this.#chooseLane(node, peer, plan, sides !== undefined)) return false
     if (sides === undefined) {
       return !this.#sendBatched(node, peer, plan) && this.#readAndSend(node, peer, plan, undefined)
     }
@@ -229,24 +228,30 @@ export class Replicator {
     return permit !== undefined && this.#readAndSend(node, peer, plan, permit)
   }
 
-  /**
-   * Returns false if the append must wait for those in flight on the other lane. Overtaking them would be safe, but the follower would
-   * reject it. A probe never waits, because they may be lost.
-   */
-  #chooseLane(node: NodeId, peer: Peer, { from, below, probe }: AppendPlan, mayBeExpress: boolean): boolean {
-    const isBusy = peer.window.bytes > 0 && !probe
-    if (isBusy && from === below) return true
-    // The follower must lack nothing but quiet appends, or a partition that bulk clients share would keep changing lanes.
-    const isQuiet = this.#quietFrom < below && this.#quietFrom <= this.#raft.followers.get(node)!.match.offset
-    const isLive = mayBeExpress && !probe && from >= this.#stored.memoryStart
-    const lane = isQuiet && isLive && this.#node.express.hasRoom(node) ? 'control' : 'data'
-    if (isBusy && lane !== peer.lane) return false
-    peer.lane = lane
-    return true
+  /** Returns false if the append waits to change lanes. */
+  #chooseLane(node: NodeId, { lane, window }: Peer, { from, below, probe }: AppendPlan, isThrottled: boolean): boolean {
+    if (from === below && !probe) return true
+    if (lane.current === 'data' && this.#quietFrom >= below) return true
+    const { match, logStartSent } = this.#raft.followers.get(node)!
+    const { commit, logStart } = this.#raft.appendFields
+    const isLive = !isThrottled && !probe && from >= this.#stored.memoryStart
+    // A follower that stops acknowledging, as a damaged one does, must not use up the budget of all groups.
+    const hasRoom = window.bytes < EXPRESS_APPEND_BYTES_MAX && this.#node.express.hasRoom(node)
+    return lane.choose({
+      isExpress: this.#quietFrom <= match.offset && isLive && hasRoom,
+      hasInFlight: window.bytes > 0,
+      mayWait: commit.offset <= from && logStartSent === logStart,
+      nowMs: this.#node.clock.monotonicMs(),
+    })
   }
 
   #addInFlight(node: NodeId, peer: Peer, upTo: Position, bytes: number, permit?: CatchUpPermit): void {
-    peer.window.add(upTo, bytes, permit, peer.lane === 'control' ? this.#node.express.take(node, bytes) : undefined)
+    peer.window.add(
+      upTo,
+      bytes,
+      permit,
+      peer.lane.current === 'control' ? this.#node.express.take(node, bytes) : undefined,
+    )
   }
 
   /**
@@ -257,14 +262,14 @@ export class Replicator {
     const fresh = this.#fresh?.canServe(plan) === true ? this.#fresh : undefined
     if (fresh === undefined && plan.from < plan.below) return false
     const run = fresh ?? { from: plan.from, chunks: [], bytes: 0 }
-    if (!this.#sender.batchAppend(node, peer.lane, plan, this.#raft.appendFields, run)) return false
+    if (!this.#sender.batchAppend(node, peer.lane.current, plan, this.#raft.appendFields, run)) return false
     this.#raft.sent(node, fresh?.end ?? plan.prev)
     if (fresh !== undefined) this.#addInFlight(node, peer, fresh.end, fresh.bytes)
     return true
   }
 
   #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan, permit: CatchUpPermit | undefined): boolean {
-    const isExpress = peer.lane === 'control'
+    const isExpress = peer.lane.current === 'control'
     const made = this.#frames.find(
       (one) => one.carriesOut(plan) && (!isExpress || one.bytes <= EXPRESS_APPEND_BYTES_MAX),
     )
@@ -345,7 +350,7 @@ export class Replicator {
   #sendAppend(node: NodeId, frame: AppendFrame, permit: CatchUpPermit | undefined): boolean {
     const peer = this.#peer(node)
     const isReadable = frame.isReadableBy(node)
-    if (!isReadable || !frame.sendTo(node, peer.lane)) {
+    if (!isReadable || !frame.sendTo(node, peer.lane.current)) {
       permit?.release()
       if (isReadable) this.#options.awaitDrain()
       else this.#options.defer(node)
@@ -388,7 +393,7 @@ export class Replicator {
     const peer: Peer = {
       reading: false,
       window: new SendWindow(),
-      lane: 'data',
+      lane: new FollowerLane(),
       snapshotAsked: false,
       resume: () => {
         if (this.#peers.get(node) !== peer) return
