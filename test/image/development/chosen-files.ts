@@ -12,6 +12,7 @@ import {
   variables,
   ZOOKEEPER,
 } from './compose-file.ts'
+import { STORE_PASSWORD } from './world.ts'
 
 const APACHE_EXAMPLES = 'apache/kafka docker/examples/docker-compose-files'
 const APACHE = `!CLUSTER_ID=4L6g3nShT-eMCtK--X86sw ${ONE_REPLICA} ${NO_DELAY} LOG_DIRS=${TMP}/kraft-combined-logs
@@ -203,6 +204,80 @@ export const CHOSEN_FILES: readonly ComposeFile[] = [
         environment:
           variables(`VERSION=0.10.1.0 CREATE_TOPICS=test-writer-0:3:1,test-writer-1:3:1 ADVERTISED_HOST_NAME=localhost
         ADVERTISED_PORT=9092 ${ZOOKEEPER} AUTO_CREATE_TOPICS_ENABLE=true`),
+      },
+    ],
+  },
+  {
+    source: 'apache/apisix ci/pod/docker-compose.last.yml f519a0f0',
+    secrets: {
+      directory: '/opt/bitnami/kafka/config/certs',
+      keystore: 'kafka.keystore.jks',
+      truststore: 'kafka.truststore.jks',
+      isTruststoreCopy: true,
+      isOneWay: true,
+      passwords: [],
+    },
+    files: { [BITNAMI_JAAS]: `KafkaServer { ${PLAIN} username="admin" password="of-admin" user_admin="of-admin"; };` },
+    login,
+    // The first of two brokers that differ only in their ZooKeeper.
+    brokers: [
+      {
+        name: 'kafka-server1',
+        ports: [9092, 9093, 9094],
+        environment: variables(
+          `!ALLOW_PLAINTEXT_LISTENER=yes AUTO_CREATE_TOPICS_ENABLE=false ZOOKEEPER_CONNECT=zookeeper-server1:2181
+        LISTENERS=PLAINTEXT://0.0.0.0:9092,SSL://0.0.0.0:9093,SASL_PLAINTEXT://0.0.0.0:9094 SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=
+        ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:9092,SSL://127.0.0.1:9093,SASL_PLAINTEXT://127.0.0.1:9094
+        SSL_KEYSTORE_LOCATION=/opt/bitnami/kafka/config/certs/kafka.keystore.jks
+        SSL_KEYSTORE_PASSWORD=${STORE_PASSWORD} SSL_KEY_PASSWORD=${STORE_PASSWORD}`,
+          'KAFKA_CFG_',
+        ),
+      },
+    ],
+  },
+  {
+    source: 'open-telemetry/opentelemetry-demo src/kafka/Dockerfile 008d65a0',
+    brokers: [
+      {
+        name: 'kafka',
+        user: 'appuser',
+        health: 'nc -z kafka 9092',
+        environment:
+          variables(`LISTENERS=PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093 ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092
+        CONTROLLER_QUORUM_VOTERS=1@0.0.0.0:9093 ${COMBINED} ${plaintext('CONTROLLER,PLAINTEXT')} ${NO_DELAY} NODE_ID=1 ${ONE_REPLICA}
+        METADATA_LOG_SEGMENT_MS=15000 METADATA_MAX_RETENTION_MS=60000 METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS=2800
+        AUTO_CREATE_TOPICS_ENABLE=true OPTS=-javaagent:opentelemetry-javaagent.jar !CLUSTER_ID=ckjPoprWQzOf0-FuNkGfFQ`),
+      },
+    ],
+  },
+  {
+    source: 'debezium/debezium-examples tutorial/docker-compose-mysql.yaml 90c3e426',
+    brokers: [
+      {
+        name: 'kafka',
+        user: 'kafka',
+        ports: [9092, 9093],
+        environment: variables(
+          `!CLUSTER_ID=oh-sxaDRTcyAr6pFRbXyzA !NODE_ID=1 !NODE_ROLE=combined CONTROLLER_QUORUM_VOTERS=1@kafka:9093
+        LISTENERS=PLAINTEXT://kafka:9092,CONTROLLER://kafka:9093 ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092`,
+        ),
+      },
+    ],
+  },
+  {
+    source: 'quarkusio/quarkus-quickstarts kafka-quickstart/docker-compose.yaml ddfa3a6c',
+    brokers: [
+      {
+        name: 'kafka',
+        user: 'kafka',
+        ports: [9092],
+        command: [
+          'sh',
+          '-c',
+          `./bin/kafka-storage.sh format --standalone -t $(./bin/kafka-storage.sh random-uuid) -c ./config/server.properties &&
+          ./bin/kafka-server-start.sh ./config/server.properties --override advertised.listeners=$KAFKA_ADVERTISED_LISTENERS`,
+        ],
+        environment: variables(`!LOG_DIR=${TMP}/logs ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092`),
       },
     ],
   },

@@ -33,8 +33,6 @@ export interface Broker extends Service {
 export interface InitService extends Service {
   /** Whether it starts only when the brokers are healthy. With a plain depends_on, it does not wait. */
   readonly awaitsHealth?: boolean
-  /** For a service that keeps running: what it prints when it has done its work. */
-  readonly done?: RegExp
 }
 
 export interface ComposeFile {

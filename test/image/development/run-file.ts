@@ -62,6 +62,7 @@ async function prepareSecrets({ secrets, brokers }: ComposeFile) {
 }
 
 async function waitUntilHealthy(container: Container, { health }: Broker): Promise<void> {
+  await container.program.says(/is ready/, WAIT_MS)
   if (health !== undefined) {
     const command = typeof health === 'string' ? ['/bin/sh', '-c', health] : health
     await container.program.until('its health check', async () => (await container.execute(...command)).code === 0, {
@@ -122,11 +123,8 @@ function optionsOf({
 
 async function runInit(init: InitService, volumes: Readonly<Record<string, string>>): Promise<void> {
   const { program } = await startContainer({ ...optionsOf(init), volumes })
-  if (init.done !== undefined) await program.says(init.done, WAIT_MS)
-  else {
-    const ended = await Promise.race([program.ended, delay(INIT_MS, undefined, { ref: false })])
-    assert.equal(ended?.code, 0, program.output)
-  }
+  const ended = await Promise.race([program.ended, delay(INIT_MS, undefined, { ref: false })])
+  assert.equal(ended?.code, 0, program.output)
   // Most scripts carry on after a command has failed.
   assert.doesNotMatch(program.output, /command not found|No such file|unknown (option|command)/)
 }
@@ -152,16 +150,14 @@ export async function runFile(file: ComposeFile): Promise<void> {
     await container.program.says(file.refusal, WAIT_MS)
     return assert.equal(await container.ended, 2)
   }
-  const waitForHealth = (): Promise<unknown> =>
-    Promise.all(services.map(({ container, broker }) => waitUntilHealthy(container, broker)))
+  const healthy = Promise.all(services.map(({ container, broker }) => waitUntilHealthy(container, broker)))
   const runInits = async (): Promise<void> => {
     for (const init of file.inits ?? []) {
-      if (init.awaitsHealth) await waitForHealth()
+      if (init.awaitsHealth) await healthy
       await runInit(init, volumes)
     }
   }
-  await Promise.all([runInits(), ...services.map(({ container }) => container.program.says(/is ready/, WAIT_MS))])
-  await waitForHealth()
+  await Promise.all([runInits(), healthy])
   const checks = file.brokers.flatMap((broker) =>
     listenersOf(broker).map((listener) => checkListener(file, listener, `${broker.name}-${listener.name}`, tls)),
   )

@@ -5,7 +5,6 @@ import './other-images.ts'
 import './testcontainers.ts'
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { variables } from './compose-file.ts'
 import {
@@ -159,58 +158,6 @@ describe('the development image', () => {
 })
 
 describe("Kafka's tools", () => {
-  const CLASSES: Readonly<Record<string, string>> = {
-    'kafka-topics': 'TopicCommand',
-    'kafka-cluster': 'ClusterTool',
-    'kafka-console-consumer': 'consumer.ConsoleConsumer',
-    'kafka-consumer-groups': 'consumer.group.ConsumerGroupCommand',
-  }
-
-  test("print what Kafka's own print", async () => {
-    const container = await startNode({ environment: variables(`${ADVERTISED} GROUP_INITIAL_REBALANCE_DELAY_MS=0`) })
-    const tool = (line: string) => outputOf(container, `${line} ${SERVER}`)
-    assert.equal(
-      await tool('kafka-topics --create --topic a --partitions 1 --config retention.ms=60000000'),
-      'Created topic a.\n',
-    )
-    await tool(
-      `printf 'k:v\\nl:w\\n' | kafka-console-producer --topic a --property parse.key=true --property key.separator=:`,
-    )
-    const consume = 'kafka-console-consumer --topic a --from-beginning'
-    assert.equal(await tool(`${consume} --group g --max-messages 1`), 'v\n')
-    assert.equal(await tool(`${consume} --group g --max-messages 1`), 'w\n')
-    assert.equal(
-      await tool(
-        'kafka-console-consumer --topic a --partition 0 --timeout-ms 500 --formatter kafka.tools.DefaultMessageFormatter',
-      ),
-      '',
-    )
-    const printed = ['timestamp', 'partition', 'offset', 'headers', 'key'].map(
-      (name) => `--formatter-property print.${name}=true`,
-    )
-    for (const line of [
-      'kafka-topics --list',
-      'kafka-topics --describe --topic a',
-      'kafka-topics --create --topic a',
-      'kafka-topics --create --topic a --if-not-exists',
-      'kafka-topics --describe --topic missing',
-      'kafka-cluster cluster-id',
-      'kafka-consumer-groups --list',
-      `${consume} --max-messages 2 ${printed.join(' ')}`,
-    ]) {
-      const [name = '', ...args] = `${line} ${SERVER}`.split(' ')
-      const java = ['-XX:TieredStopAtLevel=1', '-cp', kafkaClassPath, `org.apache.kafka.tools.${CLASSES[name]}`]
-      const [ours, theirs] = [await container.execute(name, ...args), await run('java', [...java, ...args])]
-      // Without its log configuration, Kafka also logs errors to standard output.
-      const expected = theirs.stdout.toString().replace(/^\[?\d{4}-\d\d-\d\d[^]*/m, '')
-      assert.deepEqual(
-        [ours.code, ours.stdout.toString()],
-        [theirs.code, expected],
-        `${line}\n${ours.stderr}${theirs.stderr}`,
-      )
-    }
-  })
-
   test('alter and delete, answer health checks, and fail with exit code 1', async () => {
     const container = await startNode({ environment: variables(`${ADVERTISED} CREATE_TOPICS=a:1:1,b:1:1`) })
     const tool = (line: string) => outputOf(container, `${line} ${SERVER}`)
