@@ -60,12 +60,8 @@ export interface ComposeFile {
   readonly inits?: readonly InitService[]
   /** The partition counts of the topics that exist once all services have started. */
   readonly topics?: Readonly<Record<string, number>>
-  /** A SASL user. The default mechanism is PLAIN. */
-  readonly login?: {
-    readonly username: string
-    readonly password: string
-    readonly mechanism?: 'scram-sha-256' | 'scram-sha-512'
-  }
+  /** A SASL/PLAIN user. */
+  readonly login?: { readonly username: string; readonly password: string }
   /** Listeners whose clients the file's ACL settings deny. */
   readonly denied?: readonly string[]
   /** If the file does not work with only the image changed: what the first service must say when it exits. */
