@@ -117,7 +117,12 @@ function gatherEnvironment(
       continue
     }
     if (KUBERNETES_SERVICE_VARIABLE.test(name)) continue
+    const absent = findKafkaOnlyConfig(name.slice(ENV_VAR_PREFIX.length).toLowerCase().replaceAll('_', '.'))
     const meant = settings.find(({ key }) => envVarNameOfSetting(key) === name)
+    if (meant === undefined && absent !== undefined) {
+      problems.add(`environment variable ${name}: this setting is not supported: ${absent.why}`)
+      continue
+    }
     problems.add(
       meant === undefined
         ? unknown(`environment variable ${name}`, name, [

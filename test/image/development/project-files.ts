@@ -1,9 +1,10 @@
 // The Kafka services of the compose files of 20 well-known projects. docs/getting-started/compose.md says how they were chosen. The
-// scripts are condensed to their calls of Kafka's tools, and the passwords are the suite's.
+// scripts are condensed to their calls of Kafka's tools, long lists of options are shortened, and the passwords are the suite's.
 
 import { type ComposeFile, TMP, variables } from './compose-file.ts'
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
+const OAUTH = 'org.apache.kafka.common.security.oauthbearer'
 
 export const PROJECT_FILES: readonly ComposeFile[] = [
   {
@@ -16,7 +17,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
           'bash',
           '-ec',
           `for topic in my-requests; do
-            /opt/bitnami/kafka/bin/kafka-topics.sh --bootstrap-server kafka.examples.dev:29092 --create --if-not-exists --topic $topic; done`,
+            /opt/bitnami/kafka/bin/kafka-topics.sh --bootstrap-server kafka.examples.dev:29092 --topic $topic \\
+              --create --if-not-exists; done`,
         ],
       },
     ],
@@ -82,7 +84,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
           '-ec',
           `cub kafka-ready -b kafka:29092 1 20
             for topic in play-events play-events-per-session song-feed; do
-            kafka-topics --bootstrap-server kafka:29092 --create --if-not-exists --replication-factor 1 --partitions 4 --topic $topic; done`,
+            kafka-topics --bootstrap-server kafka:29092 --topic $topic \\
+              --create --if-not-exists --replication-factor 1 --partitions 4; done`,
         ],
       },
     ],
@@ -123,8 +126,9 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         SASL_OAUTHBEARER_JWKS_ENDPOINT_URL=http://keycloak:8080/realms/local/protocol/openid-connect/certs
         SASL_OAUTHBEARER_EXPECTED_ISSUER=http://keycloak:8080/realms/local SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=HTTPS
         LISTENER_NAME_PLAIN9092_SASL_ENABLED_MECHANISMS=OAUTHBEARER
-        LISTENER_NAME_PLAIN9092_OAUTHBEARER_SASL_SERVER_CALLBACK_HANDLER_CLASS=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler
-        LISTENER_NAME_PLAIN9092_OAUTHBEARER_SASL_JAAS_CONFIG=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="thePrincipalName" oauth.client.id="kafka-broker" oauth.valid.issuer.uri="http://keycloak:8080/realms/local" oauth.jwks.endpoint.uri="http://keycloak:8080/realms/local/protocol/openid-connect/certs" oauth.config.id="PLAIN9092" oauth.client.secret="kafka-broker-secret";`),
+        LISTENER_NAME_PLAIN9092_OAUTHBEARER_SASL_SERVER_CALLBACK_HANDLER_CLASS=${OAUTH}.OAuthBearerValidatorCallbackHandler
+        LISTENER_NAME_PLAIN9092_OAUTHBEARER_SASL_JAAS_CONFIG=${OAUTH}.OAuthBearerLoginModule required
+          unsecuredLoginStringClaim_sub="thePrincipalName" oauth.client.id="kafka-broker";`),
       },
     ],
   },
@@ -155,7 +159,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         environment: variables(`BROKER_ID=101 ZOOKEEPER_CONNECT=zookeeper:2181 OFFSETS_TOPIC_REPLICATION_FACTOR=2
         GROUP_INITIAL_REBALANCE_DELAY_MS=0 CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR=1 AUTO_CREATE_TOPICS_ENABLE=false
         CONFLUENT_SUPPORT_METRICS_ENABLE=false CONFLUENT_BALANCER_ENABLE=false INTER_BROKER_LISTENER_NAME=IN_DOCKER_SASL
-        ADVERTISED_LISTENERS=IN_DOCKER_SASL://kafka1:9092,HOST_SASL://localhost:19092,HOST_PLAIN://localhost:19093,HOST_SCRAM://localhost:19094
+        ADVERTISED_LISTENERS=IN_DOCKER_SASL://kafka1:9092,HOST_SASL://localhost:19092,
+          HOST_PLAIN://localhost:19093,HOST_SCRAM://localhost:19094
         LISTENER_SECURITY_PROTOCOL_MAP=IN_DOCKER_SASL:SASL_PLAINTEXT,HOST_SASL:SASL_PLAINTEXT,HOST_PLAIN:PLAINTEXT,HOST_SCRAM:SASL_PLAINTEXT
         LISTENER_NAME_IN_DOCKER_SASL_SASL_ENABLED_MECHANISMS=PLAIN LISTENER_NAME_HOST_SASL_SASL_ENABLED_MECHANISMS=PLAIN
         LISTENER_NAME_HOST_SCRAM_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256,SCRAM-SHA-512
@@ -172,7 +177,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         environment: variables(`BROKER_ID=102 ZOOKEEPER_CONNECT=zookeeper:2181 OFFSETS_TOPIC_REPLICATION_FACTOR=2
         GROUP_INITIAL_REBALANCE_DELAY_MS=0 CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR=1 AUTO_CREATE_TOPICS_ENABLE=false
         CONFLUENT_SUPPORT_METRICS_ENABLE=false CONFLUENT_BALANCER_ENABLE=false INTER_BROKER_LISTENER_NAME=IN_DOCKER_SASL
-        ADVERTISED_LISTENERS=IN_DOCKER_SASL://kafka2:9092,HOST_SASL://localhost:29092,HOST_PLAIN://localhost:29093,HOST_SCRAM://localhost:29094
+        ADVERTISED_LISTENERS=IN_DOCKER_SASL://kafka2:9092,HOST_SASL://localhost:29092,
+          HOST_PLAIN://localhost:29093,HOST_SCRAM://localhost:29094
         LISTENER_SECURITY_PROTOCOL_MAP=IN_DOCKER_SASL:SASL_PLAINTEXT,HOST_SASL:SASL_PLAINTEXT,HOST_PLAIN:PLAINTEXT,HOST_SCRAM:SASL_PLAINTEXT
         LISTENER_NAME_IN_DOCKER_SASL_SASL_ENABLED_MECHANISMS=PLAIN LISTENER_NAME_HOST_SASL_SASL_ENABLED_MECHANISMS=PLAIN
         LISTENER_NAME_HOST_SCRAM_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256,SCRAM-SHA-512
@@ -189,7 +195,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         environment: variables(`BROKER_ID=103 ZOOKEEPER_CONNECT=zookeeper:2181 OFFSETS_TOPIC_REPLICATION_FACTOR=2
         GROUP_INITIAL_REBALANCE_DELAY_MS=0 CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR=1 AUTO_CREATE_TOPICS_ENABLE=false
         CONFLUENT_SUPPORT_METRICS_ENABLE=false CONFLUENT_BALANCER_ENABLE=false INTER_BROKER_LISTENER_NAME=IN_DOCKER_SASL
-        ADVERTISED_LISTENERS=IN_DOCKER_SASL://kafka3:9092,HOST_SASL://localhost:39092,HOST_PLAIN://localhost:39093,HOST_SCRAM://localhost:39094
+        ADVERTISED_LISTENERS=IN_DOCKER_SASL://kafka3:9092,HOST_SASL://localhost:39092,
+          HOST_PLAIN://localhost:39093,HOST_SCRAM://localhost:39094
         LISTENER_SECURITY_PROTOCOL_MAP=IN_DOCKER_SASL:SASL_PLAINTEXT,HOST_SASL:SASL_PLAINTEXT,HOST_PLAIN:PLAINTEXT,HOST_SCRAM:SASL_PLAINTEXT
         LISTENER_NAME_IN_DOCKER_SASL_SASL_ENABLED_MECHANISMS=PLAIN LISTENER_NAME_HOST_SASL_SASL_ENABLED_MECHANISMS=PLAIN
         LISTENER_NAME_HOST_SCRAM_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256,SCRAM-SHA-512
@@ -232,7 +239,7 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         GROUP_INITIAL_REBALANCE_DELAY_MS=0 CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR=1
         CONFLUENT_BALANCER_TOPIC_REPLICATION_FACTOR=1 TRANSACTION_STATE_LOG_MIN_ISR=1
         TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1 JMX_PORT=9101 JMX_HOSTNAME=localhost
-        CONFLUENT_SCHEMA_REGISTRY_URL=http://schema-registry:8081
+        CONFLUENT_SCHEMA_REGISTRY_URL=schema-registry:8081
         !CONFLUENT_METRICS_REPORTER_BOOTSTRAP_SERVERS=broker:29092 !CONFLUENT_METRICS_REPORTER_TOPIC_REPLICAS=1
         !CONFLUENT_METRICS_ENABLE=true !CONFLUENT_SUPPORT_CUSTOMER_ID=anonymous`),
       },
@@ -254,7 +261,7 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         INTER_BROKER_LISTENER_NAME=PLAINTEXT OFFSETS_TOPIC_REPLICATION_FACTOR=1 OFFSETS_TOPIC_NUM_PARTITIONS=1
         LOG_RETENTION_HOURS=3 MESSAGE_MAX_BYTES=50000000 MAX_REQUEST_SIZE=50000000
         !CONFLUENT_SUPPORT_METRICS_ENABLE=false
-        LOG4J_LOGGERS=kafka.cluster=WARN,kafka.controller=WARN,kafka.coordinator=WARN,kafka.log=WARN,kafka.server=WARN,state.change.logger=WARN
+        LOG4J_LOGGERS=kafka.cluster=WARN
         LOG4J_ROOT_LOGLEVEL=WARN TOOLS_LOG4J_LOGLEVEL=WARN`),
       },
     ],
@@ -304,50 +311,20 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
   },
   {
     source: 'karafka/karafka docker-compose.multi-broker.yml 65f74b77',
-    brokers: [
-      {
-        name: 'kafka1',
-        ports: [9092],
-        health: 'kafka-broker-api-versions --bootstrap-server localhost:9092 || exit 1',
-        environment:
-          variables(`!CLUSTER_ID=kafka-docker-cluster-multi NODE_ID=1 BROKER_ID=1 PROCESS_ROLES=broker,controller
-        LISTENERS=INTERNAL://:29092,EXTERNAL://:9092,CONTROLLER://:19092
-        ADVERTISED_LISTENERS=INTERNAL://kafka1:29092,EXTERNAL://127.0.0.1:9092
+    brokers: [1, 2, 3].map((id) => ({
+      name: `kafka${id}`,
+      ports: [9091 + id],
+      health: `kafka-broker-api-versions --bootstrap-server localhost:${9091 + id} || exit 1`,
+      environment:
+        variables(`!CLUSTER_ID=kafka-docker-cluster-multi NODE_ID=${id} BROKER_ID=${id} PROCESS_ROLES=broker,controller
+        LISTENERS=INTERNAL://:${29091 + id},EXTERNAL://:${9091 + id},CONTROLLER://:19092
+        ADVERTISED_LISTENERS=INTERNAL://kafka${id}:${29091 + id},EXTERNAL://127.0.0.1:${9091 + id}
         LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
         INTER_BROKER_LISTENER_NAME=INTERNAL CONTROLLER_LISTENER_NAMES=CONTROLLER
         CONTROLLER_QUORUM_VOTERS=1@kafka1:19092,2@kafka2:19092,3@kafka3:19092 OFFSETS_TOPIC_REPLICATION_FACTOR=3
         TRANSACTION_STATE_LOG_REPLICATION_FACTOR=3 TRANSACTION_STATE_LOG_MIN_ISR=2 DEFAULT_REPLICATION_FACTOR=1
         MIN_INSYNC_REPLICAS=1 AUTO_CREATE_TOPICS_ENABLE=true !ALLOW_PLAINTEXT_LISTENER=yes`),
-      },
-      {
-        name: 'kafka2',
-        ports: [9093],
-        health: 'kafka-broker-api-versions --bootstrap-server localhost:9093 || exit 1',
-        environment:
-          variables(`!CLUSTER_ID=kafka-docker-cluster-multi NODE_ID=2 BROKER_ID=2 PROCESS_ROLES=broker,controller
-        LISTENERS=INTERNAL://:29093,EXTERNAL://:9093,CONTROLLER://:19092
-        ADVERTISED_LISTENERS=INTERNAL://kafka2:29093,EXTERNAL://127.0.0.1:9093
-        LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
-        INTER_BROKER_LISTENER_NAME=INTERNAL CONTROLLER_LISTENER_NAMES=CONTROLLER
-        CONTROLLER_QUORUM_VOTERS=1@kafka1:19092,2@kafka2:19092,3@kafka3:19092 OFFSETS_TOPIC_REPLICATION_FACTOR=3
-        TRANSACTION_STATE_LOG_REPLICATION_FACTOR=3 TRANSACTION_STATE_LOG_MIN_ISR=2 DEFAULT_REPLICATION_FACTOR=1
-        MIN_INSYNC_REPLICAS=1 AUTO_CREATE_TOPICS_ENABLE=true !ALLOW_PLAINTEXT_LISTENER=yes`),
-      },
-      {
-        name: 'kafka3',
-        ports: [9094],
-        health: 'kafka-broker-api-versions --bootstrap-server localhost:9094 || exit 1',
-        environment:
-          variables(`!CLUSTER_ID=kafka-docker-cluster-multi NODE_ID=3 BROKER_ID=3 PROCESS_ROLES=broker,controller
-        LISTENERS=INTERNAL://:29094,EXTERNAL://:9094,CONTROLLER://:19092
-        ADVERTISED_LISTENERS=INTERNAL://kafka3:29094,EXTERNAL://127.0.0.1:9094
-        LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
-        INTER_BROKER_LISTENER_NAME=INTERNAL CONTROLLER_LISTENER_NAMES=CONTROLLER
-        CONTROLLER_QUORUM_VOTERS=1@kafka1:19092,2@kafka2:19092,3@kafka3:19092 OFFSETS_TOPIC_REPLICATION_FACTOR=3
-        TRANSACTION_STATE_LOG_REPLICATION_FACTOR=3 TRANSACTION_STATE_LOG_MIN_ISR=2 DEFAULT_REPLICATION_FACTOR=1
-        MIN_INSYNC_REPLICAS=1 AUTO_CREATE_TOPICS_ENABLE=true !ALLOW_PLAINTEXT_LISTENER=yes`),
-      },
-    ],
+    })),
   },
   {
     source: 'mitch-seymour/mastering-kafka-streams-and-ksqldb chapter-05/docker-compose.yml 924bc71b',
@@ -358,7 +335,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
           '-ec',
           `cub kafka-ready -b kafka:9092 1 20
             for topic in pulse-events body-temp-events alerts; do
-            kafka-topics --bootstrap-server kafka:9092 --create --replication-factor 1 --partitions 4 --topic $topic; done`,
+            kafka-topics --bootstrap-server kafka:9092 --topic $topic \\
+              --create --replication-factor 1 --partitions 4; done`,
         ],
       },
     ],
@@ -385,7 +363,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
           '-ec',
           `kafka-topics.sh --bootstrap-server kafka:29092 --list
             for topic in topic-transfer-prepare topic-bulk-get; do
-            kafka-topics.sh --bootstrap-server kafka:29092 --create --if-not-exists --replication-factor 1 --partitions 1 --topic $topic; done`,
+            kafka-topics.sh --bootstrap-server kafka:29092 --topic $topic \\
+              --create --if-not-exists --replication-factor 1 --partitions 1; done`,
         ],
       },
     ],
@@ -460,7 +439,7 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
         OFFSETS_TOPIC_REPLICATION_FACTOR=1 GROUP_INITIAL_REBALANCE_DELAY_MS=0 TRANSACTION_STATE_LOG_MIN_ISR=1
         TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1 AUTO_CREATE_TOPICS_ENABLE=false
         LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS=9223372036854775807 !JMX_PORT=9997
-        JMX_OPTS=-Dcom.sun.management.jmxremote -Dcom.sun.management.jmxremote.authenticate=false -Dcom.sun.management.jmxremote.ssl=false -Djava.rmi.server.hostname=kafka -Dcom.sun.management.jmxremote.rmi.port=9997`),
+        JMX_OPTS=-Dcom.sun.management.jmxremote`),
       },
     ],
   },
@@ -485,7 +464,8 @@ export const PROJECT_FILES: readonly ComposeFile[] = [
           '-ec',
           `cub kafka-ready -b kafka:9092 1 20
             for topic in konsumer konsumer-retry; do
-            kafka-topics --zookeeper zookeeper:2181 --create --if-not-exists --replication-factor 1 --partitions 1 --topic $topic; done`,
+            kafka-topics --zookeeper zookeeper:2181 --topic $topic \\
+              --create --if-not-exists --replication-factor 1 --partitions 1; done`,
         ],
       },
     ],

@@ -292,6 +292,11 @@ test("brokers on the host's network share no port that nobody asked for", async 
   assert.deepEqual([chosen.http, chosen.isHttpPortOptional], [{ host: 'h', port: 1 }, false])
 })
 
+test('a setting that only Kafka has is refused with its reason, also as a CHRONIK_ variable', async () => {
+  const message = await refusal('CHRONIK_TRANSACTION_STATE_LOG_MIN_ISR=1 | CHRONIK_PROCESS_ROLES=broker')
+  assert.match(message, /MIN_ISR: this setting is not supported: .*\n.*ROLES: this setting is not supported: /)
+})
+
 test('Kerberos is refused by name', async () => {
   const module = 'KafkaServer { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true; };'
   for (const variable of [
