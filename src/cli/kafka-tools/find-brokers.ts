@@ -21,8 +21,15 @@ interface Search {
   /** This broker, as id@host:port. */
   readonly own: string
   readonly count: number
+  /** True if this broker has the data of a cluster of its own, so that it can't be a founder of another. */
+  readonly isStandalone: boolean
   /** The address at which clients reach this broker, for tools that are given only --zookeeper. */
   readonly bootstrap: string | undefined
+}
+
+interface Given {
+  readonly wait: string
+  readonly standalone?: true
 }
 
 const prefixOf = (connect: string): string => `${['chronik', ...connect.split('/').slice(1)].join('.')} `
@@ -55,12 +62,14 @@ export function findBrokersTool(world: CliContext): Command {
     .argument('<id@host:port>', 'this broker')
     .argument('<count>', 'the least number of brokers')
     .option('--wait <seconds>', 'how long to wait for ZooKeeper and the other brokers', '120')
-    .action(async (connect: string, own: string, count: string, { wait }: { readonly wait: string }) => {
+    .option('--standalone', 'only announce the client address')
+    .action(async (connect: string, own: string, count: string, { wait, standalone }: Given) => {
       const addresses = zooKeeperAddresses(connect)
       const search = {
         prefix: prefixOf(connect),
         bootstrap: world.environment['CHRONIK_ANNOUNCE_BOOTSTRAP'],
         own,
+        isStandalone: standalone === true,
         count: Math.min(parseWholeNumber(count, 'the number of brokers'), INITIAL_PEERS_MAX),
       }
       const deadline = new Deadline(world.env.clock, parseWholeNumber(wait, '--wait') * 1000)
@@ -96,6 +105,7 @@ async function agreeOnFounders(
   let before = ''
   if (search.bootstrap)
     await session.create(`/${search.prefix}${BOOTSTRAP}${search.bootstrap}`, '', { isEphemeral: false })
+  if (search.isStandalone) return search.own
   return poll(env, { delay: POLL_MS, timeoutMs: deadline.leftMs }, async () => {
     // Repeat the announcement, because the node that exists may belong to an earlier session, and end with it.
     await session.create(`/${announced}${search.own}`, '', { isEphemeral: true })

@@ -122,4 +122,21 @@ describe('several brokers', () => {
     )
     assert.equal(await countBrokers('localhost:9093'), 2)
   })
+
+  test('stay apart if their volumes have the data of separate clusters', async () => {
+    const brokers = [1, 2].map((id) => ({ id, volumes: { '/var/lib/kafka/data': newDirectory() } }))
+    const startAll = (more: string) =>
+      Promise.all(
+        brokers.map(({ id, volumes }) => {
+          const environment = variables(
+            `BROKER_ID=${id} ADVERTISED_LISTENERS=PLAINTEXT://localhost:${9091 + id}${more}`,
+          )
+          return startNode({ hostNetwork: true, volumes, environment })
+        }),
+      )
+    for (const container of await startAll('')) assert.equal(await container.signal('SIGTERM'), 0)
+    await startZooKeeper(['zookeeper'])
+    await startAll(' ZOOKEEPER_CONNECT=zookeeper')
+    for (const { id } of brokers) assert.equal(await countBrokers(`localhost:${9091 + id}`), 1)
+  })
 })
