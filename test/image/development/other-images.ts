@@ -8,6 +8,7 @@ import { COMBINED, variables } from './compose-file.ts'
 import {
   clientOf,
   mounted,
+  newDirectory,
   outputOf,
   roundTrip,
   startContainer,
