@@ -2,13 +2,14 @@
 // on that.
 
 import type { Command } from 'commander'
+import { messageOfError } from '../../base/error-text.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { parseAddress, parseAddresses, parseWholeNumber } from '../../base/parse-options.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
 import { NetError } from '../../env/network.ts'
-import { retry } from '../../env/retry.ts'
+import { retry, type RetryLoop } from '../../env/retry.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { explainClientError } from '../connect/cluster-errors.ts'
@@ -102,17 +103,27 @@ export async function withToolConnection<T>(
     homeFirst: true,
   })
   let isConnected = false
-  try {
+  const explain = (error: unknown): unknown => {
+    const [usesTls, usesSasl] = [config.connection.tls !== undefined, config.connection.login !== undefined]
+    const where = addresses.map(hostPort).join()
+    return explainClientError(error, { where, isConnected, usesTls, usesSasl, suggest: (words) => `chronik ${words}` })
+  }
+  // A health check is killed long before the wait ends, so its log needs each reason at once.
+  const reported = new Set<string>()
+  const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
     // As in Kafka, waiting does not help a certificate that fails verification.
-    const isRetriable = (error: unknown): boolean =>
-      error instanceof RequestError && !/certificate|self.signed|issuer/i.test(error.message)
+    if (!(error instanceof RequestError) || /certificate|self.signed|issuer/i.test(error.message)) return false
+    const reason = messageOfError(explain(error))
+    if (!loop.isExhausted && !reported.has(reason)) world.say(`warning: still trying to connect: ${reason}`)
+    reported.add(reason)
+    return true
+  }
+  try {
     await retry(world.env, { delay: RETRY_MS, timeoutMs: waitMs, isRetriable }, () => cluster.refresh([]))
     isConnected = true
     return await action({ cluster, property: config.text })
   } catch (error) {
-    const [usesTls, usesSasl] = [config.connection.tls !== undefined, config.connection.login !== undefined]
-    const where = addresses.map(hostPort).join()
-    throw explainClientError(error, { where, isConnected, usesTls, usesSasl, suggest: (words) => `chronik ${words}` })
+    throw explain(error)
   } finally {
     cluster.close()
   }

@@ -162,6 +162,20 @@ test('what is not supported is an error that names it, without a password', asyn
   }
 })
 
+test('a tool says once why it waits for a broker, and continues when the broker starts', async (t) => {
+  const port = await freePorts(1)
+  const said: string[] = []
+  const listing = runTool(['kafka-topics', '--list', '--bootstrap-server', `127.0.0.1:${port}`], {
+    say: (text) => void said.push(text),
+  })
+  await eventually(() => said.length > 0)
+  const late = await Chronik.start({ listeners: [{ name: 'PLAINTEXT', host: '127.0.0.1', port }] })
+  t.after(() => late.stop())
+  assert.equal((await listing).status, 0)
+  assert.match(said[0]!, /^warning: still trying to connect: nothing listens at 127/)
+  assert.deepEqual(said, [...new Set(said)])
+})
+
 test('cub succeeds only if the service is there', async () => {
   const statusOf = async (line: string): Promise<number> => (await runTool(`cub ${line}`.split(' '))).status
   const closed = await freePorts(1)

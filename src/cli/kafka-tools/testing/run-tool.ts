@@ -15,7 +15,7 @@ export interface ToolOutcome {
   readonly err: string
 }
 
-export interface ToolSetup extends Partial<Pick<CliContext, 'environment' | 'readFile' | 'writeSecret'>> {
+export interface ToolSetup extends Partial<Pick<CliContext, 'environment' | 'readFile' | 'say' | 'writeSecret'>> {
   readonly input?: string | Uint8Array | undefined
 }
 
