@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { bytes, count } from '../words/format.ts'
+import { bytes, count, pluralize } from '../words/format.ts'
 import { Search } from './search.tsx'
 import { EmptyPlaceholder, QueryResultView } from './state.tsx'
 
@@ -30,7 +30,7 @@ export function TopicPicker({ choose }: { readonly choose: (name: string) => voi
                   <button type="button" onClick={() => choose(name)}>
                     <strong>{name}</strong>
                     <span>
-                      {count(records)} messages, {bytes(size)}
+                      {pluralize(records, 'message')}, {bytes(size)}
                     </span>
                   </button>
                 </li>
