@@ -42,6 +42,9 @@ export class NodeScalingAdmin implements ScalingAdmin {
 
   async reassign(request: ReassignRequest): Promise<AdminResult<{ replicas: number[] }>> {
     const { controller } = this.#parts
+    // A caller may undo the move with the returned replicas, so they must include every earlier change.
+    const caughtUp = await controller.catchUp()
+    if (caughtUp.errorCode !== ErrorCode.NONE) return adminRefusalOf(caughtUp)
     const replicas = votingNodes(controller.image, request)
     const [result] = await controller.alterReassignments([request])
     return result!.errorCode === ErrorCode.NONE ? { ok: true, value: { replicas } } : adminRefusalOf(result!)

@@ -6,7 +6,7 @@ import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../secur
 import { ApiError } from '../../errors.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import type { BalanceReport, TopicVisibilityOptions } from '../../scaling/scaling-admin.ts'
-import { type Handlers, withScanConcurrencyLimit } from '../context.ts'
+import { catchUpMetadata, type Handlers, withScanConcurrencyLimit } from '../context.ts'
 import type { IsAuthorized } from '../operation.ts'
 import type { scalingOperations } from '../operations/scaling.ts'
 import { mayDescribeTopic } from '../visible.ts'
@@ -19,7 +19,9 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
     return listed({ progress, moves: wanted }, may, limit)
   },
 
-  reassign: async ({ body }, { controller }) => {
+  reassign: async ({ body }, here) => {
+    const { controller } = here
+    await catchUpMetadata(here)
     const replicas = votingNodes(controller.image, body)
     const [result] = await controller.alterReassignments([body])
     throwIfCommandFailed(result!)
