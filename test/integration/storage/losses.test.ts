@@ -159,6 +159,8 @@ test('a partition whose only replica is down is unavailable, not deleted, and in
   await cluster.write(before, 'single', ['a'])
   cluster.kill(3)
   await cluster.until('it is noticed', () => cluster.partition(1, 'single').leader === null, 2_000)
+  // Node 1 only doubts node 3, and still names it to clients, until node 2 has been up for 500 ms and confirms the loss (law R15).
+  await cluster.pass(1_000)
   const client = await cluster.connect(1)
   const { errorCode, partitions } = await metadataOf(cluster, client, 'single')
   assert.equal(errorCode, 0)
