@@ -5,6 +5,7 @@ import { appendFileSync, chmodSync, mkdtempSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, afterEach } from 'node:test'
+import { inspect } from 'node:util'
 import kafkajs from 'kafkajs'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { CertificateAuthority } from '../../../src/env/node/tls/certificate-authority.ts'
@@ -114,7 +115,14 @@ export async function roundTrip(client: kafkajs.Kafka, topic: string): Promise<v
     await consumer.connect()
     await consumer.subscribe({ topic, fromBeginning: true })
     const value = await new Promise((resolve, reject) => {
-      AbortSignal.timeout(WAIT_MS).addEventListener('abort', () => reject(new Error(`no record arrived in ${topic}`)))
+      const events: string[] = []
+      const { CRASH, GROUP_JOIN, REBALANCING, REQUEST_TIMEOUT, STOP } = consumer.events
+      for (const name of [CRASH, GROUP_JOIN, REBALANCING, REQUEST_TIMEOUT, STOP]) {
+        consumer.on(name, ({ timestamp, payload }) => events.push(`${timestamp} ${name} ${inspect(payload)}`))
+      }
+      AbortSignal.timeout(WAIT_MS).addEventListener('abort', () => {
+        reject(new Error([`no record arrived in ${topic}; the consumer's events:`, ...events].join('\n')))
+      })
       consumer.run({ eachMessage: async ({ message }) => resolve(String(message.value)) }).catch(reject)
     })
     assert.equal(value, `in ${topic}`)
