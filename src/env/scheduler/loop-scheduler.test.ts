@@ -85,12 +85,16 @@ test('a client with few bytes is quiet beside many connections that each take as
 })
 
 test('a round of large appends is short, so that its fsync overlaps the next requests', async () => {
-  const roundMsWith = async (logs: number, besideHugeBatches = false): Promise<number> => {
+  const roundMsWith = async (
+    logs: number,
+    { besideHugeBatches = false, isReplicated = false } = {},
+  ): Promise<number> => {
     const time = newTime()
     let [rounds, requests] = [0, 0]
     const batch = new RoundBatch<number>(time.scheduler, (items) => (rounds += Number(items.size > 1)))
     const append = (): void => {
       for (let i = 0; i < logs; i++) batch.defer(requests++ % (8 * logs))
+      if (isReplicated) time.scheduler.keepRoundLong()
     }
     clientOf(time, 0.25, append, 20_000).send(Infinity)
     if (besideHugeBatches) clientOf(time, 2, () => batch.defer(-1), 4 << 20).send(Infinity)
@@ -99,7 +103,8 @@ test('a round of large appends is short, so that its fsync overlaps the next req
   }
   assertNear(await roundMsWith(1), FULL_ROUND.ms)
   assertNear(await roundMsWith(100), ROUND_MS)
-  assertNear(await roundMsWith(100, true), ROUND_MS)
+  assertNear(await roundMsWith(100, { besideHugeBatches: true }), ROUND_MS)
+  assertNear(await roundMsWith(1, { isReplicated: true }), ROUND_MS)
 })
 
 test('on an idle node nothing queues, and the round ends with the turn', async () => {

@@ -22,7 +22,7 @@ export const SLICE_MS_MAX = 40
 export const ROUND_MS = 50
 export const ROUND_MS_MAX = 3 * ROUND_MS
 /**
- * A round also ends after `ms` of requests if it has `bytesPerItem` for each log or group. Larger appends would save nothing, and the
+ * A round also ends after `ms` of requests if it has `bytesPerItem` for each log. Larger appends would save nothing, and the
  * core would then idle during one long fsync, instead of working on the next round.
  */
 export const FULL_ROUND = { ms: 2, bytesPerItem: 16 * 1024 }
@@ -56,6 +56,7 @@ export class LoopScheduler {
   #roundBytes = 0
   #roundItems = 0
   #requestItems = 0
+  #isRoundLong = false
   #afterRound: (() => void)[] = []
   #roundEndsMs = 0
   /** True while `#plan` or `#runSlice` is pending. */
@@ -123,6 +124,7 @@ export class LoopScheduler {
     this.#roundSpentMs = 0
     this.#roundBytes = 0
     this.#roundItems = 0
+    this.#isRoundLong = false
     this.#activate()
   }
 
@@ -130,6 +132,11 @@ export class LoopScheduler {
   countRoundItem(isNew: boolean): void {
     this.#requestItems++
     if (isNew) this.#roundItems++
+  }
+
+  /** Keeps large appends from ending the current round early. */
+  keepRoundLong(): void {
+    this.#isRoundLong = true
   }
 
   /**
@@ -164,7 +171,7 @@ export class LoopScheduler {
 
   get #isRoundFull(): boolean {
     const hasLargeAppends = this.#roundBytes >= this.#roundItems * FULL_ROUND.bytesPerItem
-    return this.#roundSpentMs >= (hasLargeAppends ? FULL_ROUND.ms : ROUND_MS)
+    return this.#roundSpentMs >= (hasLargeAppends && !this.#isRoundLong ? FULL_ROUND.ms : ROUND_MS)
   }
 
   #nextStep(nowMs: number): BackgroundStep | undefined {
