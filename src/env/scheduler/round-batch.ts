@@ -19,8 +19,7 @@ export class RoundBatch<T> {
       this.#items = new Set()
       this.#scheduler.afterRound(this.#endRound)
     }
-    const { size } = this.#items
-    this.#scheduler.countRoundItem(this.#items.add(item).size > size)
+    this.#items.add(item)
     return true
   }
 
