@@ -80,7 +80,8 @@ export class RaftGroupScheduler<Group extends ScheduledGroup> {
 
   /** Schedules the group's `pump` for the end of this event loop turn, or of the round if a bulk client has appended. */
   markDirty(group: Group): void {
-    if (this.#bulk.defer(group)) return
+    // Each round costs every follower a turn and an fsync, however large its appends are.
+    if (this.#bulk.defer(group)) return this.#options.env.scheduler.keepRoundLong()
     this.#dirty.add(group)
     this.#pumping ??= this.#options.env.timers.soon(this.#pump)
   }

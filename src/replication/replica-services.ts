@@ -24,6 +24,7 @@ import type { RaftGroup } from './group/group.ts'
 import type { RaftGroupServices } from './group/group-services.ts'
 import { type DamagedReplica, ReplicaRepairer, type ReplicaRepairerOptions } from './loss/healing.ts'
 import type { DamagedActivity } from './loss/replica-repair.ts'
+import { ExpressBudget } from './leader/express-budget.ts'
 import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'
@@ -55,6 +56,7 @@ export class ReplicaServices implements RaftGroupServices {
   readonly timing: RaftTiming
   readonly diskReads: CatchUpReadScheduler
   readonly gains = new FollowerGains()
+  readonly express = new ExpressBudget()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
   readonly remoteStarts: TieredRangeVerifier
@@ -68,6 +70,7 @@ export class ReplicaServices implements RaftGroupServices {
    */
   onEstablished: ((group: RaftGroup) => void) | undefined
   readonly #host: StandaloneRaftOptions['env']['host']
+  readonly #loop: StandaloneRaftOptions['env']['scheduler']
   readonly #scheduler: RaftGroupScheduler<RaftGroup>
   readonly #onProgress: ReplicaServicesOptions['onProgress']
   readonly #onChanged: ReplicaServicesOptions['onChanged']
@@ -96,6 +99,7 @@ export class ReplicaServices implements RaftGroupServices {
     this.observer = observer
     this.diskReads = new CatchUpReadScheduler(env.scheduler)
     this.#host = env.host
+    this.#loop = env.scheduler
     this.cluster = cluster
     this.#scheduler = new RaftGroupScheduler({
       env,
@@ -184,6 +188,10 @@ export class ReplicaServices implements RaftGroupServices {
     if (leader !== undefined || comparePositions(message.end, end) >= 0) return
     this.#outdatedVoters.set(group, from)
     if (this.#electionPriorityOf(group) === 'preferred') elections.promote(group, 'preferred')
+  }
+
+  isClientQuiet(): boolean {
+    return this.#loop.isQuiet
   }
 
   hasBacklog(to: NodeId): boolean {

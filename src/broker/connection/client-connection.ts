@@ -224,7 +224,7 @@ export class ClientConnection implements InputHolder {
         this.#start(frame, budget)
         requests.release(frame)
       } finally {
-        scheduler?.end(this.#scheduled)
+        scheduler?.end(this.#scheduled, frame.length)
       }
     }
     this.#isPumping = false

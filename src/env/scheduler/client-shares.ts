@@ -9,8 +9,13 @@ const WINDOW_MS = 1_000
 export const NEGLIGIBLE_SHARE = 0.002
 /** A client that has used e times as much as another is queued as if it had arrived this much later. */
 const HANDICAP_MS = 100
-/** A client is quiet if it uses less than this fraction of what a typical one does. */
-const QUIET_FRACTION = 1 / 2
+/**
+ * A client is quiet if it takes less than this fraction of a typical one's CPU time, or sends less than this of its bytes. Bytes stand
+ * for the writes and the replication that follow a request, whose time is charged to nobody.
+ */
+const QUIET_FRACTION = { cpu: 1 / 2, bytes: 1 / 4 }
+/** A client with this share needs rounds, however few its bytes are beside those of another tenant. */
+const QUIET_SHARE_MAX = 0.05
 /** The CPU time over which the typical client is averaged. */
 const TYPICAL_OVER_MS = 20
 /** A request is charged at most this, the client's usage and its previous request, because a GC pause may have struck it. */
@@ -19,6 +24,8 @@ const FIRST_CHARGE_MS_MAX = 0.5
 /** One connection's place in the scheduler. Only the scheduler changes its fields. */
 export class ScheduledClient extends RecentUsage {
   readonly resume: () => void
+  /** The bytes of its requests. */
+  readonly sent = new RecentUsage(WINDOW_MS)
   isWaiting = false
   waitingSinceMs = 0
   rankMs = 0
@@ -35,13 +42,17 @@ export class ClientShares {
   readonly #waiting = new Heap<ScheduledClient>((a, b) => a.rankMs < b.rankMs)
   /** The average share of the clients, weighted by the time that they take. */
   #typicalShare = 0
+  /** Their average bytes per millisecond, weighted in the same way. */
+  #typicalRate = 0
 
   get isEmpty(): boolean {
     return this.#waiting.size === 0
   }
 
-  isQuiet(share: number): boolean {
-    return this.#typicalShare > NEGLIGIBLE_SHARE && share < QUIET_FRACTION * this.#typicalShare
+  isQuiet(client: ScheduledClient, share: number, nowMs: number): boolean {
+    if (this.#typicalShare <= NEGLIGIBLE_SHARE) return false
+    if (share < QUIET_FRACTION.cpu * this.#typicalShare) return true
+    return share < QUIET_SHARE_MAX && client.sent.share(nowMs) < QUIET_FRACTION.bytes * this.#typicalRate
   }
 
   /** Whether a client with this share that arrives now goes before all that wait. */
@@ -63,12 +74,15 @@ export class ClientShares {
     return client
   }
 
-  charge(client: ScheduledClient, ms: number, nowMs: number): void {
+  charge(client: ScheduledClient, ms: number, bytes: number, nowMs: number): void {
     const share = client.share(nowMs)
     const chargedMs = Math.min(ms, FIRST_CHARGE_MS_MAX + share * WINDOW_MS + client.previousRequestMs)
     client.previousRequestMs = ms
     client.add(chargedMs, nowMs)
-    this.#typicalShare += (share - this.#typicalShare) * Math.min(1, chargedMs / TYPICAL_OVER_MS)
+    client.sent.add(bytes, nowMs)
+    const weight = Math.min(1, chargedMs / TYPICAL_OVER_MS)
+    this.#typicalShare += (share - this.#typicalShare) * weight
+    this.#typicalRate += (client.sent.share(nowMs) - this.#typicalRate) * weight
   }
 }
 

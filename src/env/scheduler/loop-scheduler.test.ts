@@ -5,19 +5,19 @@ import { test } from 'node:test'
 import { FakeClock } from '../testing/fake-clock.ts'
 import type { BackgroundKind } from './background-shares.ts'
 import { ScheduledClient } from './client-shares.ts'
-import { ROUND_MS } from './loop-scheduler.ts'
+import { FULL_ROUND, ROUND_MS } from './loop-scheduler.ts'
 import { RoundBatch } from './round-batch.ts'
 
 const newTime = () => new FakeClock({ microtasks: 3 })
 
-function clientOf(time: FakeClock, requestMs: number, onRequest = (): void => {}) {
+function clientOf(time: FakeClock, requestMs: number, onRequest = (): void => {}, requestBytes = 100) {
   const pump = (): void => {
     while (client.queued > 0 && time.scheduler.begin(scheduled)) {
       client.queued--
       client.usedMs += requestMs
       onRequest()
       time.stall(requestMs)
-      time.scheduler.end(scheduled)
+      time.scheduler.end(scheduled, requestBytes)
     }
   }
   const scheduled = new ScheduledClient(pump)
@@ -68,6 +68,43 @@ test('a quiet client starts at once beside busy ones, and only their work waits 
   }
   assertNear(flushed.length, 20)
   assert.equal(batch.defer('outside a request'), false)
+})
+
+test('a client with few bytes is quiet beside many connections that each take as little time', async () => {
+  const time = newTime()
+  for (let i = 0; i < 50; i++) clientOf(time, 0.5, () => {}, 100_000).send(Infinity)
+  const wasBulk = new Map([100, 100_000].map((bytes) => [bytes, false]))
+  const clients = [...wasBulk.keys()].map((bytes) =>
+    clientOf(time, 0.5, () => wasBulk.set(bytes, time.scheduler.isBulk), bytes),
+  )
+  for (let i = 0; i < 100; i++) {
+    await time.advance(30)
+    for (const client of clients) client.send(1)
+  }
+  assert.deepEqual([...wasBulk.values()], [false, true])
+})
+
+test('a round of large appends is short, so that its fsync overlaps the next requests', async () => {
+  const roundMsWith = async (
+    logs: number,
+    { besideHugeBatches = false, isReplicated = false } = {},
+  ): Promise<number> => {
+    const time = newTime()
+    let [rounds, requests] = [0, 0]
+    const batch = new RoundBatch<number>(time.scheduler, (items) => (rounds += Number(items.size > 1)))
+    const append = (): void => {
+      for (let i = 0; i < logs; i++) batch.defer(requests++ % (8 * logs))
+      if (isReplicated) time.scheduler.keepRoundLong()
+    }
+    clientOf(time, 0.25, append, 20_000).send(Infinity)
+    if (besideHugeBatches) clientOf(time, 2, () => batch.defer(-1), 4 << 20).send(Infinity)
+    await time.advance(2_000)
+    return 2_000 / rounds
+  }
+  assertNear(await roundMsWith(1), FULL_ROUND.ms)
+  assertNear(await roundMsWith(100), ROUND_MS)
+  assertNear(await roundMsWith(100, { besideHugeBatches: true }), ROUND_MS)
+  assertNear(await roundMsWith(1, { isReplicated: true }), ROUND_MS)
 })
 
 test('on an idle node nothing queues, and the round ends with the turn', async () => {

@@ -4,7 +4,7 @@
 //   with a whole turn of the event loop between two of them.
 // - The client that has used the least CPU time lately goes next, however many requests the others have pipelined (client-shares.ts).
 // - Slices would make journal frames and replication messages small. So what *bulk* clients append is written and sent once per
-//   *round*, which ends when no client waits any more, or after `ROUND_MS`. A quiet client's appends leave at once.
+//   *round*, which ends when no client waits any more, or when it is full. A quiet client's appends leave at once.
 // - Background work gets its share (background-shares.ts), and more of the time that clients leave.
 
 import { assert } from '../../base/assert.ts'
@@ -21,6 +21,11 @@ export const SLICE_MS_MAX = 40
 /** A round ends when bulk clients have had this much of the CPU, or else when it has lasted `ROUND_MS_MAX`. */
 export const ROUND_MS = 50
 export const ROUND_MS_MAX = 3 * ROUND_MS
+/**
+ * A round also ends after `ms` of requests if it has `bytesPerItem` for each log. Larger appends would save nothing, and the
+ * core would then idle during one long fsync, instead of working on the next round.
+ */
+export const FULL_ROUND = { ms: 2, bytesPerItem: 16 * 1024 }
 /** The node is idle this long after a client's request, which usually leaves that request the time to commit. */
 const IDLE_AFTER_MS = 2
 
@@ -48,6 +53,10 @@ export class LoopScheduler {
   /** When the last slice ended, or the first work had to wait. */
   #yieldedMs = 0
   #roundSpentMs = 0
+  #roundBytes = 0
+  #roundItems = 0
+  #requestItems = 0
+  #isRoundLong = false
   #afterRound: (() => void)[] = []
   #roundEndsMs = 0
   /** True while `#plan` or `#runSlice` is pending. */
@@ -66,6 +75,11 @@ export class LoopScheduler {
     return this.#isBulk
   }
 
+  /** True during a request of a quiet client. Its appends may overtake those of others. */
+  get isQuiet(): boolean {
+    return this.#running !== undefined && !this.#isBulk
+  }
+
   /** Returns true if the client may start one request now, and must then call `end`. Otherwise the client waits for its `resume`. */
   begin(client: ScheduledClient): boolean {
     if (client.isWaiting) return false
@@ -76,7 +90,7 @@ export class LoopScheduler {
     const limitMs = share < NEGLIGIBLE_SHARE ? SLICE_MS_MAX : this.#sliceMs
     if (isNext && this.#spentMs < limitMs && this.#running === undefined) {
       this.#running = client
-      this.#isBulk = !this.#clients.isQuiet(share)
+      this.#isBulk = !this.#clients.isQuiet(client, share, nowMs)
       this.#beganMs = nowMs
       return true
     }
@@ -86,12 +100,15 @@ export class LoopScheduler {
     return false
   }
 
-  end(client: ScheduledClient): void {
+  end(client: ScheduledClient, requestBytes: number): void {
     assert(client === this.#running, 'a request ends that has not begun')
     const nowMs = this.#clock.monotonicMs()
     const ms = Math.max(nowMs - this.#beganMs, this.#taskMsMin)
-    this.#clients.charge(client, ms, nowMs)
+    this.#clients.charge(client, ms, requestBytes, nowMs)
     this.#roundSpentMs += ms
+    // One huge batch must not end the round for another tenant's small ones.
+    this.#roundBytes += Math.min(requestBytes, 2 * this.#requestItems * FULL_ROUND.bytesPerItem)
+    this.#requestItems = 0
     this.#spentMs += ms
     this.#lastRequestMs = nowMs
     this.#running = undefined
@@ -105,7 +122,21 @@ export class LoopScheduler {
     if (this.#afterRound.push(callback) > 1) return
     this.#roundEndsMs = this.#clock.monotonicMs() + ROUND_MS_MAX
     this.#roundSpentMs = 0
+    this.#roundBytes = 0
+    this.#roundItems = 0
+    this.#isRoundLong = false
     this.#activate()
+  }
+
+  /** Counts a log or Raft group that the running request leaves to the end of the round. `isNew`: it was not waiting yet. */
+  countRoundItem(isNew: boolean): void {
+    this.#requestItems++
+    if (isNew) this.#roundItems++
+  }
+
+  /** Keeps large appends from ending the current round early. */
+  keepRoundLong(): void {
+    this.#isRoundLong = true
   }
 
   /**
@@ -135,7 +166,12 @@ export class LoopScheduler {
     // A step runs in microtasks, so only the next callback can tell how long it took.
     if (step !== undefined) this.#timers.soon(() => this.#startStep(step))
     if (this.#isActive) this.#timers.soon(this.#runSlice)
-    if (!hasClients || this.#roundSpentMs >= ROUND_MS || nowMs >= this.#roundEndsMs) this.#endRound()
+    if (!hasClients || this.#isRoundFull || nowMs >= this.#roundEndsMs) this.#endRound()
+  }
+
+  get #isRoundFull(): boolean {
+    const hasLargeAppends = this.#roundBytes >= this.#roundItems * FULL_ROUND.bytesPerItem
+    return this.#roundSpentMs >= (hasLargeAppends && !this.#isRoundLong ? FULL_ROUND.ms : ROUND_MS)
   }
 
   #nextStep(nowMs: number): BackgroundStep | undefined {

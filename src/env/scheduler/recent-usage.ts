@@ -1,4 +1,5 @@
-// The CPU time that a client or a kind of background work has used lately. It decays exponentially, so nothing has to reset it.
+// The CPU time or the bytes that a client or a kind of background work has used lately. The value decays exponentially, so nothing has
+// to reset it.
 
 export class RecentUsage {
   readonly #windowMs: number
@@ -10,13 +11,13 @@ export class RecentUsage {
     this.#windowMs = windowMs
   }
 
-  /** As a fraction of the CPU. */
+  /** The amount per millisecond. For CPU time, that is a fraction of the CPU. */
   share(nowMs: number): number {
     return this.#share * Math.exp((this.#atMs - nowMs) / this.#windowMs)
   }
 
-  add(ms: number, nowMs: number): void {
-    this.#share = this.share(nowMs) + ms / this.#windowMs
+  add(amount: number, nowMs: number): void {
+    this.#share = this.share(nowMs) + amount / this.#windowMs
     this.#atMs = nowMs
   }
 }

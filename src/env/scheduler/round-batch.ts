@@ -19,7 +19,8 @@ export class RoundBatch<T> {
       this.#items = new Set()
       this.#scheduler.afterRound(this.#endRound)
     }
-    this.#items.add(item)
+    const { size } = this.#items
+    this.#scheduler.countRoundItem(this.#items.add(item).size > size)
     return true
   }
 

@@ -1,6 +1,7 @@
 // Sends one group's messages to its peers: as entries of a shared, batched frame where possible, and otherwise as separate frames.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
+import type { Lane } from '../../peers/transport/transport.ts'
 import type { Message } from '../../raft/messages.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import * as entry from '../batched/entry-codec.ts'
@@ -32,9 +33,15 @@ export class GroupSender {
    * Copies the append into the shared, batched frame. Returns false if that is not possible, and the caller must then send an
    * `AppendFrame`.
    */
-  batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.ContiguousBatches): boolean {
+  batchAppend(
+    to: NodeId,
+    lane: Lane,
+    plan: AppendPlan,
+    fields: entry.AppendFields,
+    run: entry.ContiguousBatches,
+  ): boolean {
     if (!entry.isBatchableAppend(plan, fields)) return false
-    const space = this.#node.addEntry(to, 'data', entry.appendEntrySize(this.key, run.bytes))
+    const space = this.#node.addEntry(to, lane, entry.appendEntrySize(this.key, run.bytes))
     if (space === undefined) return false
     entry.putAppend(space, this.key, fields, run)
     return true

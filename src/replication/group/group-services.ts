@@ -12,6 +12,7 @@ import type { Store, StoredLog } from '../../storage/store.ts'
 import type { CatchUpThrottle } from '../catch-up/catch-up-throttle.ts'
 import type { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
 import type { FollowerGains } from '../catch-up/follower-gains.ts'
+import type { ExpressBudget } from '../leader/express-budget.ts'
 import type { DamagedActivity } from '../loss/replica-repair.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
@@ -29,6 +30,9 @@ export interface RaftGroupServices {
   /** Schedules the catch-up reads that cannot be served from memory. */
   readonly diskReads: CatchUpReadScheduler
   readonly gains: FollowerGains
+  readonly express: ExpressBudget
+  /** True during a request of a quiet client, on a node that others keep busy. */
+  isClientQuiet(): boolean
   /** Limits concurrent snapshot transfers, because each is held in memory. */
   readonly installs: Limiter
   readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>

@@ -5,6 +5,7 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import { payloadCrc } from '../../peers/transport/frames.ts'
 import type { NextReplicationMessage } from '../../raft/events.ts'
+import type { Lane } from '../../peers/transport/transport.ts'
 import type { Raft } from '../../raft/raft.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { LogReadResult } from '../../storage/store.ts'
@@ -67,9 +68,9 @@ export class AppendFrame {
   }
 
   /** Returns false if the lane refused the frame. */
-  sendTo(follower: NodeId): boolean {
+  sendTo(follower: NodeId, lane: Lane): boolean {
     const onTaken = this.#release && this.close
-    const isQueued = this.#node.send(follower, 'data', this.#chunks, { crc: this.#crc, onTaken })
+    const isQueued = this.#node.send(follower, lane, this.#chunks, { crc: this.#crc, onTaken })
     if (isQueued) this.#refCount++
     return isQueued
   }

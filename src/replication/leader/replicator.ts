@@ -15,6 +15,8 @@ import type { WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
 import type { GroupSender } from '../group/group-sender.ts'
 import { SnapshotSender } from '../catch-up/snapshot-sender.ts'
+import { EXPRESS_APPEND_BYTES_MAX } from './express-budget.ts'
+import { FollowerLane } from './follower-lane.ts'
 import { SendWindow } from './send-window.ts'
 
 /** The size limit of one append. A single batch that exceeds it is still sent. */
@@ -28,6 +30,7 @@ const BACKLOGGED_WINDOW_BYTES = 128 << 10
 interface Peer {
   reading: boolean
   readonly window: SendWindow
+  readonly lane: FollowerLane
   /** The follower has lost its snapshot and asked for the leader's. */
   snapshotAsked: boolean
   /** Called when the throttle gives this follower its turn. */
@@ -72,6 +75,8 @@ export class Replicator {
   #fresh: UnsentBatches | undefined
   /** True if the followers had been sent everything before `#fresh`. */
   #isOnlyFreshUnsent = false
+  /** From this offset on, the log has only small appends of quiet clients. */
+  #quietFrom = Infinity
   #sendsCommitsPromptly = false
 
   constructor(options: ReplicatorOptions) {
@@ -92,6 +97,8 @@ export class Replicator {
 
   /** Keeps the batches that the leader has just appended until the next `pump`, so that they can be sent without reading the log. */
   appended(batches: Uint8Array, from: Offset, end: Position): void {
+    const isQuiet = this.#node.isClientQuiet() && batches.length <= EXPRESS_APPEND_BYTES_MAX
+    this.#quietFrom = isQuiet ? Math.min(this.#quietFrom, from) : Infinity
     if (this.#fresh !== undefined) this.#fresh.add(batches, end)
     else if (this.#raft.followers.size > 0) {
       this.#fresh = new UnsentBatches(batches, from, end)
@@ -213,11 +220,38 @@ export class Replicator {
   /** Sends one append if the throttle allows it. Returns false if nothing more should be sent to this follower for now. */
   #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const sides = plan.from < plan.below ? this.catchUp.throttleOf(node, plan.from) : undefined
+    if (!this.#chooseLane(node, peer, plan, sides !== undefined)) return false
     if (sides === undefined) {
       return !this.#sendBatched(node, peer, plan) && this.#readAndSend(node, peer, plan, undefined)
     }
     const permit = this.#node.throttle.acquire(node, sides, peer.resume)
     return permit !== undefined && this.#readAndSend(node, peer, plan, permit)
+  }
+
+  /** Returns false if the append waits to change lanes. */
+  #chooseLane(node: NodeId, { lane, window }: Peer, { from, below, probe }: AppendPlan, isThrottled: boolean): boolean {
+    if (from === below && !probe) return true
+    if (lane.current === 'data' && this.#quietFrom >= below) return true
+    const { match, logStartSent } = this.#raft.followers.get(node)!
+    const { commit, logStart } = this.#raft.appendFields
+    const isLive = !isThrottled && !probe && from >= this.#stored.memoryStart
+    // A follower that stops acknowledging, as a damaged one does, must not use up the budget of all groups.
+    const hasRoom = window.bytes < EXPRESS_APPEND_BYTES_MAX && this.#node.express.hasRoom(node)
+    return lane.choose({
+      isExpress: this.#quietFrom <= match.offset && isLive && hasRoom,
+      hasInFlight: window.bytes > 0,
+      mayWait: commit.offset <= from && logStartSent === logStart,
+      nowMs: this.#node.clock.monotonicMs(),
+    })
+  }
+
+  #addInFlight(node: NodeId, peer: Peer, upTo: Position, bytes: number, permit?: CatchUpPermit): void {
+    peer.window.add(
+      upTo,
+      bytes,
+      permit,
+      peer.lane.current === 'control' ? this.#node.express.take(node, bytes) : undefined,
+    )
   }
 
   /**
@@ -228,24 +262,28 @@ export class Replicator {
     const fresh = this.#fresh?.canServe(plan) === true ? this.#fresh : undefined
     if (fresh === undefined && plan.from < plan.below) return false
     const run = fresh ?? { from: plan.from, chunks: [], bytes: 0 }
-    if (!this.#sender.batchAppend(node, plan, this.#raft.appendFields, run)) return false
+    if (!this.#sender.batchAppend(node, peer.lane.current, plan, this.#raft.appendFields, run)) return false
     this.#raft.sent(node, fresh?.end ?? plan.prev)
-    if (fresh !== undefined) peer.window.add(fresh.end, fresh.bytes, undefined)
+    if (fresh !== undefined) this.#addInFlight(node, peer, fresh.end, fresh.bytes)
     return true
   }
 
   #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan, permit: CatchUpPermit | undefined): boolean {
-    const made = this.#frames.find((frame) => frame.carriesOut(plan))
+    const isExpress = peer.lane.current === 'control'
+    const made = this.#frames.find(
+      (one) => one.carriesOut(plan) && (!isExpress || one.bytes <= EXPRESS_APPEND_BYTES_MAX),
+    )
     if (made !== undefined) return this.#sendAppend(node, made, permit)
     const { from, below } = plan
     if (from === below) return this.#sendAppend(node, this.#frameOf(plan, undefined), permit)
     // Thousands of groups may wait for one lane, and each would otherwise read its records again whenever the lane drains.
-    if (!this.#node.hasRoom(node)) {
+    if (!isExpress && !this.#node.hasRoom(node)) {
       permit?.release()
       this.#options.awaitDrain()
       return false
     }
-    const maxBytes = permit?.maxBytes ?? (this.#node.hasBacklog(node) ? BACKLOGGED_WINDOW_BYTES : MESSAGE_BYTES_MAX)
+    const bulkBytesMax = this.#node.hasBacklog(node) ? BACKLOGGED_WINDOW_BYTES : MESSAGE_BYTES_MAX
+    const maxBytes = permit?.maxBytes ?? (isExpress ? EXPRESS_APPEND_BYTES_MAX : bulkBytesMax)
     const read = () => this.#stored.read({ from, below, maxBytes })
     let bytes: LogReadResult | Promise<LogReadResult>
     try {
@@ -310,8 +348,9 @@ export class Replicator {
   }
 
   #sendAppend(node: NodeId, frame: AppendFrame, permit: CatchUpPermit | undefined): boolean {
+    const peer = this.#peer(node)
     const isReadable = frame.isReadableBy(node)
-    if (!isReadable || !frame.sendTo(node)) {
+    if (!isReadable || !frame.sendTo(node, peer.lane.current)) {
       permit?.release()
       if (isReadable) this.#options.awaitDrain()
       else this.#options.defer(node)
@@ -320,7 +359,7 @@ export class Replicator {
     const { upTo, bytes } = frame
     this.#raft.sent(node, upTo)
     permit?.sent(bytes)
-    if (bytes > 0) this.#peer(node).window.add(upTo, bytes, permit)
+    if (bytes > 0) this.#addInFlight(node, peer, upTo, bytes, permit)
     return true
   }
 
@@ -354,6 +393,7 @@ export class Replicator {
     const peer: Peer = {
       reading: false,
       window: new SendWindow(),
+      lane: new FollowerLane(),
       snapshotAsked: false,
       resume: () => {
         if (this.#peers.get(node) !== peer) return

@@ -9,6 +9,7 @@ interface InFlight {
   readonly upTo: Position
   readonly bytes: number
   readonly permit: CatchUpPermit | undefined
+  readonly releaseExpress: (() => void) | undefined
   next: InFlight | undefined
 }
 
@@ -25,8 +26,8 @@ export class SendWindow {
     return this.#bytes >= WINDOW_BYTES_MAX
   }
 
-  add(upTo: Position, bytes: number, permit: CatchUpPermit | undefined): void {
-    const sent: InFlight = { upTo, bytes, permit, next: undefined }
+  add(upTo: Position, bytes: number, permit: CatchUpPermit | undefined, releaseExpress?: () => void): void {
+    const sent: InFlight = { upTo, bytes, permit, releaseExpress, next: undefined }
     if (this.#newest === undefined) this.#oldest = sent
     else this.#newest.next = sent
     this.#newest = sent
@@ -54,5 +55,6 @@ export class SendWindow {
     oldest.next = undefined
     this.#bytes -= oldest.bytes
     oldest.permit?.release()
+    oldest.releaseExpress?.()
   }
 }

@@ -22,6 +22,7 @@ import type { RaftGroupServices } from '../group/group-services.ts'
 import { DEFAULT_TIMING } from '../options.ts'
 import { type FrameSendOptions, payloadCrc } from '../../peers/transport/frames.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
+import { ExpressBudget } from '../leader/express-budget.ts'
 import { at, FakeLog, type FakeLogOptions, buildSingleRecordBatch, formatLogPosition } from './fake-log.ts'
 
 export interface RaftGroupHarnessOptions extends FakeLogOptions {
@@ -83,6 +84,9 @@ export class RaftGroupHarness {
 
   /** The followers whose data lane has a backlog. */
   readonly backlogged = new Set<number>()
+  /** Whether the writes come from a quiet client. */
+  isClientQuiet = false
+  readonly express = new ExpressBudget()
 
   constructor(options: RaftGroupHarnessOptions = {}) {
     const tell = (what: string): void => void this.trace.push(what)
@@ -240,6 +244,8 @@ export class RaftGroupHarness {
       timing: DEFAULT_TIMING,
       diskReads: new CatchUpReadScheduler({ pace: () => Promise.resolve() }),
       gains: new FollowerGains(),
+      express: this.express,
+      isClientQuiet: () => this.isClientQuiet,
       installs: this.installs,
       observer: { stepped: () => {}, closed: () => tell('closed') },
       isUp: (node) => node === 1 || this.up.has(node),

@@ -6,6 +6,7 @@ import { ClientShares } from '../../../../src/env/scheduler/client-shares.ts'
 import { LoopScheduler } from '../../../../src/env/scheduler/loop-scheduler.ts'
 import { CpuProfile } from '../../../../src/env/sim/cpu-profile.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
+import { ExpressBudget } from '../../../../src/replication/leader/express-budget.ts'
 import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
 import { CommitGroup } from '../../../../src/storage/journal/commit-group.ts'
 import { batchOf, produce } from '../../../../src/broker/testing/requests.ts'
@@ -64,6 +65,38 @@ async function brokenBounds(): Promise<string[]> {
 
 test('a quiet producer stays fast, and busy ones share the rest equally and in large batches', async () => {
   assert.deepEqual(await brokenBounds(), [])
+})
+
+/** The median latency of a quiet producer while a tenant's records fill the links to the followers. */
+async function latencyBesideFullLinks(): Promise<number> {
+  const cluster = SimCluster.off()
+  const { simulation } = cluster
+  await cluster.boot(...cluster.ids)
+  for (const topic of ['busy', 'quiet']) await cluster.create(topic, { assignments: [[1, 2, 3]] })
+  const [quiet, busy] = [await cluster.connect(1), await cluster.connect(1)]
+  for (const id of [2, 3]) {
+    simulation.network.setLink(cluster.host(1).name, cluster.host(id).name, { bytesPerMs: 10_000, isRateStrict: true })
+  }
+  const keepSending = async (): Promise<void> => {
+    while ((await produce(busy, 'busy', batchOf(['x'.repeat(20_000)]))).errorCode === 0);
+    assert.fail('a request of the tenant has failed')
+  }
+  for (let n = 0; n < 30; n++) void keepSending()
+  await cluster.pass(300)
+  const latenciesMs: number[] = []
+  for (let i = 0; i < 9; i++) {
+    const sentMs = simulation.nowMs
+    await cluster.write(quiet, 'quiet', ['event'])
+    latenciesMs.push(simulation.nowMs - sentMs)
+    await cluster.pass(17)
+  }
+  return latenciesMs.toSorted((a, b) => a - b)[4]!
+}
+
+test("a quiet producer's appends overtake the bulk data on full links", async (t) => {
+  assert.ok((await latencyBesideFullLinks()) < 5)
+  t.after(replaceMethod(ExpressBudget.prototype, 'hasRoom', () => false))
+  assert.ok((await latencyBesideFullLinks()) > 15)
 })
 
 const BUGS = [
