@@ -1,31 +1,25 @@
 // Prompts for a password at the terminal without echoing it.
 
 import { Failure } from '../../base/failure.ts'
+import { isTerminal, type PromptStreams, readTypedInput } from './typed-input.ts'
 
 const [CTRL_C, CTRL_D, ESCAPE] = ['\u0003', '\u0004', '\u001b']
 
 /** Returns undefined if standard input or standard error is not a terminal. */
-export function createPasswordPrompt(): ((question: string) => Promise<string>) | undefined {
-  const { stdin, stderr } = process
-  if (!stdin.isTTY || !stderr.isTTY) return undefined
+export function createPasswordPrompt(
+  streams: PromptStreams = process,
+): ((question: string) => Promise<string>) | undefined {
+  if (!isTerminal(streams)) return undefined
+  const { stdin, stderr } = streams
   return async (question) => {
-    stderr.write(question)
     stdin.setRawMode(true)
+    stderr.write(question)
     try {
-      return await new Promise<string>((resolve, reject) => {
-        const line = new TypedPasswordBuffer()
-        const take = (chunk: Uint8Array): void => {
-          const ended = line.take(chunk)
-          if (ended === undefined) return
-          stdin.off('data', take)
-          if (ended === 'entered') resolve(line.text)
-          else reject(new Failure('stopped; nothing was changed'))
-        }
-        stdin.on('data', take)
-      })
+      const line = new TypedPasswordBuffer()
+      if ((await readTypedInput(stdin, (chunk) => line.take(chunk))) === 'entered') return line.text
+      throw new Failure('stopped; nothing was changed')
     } finally {
       stdin.setRawMode(false)
-      stdin.pause()
       stderr.write('\n')
     }
   }

@@ -1,15 +1,19 @@
 // Asks the user a yes/no question at the terminal.
 
+import { isTerminal, type PromptStreams, readTypedInput } from './typed-input.ts'
+
 /** Returns undefined if standard input or standard error is not a terminal. Any answer other than y or yes means no. */
-export function createYesNoPrompt(): ((question: string) => Promise<boolean>) | undefined {
-  if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined
+export function createYesNoPrompt(
+  streams: PromptStreams = process,
+): ((question: string) => Promise<boolean>) | undefined {
+  if (!isTerminal(streams)) return undefined
   return async (question) => {
-    process.stderr.write(question)
+    streams.stderr.write(question)
     let answer = ''
-    for await (const chunk of process.stdin) {
+    await readTypedInput(streams.stdin, (chunk) => {
       answer += String(chunk)
-      if (answer.includes('\n')) break
-    }
+      return answer.includes('\n') ? 'entered' : undefined
+    })
     return /^\s*y(es)?\s*$/i.test(answer)
   }
 }
