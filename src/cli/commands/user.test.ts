@@ -28,7 +28,10 @@ test('users are added, listed, given another password, and deleted', async (t) =
   const path = join(folder, 'password')
   await writeFile(path, 'from a file\n')
   await chmod(path, 0o600)
-  assert.equal(await saysOf(`user add bob --password-file ${path}`), '0 changed the password of bob')
+  assert.match(
+    await saysOf(`user add bob --password-file ${path}`),
+    /^0 changed the password of bob\nwarning: bob already existed, and its old password no longer works/,
+  )
   const { out } = await run('user list --json')
   assert.deepEqual(
     out
@@ -62,6 +65,35 @@ test('commands authenticate with the client config file, and say what to do if i
   const wrong = await list(`--command-config ${await fileWith('other')}`)
   assert.match(wrong.said, /user admin: Authentication failed/)
   assert.match((await list('')).said, /requires SASL, use --command-config/)
+})
+
+test('at a terminal, a password is replaced only after confirmation', async (t) => {
+  const NAME = 'SASL_PLAINTEXT'
+  const node = await Chronik.start({
+    listeners: [{ name: NAME, securityProtocol: NAME, host: '127.0.0.1', port: 0 }],
+    firstUser: { name: 'admin', password: 'secret' },
+  })
+  t.after(() => node.stop())
+  const folder = temporaryFolder('user', t)
+  const admin = join(folder, 'admin')
+  await writeFile(admin, `security.protocol=${NAME}\nsasl.username=admin\nsasl.password=secret\n`)
+  const run = createCommandRunner(node.bootstrap)
+  const add = (flags: string, answer: boolean) =>
+    run(`user add alice --command-config ${admin} ${flags}`, { answer, secrets: ['typed', 'typed'] })
+  const authenticates = async (directory: string): Promise<boolean> =>
+    (await run(`topic list --command-config ${folder}/${directory}/alice.properties`)).code === 0
+
+  assert.equal((await add(`--client-files ${folder}/first`, false)).code, 0, 'a new user needs no confirmation')
+  for (const flags of ['', `--client-files ${folder}/first`]) {
+    const refused = await add(flags, false)
+    assert.equal(refused.code, 1)
+    assert.match(refused.said, /nothing was changed; .*chronik acl add --user alice/)
+    assert.equal(await authenticates('first'), true)
+  }
+  assert.equal((await add(`--client-files ${folder}/second`, true)).code, 0)
+  assert.deepEqual([await authenticates('first'), await authenticates('second')], [false, true])
+  assert.equal((await add('--yes', false)).said, 'changed the password of alice')
+  assert.equal(await authenticates('second'), false)
 })
 
 test('a user is added with ACLs and with client config files', async (t) => {

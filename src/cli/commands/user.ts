@@ -56,6 +56,7 @@ interface Add extends KafkaConnectionOptions, Pick<AclResourceOptions, 'topic' |
   readonly passwordFile?: string
   readonly clientFiles?: string
   readonly allow?: readonly string[]
+  readonly yes?: boolean
 }
 
 function add(world: () => CliContext): Command {
@@ -71,13 +72,15 @@ function add(world: () => CliContext): Command {
     .option('-t, --topic <name>', 'a topic that --allow applies to; may be repeated', collectRepeatedOption)
     .option('-g, --group <name>', 'a consumer group that --allow applies to; may be repeated', collectRepeatedOption)
     .option('--prefix', 'treat --topic and --group as name prefixes')
-    .action(async (name: string, given: Add) => {
+    .option('-y, --yes', "do not ask before replacing an existing user's password")
+    .action(async (name: string, given: Add, self: Command) => {
       const here = world()
       if (name === ACL_WILDCARD) throw usageError('in ACLs, * means every user; give another name')
       const rules = rulesFor(name, given)
       checkNewAcls(rules, (text) => here.say(text))
       const { clientFiles: directory } = given
       if (directory !== undefined) checkFileName(name)
+      const isConfirmed = given.yes === true || (await confirmReplacement(here, name, given, self))
       const password = await passwordFor(name, given, here)
       if (directory !== undefined && /\p{Cc}/u.test(password)) {
         throw usageError('--client-files: the password must not contain line breaks, tabs or other control characters')
@@ -89,11 +92,27 @@ function add(world: () => CliContext): Command {
         return !before.some((one) => one.name === name)
       })
       here.say(isNew ? `added ${name}` : `changed the password of ${name}`)
+      if (!isNew && !isConfirmed) {
+        here.say(`warning: ${name} already existed, and its old password no longer works; give its clients the new one`)
+      }
       if (rules.length > 0) here.say(`added ${plural(rules.length, 'ACL')}`)
       if (directory !== undefined) {
         await writeClientFiles(here, given, { directory, user: name, password })
       }
     })
+}
+
+/** Returns whether it asked, and throws if the answer is no. It asks only at a terminal, because scripts change passwords too. */
+async function confirmReplacement(world: CliContext, name: string, given: Add, self: Command): Promise<boolean> {
+  if (world.ask === undefined) return false
+  const users = await withCluster(world, given, listUsers)
+  if (!users.some((one) => one.name === name)) return false
+  await confirm(world, {
+    question: `User ${name} already exists. Replace its password, and disconnect its clients?`,
+    command: self,
+    nothing: `nothing was changed; to add only ACLs, use ${suggestedCommand(world, given, 'acl add --user', name)}`,
+  })
+  return true
 }
 
 function rulesFor(name: string, given: Add): readonly AclBinding[] {
