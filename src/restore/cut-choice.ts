@@ -51,7 +51,8 @@ const SAME_CLUSTER =
   '(--transactions cut uses it)'
 const NO_CUT = 'without a consistent cut, the last transactions may be committed in only some of their partitions'
 const MIXED =
-  'an earlier run restored topics at another cut, so transactions may be torn: to avoid that, delete them first'
+  'an earlier run restored topics at another cut, so transactions may be torn: to avoid that, restore into a new cluster, or ' +
+  'delete those topics first if no client has written to them since'
 
 /** Throws ObjectStoreError. */
 export async function chooseCut(

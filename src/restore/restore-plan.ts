@@ -212,13 +212,18 @@ async function planTopics(options: RestorePlanOptions, metadata: MetadataState, 
   }
 }
 
-/** What an operator can do about a topic whose name is taken. */
+/**
+ * What an operator can do about a topic whose name is taken. It never advises a deletion: a finished restore leaves no mark on its
+ * topics, so this may be one of them, with newer records that no backup has.
+ */
 export function nameConflictAdvice({ name, formerName }: TopicToRestore): string {
-  if (name === SCHEMAS_TOPIC) {
-    return "this cluster's schema registry has been written to, so its ids may conflict with the backup's: restore into a new cluster"
-  }
   const other = name === formerName ? `${name}-restored` : `${name}-2`
-  return `restore it under another name (--topic ${formerName} --rename ${formerName}=${other}), or delete the existing topic first`
+  const otherwise =
+    name === SCHEMAS_TOPIC
+      ? "this cluster's schema registry has been written to, so its ids may conflict with the backup's: restore into a new cluster"
+      : `restore it under another name (--topic ${formerName} --rename ${formerName}=${other}), or see ` +
+        'docs/reference/restore.md#topics-that-already-exist'
+  return `if an earlier restore completed it, nothing is left to do. Otherwise ${otherwise}`
 }
 
 /** Sorts topics whose names already exist by whether they came from this backup, and how far their restore got. */

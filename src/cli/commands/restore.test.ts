@@ -77,11 +77,15 @@ test('a second cluster gets the data of the first, and existing data is not over
   const restored = await atNew('restore --store STORE')
   assert.equal(restored.code, 0, restored.said)
   assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +0\n/)
-  assert.match((await atNew('restore --store STORE --key-file KEY')).out, /^topics +0,.*\nusers +1\n/s)
+  const withKey = await atNew('restore --store STORE --key-file KEY')
+  assert.match(withKey.out, /^topics +0,.*\nusers +1\n.*topic orders .* if an earlier restore completed it/s)
+  assert.doesNotMatch(withKey.out, /delete/)
   const records = await atNew('consume orders --until-end')
   assert.deepEqual(records.out.trim().split('\n').toSorted(), ['1', '2', '3'])
   const again = await atNew('restore --store STORE --key-file KEY')
   assert.deepEqual([again.code, /nothing was restored:\ntopic orders already exists/.test(again.said)], [1, true])
+  assert.match(again.said, /if an earlier restore completed it, nothing is left to do/)
+  assert.doesNotMatch(again.said, /delete/)
   const renamed = await atNew(
     'restore --store STORE --topic orders --rename orders=copy --topic-config retention.ms=-1',
   )
