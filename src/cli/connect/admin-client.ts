@@ -402,7 +402,7 @@ const OLDER_NODE = 'that node runs an older version; upgrade it first'
 
 function explained({ code, message }: ErrorBody, { headers, oauthHeaders }: HttpRequestCredentials): string {
   if (code === 'HTTPS_REQUIRED') {
-    return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL`
+    return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL or SASL_SSL`
   }
   if (code === 'UNAUTHORIZED' && oauthHeaders !== undefined) return oauthRefusalText(message)
   return code === 'UNAUTHORIZED' && headers?.['authorization'] === undefined ? LOGIN_HINT : message

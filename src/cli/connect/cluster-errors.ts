@@ -16,6 +16,8 @@ const FLAGS = {
 
 export const ELECTION_QUORUM_HINT = 'electing a leader needs a majority of the replicas; check whether nodes are down'
 
+export const TLS_LISTENER_HINT = 'if the listener uses TLS'
+
 export interface ClientErrorContext {
   /** The bootstrap addresses. */
   readonly where: string
@@ -84,7 +86,8 @@ function requestText({ fault, message }: RequestError, attempt: ClientErrorConte
   }
   if (!usesTls) {
     if (isConnected || !/closed|ECONNRESET/.test(message)) return message
-    return `${message} (if the listener uses TLS, use ${flags.config} FILE with security.protocol=SSL)${loginHint(attempt)}`
+    const protocol = usesSasl ? 'SASL_SSL' : 'SSL, or SASL_SSL if it also requires SASL'
+    return `${message} (${TLS_LISTENER_HINT}, use ${flags.config} FILE with security.protocol=${protocol})${loginHint(attempt)}`
   }
   if (/certificate|self.signed|issuer/i.test(message))
     return `${message}${truststoreHint(flags.config)}${loginHint(attempt)}`

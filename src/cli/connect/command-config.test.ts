@@ -50,7 +50,16 @@ test("a command authenticates with the file's settings, and without the file rep
     const environment = { CHRONIK_COMMAND_CONFIG: librdkafka }
     assert.match((await run('topic list', { environment })).out, /^sealed/m)
     const plain = await run('topic list --timeout 5')
-    assert.match(plain.said, /if the listener uses TLS, use --command-config/)
+    assert.match(
+      plain.said,
+      /if the listener uses TLS, use --command-config FILE with security\.protocol=SSL, or SASL_SSL/,
+    )
+    const sasl = file('sasl.properties', 'security.protocol=SASL_PLAINTEXT\nsasl.username=a\nsasl.password=b')
+    const withPassword = await run(`topic list --timeout 5 --command-config ${sasl}`)
+    assert.match(
+      withPassword.said,
+      /if the listener uses TLS, use --command-config FILE with security\.protocol=SASL_SSL\)/,
+    )
     const distrusting = await run(`topic list --timeout 5 --command-config ${unknowing}`)
     assert.match(distrusting.said, /ssl\.truststore\.location in the --command-config/)
   } finally {

@@ -8,6 +8,7 @@ import { clusterFingerprint } from '../../security/node-fingerprint.ts'
 import { TOKEN_FILE_ENV_VAR } from '../connect/access-variables.ts'
 import { AdminClient, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
 import { withCluster } from '../connect/cluster-access.ts'
+import { TLS_LISTENER_HINT, truststoreHint } from '../connect/cluster-errors.ts'
 import type { LoginTarget, StoredLogin } from './stored-logins.ts'
 
 /** SASL gives every failure the same message, whereas the HTTP port names the reason. */
@@ -41,9 +42,10 @@ export async function checkLoginAddress(
   const trying = { ...world, trialLogin: { target, token } }
   await withCluster(trying, given, () => Promise.resolve()).catch((error: unknown) => {
     if (wasAsked) return
-    const lacksCa = error instanceof Failure && /ssl\.truststore|security\.protocol=SSL\)/.test(error.message)
+    const lacksCa =
+      error instanceof Failure && [truststoreHint(), TLS_LISTENER_HINT].some((hint) => error.message.includes(hint))
     if (!lacksCa) throw error
-    throw new Failure(`${messageOfError(error.cause)}; if the listener uses TLS, name the cluster's CA with --ca-file`)
+    throw new Failure(`${messageOfError(error.cause)}; ${TLS_LISTENER_HINT}, name the cluster's CA with --ca-file`)
   })
 }
 
