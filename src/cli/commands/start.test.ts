@@ -219,6 +219,24 @@ describe('a member of a cluster', () => {
     assert.match(missing.errors, /there is no HTTP token file .*none; make one with/)
   })
 
+  test('is told to install its directory, not to make new secrets, if they lie beside the config file', async () => {
+    const [generated, target] = [join(folder, 'node-1'), join(folder, 'target')]
+    mkdirSync(generated)
+    const start = (key: string, ...args: string[]) => {
+      writeFileSync(join(generated, 'chronik.toml'), `${key} = "${target}/${key}"`)
+      return run(new FakeWorld(), '--config', 'node-1/chronik.toml', ...args)
+    }
+    for (const key of ['http.token.file', 'first.user.file', 'cluster.secret.file']) {
+      const args = ['--peers', peers]
+      assert.match((await start(key, ...args)).errors, /make one with/)
+      writeFileSync(join(generated, key), 'admin:n4bQgYhMfWWaL+qgxVrQFQ', { mode: 0o600 })
+      const { code, errors } = await start(key, ...args)
+      assert.equal(code, 1)
+      assert.ok(errors.includes(`copy the files of ${generated} to ${target}`), errors)
+      assert.doesNotMatch(errors, /make one/)
+    }
+  })
+
   test('takes the first user from a file', async () => {
     const world = new FakeWorld()
     assert.equal((await run(world, '--first-user-file', secretFile('admin:a:b c\n'))).code, 0)

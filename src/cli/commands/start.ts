@@ -229,7 +229,8 @@ async function readOptions(
     return flag === undefined || values === undefined ? [] : [[flag.name, values] as const]
   })
   const path = given.config ?? world.environment[CONFIG_FILE_ENV_VAR]
-  const file = path === undefined ? undefined : await readFile(absolutePath(path, world), world)
+  const configPath = path === undefined ? undefined : absolutePath(path, world)
+  const file = configPath === undefined ? undefined : await readFile(configPath, world)
   const sources = {
     flags: Object.fromEntries(flags) as Record<string, readonly string[]>,
     sets: given.set ?? [],
@@ -241,7 +242,7 @@ async function readOptions(
   const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(merged, inContainer)
   const { nodeId, dataDir, chaosReportsDir } = options
   const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
-  const secrets = { ...world, absolute: (given: string) => absolutePath(given, world) }
+  const secrets = { ...world, configPath, absolute: (given: string) => absolutePath(given, world) }
   const read: NodeOptions = {
     ...options,
     ...(kafka && { initialUsers: kafka.scramUsers, initialTopics: kafka.topics }),

@@ -12,6 +12,8 @@ export interface SecretFileContext {
   /** Prints a message for the user at the terminal. */
   readonly say: (text: string) => void
   readonly absolute: (path: string) => string
+  /** The absolute path of the node's config file, if there is one. */
+  readonly configPath?: string | undefined
 }
 
 export interface SecretKind {
@@ -48,9 +50,10 @@ const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: 
 /** Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and warns if it is world-readable. */
 export async function readSecret(given: string, kind: SecretKind, world: SecretFileContext): Promise<string> {
   const path = world.absolute(given)
-  const { text, worldReadable } = await world.readSecret(path).catch((error: unknown) => {
+  const { text, worldReadable } = await world.readSecret(path).catch(async (error: unknown) => {
     if (!(error instanceof DiskError)) throw error
-    throw new Failure(unreadable(error, path, kind), { cause: error })
+    const misplaced = error.code === 'ENOENT' ? await misplacedText(path, kind, world) : undefined
+    throw new Failure(misplaced ?? unreadable(error, path, kind), { cause: error })
   })
   if (worldReadable) {
     world.say(`warning: every user of this machine can read the ${kind.name}; chmod 600 ${quoteShellWord(path)}`)
@@ -71,6 +74,31 @@ export async function readInitialUserCredentials(
   if (at > 0 && password !== '' && !text.includes('\n')) return { name, password }
   throw new Failure(`${world.absolute(given)} must contain one line, name:password`)
 }
+
+/**
+ * Recognizes a node's directory from `chronik secure init --target` that is not at its target. A new secret would differ from the other
+ * nodes'.
+ */
+async function misplacedText(
+  path: string,
+  { name }: SecretKind,
+  world: SecretFileContext,
+): Promise<string | undefined> {
+  if (world.configPath === undefined) return undefined
+  const [actual, expected] = [directoryOf(world.configPath), directoryOf(path)]
+  try {
+    await world.readSecret(actual + path.slice(expected.length))
+  } catch (error) {
+    if (error instanceof DiskError) return undefined
+    throw error
+  }
+  return (
+    `there is no ${name} file ${path}, but there is one beside the config file; ` +
+    `copy the files of ${actual || '/'} to ${expected || '/'}, or correct the paths in ${world.configPath}`
+  )
+}
+
+const directoryOf = (path: string): string => path.slice(0, path.lastIndexOf('/'))
 
 function unreadable(error: DiskError, path: string, kind: SecretKind): string {
   const { name, where } = kind
