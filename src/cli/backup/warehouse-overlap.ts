@@ -2,6 +2,7 @@
 
 import { doStoresOverlap, warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
 import { usageError } from '../../base/failure.ts'
+import { describeIceberg } from '../../client/admin/iceberg.ts'
 import { isTransient, KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
@@ -15,16 +16,26 @@ const WAREHOUSE = 'chronik.iceberg.warehouse'
 export async function checkBesideWarehouse(cluster: Cluster, storeUrl: string): Promise<string | undefined> {
   let warehouse: string | undefined
   try {
-    warehouse = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => fetchWarehouse(cluster))
+    warehouse = await findWarehouse(cluster)
   } catch (error) {
     if (!(error instanceof KafkaError) && !isTransient(error)) throw error
-    return `the store was not compared with ${WAREHOUSE}: ${(error as Error).message}`
+    return `if the cluster has an Iceberg warehouse, keep the store outside it; that was not checked (${(error as Error).message})`
   }
   if (warehouse === undefined || !doStoresOverlap(warehouse, storeUrl)) return undefined
   throw usageError(
     `the store overlaps the Iceberg warehouse ${warehouse}, so readers of the tables could read the backup: give it a ` +
       'bucket, prefix or directory of its own',
   )
+}
+
+/** Either DescribeConfigs or Describe on the cluster suffices. */
+async function findWarehouse(cluster: Cluster): Promise<string | undefined> {
+  try {
+    return await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => fetchWarehouse(cluster))
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.error !== 'CLUSTER_AUTHORIZATION_FAILED') throw error
+    return (await describeIceberg(cluster)).warehouse ?? undefined
+  }
 }
 
 async function fetchWarehouse(cluster: Cluster): Promise<string | undefined> {

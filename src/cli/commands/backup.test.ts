@@ -5,6 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { BackupBaseInfo } from '../../backup/bases.ts'
+import { hostPort } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http/http-client.ts'
 import { temporaryDirectory } from '../../env/node/files/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
@@ -115,6 +116,39 @@ test('invalid arguments are rejected with advice', async () => {
     const { code, said } = await run(args)
     assert.deepEqual([code, why.test(said)], [2, true], `${args}: ${said}`)
   }
+})
+
+test('a user without the DescribeConfigs ACL is warned about Iceberg only if the warehouse is unknown', async (t) => {
+  const store = join(directory.path, 'secured')
+  mkdirSync(store)
+  const secured = await Chronik.start({
+    listeners: [{ name: 'SASL_PLAINTEXT', securityProtocol: 'SASL_PLAINTEXT', host: '127.0.0.1', port: 0 }],
+    http: { host: '127.0.0.1', port: 0 },
+    firstUser: { name: 'admin', password: 'secret' },
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:admin',
+      'chronik.iceberg.warehouse': `${store}-lake`,
+    },
+  })
+  t.after(() => secured.stop())
+  const http = `chronik.http=http://${hostPort(secured.http!)}`
+  const login = `${http}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.username=admin\nsasl.password=secret\n`
+  writeFileSync(join(directory.path, 'admin.properties'), login)
+  const runAs = (user: string, line: string) =>
+    createCommandRunner(secured.bootstrap)(`${line} --command-config ${directory.path}/${user}.properties`)
+  await runAs('admin', `user add backup --client-files ${directory.path}`)
+
+  await runAs('admin', 'acl add --user backup --allow clusterAction --cluster')
+  const unknown = await runAs('backup', `backup --store ${store} --once`)
+  assert.match(unknown.said, /warning: if the cluster has an Iceberg warehouse, .* needs the Describe ACL/)
+
+  await runAs('admin', 'acl add --user backup --allow describe --cluster')
+  const apart = await runAs('backup', `backup --store ${store} --once`)
+  assert.deepEqual([apart.code, /iceberg/i.test(apart.said)], [0, false], apart.said)
+  mkdirSync(`${store}-lake/backups`, { recursive: true })
+  const inside = await runAs('backup', `backup --store ${store}-lake/backups --once`)
+  assert.deepEqual([inside.code, /overlaps the Iceberg warehouse/.test(inside.said)], [2, true], inside.said)
 })
 
 test('a single run waits out an election at its start, and fails when it is stopped early', async () => {
