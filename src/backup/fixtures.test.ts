@@ -168,15 +168,35 @@ async function writePages(store: ObjectStore): Promise<void> {
   for (let offset = 0; offset < 6; offset++) await writeChunk(writer, [testRecordRange(offset, offset + 1)])
 }
 
+const QUEUE_GROUP = {
+  ...SHARE_GROUP,
+  topics: SHARE_GROUP.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((one) => ({ ...one, shareState: { endOffset: 6, data: Uint8Array.of(1, 2) } })),
+  })),
+}
+
+async function writeQueue(store: ObjectStore): Promise<void> {
+  const parts = new PendingClusterState(undefined, writerEnv().random)
+  parts.takeOffsets(encodeOffsets([QUEUE_GROUP], new Map([['orders', TOPIC_ID]])))
+  const metadata = encodeMetadataSnapshot(RECORDS.reduce(applyRecord, EMPTY_METADATA), 'open')
+  await writeChunk(await openWriter(store), [testRecordRange(0, 6)], { parts: { ...parts.drain(), metadata } })
+}
+
 const wanted = process.env['CHRONIK_WRITE_FIXTURE'] ?? ''
 if (wanted.startsWith('backup-')) {
   test(`write the fixture ${wanted}`, () => {
     const directory = fixtureOf(wanted)
     assert.ok(!existsSync(directory), `${directory} is there, and fixtures never change`)
     mkdirSync(directory, { recursive: true })
-    const writer =
-      { cut: writeCut, partial: writePartial, recopy: writeRecopies, pages: writePages }[wanted.split('-').at(-1)!] ??
-      write
+    const writers = {
+      cut: writeCut,
+      partial: writePartial,
+      recopy: writeRecopies,
+      pages: writePages,
+      queue: writeQueue,
+    }
+    const writer = writers[wanted.split('-').at(-1) as keyof typeof writers] ?? write
     return writer(new DirectoryStore(directory, nodeEnv()))
   })
 }
@@ -318,4 +338,15 @@ test('the fixture backup-v2-pages is read, whose pages list only some of the ear
     {},
   )
   assert.deepEqual([chunks, problems], [6, []])
+})
+
+test("the fixture backup-v1-queue is read, with its share group's state above the start offset", async () => {
+  const written = new MemoryStore()
+  await writeQueue(written)
+  for (const store of [new DirectoryStore(fixtureOf('backup-v1-queue'), nodeEnv()), written]) {
+    const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
+    const [group] = await collectAsync(backup.committedOffsets())
+    const { offset, shareState } = group!.topics[0]!.partitions[0]!
+    assert.deepEqual([offset, shareState?.endOffset, Array.from(shareState?.data ?? [])], [4, 6, [1, 2]])
+  }
 })

@@ -13,7 +13,12 @@ import type { RawRpcHandler, RpcTransport } from '../../../src/peers/rpc.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
-import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, LINK_TEST_RPC } from '../../../src/health/health-rpc.ts'
+import {
+  DATA_LANE_PING_RPC,
+  HEALTH_REPORT_RPC,
+  type HealthReport,
+  LINK_TEST_RPC,
+} from '../../../src/health/health-rpc.ts'
 import { BUILD_INFO_RPC } from '../../../src/peers/peer-build-tracker.ts'
 import { LIVE_PEERS_RPC, PEER_CLAIMS_RPC } from '../../../src/peers/witness-rpc.ts'
 import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
@@ -111,6 +116,18 @@ const scrubPass = {
   findingCount: 1,
   findings: [{ kind: 'segment', file: 'f' }],
 } as const
+
+const healthReport: HealthReport = {
+  signals: { 'disk-reads': 4000, flapping: 1 },
+  urgency: 4,
+  verdict: { isDemoted: true, isBackingOff: false, causes: [{ cause: 'disk-reads', detail: 'reads hang' }] },
+  isStale: false,
+  metadataOffset: 9,
+  isController: false,
+  loopLagMs: 2,
+  peakBytesPerSecond: 1000,
+  caller: { backlogMs: 300, outages: 2, backOffMs: 30_000 },
+}
 
 const diskUsage: WireMessageSample = async () => {
   const { calls, sent } = loopback(23)
@@ -214,17 +231,15 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0, founders: 0 }),
   ['rpc BUILD with a replica limit', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 87_381, founders: 0 })[1]],
   ['rpc BUILD of a founder', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0, founders: 3 })[1]],
-  exchange(HEALTH_REPORT_RPC, null, {
-    signals: { 'disk-reads': 4000, flapping: 1 },
-    urgency: 4,
-    verdict: { isDemoted: true, isBackingOff: false, causes: [{ cause: 'disk-reads', detail: 'reads hang' }] },
-    isStale: false,
-    metadataOffset: 9,
-    isController: false,
-    loopLagMs: 2,
-    peakBytesPerSecond: 1000,
-    caller: { backlogMs: 300, outages: 2, backOffMs: 30_000 },
-  }),
+  exchange(HEALTH_REPORT_RPC, null, healthReport),
+  [
+    'rpc HEALTH/0 with the newest samples, to a caller that is catching up',
+    exchange(HEALTH_REPORT_RPC, null, {
+      ...healthReport,
+      current: { 'disk-reads': 20 },
+      caller: { ...healthReport.caller, isCatchingUp: true },
+    })[1],
+  ],
   exchange(DATA_LANE_PING_RPC, null, null),
   exchange(LINK_TEST_RPC, new Uint8Array(4), null),
   exchange(LIVE_PEERS_RPC, null, [asNodeId(2), asNodeId(3)]),

@@ -1,0 +1,142 @@
+// During a rolling upgrade, browsers carry the console's cookies between versions. The fixture pins their names, their content and the
+// derivation of their keys, and never changes. `CHRONIK_WRITE_FIXTURE=cookies-v0` wrote it.
+
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { before, test } from 'node:test'
+import { resolveBrokerConfigs } from '../../../base/config/resolve.ts'
+import type { JwksCache } from '../../../broker/login/jwks-cache.ts'
+import type { UserImage } from '../../../controller/metadata/metadata-image.ts'
+import { EMPTY_METADATA } from '../../../controller/metadata/metadata-state.ts'
+import type { HttpRequest } from '../../../env/http.ts'
+import { nodeEnv } from '../../../env/node/node-env.ts'
+import type { OutgoingHttp } from '../../../env/outgoing-http.ts'
+import { FakeClock } from '../../../env/testing/fake-clock.ts'
+import { deriveSessionKey } from '../../../security/session-key.ts'
+import { SingleSignOn } from './single-sign-on.ts'
+
+const FILE = join(import.meta.dirname, 'fixtures', 'cookies-v0.json')
+const WRITTEN_MS = 1_800_000_000_000
+const ISSUER = 'https://id.example.com'
+const REDIRECT_URL = 'https://chronik.example.com/oidc/callback'
+const SESSION_KEY = deriveSessionKey('the secret of the cluster')
+/** Enough to fill more than one cookie. */
+const GROUPS = Array.from({ length: 150 }, (_, i) => `sso:/department-${i}`)
+const CONFIGS = resolveBrokerConfigs({
+  staticBroker: new Map([
+    ['sasl.oauthbearer.expected.issuer', ISSUER],
+    ['sasl.oauthbearer.expected.audience', 'chronik'],
+    ['sasl.oauthbearer.jwks.endpoint.url', `${ISSUER}/keys`],
+    ['chronik.oauth.groups.claim', 'groups'],
+    ['chronik.oauth.principal.prefix', 'sso:'],
+    ['http.oidc.client.id', 'console'],
+    ['http.oidc.redirect.url', REDIRECT_URL],
+  ]),
+})
+
+const credential = (byte: number) => {
+  const key = new Uint8Array(32).fill(byte)
+  return { iterations: 4096, salt: key, storedKey: key, serverKey: key }
+}
+const BOB: UserImage = new Map([
+  ['SCRAM-SHA-512', credential(1)],
+  ['SCRAM-SHA-256', credential(2)],
+])
+
+interface Fixture {
+  readonly withGroups: string
+  readonly withPassword: string
+  readonly login: string
+  /** Where the pending login sent the browser. */
+  readonly authorizationUrl: string
+}
+
+/** The provider is a fake that refuses every code, and keeps the requests for tokens. */
+function startNode() {
+  const tokenRequests: URLSearchParams[] = []
+  const outgoingHttp: OutgoingHttp = {
+    async send({ body }) {
+      const headers = { 'content-type': 'application/json' }
+      const respond = (status: number, value: object) => ({ status, headers, body: Buffer.from(JSON.stringify(value)) })
+      if (typeof body !== 'string') {
+        return respond(200, { issuer: ISSUER, authorization_endpoint: ISSUER, token_endpoint: ISSUER })
+      }
+      tokenRequests.push(new URLSearchParams(body))
+      return respond(400, { error: 'invalid_grant' })
+    },
+  }
+  const clock = new FakeClock({ nowMs: WRITTEN_MS })
+  const env = { ...nodeEnv({ log: { level: 'silent' } }), clock, outgoingHttp }
+  const console = { redirectUrl: new URL(REDIRECT_URL), sessionKey: SESSION_KEY }
+  const sso = new SingleSignOn({ env, listener: 'SASL_SSL', console })
+  const users = new Map([['bob', BOB]])
+  const image = { ...EMPTY_METADATA, clusterId: 'AAECAwQFBgcICQoLDA0ODw', users }
+  sso.serve({ of: () => ({ configs: () => CONFIGS, tokenKeys: {} as JwksCache }) }, { image })
+  return { sso, login: sso.consoleLogin!, clock, users, tokenRequests }
+}
+
+const requestWith = (cookie: string, query = ''): HttpRequest => ({
+  method: 'GET',
+  path: '/',
+  query,
+  headers: { cookie },
+  body: '',
+  remoteHost: '127.0.0.1',
+})
+
+const cookieHeaderOf = (setCookies: readonly string[]): string =>
+  setCookies
+    .map((line) => line.slice(0, line.indexOf(';')))
+    .filter((pair) => !pair.endsWith('='))
+    .join('; ')
+
+async function writeFixture(): Promise<void> {
+  const { login } = startNode()
+  const begun = await login.begin(requestWith(''), { returnTo: '/#/topics' })
+  const written: Fixture = {
+    withGroups: cookieHeaderOf(await login.sessions.open(requestWith(''), 'sso:alice', GROUPS)),
+    withPassword: cookieHeaderOf(await login.sessions.openWithPassword(requestWith(''), 'bob', BOB)),
+    login: cookieHeaderOf(begun.cookies),
+    authorizationUrl: begun.url,
+  }
+  writeFileSync(FILE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
+}
+
+let fixture: Fixture
+before(async () => {
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'cookies-v0') await writeFixture()
+  fixture = JSON.parse(readFileSync(FILE, 'utf8')) as Fixture
+})
+
+test('a stored session in two cookies gives its user and groups for an hour', async () => {
+  const { sso, clock } = startNode()
+  assert.equal(fixture.withGroups.split('; ').length, 2)
+  const caller = await sso.identifySession(requestWith(fixture.withGroups))
+  assert.deepEqual(caller?.principal, { type: 'User', name: 'sso:alice', groups: GROUPS })
+  assert.equal(caller.expiresMs, WRITTEN_MS + 3_600_000)
+  clock.jump(3_600_000)
+  assert.equal(await sso.identifySession(requestWith(fixture.withGroups)), undefined)
+})
+
+test('a stored session with a password outlasts the logout of another, but not a new password', async () => {
+  const { sso, login, users } = startNode()
+  await login.sessions.close(requestWith(fixture.withGroups))
+  assert.equal(await sso.identifySession(requestWith(fixture.withGroups)), undefined)
+  const caller = await sso.identifySession(requestWith(fixture.withPassword))
+  assert.deepEqual(caller?.principal, { type: 'User', name: 'bob' })
+  users.set('bob', new Map([['SCRAM-SHA-512', credential(3)]]))
+  assert.equal(await sso.identifySession(requestWith(fixture.withPassword)), undefined)
+})
+
+test('a stored pending login redeems its code with the verifier of its challenge', async () => {
+  const { login, tokenRequests } = startNode()
+  const sent = new URL(fixture.authorizationUrl).searchParams
+  await login.finish(requestWith(fixture.login, `code=c&state=${sent.get('state')}`))
+  const verifiers = tokenRequests.map((request) => request.get('code_verifier') ?? '')
+  assert.deepEqual(
+    verifiers.map((verifier) => createHash('sha256').update(verifier).digest('base64url')),
+    [sent.get('code_challenge')],
+  )
+})

@@ -1,0 +1,152 @@
+// Pins tagged fields that only Chronik sends, which the golden vectors from Kafka cannot cover. Clients, backups and links are upgraded
+// separately from the nodes, so a fixture never changes. `CHRONIK_WRITE_FIXTURE=own-tags` adds those of new samples.
+
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { alterShareGroupOffsets } from './alter-share-group-offsets.ts'
+import { createAcls } from './create-acls.ts'
+import { describeCluster } from './describe-cluster.ts'
+import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
+import { describeSchedulesApi } from './schedules.ts'
+import { shareAcknowledge } from './share-acknowledge.ts'
+import { shareFetch } from './share-fetch.ts'
+
+const FILE = new URL('fixtures/own-tags.json', import.meta.url)
+const fixtures = JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, string>
+
+interface Codec<Input> {
+  readonly name: string
+  encode(value: Input, version: number): Uint8Array[]
+  decode(bytes: Uint8Array, version: number): unknown
+}
+
+function pin<Input>(message: Codec<Input>, version: number, value: NoInfer<Input>): void {
+  const name = `${message.name} v${version}`
+  test(`the tagged fields of ${name} keep their encoding`, () => {
+    const written = Buffer.concat(message.encode(value, version)).toString('hex')
+    if (fixtures[name] === undefined && process.env['CHRONIK_WRITE_FIXTURE'] === 'own-tags') {
+      fixtures[name] = written
+      writeFileSync(FILE, `${JSON.stringify(fixtures, null, 2)}\n`)
+    }
+    assert.equal(written, fixtures[name])
+    assert.partialDeepStrictEqual(message.decode(Uint8Array.from(Buffer.from(written, 'hex')), version), value)
+  })
+}
+
+const topicId = 'AAECAwQFBgcICQoLDA0ODw'
+const shareState = { endOffset: 9, data: Uint8Array.of(7) }
+
+pin(alterShareGroupOffsets.request, 0, {
+  groupId: 'g',
+  topics: [{ topicName: 't', partitions: [{ partitionIndex: 1, startOffset: 2, shareState }] }],
+})
+
+const acl = { resourceType: 2, resourceName: 't', principal: 'Group:a', host: '*', operation: 3, permissionType: 3 }
+pin(createAcls.request, 3, {
+  creations: [
+    { ...acl, knowsSubnets: true },
+    { ...acl, knowsUserGroups: true },
+  ],
+})
+
+// One flag in each version, so that two flags can't swap their tags unnoticed.
+const plain = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false }
+pin(describeCluster.request, 0, { ...plain, includeHttpEndpoints: true })
+pin(describeCluster.request, 1, { ...plain, includeDrainedBrokers: true })
+pin(describeCluster.request, 2, { ...plain, includeRequester: true })
+pin(describeCluster.response, 2, {
+  errorCode: 0,
+  clusterId: 'c',
+  brokers: [],
+  httpEndpoints: [{ brokerId: 1, address: 'h:2', fingerprint: 'f' }],
+  drainedBrokers: [3],
+  requesterPrincipals: ['User:a', 'Group:b'],
+  requesterHost: '::1',
+})
+
+pin(describeShareGroupOffsets.request, 1, { groups: [{ groupId: 'g', topics: null }], withShareState: true })
+const sharePartition = {
+  partitionIndex: 1,
+  startOffset: 2,
+  leaderEpoch: 3,
+  errorCode: 0,
+  inFlight: 4,
+  redelivered: 5,
+  deadLettered: 6,
+  archived: 7,
+  deadLetterError: 'e',
+  skippedBelow: 8,
+  retrying: 10,
+  deadLetterTopic: 'dlq.t',
+  shareState,
+  uncopiedBelow: 11,
+}
+pin(describeShareGroupOffsets.response, 1, {
+  groups: [{ groupId: 'g', errorCode: 0, topics: [{ topicName: 't', topicId, partitions: [sharePartition] }] }],
+})
+
+pin(describeSchedulesApi.request, 0, {
+  topic: 't',
+  partition: 1,
+  limit: 2,
+  afterDueMs: 3,
+  afterOffset: 4,
+  id: null,
+  onlyRepeating: true,
+})
+pin(describeSchedulesApi.response, 0, {
+  errorCode: 0,
+  errorMessage: null,
+  state: 'running',
+  pending: 1,
+  overdue: 2,
+  retrying: 3,
+  oldestDueMs: 4,
+  heldBackFrom: 5,
+  heldBackOffsets: 6,
+  problem: null,
+  hasMore: false,
+  schedules: [
+    {
+      id: Uint8Array.of(1),
+      offset: 7,
+      dueMs: 8,
+      state: 'pending',
+      reason: null,
+      targetKey: null,
+      valueBytes: 9,
+      repeatHeaders: [{ name: 'n', value: 'v' }],
+    },
+  ],
+  repeating: 10,
+})
+
+const released = { firstOffset: 1, lastOffset: 2, acknowledgeTypes: [2], error: 'e', isUnattempted: true }
+const session = {
+  groupId: 'g',
+  memberId: 'm',
+  shareSessionEpoch: 3,
+  topics: [{ topicId, partitions: [{ partitionIndex: 4, acknowledgementBatches: [released] }] }],
+}
+pin(shareAcknowledge.request, 2, { ...session, confirmsDeferred: true })
+
+const fetching = { ...session, maxWaitMs: 5, minBytes: 6, maxRecords: 7, batchSize: 8, forgottenTopicsData: [] }
+pin(shareFetch.request, 1, { ...fetching, mayDeferAcknowledgements: true })
+pin(shareFetch.request, 2, { ...fetching, keepsLocks: true, attempts: 9, backoff: 'fixed:10' })
+const fetched = {
+  partitionIndex: 1,
+  errorCode: 0,
+  acknowledgeErrorCode: 0,
+  currentLeader: { leaderId: 2, leaderEpoch: 3 },
+  records: new Uint8Array(0),
+  acquiredRecords: [{ firstOffset: 4, lastOffset: 5, deliveryCount: 6, attempts: 7 }],
+  isAcknowledgementDeferred: true,
+}
+pin(shareFetch.response, 2, {
+  errorCode: 0,
+  acquisitionLockTimeoutMs: 8,
+  responses: [{ topicId, partitions: [fetched] }],
+  nodeEndpoints: [],
+  keepsLocks: true,
+})
