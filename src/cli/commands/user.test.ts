@@ -67,7 +67,7 @@ test('commands authenticate with the client config file, and say what to do if i
   assert.match((await list('')).said, /requires SASL, use --command-config/)
 })
 
-test('at a terminal, a password is replaced only after confirmation', async (t) => {
+test('a typed password replaces another only after confirmation', async (t) => {
   const NAME = 'SASL_PLAINTEXT'
   const node = await Chronik.start({
     listeners: [{ name: NAME, securityProtocol: NAME, host: '127.0.0.1', port: 0 }],
@@ -84,15 +84,15 @@ test('at a terminal, a password is replaced only after confirmation', async (t) 
     (await run(`topic list --command-config ${folder}/${directory}/alice.properties`)).code === 0
 
   assert.equal((await add(`--client-files ${folder}/first`, false)).code, 0, 'a new user needs no confirmation')
-  for (const flags of ['', `--client-files ${folder}/first`]) {
-    const refused = await add(flags, false)
-    assert.equal(refused.code, 1)
-    assert.match(refused.said, /nothing was changed; .*chronik acl add --user alice/)
-    assert.equal(await authenticates('first'), true)
-  }
-  assert.equal((await add(`--client-files ${folder}/second`, true)).code, 0)
+  const refused = await add('', false)
+  assert.equal(refused.code, 1)
+  assert.match(refused.said, /nothing was changed; .*chronik acl add --user alice/)
+  assert.equal(await authenticates('first'), true)
+  const scripted = await add(`--client-files ${folder}/second`, false)
+  assert.equal(scripted.code, 0, 'a script that runs at a terminal is not asked')
+  assert.match(scripted.said, /warning: alice already existed/)
   assert.deepEqual([await authenticates('first'), await authenticates('second')], [false, true])
-  assert.equal((await add('--yes', false)).said, 'changed the password of alice')
+  assert.equal((await add('', true)).said, 'changed the password of alice')
   assert.equal(await authenticates('second'), false)
 })
 

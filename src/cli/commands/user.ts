@@ -56,7 +56,6 @@ interface Add extends KafkaConnectionOptions, Pick<AclResourceOptions, 'topic' |
   readonly passwordFile?: string
   readonly clientFiles?: string
   readonly allow?: readonly string[]
-  readonly yes?: boolean
 }
 
 function add(world: () => CliContext): Command {
@@ -72,7 +71,6 @@ function add(world: () => CliContext): Command {
     .option('-t, --topic <name>', 'a topic that --allow applies to; may be repeated', collectRepeatedOption)
     .option('-g, --group <name>', 'a consumer group that --allow applies to; may be repeated', collectRepeatedOption)
     .option('--prefix', 'treat --topic and --group as name prefixes')
-    .option('-y, --yes', "do not ask before replacing an existing user's password")
     .action(async (name: string, given: Add, self: Command) => {
       const here = world()
       if (name === ACL_WILDCARD) throw usageError('in ACLs, * means every user; give another name')
@@ -80,7 +78,7 @@ function add(world: () => CliContext): Command {
       checkNewAcls(rules, (text) => here.say(text))
       const { clientFiles: directory } = given
       if (directory !== undefined) checkFileName(name)
-      const isConfirmed = given.yes === true || (await confirmReplacement(here, name, given, self))
+      const isConfirmed = await confirmReplacement(here, name, given, self)
       const password = await passwordFor(name, given, here)
       if (directory !== undefined && /\p{Cc}/u.test(password)) {
         throw usageError('--client-files: the password must not contain line breaks, tabs or other control characters')
@@ -102,9 +100,9 @@ function add(world: () => CliContext): Command {
     })
 }
 
-/** Returns whether it asked, and throws if the answer is no. It asks only at a terminal, because scripts change passwords too. */
+/** Returns whether it asked, and throws if the answer is no. It asks only before a password prompt, because scripts change passwords too. */
 async function confirmReplacement(world: CliContext, name: string, given: Add, self: Command): Promise<boolean> {
-  if (world.ask === undefined) return false
+  if (world.ask === undefined || given.passwordFile !== undefined || given.clientFiles !== undefined) return false
   const users = await withCluster(world, given, listUsers)
   if (!users.some((one) => one.name === name)) return false
   await confirm(world, {
