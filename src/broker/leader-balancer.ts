@@ -6,6 +6,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
 import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
+import { backoffMs } from '../env/retry.ts'
 import { filterInTurns } from '../env/turns.ts'
 import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
@@ -16,6 +17,8 @@ export const CONCURRENT_TRANSFERS = { min: 4, max: 128 }
 const CONCURRENT_SHARE = 1 / 50
 /** A log whose target is down finishes at once, so yield to the event loop after this many. */
 const LOGS_PER_TURN = 200
+/** A transfer that fails has paused its partition for nothing, and fails again if the preferred replica's disk is slower than the others. */
+const FAILED_TRANSFER_DELAY = { firstMs: 30_000, maxMs: 300_000 }
 
 export interface LeaderBalancerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
@@ -28,6 +31,7 @@ export class LeaderBalancer {
   #stopListening: readonly (() => void)[] = []
   /** The logs that this node may lead although it should not. No other log is looked at. */
   readonly #candidates = new Set<LogId>()
+  readonly #failed = new WeakMap<ReplicatedLog, { readonly failures: number; readonly retryAtMs: number }>()
   #timer: Timer | undefined
   #checking = false
   #closed = false
@@ -124,21 +128,30 @@ export class LeaderBalancer {
     if (log.isSoleVoter || role.kind !== 'leader' || !role.established) return false
     for (const node of this.#targets(log)) {
       const outcome = await this.#options.host.transferLeadership(log.id, node)
-      if (outcome === 'done') return true
-      if (outcome !== 'target-unfit') return false
+      if (outcome === 'target-unfit') continue
+      if (outcome === 'done') this.#failed.delete(log)
+      else if (this.#options.host.isLeaderEligible(node)) this.#backOff(log)
+      return outcome === 'done'
     }
     return false
   }
 
+  #backOff(log: ReplicatedLog): void {
+    const failures = (this.#failed.get(log)?.failures ?? 0) + 1
+    const retryAtMs = this.#options.env.clock.monotonicMs() + backoffMs(FAILED_TRANSFER_DELAY, failures)
+    this.#failed.set(log, { failures, retryAtMs })
+  }
+
   /** The nodes that should lead instead of this one, best first. Empty if leadership should stay here. */
   #targets(log: ReplicatedLog): readonly NodeId[] {
-    const { host, metadata } = this.#options
+    const { env, host, metadata } = this.#options
     const { draining } = metadata.image
     const able = (node: NodeId): boolean => node !== host.nodeId && host.isLeaderEligible(node) && !draining.has(node)
     const inSync = host.inSync(log.id, log.voters)
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
+    if (env.clock.monotonicMs() < (this.#failed.get(log)?.retryAtMs ?? 0)) return []
     // Take the preferred replica from the metadata, because a reassignment can reorder replicas without changing the Raft configuration.
     const group = raftMembershipOf(metadata.image, log.id)
     if (group === undefined || group.reassignment !== undefined) return []
