@@ -412,13 +412,16 @@ test('each entry of a batched frame reaches its group, unless that is closed or 
   assert.deepEqual([open.raft.term < 90, cluster.peer(2).count('deferred')], [true, 2])
 })
 
-test('the data lane is flushed after a pump, so an append does not wait for another turn', async (t) => {
+test('both lanes are flushed after a pump, so an append does not wait for another turn', async (t) => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   const { mock } = t.mock.method(Transport.prototype, 'flush')
   group.append(buildBatch([{ key: null, value: null, timestampMs: 1 }]), undefined)
   await cluster.until(() => group.raft.followers.get(two)?.next.offset === 1)
-  assert.deepEqual(mock.calls[0]?.arguments, ['data'])
+  assert.deepEqual(
+    mock.calls.slice(0, 2).flatMap((call) => call.arguments),
+    ['control', 'data'],
+  )
 })
 
 // Time

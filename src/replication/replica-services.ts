@@ -104,7 +104,10 @@ export class ReplicaServices implements RaftGroupServices {
     this.#scheduler = new RaftGroupScheduler({
       env,
       priorityOf: (group) => this.#electionPriorityOf(group),
-      onPumped: () => cluster.flush('data'),
+      onPumped: () => {
+        cluster.flush('control')
+        cluster.flush('data')
+      },
     })
     this.peerEvents = new PeerEvents(
       env,

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
+import { RaftGroup } from '../../../src/replication/group/group.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
@@ -150,11 +151,34 @@ test('a node with a full disk transfers its leaderships to nodes with space, and
   await cluster.pass(15_000)
   assert.equal(cluster.leaderOf('t'), 2)
   files.capacityBytes = Number.MAX_SAFE_INTEGER
-  await cluster.until('it is taken back', () => cluster.leaderOf('t') === 1, 20_000)
+  // If a write was waiting for the space, the node was also demoted, and then backs off for 30 s.
+  await cluster.until('it is taken back', () => cluster.leaderOf('t') === 1, 50_000)
+})
+
+test('transfers to a preferred replica that keeps losing its elections become rare, but never stop', async (t) => {
+  const cluster = await SimCluster.start()
+  await cluster.create('t', { assignments: ALL })
+  await cluster.pass(300)
+  await cluster.settle(cluster.node(1).admin.transferLeader({ topic: 't', partition: 0, to: 2 }))
+  let attempts = 0
+  // Node 1 needs longer to store its vote than the others wait for an election, but is healthy otherwise.
+  const { value: transfer } = Object.getOwnPropertyDescriptor(RaftGroup.prototype, 'transfer')!
+  const { mock } = t.mock.method(RaftGroup.prototype, 'transfer', function (this: RaftGroup, ...args: unknown[]) {
+    attempts++
+    cluster.host(1).stallDisk(400)
+    transfer.apply(this, args)
+  })
+  await cluster.pass(200_000)
+  mock.restore()
+  assert.notEqual(cluster.leaderOf('t'), 1)
+  assert.ok(attempts >= 3 && attempts <= 6, `${attempts} attempts`)
+  await cluster.until('it is taken back', () => cluster.leaderOf('t') === 1, 130_000)
 })
 
 test("nodes know each other's addresses", async () => {
   const cluster = await SimCluster.start()
+  // A node serves once its own registration is applied, which may precede another's.
+  await cluster.pass(100)
   const { nodes } = cluster.node(2).admin.view()
   const boots = new Set(nodes.map(({ bootId }) => bootId))
   assert.equal(boots.size, 3)

@@ -12,9 +12,10 @@ async function storm(options: {
   readonly slowness: number
   readonly runMs: number
   readonly holdMs: number
+  readonly log: (line: string) => void
 }): Promise<SimCluster> {
-  const { seed, slowness, runMs, holdMs } = options
-  const cluster = await SimCluster.start({ seed })
+  const { seed, slowness, runMs, holdMs, log } = options
+  const cluster = await SimCluster.start({ seed, log })
   await cluster.create('t', { partitions: PARTITIONS })
   for (const id of cluster.ids) {
     cluster.kill(id)
@@ -59,13 +60,20 @@ const MACHINES = {
 for (const [what, machine] of Object.entries(MACHINES)) {
   test(`after a restart of all nodes, with ${what}`, async () => {
     for (const seed of [1, 2]) {
-      const cluster = await storm({ seed, ...machine })
+      let stalledDisks = 0
+      const log = (line: string): void => {
+        if (line.includes('the disk is stalled')) stalledDisks++
+        if (line.includes('the disk is responsive again')) stalledDisks--
+      }
+      const cluster = await storm({ seed, ...machine, log })
       await cluster.until('all are led', () => !leaders(cluster).includes(undefined), 30_000)
       await cluster.pass(20_000)
       assert.ok(epochMax(cluster) <= 12, `epoch ${epochMax(cluster)}`)
       let led = 0
       for (let i = 0; i < 20; i++) {
         await cluster.pass(500)
+        // One simulated sync in a hundred takes 20 times as long, and nobody can be elected while that holds up a majority.
+        await cluster.until('a majority of the disks responds', () => stalledDisks < 2, 20_000)
         led += leaders(cluster).filter((id) => id !== undefined).length
       }
       assert.ok(led >= 0.9 * 20 * PARTITIONS, `led ${led} times of ${20 * PARTITIONS}`)
