@@ -46,16 +46,16 @@ const { values: given, positionals } = parseProgramArguments(import.meta.filenam
   },
 })
 
-/** The warm-up time of all workloads with the same number of nodes. Each can count on `WARM_UP_SECONDS_MIN` of it. */
-const RUN_WARM_UP_SECONDS_MAX = 400
-const WARM_UP_SECONDS_MIN = 22
+/** For each system: the warm-up time of all workloads with the same number of nodes, and the part that each can count on. */
+const WARM_UP_SECONDS = { runMax: 200, workloadMin: 11 }
 
 /** Returns how long the next workload may warm up, given the results so far and the number of workloads after it. */
 function warmUpSecondsMax(results: PinnedResults, workloadsAfter: number): number {
   const spent = Object.values(results)
     .flatMap(({ systems }) => systems)
     .reduce((sum, { warmUpSeconds }) => sum + warmUpSeconds, 0)
-  return Math.min(Number(given.warmup), RUN_WARM_UP_SECONDS_MAX - spent - workloadsAfter * WARM_UP_SECONDS_MIN)
+  const { runMax, workloadMin } = WARM_UP_SECONDS
+  return Math.min(Number(given.warmup), chosenSystems().length * (runMax - workloadsAfter * workloadMin) - spent)
 }
 
 function chosenSystems(): PinnedSystem[] {
