@@ -6,6 +6,7 @@ import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../base/format-level.ts'
 import { InternPool } from '../base/collections/intern-pool.ts'
 import { VoterSet } from '../base/voter-set.ts'
+import type { Env } from '../env/env.ts'
 import { forEachInTurns, type PassEnv } from '../env/turns.ts'
 import { ClusterNode, type ClusterHandlers } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
@@ -50,7 +51,7 @@ export class MultiRaft {
   /** By descriptor. */
   readonly #initialVoters = new InternPool<VoterSet | undefined>()
   readonly #router: GroupRouter
-  readonly #env: PassEnv
+  readonly #env: PassEnv & Pick<Env, 'scheduler'>
   readonly #changeListeners = new Set<(id: LogId) => void>()
   /** How many replicas the store held at startup. */
   readonly #storedCount: number
@@ -141,6 +142,8 @@ export class MultiRaft {
       },
       onDrain: () => this.services.drained(),
       onFrame: (from, kind, reader) => {
+        // A quiet client of another node may be waiting for this one's acknowledgement.
+        this.#env.scheduler.keepSlicesShort()
         if (kind !== FrameKind.LAGGING) return this.#router.onFrame(from, kind, reader)
         this.isr.receive(from.nodeId, reader)
         return true

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { FakeClock } from '../testing/fake-clock.ts'
 import type { BackgroundKind } from './background-shares.ts'
 import { ScheduledClient } from './client-shares.ts'
-import { FULL_ROUND, ROUND_MS } from './loop-scheduler.ts'
+import { BULK_SLICE, ROUND_MS, SLICE_MS } from './loop-scheduler.ts'
 import { RoundBatch } from './round-batch.ts'
 
 const newTime = () => new FakeClock({ microtasks: 3 })
@@ -101,10 +101,30 @@ test('a round of large appends is short, so that its fsync overlaps the next req
     await time.advance(2_000)
     return 2_000 / rounds
   }
-  assertNear(await roundMsWith(1), FULL_ROUND.ms)
+  assertNear(await roundMsWith(1), BULK_SLICE.ms)
   assertNear(await roundMsWith(100), ROUND_MS)
   assertNear(await roundMsWith(100, { besideHugeBatches: true }), ROUND_MS)
   assertNear(await roundMsWith(1, { isReplicated: true }), ROUND_MS)
+})
+
+test('slices are long only while no quiet client, peer or background work needs the node', async () => {
+  const time = newTime()
+  let slices = 0
+  time.scheduler.onDelay = (kind) => (slices += Number(kind === 'client'))
+  clientOf(time, 0.04).send(Infinity)
+  const quiet = clientOf(time, 0.01)
+  const sliceMs = async (): Promise<number> => {
+    slices = 0
+    await time.advance(200)
+    return 200 / slices
+  }
+  const needs = [() => quiet.send(1), () => time.scheduler.keepSlicesShort(), () => time.scheduler.pace('scrub', 0)]
+  for (const need of needs) {
+    await time.advance(BULK_SLICE.afterMs)
+    assertNear(await sliceMs(), BULK_SLICE.ms)
+    void need()
+    assertNear(await sliceMs(), SLICE_MS)
+  }
 })
 
 test('on an idle node nothing queues, and the round ends with the turn', async () => {

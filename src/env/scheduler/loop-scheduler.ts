@@ -1,7 +1,7 @@
 // Divides a node's event loop among its clients and its background work (decision 0141).
 //
 // - Heartbeats, replication and completed fsyncs are not scheduled. They come first because scheduled work runs in short *slices*,
-//   with a whole turn of the event loop between two of them.
+//   with a whole turn of the event loop between two of them. Slices are longer while only bulk clients use the node.
 // - The client that has used the least CPU time lately goes next, however many requests the others have pipelined (client-shares.ts).
 // - Slices would make journal frames and replication messages small. So what *bulk* clients append is written and sent once per
 //   *round*, which ends when no client waits any more, or when it is full. A quiet client's appends leave at once.
@@ -14,6 +14,8 @@ import { ClientShares, NEGLIGIBLE_SHARE, type ScheduledClient } from './client-s
 
 /** No request starts in a slice after this long. A request is never interrupted. */
 export const SLICE_MS = 0.3
+/** The slice once no quiet client, peer or background work has needed the node for `afterMs`. Fewer turns save CPU time. */
+export const BULK_SLICE = { ms: 4, afterMs: 250 }
 /** After a long turn, a slice takes this fraction of its time, so that unscheduled work can't starve the clients. */
 const SLICE_PER_TURN = 1 / 4
 /** The limit of such a slice, and of the time in which clients with a negligible share start without queueing. */
@@ -49,7 +51,9 @@ export class LoopScheduler {
   #resumed: ScheduledClient | undefined
   /** The time that clients have taken of the current slice. */
   #spentMs = 0
-  #sliceMs = SLICE_MS
+  /** The length to which a long turn has stretched the running slice. */
+  #stretchedSliceMs = 0
+  #shortSlicesUntilMs = -Infinity
   /** When the last slice ended, or the first work had to wait. */
   #yieldedMs = 0
   #roundSpentMs = 0
@@ -87,10 +91,11 @@ export class LoopScheduler {
     const share = client.share(nowMs)
     const isNext = client === this.#resumed || this.#clients.isFirst(share, nowMs)
     // Queueing a thousand equal clients would cost a tenth of their CPU time, and not change their order.
-    const limitMs = share < NEGLIGIBLE_SHARE ? SLICE_MS_MAX : this.#sliceMs
+    const limitMs = share < NEGLIGIBLE_SHARE ? SLICE_MS_MAX : this.#sliceMs(nowMs)
     if (isNext && this.#spentMs < limitMs && this.#running === undefined) {
       this.#running = client
       this.#isBulk = !this.#clients.isQuiet(client, share, nowMs)
+      if (!this.#isBulk) this.keepSlicesShort(nowMs)
       this.#beganMs = nowMs
       return true
     }
@@ -134,6 +139,15 @@ export class LoopScheduler {
     if (isNew) this.#roundItems++
   }
 
+  /** Announces work that should not wait long between two turns. */
+  keepSlicesShort(nowMs = this.#clock.monotonicMs()): void {
+    this.#shortSlicesUntilMs = nowMs + BULK_SLICE.afterMs
+  }
+
+  #sliceMs(nowMs: number): number {
+    return Math.max(nowMs < this.#shortSlicesUntilMs ? SLICE_MS : BULK_SLICE.ms, this.#stretchedSliceMs)
+  }
+
   /** Keeps large appends from ending the current round early. */
   keepRoundLong(): void {
     this.#isRoundLong = true
@@ -144,6 +158,7 @@ export class LoopScheduler {
    * should be about a slice.
    */
   pace(kind: BackgroundKind, bytes: number, share: number = BACKGROUND_SHARES[kind]): Promise<void> {
+    this.keepSlicesShort()
     return new Promise((start) => {
       this.#background.add({ kind, bytes, share, start, sinceMs: this.#clock.monotonicMs() })
       this.#activate()
@@ -199,8 +214,8 @@ export class LoopScheduler {
       this.#background.charge(this.#step, Math.max(nowMs - this.#beganMs, this.#taskMsMin), nowMs)
       this.#step = undefined
     }
-    this.#sliceMs = Math.min(Math.max(SLICE_MS, (nowMs - this.#yieldedMs) * SLICE_PER_TURN), SLICE_MS_MAX)
-    for (this.#spentMs = 0; this.#spentMs < this.#sliceMs && !this.#clients.isEmpty;) {
+    this.#stretchedSliceMs = Math.min((nowMs - this.#yieldedMs) * SLICE_PER_TURN, SLICE_MS_MAX)
+    for (this.#spentMs = 0; this.#spentMs < this.#sliceMs(nowMs) && !this.#clients.isEmpty;) {
       const client = this.#clients.take()!
       this.onDelay('client', Math.max(0, nowMs - client.waitingSinceMs))
       this.#resumed = client
@@ -208,7 +223,7 @@ export class LoopScheduler {
     }
     this.#resumed = undefined
     this.#yieldedMs = this.#clock.monotonicMs()
-    this.#sliceMs = SLICE_MS
+    this.#stretchedSliceMs = 0
     this.#spentMs = 0
   }
 
