@@ -41,8 +41,8 @@ export class SimTimers implements Timers {
 
   after(delayMs: number, callback: () => void): Timer {
     assert(delayMs >= 0, () => `delay ${delayMs}`)
-    // A zero delay fires slightly late, like a real timer. Timers with equal delays fire in call order.
-    return this.#schedule(delayMs === 0 ? 0.01 : delayMs, EVENT.timer, callback)
+    // A delay of zero, or of a rounding error, fires slightly late, like a real timer. Timers with equal delays fire in call order.
+    return this.#schedule(delayMs < 1e-6 ? 0.01 : delayMs, EVENT.timer, callback)
   }
 
   soon(callback: () => void): Timer {
