@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { GCProfiler } from 'node:v8'
 import { ActivityMeter, diskWorkOf } from './node-activity.ts'
 import { type Callback, DiskPool } from '../disk/pool.ts'
 
@@ -39,8 +40,12 @@ test('a garbage collection is in the very next reading', async (t) => {
   t.after(meter.watchGarbageCollection())
   const before = await meter.read()
   const kept: number[][] = []
-  // 400 MB, which no young generation holds.
-  for (let index = 0; index < 5_000; index++) kept[index % 10] = new Array<number>(10_000).fill(index)
+  const profiler = new GCProfiler()
+  // No fixed amount is sure to cause a collection, because earlier tests of this process may have grown the heap.
+  do {
+    profiler.start()
+    for (let index = 0; index < 1_000; index++) kept[index % 10] = new Array<number>(10_000).fill(index)
+  } while (profiler.stop().statistics.length === 0)
   const after = await meter.read()
-  assert.ok(after.gc > before.gc && after.cpu > before.cpu)
+  assert.ok(after.gc > before.gc && after.cpu > before.cpu, JSON.stringify({ before, after }))
 })
