@@ -17,7 +17,7 @@ export const CONCURRENT_TRANSFERS = { min: 4, max: 128 }
 const CONCURRENT_SHARE = 1 / 50
 /** A log whose target is down finishes at once, so yield to the event loop after this many. */
 const LOGS_PER_TURN = 200
-/** A transfer that fails has paused its partition for nothing, and fails again if the preferred replica's disk is slower than the others. */
+/** A failed transfer has paused its partition for nothing, and fails again if the preferred replica has the slowest disk. */
 const FAILED_TRANSFER_DELAY = { firstMs: 30_000, maxMs: 300_000 }
 
 export interface LeaderBalancerOptions {

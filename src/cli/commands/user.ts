@@ -100,7 +100,7 @@ function add(world: () => CliContext): Command {
     })
 }
 
-/** Returns whether it asked, and throws if the answer is no. It asks only before a password prompt, because scripts change passwords too. */
+/** Returns whether it asked, and throws if the answer is no. It asks only before a password prompt, so no script is stopped. */
 async function confirmReplacement(world: CliContext, name: string, given: Add, self: Command): Promise<boolean> {
   if (world.ask === undefined || given.passwordFile !== undefined || given.clientFiles !== undefined) return false
   const users = await withCluster(world, given, listUsers)

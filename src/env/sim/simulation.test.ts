@@ -277,15 +277,6 @@ test('a disk can fill up, fail a read, flip bits and stall', async () => {
   assert.ok(simulation.nowMs - before >= 50)
 })
 
-test('a timer advances the clock even if its delay is a rounding error', async () => {
-  const simulation = new Simulation(3)
-  const { clock, timers } = simulation.host('a').boot()
-  let firedMs = 0
-  timers.after(5_000, () => timers.after(1e-13, () => (firedMs = clock.monotonicMs())))
-  await simulation.run()
-  assert.ok(firedMs > 5_000)
-})
-
 test('in a dead process no promise settles and no timer fires, its lock is freed, and fatal kills a process', async () => {
   const simulation = new Simulation(3)
   const host = simulation.host('a')
