@@ -1,5 +1,5 @@
 // Checks that every name which a user's program can depend on in the last release still exists: commands and flags, HTTP routes and
-// their fields, configs and their values, metrics and their labels, alerts, Helm values and package exports.
+// their fields, configs and their values, metrics and their labels, alerts, Helm values, and the package's entry points and their exports.
 //
 //   node --test verify/released/surface.ts
 
@@ -7,8 +7,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_3_PUBLISHED } from '../../harness/released/releases.ts'
+import { RELEASE_0_4 } from '../../harness/released/releases.ts'
 import { type Surface, SURFACES } from './surfaces.ts'
+
+/** What the comparison reports, although no program of that release can notice it. */
+const HARMLESS: Readonly<Record<string, readonly string[]>> = {
+  // It is absent only for a request with neither `at` nor `delayMs`, which that release refused.
+  'HTTP routes': ['gone: POST /topics/{name}/schedules 201 application/json.dueMs, always'],
+}
 
 function breaksOf(released: Surface, current: Surface): string[] {
   const offers = new Set(current.offers)
@@ -26,11 +32,11 @@ function breaksOf(released: Surface, current: Surface): string[] {
 }
 
 for (const [name, surfaceOf] of Object.entries(SURFACES)) {
-  test(`the ${name} of ${RELEASE_0_3_PUBLISHED.version} remain`, { skip: whyReleasesMissing() ?? false }, async (t) => {
-    const released = await surfaceOf(buildRelease(RELEASE_0_3_PUBLISHED))
+  test(`the ${name} of ${RELEASE_0_4.version} remain`, { skip: whyReleasesMissing() ?? false }, async (t) => {
+    const released = await surfaceOf(buildRelease(RELEASE_0_4))
     assert.notEqual(released.offers.length, 0)
     t.diagnostic(`${released.offers.length} facts`)
-    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), [])
+    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), HARMLESS[name] ?? [])
   })
 }
 

@@ -208,6 +208,27 @@ function packageEntriesOf(root: string): Surface {
   return offering([...Object.keys(exports), ...Object.keys(bin)])
 }
 
+/** The values that each library exports, with the methods and getters of its classes. */
+async function libraryExportsOf(root: string): Promise<Surface> {
+  const membersOf = (object: object | null | undefined): string[] =>
+    object === null || object === undefined || object === Object.prototype || object === Function.prototype
+      ? []
+      : [...Object.getOwnPropertyNames(object), ...membersOf(Object.getPrototypeOf(object) as object | null)]
+  const surface = offering()
+  type Build = {
+    readonly LIBRARIES: readonly { readonly name: string; readonly source: string; readonly types?: string }[]
+  }
+  for (const { name: library, source, types = source } of (await load<Build>(root, 'tools/build/libraries.mjs'))
+    .LIBRARIES) {
+    for (const [name, value] of Object.entries(await load<Record<string, { prototype?: object }>>(root, types))) {
+      const of = `${library} ${name}`
+      surface.offers.push(`${of}: ${typeof value}`, ...membersOf(value.prototype).map((member) => `${of}#${member}`))
+      if (typeof value === 'function') surface.offers.push(...membersOf(value).map((member) => `${of}.${member}`))
+    }
+  }
+  return surface
+}
+
 export const SURFACES: Readonly<Record<string, (root: string) => Surface | Promise<Surface>>> = {
   commands: commandsOf,
   'HTTP routes': routesOf,
@@ -216,4 +237,5 @@ export const SURFACES: Readonly<Record<string, (root: string) => Surface | Promi
   alerts: alertsOf,
   'Helm values': helmValuesOf,
   'package entries': packageEntriesOf,
+  'library exports': libraryExportsOf,
 }
