@@ -13,7 +13,13 @@ import { leaderKill } from './scenarios/leader-kill.ts'
 import { rollingKill, rollingRestart } from './scenarios/rolling.ts'
 import { enableSecurityScenario } from './scenarios/securing.ts'
 import { controlledShutdown } from './scenarios/told-to-stop.ts'
-import { upgrade, upgradeFromRelease01, upgradeFromRelease02, upgradeFromRelease03Rc } from './scenarios/upgrade.ts'
+import {
+  upgrade,
+  upgradeFromRelease01,
+  upgradeFromRelease02,
+  upgradeFromRelease03,
+  upgradeFromRelease03Rc,
+} from './scenarios/upgrade.ts'
 
 export const scenarios: readonly FailureScenario[] = [
   leaderKill,
@@ -31,6 +37,7 @@ export const scenarios: readonly FailureScenario[] = [
   fullDisks,
   idempotence,
   upgrade,
+  upgradeFromRelease03,
   upgradeFromRelease03Rc,
   upgradeFromRelease02,
   upgradeFromRelease01,

@@ -126,7 +126,7 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 )
 /** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
-const UPGRADES = ['upgrade', 'upgrade-from-0.3-rc', 'upgrade-from-0.2', 'upgrade-from-0.1']
+const UPGRADES = ['upgrade', 'upgrade-from-0.3', 'upgrade-from-0.3-rc', 'upgrade-from-0.2', 'upgrade-from-0.1']
 const LOADED_UPGRADE = node('verify/released/loaded/upgrade.ts')
 
 function failuresPart(seed: number): Part {
