@@ -37,15 +37,6 @@ export const RELEASE_0_3 = {
   level: FeatureLevel.ICEBERG,
 } as const satisfies Release
 
-/**
- * The commit that users of 0.3.0 run. It has the formats of `RELEASE_0_3` and a few later fixes to the command line. The fixtures
- * and the simulation's regression seeds stay with that earlier commit.
- */
-export const RELEASE_0_3_PUBLISHED = {
-  ...RELEASE_0_3,
-  commit: '9ee6c53bf6264d9e720f77da38cca41c18fad10c',
-} as const satisfies Release
-
 export const RELEASE_0_4 = {
   version: '0.4.0',
   commit: 'b2e79446b6f3ca0c8e6578634c95f1fea023ca79',

@@ -1,7 +1,8 @@
 """The applications of a loaded upgrade, with Confluent's client. They are never restarted. See load.ts.
 
 A producer writes numbers to `events`. A share group works on them. An exactly-once pipeline copies them to `orders` as Avro, and aborts every
-fifth transaction. A group of the consumer protocol reads the orders.
+fifth transaction. A group of the consumer protocol reads the orders. The pipeline also writes to the compacted topic `balances`, and idempotent
+producers write to the compacted topic `latest`.
 """
 
 import json
@@ -28,7 +29,7 @@ COMMON.update({"bootstrap.servers": BOOTSTRAP, "enable.metrics.push": False, "lo
 READING = {**COMMON, "auto.offset.reset": "earliest"}
 
 schemas = SchemaRegistryClient({"url": REGISTRY, "basic.auth.user.info": f"{COMMON['sasl.username']}:{COMMON['sasl.password']}"})
-seen = {"acknowledged": [], "failed": [], "worked": [], "read": []}
+seen = {"acknowledged": [], "failed": [], "worked": [], "read": [], "latest": [], "balances": []}
 stop_producing, stop_consuming = threading.Event(), threading.Event()
 
 
@@ -44,6 +45,39 @@ def produce():
     while not stop_producing.wait(0.05):
         producer.produce("events", key=str(number), value=json.dumps({"id": number}), on_delivery=delivered)
         producer.poll(0)
+        number += 1
+    assert producer.flush(200) == 0
+
+
+def keyed(message):
+    return {"offset": message.offset(), "key": message.key().decode(), "value": message.value() and message.value().decode()}
+
+
+def entry_of(number):
+    """Most keys are overwritten. Some are written once, and every second of those is deleted."""
+    key = {0: f"kept-{number}", 1: f"deleted-{number}", 2: f"deleted-{number - 1}"}.get(number % 10, f"hot-{number % 10}")
+    return {"key": key, "value": None if number % 10 == 2 else str(number)}
+
+
+def overwrite():
+    """One producer lives as long as the run. Others write one record and expire, and compaction removes their records."""
+
+    def delivered(error, message):
+        if error:
+            seen["failed"].append(str(error))
+        else:
+            seen["latest"].append(keyed(message))
+
+    options = {**COMMON, "enable.idempotence": True}
+    producer = Producer(options)
+    number = 0
+    while not stop_producing.wait(0.2):
+        producer.produce("latest", **entry_of(number), on_delivery=delivered)
+        producer.poll(0)
+        if number % 25 == 0:
+            brief = Producer(options)
+            brief.produce("latest", key="brief", value=str(number), on_delivery=delivered)
+            assert brief.flush(200) == 0
         number += 1
     assert producer.flush(200) == 0
 
@@ -78,13 +112,16 @@ def copy():
             continue
         transactions += 1
         producer.begin_transaction()
+        balances = []
         try:
             for message in messages:
                 producer.produce("orders", key=message.key(), value=serialize(json.loads(message.value()), ORDERS))
+                producer.produce("balances", **entry_of(int(message.key())), on_delivery=lambda _, sent, into=balances: into.append(keyed(sent)))
             offsets = consumer.position(consumer.assignment())
             retrying(lambda: producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata()))
             if transactions % 5 != 0:
                 retrying(producer.commit_transaction)
+                seen["balances"].extend(balances)
                 continue
             producer.flush()
         except KafkaException as error:
@@ -133,12 +170,13 @@ def start(application):
     return thread
 
 
-producing = start(produce)
+producing = [start(application) for application in (produce, overwrite)]
 consuming = [start(application) for application in (copy, read, work)]
 for request in sys.stdin:
     if request == "stop producing\n":
         stop_producing.set()
-        producing.join()
+        for thread in producing:
+            thread.join()
     if request == "stop consuming\n":
         stop_consuming.set()
         for thread in consuming:

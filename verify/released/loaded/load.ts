@@ -11,15 +11,25 @@ export interface NumberedRecord {
   readonly id: number
 }
 
+export interface KeyedRecord {
+  readonly offset: number
+  readonly key: string
+  readonly value: string | null
+}
+
 export interface Seen {
   /** The records of `events` that the producer got an acknowledgement for. */
   readonly acknowledged: readonly NumberedRecord[]
-  /** The producer's errors. */
+  /** The producers' errors. */
   readonly failed: readonly string[]
   /** The ids that the share group received, including redeliveries. */
   readonly worked: readonly number[]
   /** The committed records of `orders` that the consumer group received. */
   readonly read: readonly NumberedRecord[]
+  /** The acknowledged records of the topic `latest`. */
+  readonly latest: readonly KeyedRecord[]
+  /** The committed records of the topic `balances`. */
+  readonly balances: readonly KeyedRecord[]
 }
 
 export class Load {

@@ -1,5 +1,5 @@
-// Records what scripts read from a cluster: the JSON of the read-only commands and GET routes. Values change under load, so two
-// recordings are compared by their keys and types.
+// Records what scripts read from a cluster: the JSON of the read-only commands, of the GET routes, and of a new schedule.
+// Values change under load, so two recordings are compared by their keys and types.
 
 import type { Site } from './site.ts'
 
@@ -12,6 +12,7 @@ const COMMANDS = [
   'cluster reassignments',
   'cluster upgrade --dry-run',
   'cluster accept-loss',
+  'cluster scrub --status',
   'topic list --all',
   'topic describe events',
   'group list',
@@ -19,6 +20,10 @@ const COMMANDS = [
   'group describe readers --members',
   'group describe workers',
   'group reset-offsets idle --topic settings --to-earliest --dry-run',
+  'group describe emails',
+  'group redrive reports',
+  'schedule list',
+  'schedule list reminders',
   'transaction list --all',
   'transaction describe pipeline',
   'schema show orders-value',
@@ -30,16 +35,22 @@ const COMMANDS = [
 const ROUTES = `acls chaos cluster cluster/balance cluster/losses cluster/metadata cluster/reassignments configs groups groups/pipeline
   groups/readers groups/workers groups/workers/configs iceberg?topic=orders links quotas session sql stats stats/history topics
   topics/events topics/events/configs topics/settings/records?partition=0 topics/orders/transactions
-  transactions transactions/pipeline users`
+  transactions transactions/pipeline users cluster/scrub groups/emails groups/reports/dead-letters schedule-topics
+  topics/reminders/schedules`
 const OTHER_ROUTES = `/schema-registry/subjects/orders-value/versions/1 /schema-registry/config /iceberg/v1/config
   /iceberg/v1/namespaces/chronik/tables/orders`
 
-export const recordCommands = (site: Site, program: string, store: string): Promise<Outputs> =>
-  site.jsonOfEach(program, [...COMMANDS, `backup list ${store}`, `backup verify ${store}`])
+export async function recordCommands(site: Site, program: string, store: string): Promise<Outputs> {
+  const outputs = await site.jsonOfEach(program, COMMANDS)
+  for (const line of ['backup list', 'backup verify']) outputs.set(line, await site.json(program, `${line} ${store}`))
+  return outputs
+}
 
 export async function recordRoutes(site: Site): Promise<Outputs> {
   const routes = [...ROUTES.split(/\s+/).map((one) => `/api/v1/${one}`), ...OTHER_ROUTES.split(/\s+/)]
-  return new Map(await Promise.all(routes.map(async (route) => [route, await site.get(route)] as const)))
+  const outputs = new Map(await Promise.all(routes.map(async (route) => [route, await site.get(route)] as const)))
+  const schedule = { delayMs: 86_400_000, value: '"tomorrow"' }
+  return outputs.set('a new schedule', await site.create('/api/v1/topics/reports/schedules', schedule))
 }
 
 const kindOf = (value: unknown): string => (Array.isArray(value) ? 'array' : typeof value)

@@ -1,5 +1,6 @@
 // A secured cluster of real processes with an S3 server, and the command lines of two builds that act on it.
 
+import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { childProcessEnvironment, Program } from '../../../harness/program.ts'
@@ -11,6 +12,8 @@ import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { forEachPipelined } from '../../../src/restore/pipelined.ts'
 
 export const WAIT_MS = 300_000
+/** The password of the users that log in without a client file. */
+export const PASSWORD = randomBytes(12).toString('hex')
 const COMMANDS_AT_ONCE = 4
 
 export interface SiteOptions {
@@ -29,6 +32,8 @@ const SETTINGS = [
   'share.coordinator.state.topic.num.partitions=3',
   'group.initial.rebalance.delay.ms=0',
   'log.retention.check.interval.ms=1000',
+  'log.cleaner.backoff.ms=1000',
+  'producer.id.expiration.ms=60000',
   'chronik.upgrade.delay.ms=-1',
 ]
 
@@ -113,15 +118,33 @@ export class Site {
   }
 
   /** Returns the JSON of a route. Throws unless the status is 200. */
-  async get<T = unknown>(route: string): Promise<T> {
+  get<T = unknown>(route: string): Promise<T> {
+    return this.#request(route, 200, {})
+  }
+
+  /** Returns the JSON of the response. Throws unless the status is 201. */
+  create(route: string, body: object): Promise<unknown> {
+    return this.#request(route, 201, { method: 'POST', body: JSON.stringify(body) })
+  }
+
+  async #request<T>(route: string, status: number, request: RequestInit): Promise<T> {
     const authorization = `Bearer ${readFileSync(this.file('secure/node-1/http-token'), 'utf8').trim()}`
     const response = await fetch(`${this.url}${route}`, {
-      headers: { authorization },
+      ...request,
+      headers: { authorization, 'content-type': 'application/json' },
       signal: AbortSignal.timeout(WAIT_MS),
     })
     const text = await response.text()
-    if (response.status !== 200) throw new Error(`${route}: ${response.status} ${text}`)
+    if (response.status !== status) throw new Error(`${route}: ${response.status} ${text}`)
     return JSON.parse(text) as T
+  }
+
+  /** The node that leads the topic's first partition. */
+  async leaderOf(topic: string): Promise<number> {
+    type Described = { partitionsDetail: { leader: number | null }[] }
+    const probe = async () =>
+      (await this.get<Described>(`/api/v1/topics/${topic}`)).partitionsDetail[0]?.leader ?? undefined
+    return waitFor(`a leader of ${topic}`, WAIT_MS, probe)
   }
 
   /** Restarts a node with another build, as docs/operations/upgrade.md describes. */

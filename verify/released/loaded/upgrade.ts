@@ -10,6 +10,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { Engine } from '../../../harness/iceberg/engine.ts'
 import { offsetOf, partitionOf } from '../../../harness/iceberg/rows.ts'
@@ -17,22 +18,25 @@ import { listLiveFiles } from '../../../harness/live-files.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { killAll, type Program } from '../../../harness/program.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
-import { RELEASE_0_3_PUBLISHED } from '../../../harness/released/releases.ts'
+import { RELEASE_0_4 } from '../../../harness/released/releases.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 import { s3Server } from '../../../harness/s3/server-commands.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
+import { checkCompacted, COMPACTED_SETUP, waitUntilCompacted } from './compacted.ts'
+import { BusyQueue, finishParkedJobs, JOBS_SETUP, parkJobs, type QueueLibrary } from './jobs.ts'
 import { Load, type NumberedRecord, type Seen } from './load.ts'
 import { breaksOfOutputs, recordCommands, recordRoutes } from './outputs.ts'
-import { Site, WAIT_MS } from './site.ts'
+import { PASSWORD, Site, WAIT_MS } from './site.ts'
 
 parseProgramArguments(import.meta.filename, {})
 
-const RELEASED = path.join(buildRelease(RELEASE_0_3_PUBLISHED), 'bin/chronik')
-const LAKE_PASSWORD = randomBytes(12).toString('hex')
+const CHECKOUT = buildRelease(RELEASE_0_4)
+const RELEASED = path.join(CHECKOUT, 'bin/chronik')
+const releasedLibrary = (await import(pathToFileURL(path.join(CHECKOUT, 'dist/lib/queue.mjs')).href)) as QueueLibrary
 const TOPICS = ['events', 'orders']
-const GROUPS = ['pipeline', 'readers', 'workers']
+const GROUPS = ['pipeline', 'readers', 'workers', 'emails', 'reports']
 const KEY = '--key-file ../backup.key'
 /** About two seconds of the load. */
 const SOME_RECORDS = 40
@@ -41,16 +45,19 @@ const SETUP = [
   'topic create events --partitions 3 --config remote.storage.enable=true --config segment.ms=4000 --config local.retention.ms=1000',
   'topic create orders --partitions 3 --config chronik.iceberg.mode=schema --config chronik.iceberg.commit.ms=3000',
   'topic create settings --partitions 1 --config cleanup.policy=compact',
+  'topic create reminders --partitions 1',
   'user add app --allow read,write --topic * --group * --client-files .',
   'acl add --user app --allow write --transactional-id pipeline',
   'acl add --user app --deny write --topic settings',
   'user add backup --allow read --topic * --client-files .',
   'acl add --user backup --allow clusterAction,describe,describeConfigs --cluster',
   'acl add --user backup --allow describe --group *',
-  'user add iceberg --allow read --topic * --client-files . --password-file lake-password',
+  'user add iceberg --allow read --topic * --client-files . --password-file password',
   'acl add --user iceberg --allow alter --cluster',
   'quota set --user app --produce 10000000',
   'group alter workers --config share.auto.offset.reset=earliest',
+  ...COMPACTED_SETUP,
+  ...JOBS_SETUP,
 ]
 
 /** The commands whose output neither the load, nor the upgrade, nor a restore may change. */
@@ -61,6 +68,8 @@ const STATE = [
   'schema list',
   'schema show orders-value',
   'consume settings --from-beginning --until-end',
+  'schedule list reminders',
+  'consume dlq.reports --until-end',
 ]
 
 const startedMs = performance.now()
@@ -161,7 +170,7 @@ function checkApplications({ acknowledged, failed, worked, read }: Seen): void {
 
 async function checkTable(site: Site, endpoint: string, { read }: Seen): Promise<void> {
   const engine = await Engine.start('PyIceberg', site.file('engines'))
-  const login = { way: 'basic', user: 'iceberg', password: LAKE_PASSWORD } as const
+  const login = { way: 'basic', user: 'iceberg', password: PASSWORD } as const
   await engine.attach({
     url: `${site.url}/iceberg`,
     login,
@@ -204,34 +213,51 @@ async function checkEarlierRestore(target: Site, store: string, atMs: number, th
 }
 
 async function createData(site: Site): Promise<void> {
-  writeFileSync(site.file('lake-password'), LAKE_PASSWORD, { mode: 0o600 })
+  writeFileSync(site.file('password'), PASSWORD, { mode: 0o600 })
   await Promise.all(SETUP.map((line) => site.run(RELEASED, line)))
   await site.run(RELEASED, 'produce settings --key-separator =', 'a=1\nb=2\nc=3\n')
   await site.run(RELEASED, 'consume settings --group idle --from-beginning --max 2')
+  await site.run(RELEASED, 'produce reminders --delay 720h --key-separator = --key-as-id', 'a=1\nb=2\nc=3\n')
+  await site.run(RELEASED, 'schedule cancel reminders b')
+  await parkJobs(site, releasedLibrary)
 }
 
+/** The released version may be unable to read a backup that the current one has continued, so a rollback needs another. */
+const storesOf = ({ storeFlags }: Site) => ({
+  store: `--store s3://backups ${storeFlags}`,
+  rollbackStore: `--store s3://rollback ${storeFlags}`,
+})
+
 /** Replaces the released build everywhere, and returns the new backup and writer. Every step must leave all applications running. */
-async function upgrade(site: Site, load: Load, store: string, released: Program[]): Promise<Program[]> {
+async function upgrade(site: Site, load: Load, jobs: BusyQueue, released: Program[]): Promise<Program[]> {
+  const { store, rollbackStore } = storesOf(site)
+  const applicationsCatchUp = () => load.catchUp(SOME_RECORDS).then(() => jobs.catchUp())
   for (const id of site.nodes.ids) {
     await site.restart(id, CHRONIK)
-    await load.catchUp(SOME_RECORDS)
+    await applicationsCatchUp()
     await servicesCatchUp(site, RELEASED, store)
     say(`node ${id} is upgraded, and the released backup and writer continue`)
   }
-  // Until the upgrade is finalized, the released build must be able to continue what the current one has written.
+  // Until the upgrade is finalized, the released writer must be able to continue what the current one has written.
   let services = released
   for (const program of [CHRONIK, RELEASED, CHRONIK]) {
     await stopServices(services)
-    services = startServices(site, program, store)
-    await load.catchUp(SOME_RECORDS)
-    await servicesCatchUp(site, program, store)
+    const itsStore = program === RELEASED ? rollbackStore : store
+    services = startServices(site, program, itsStore)
+    await applicationsCatchUp()
+    await servicesCatchUp(site, program, itsStore)
   }
   say('the backup and the writer are upgraded, rolled back, and upgraded again')
   await site.run(CHRONIK, 'cluster upgrade')
-  await load.catchUp(SOME_RECORDS)
+  await applicationsCatchUp()
   const { level } = await site.get<{ level: { inForce: number } }>('/api/v1/cluster')
   assert.equal(level.inForce, SUPPORTED_FEATURE_LEVELS.max)
   say('the upgrade is finalized')
+  await jobs.becomeQueue()
+  await site.restart(await site.leaderOf('emails'), CHRONIK)
+  await applicationsCatchUp()
+  await waitUntilCompacted(site, CHRONIK, load)
+  say('the released worker continues on a queue, also after a restart of its leader')
   return services
 }
 
@@ -242,7 +268,7 @@ async function prepare(directory: string) {
   const s3Endpoint = `http://127.0.0.1:${port}`
   const s3 = new ObjectServer({ directory: path.join(directory, 's3'), port })
   await s3.start()
-  for (const bucket of ['cluster', 'target', 'backups']) s3.createBucket(bucket)
+  for (const bucket of ['cluster', 'target', 'backups', 'rollback']) s3.createBucket(bucket)
   writeFileSync(path.join(directory, 'backup.key'), randomBytes(32).toString('base64'), { mode: 0o600 })
   const startSite = (bucket: string, nodes: number, program: string): Promise<Site> =>
     Site.start({ directory: path.join(directory, bucket), nodes, program, s3Endpoint, bucket })
@@ -252,31 +278,41 @@ async function prepare(directory: string) {
 async function main(directory: string): Promise<void> {
   const { startSite, s3Endpoint } = await prepare(directory)
   const site = await startSite('cluster', 3, RELEASED)
-  const store = `--store s3://backups ${site.storeFlags}`
+  const { store, rollbackStore } = storesOf(site)
   await createData(site)
   const load = await Load.start(site)
+  const jobs = new BusyQueue(site, releasedLibrary)
+  await jobs.start()
   const released = startServices(site, RELEASED, store)
   await load.catchUp(SOME_RECORDS)
   const then = await load.ask('report')
   const before = await servicesCatchUp(site, RELEASED, store)
   await waitUntilTiered(site)
+  await waitUntilCompacted(site, RELEASED, load)
   const [state, tableId] = [await stateOf(site, RELEASED), await tableIdOf(site)]
   const [commands, routes] = [await recordCommands(site, RELEASED, store), await recordRoutes(site)]
-  say(`${RELEASE_0_3_PUBLISHED.version} runs the applications, tiering, a backup and an Iceberg writer`)
+  say(`${RELEASE_0_4.version} runs the applications, tiering, compaction, a backup and an Iceberg writer`)
 
-  const services = await upgrade(site, load, store, released)
+  const services = await upgrade(site, load, jobs, released)
   await check('the routes return the same keys and types', async () =>
     assert.deepEqual(breaksOfOutputs(routes, await recordRoutes(site)), []),
   )
-  for (const [name, program] of Object.entries({ released: RELEASED, current: CHRONIK })) {
+  for (const [name, program, itsStore] of [
+    ['released', RELEASED, rollbackStore],
+    ['current', CHRONIK, store],
+  ] as const) {
     await check(`the ${name} command line prints the same keys and types`, async () =>
-      assert.deepEqual(breaksOfOutputs(commands, await recordCommands(site, program, store)), []),
+      assert.deepEqual(breaksOfOutputs(commands, await recordCommands(site, program, itsStore)), []),
     )
   }
-  await check('users, ACLs, quotas, configs, schemas and offsets are unchanged', async () =>
+  await check('users, ACLs, quotas, configs, schemas, offsets, schedules and dead letters are unchanged', async () =>
     assert.deepEqual(await stateOf(site, RELEASED), state),
   )
 
+  await jobs.stop()
+  await check(`each of ${jobs.count} jobs ran, none early, and only the hopeless ones are dead letters`, () =>
+    jobs.check(),
+  )
   await load.ask('stop producing')
   await load.catchUp(0)
   const end = await load.ask('stop consuming')
@@ -287,6 +323,9 @@ async function main(directory: string): Promise<void> {
   )
   await check('each acknowledged record is at its offset, also those that only the bucket has', () =>
     assert.deepEqual(records.map(numbered), [end.acknowledged, end.read].map(inOrder)),
+  )
+  await check('the compacted topics have the last write of each key, and nothing aborted', () =>
+    checkCompacted(site, RELEASED, end),
   )
   await check('the same table has each committed record once', async () => {
     await site.run(CHRONIK, 'iceberg status orders --wait 200 --strict')
@@ -305,6 +344,7 @@ async function main(directory: string): Promise<void> {
     )
   })
   const offsets = await Promise.all(GROUPS.map((group) => offsetsOf(site, group)))
+  await check('the waiting, dead and retrying jobs of the released worker run', () => finishParkedJobs(site))
   await check('no node crashed', () => assert.deepEqual(site.crashes, []))
   await site.nodes.close()
 
@@ -314,7 +354,9 @@ async function main(directory: string): Promise<void> {
     assert.deepEqual(await Promise.all(TOPICS.map((topic) => recordsOf(target, CHRONIK, topic))), records)
     assert.deepEqual(await Promise.all(GROUPS.map((group) => offsetsOf(target, group))), offsets)
     assert.deepEqual(await stateOf(target, CHRONIK), state)
+    await checkCompacted(target, CHRONIK, end)
   })
+  await check('the restored waiting, dead and retrying jobs run', () => finishParkedJobs(target))
   await check('the backup restores a time before the upgrade', () =>
     checkEarlierRestore(target, store, before.toMs, then, end),
   )
