@@ -2,7 +2,6 @@
 // topic. A name prefix excludes these topics and groups from the other checks.
 
 import assert from 'node:assert/strict'
-import { waitFor } from '../../harness/wait.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
 import { listAllGroups } from '../../src/client/admin/groups.ts'
@@ -14,7 +13,10 @@ import { commitOffsets, fetchCommitted } from '../../src/client/consumer/group-o
 import { Producer } from '../../src/client/producer/producer.ts'
 import { findShareOffsets } from '../../src/client/share/admin-share-offsets.ts'
 import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
+import { poll } from '../../src/env/retry.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
+import { type AclBinding, ACL_WILDCARD, PatternType, Permission } from '../../src/security/acl-binding.ts'
+import { AclOperation, AclResource } from '../../src/security/acl-operations.ts'
 import { avroRecordSchemaRequestBody } from '../../src/server/testing/registry-client.ts'
 import {
   initTransactionalProducer,
@@ -40,6 +42,17 @@ const WORKERS = { groupId: `${FEATURE_PREFIX}workers`, topics: [TRANSACTIONAL_TO
 const OPEN_ID = 'open'
 const PLACE = { topic: TRANSACTIONAL_TOPIC, partition: 0 }
 const TIMEOUT_MS = 60_000
+
+/** These need feature level 22. They are on an unused resource, so that anonymous clients keep access to everything else. */
+export const USER_GROUP_ACLS: readonly AclBinding[] = (['allow', 'deny'] as const).map((permission) => ({
+  resourceType: AclResource.topic,
+  resourceName: 'payroll',
+  patternType: PatternType.literal,
+  principal: `Group:${permission}`,
+  host: ACL_WILDCARD,
+  operation: AclOperation.read,
+  permission: Permission[permission],
+}))
 
 const [ORDER_1, ORDER_2] = [avroRecordSchemaRequestBody('Order', 'x'), avroRecordSchemaRequestBody('Order', 'x', 'y')]
 const PROTOBUF = { schemaType: 'PROTOBUF', schema: 'syntax = "proto3";\nmessage M { int32 x = 1; }' }
@@ -71,13 +84,15 @@ export async function produceValue(cluster: Cluster, topic: string, text: string
   await producer.close()
 }
 
+/** Waits by the client's clock, which may be simulated. */
+export async function until(cluster: Cluster, what: string, holds: () => Promise<boolean>): Promise<void> {
+  assert.ok(await poll(cluster.env, { delay: 50, timeoutMs: TIMEOUT_MS }, holds), `waited in vain for ${what}`)
+}
+
 /** Polls for the expected values, because a commit is acknowledged before its markers are written. */
 export async function waitForValues(cluster: Cluster, topic: string, expected: readonly string[]): Promise<void> {
-  const values = await waitFor(`the records of ${topic}`, TIMEOUT_MS, async () => {
-    const read = await consumeAllValues(cluster, topic)
-    return read.length < expected.length ? undefined : read
-  })
-  assert.deepEqual(values, expected)
+  const policy = { delay: 50, timeoutMs: TIMEOUT_MS, until: (read: string[]) => read.length >= expected.length }
+  assert.deepEqual(await poll(cluster.env, policy, () => consumeAllValues(cluster, topic)), expected)
 }
 
 async function offsetsOf(cluster: Cluster, groupId: string): Promise<number[]> {

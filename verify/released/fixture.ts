@@ -20,6 +20,8 @@ export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
 
 /** The name prefix of the topics and groups that `features.ts` writes and checks. */
 export const FEATURE_PREFIX = 'feature.'
+/** A file in a data directory, which builds write from feature level 22 on. */
+export const CLEANER_CHECKPOINT = 'journal/cleaner.checkpoint'
 export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
 
 /** One line of records.jsonl. Bytes are encoded by `encodeFixtureBytes`. */
@@ -142,9 +144,9 @@ export function unpackFixtureDataDirs(directory: string, root: string): void {
   unpack(readFileSync(path.join(directory, 'data')), root)
 }
 
-/** Returns the partitions with plain records, which excludes internal topics and the topics of `features.ts`. */
+/** Returns the partitions with plain records, which excludes internal topics and those of the features, with their dead-letter topics. */
 export function partitionsOf(state: Pick<FixtureState, 'topics'>): { topic: string; partition: number }[] {
   return state.topics
-    .filter(({ name }) => !name.startsWith('_') && !name.startsWith(FEATURE_PREFIX))
+    .filter(({ name }) => !name.startsWith('_') && !name.includes(FEATURE_PREFIX))
     .flatMap(({ name, replicas }) => replicas.map((_, partition) => ({ topic: name, partition })))
 }

@@ -1,7 +1,7 @@
 // Data of released builds must always open. Current nodes start on the directories that released nodes left when they were stopped,
 // or killed under load, and must serve everything that was acknowledged. Then they write more, stop, and open the data again. If a
 // fixture has a bucket, its tiered records are read and its backup is restored. Its open transactions, groups, schemas and link must
-// continue to work (`features.ts`).
+// continue to work (`features.ts`), and so must its schedules and its queue. `CHRONIK_FIXTURES` names another directory of fixtures.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -19,6 +19,7 @@ import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
 import { diffFixtureRecords } from './compare.ts'
 import { describeCluster } from './describe.ts'
+import { checkExpiredProducers, EXPIRED_TOPIC } from './expiry.ts'
 import { checkStateAfterSecondStart, checkRestoredFeatureState, resumeTransactionAndGroups } from './features.ts'
 import {
   FEATURE_PREFIX,
@@ -26,29 +27,32 @@ import {
   fixturesDirectory,
   type FixtureGroup,
   type FixtureObjectStoreState,
+  type FixtureState,
   partitionsOf,
   readFixture,
   unpackFixtureDataDirs,
 } from './fixture.ts'
 import { ProduceRecorder, sendRawBatch } from './notes.ts'
+import { checkResumedQueue, QUEUE, resumeQueue } from './queues.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 import { type FixtureLocation, FixtureCluster } from './reopened.ts'
-import { checkSchedules } from './schedules.ts'
+import { checkRepeatingSchedules, checkSchedules, REPEATED_TARGET } from './schedules.ts'
 import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 
 const ANSWER_MS_MAX = 20_000
 const SESSION_MS_MIN = 6_000
 
-const kinds = readdirSync(fixturesDirectory).flatMap((release) =>
-  readdirSync(path.join(fixturesDirectory, release)).map((kind) => path.join(release, kind)),
+const opened = process.env['CHRONIK_FIXTURES'] ?? fixturesDirectory
+const kinds = readdirSync(opened).flatMap((release) =>
+  readdirSync(path.join(opened, release)).map((kind) => path.join(release, kind)),
 )
 const NODES_MAX = 4
 const firstPort = await freePorts(NODES_MAX * kinds.length)
 
 describe('data of released builds opens without loss', () => {
   kinds.forEach((kind, i) => {
-    test(kind, { timeout: 300_000 }, () => open(path.join(fixturesDirectory, kind), firstPort + NODES_MAX * i))
+    test(kind, { timeout: 300_000 }, () => open(path.join(opened, kind), firstPort + NODES_MAX * i))
   })
 })
 
@@ -69,11 +73,13 @@ async function open(directory: string, raftPort: number): Promise<void> {
     const { stores, features } = fixture.state
     const added = await started(place, fixture, async (nodes) => {
       if (features !== undefined) await resumeTransactionAndGroups(nodes, features, CURRENT_EXECUTABLE)
+      if (hasTopic(fixture.state, QUEUE)) await resumeQueue(nodes.cluster)
       return writeOn(nodes.cluster, fixture)
     })
     const records = [...fixture.records, ...added]
     await started(place, { ...fixture, records }, async (nodes) => {
       if (features !== undefined) await checkStateAfterSecondStart(nodes)
+      if (hasTopic(fixture.state, QUEUE)) await checkResumedQueue(nodes.cluster)
     })
     if (stores !== undefined) await checkBackup(place, fixture, stores)
   } finally {
@@ -96,7 +102,7 @@ async function started<T>(
   try {
     await check(nodes, fixture)
     done = await then(nodes)
-    await checkSchedules(nodes.cluster, fixture.state, 'disk')
+    await checkSchedulesAndExpiry(nodes.cluster, fixture.state, 'disk')
   } finally {
     await nodes.stop()
   }
@@ -125,6 +131,14 @@ async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
   assert.deepEqual(diffFixtureRecords(fixture, read), { missing: [], strange: [] })
 }
 
+const hasTopic = ({ topics }: FixtureState, topic: string): boolean => topics.some(({ name }) => name === topic)
+
+async function checkSchedulesAndExpiry(cluster: Cluster, state: FixtureState, from: 'disk' | 'backup'): Promise<void> {
+  await checkSchedules(cluster, state, from)
+  if (hasTopic(state, REPEATED_TARGET)) await checkRepeatingSchedules(cluster, from)
+  if (hasTopic(state, EXPIRED_TOPIC)) await checkExpiredProducers(cluster, from)
+}
+
 /** Restores the fixture's backup into an empty node with an empty bucket. */
 async function checkBackup(
   place: FixtureLocation,
@@ -150,7 +164,8 @@ async function checkBackup(
     const read = await readAll(node.cluster, partitionsOf(state))
     assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
     if (state.features !== undefined) await checkRestoredFeatureState(node)
-    await checkSchedules(node.cluster, state, 'backup')
+    await checkSchedulesAndExpiry(node.cluster, state, 'backup')
+    if (hasTopic(state, QUEUE)) await resumeQueue(node.cluster)
   } finally {
     await node.stop()
   }

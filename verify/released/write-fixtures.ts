@@ -1,26 +1,49 @@
 // Writes the fixtures of a released build, with real processes of that build: `node verify/released/write-fixtures.ts VERSION`.
 // It fails if they already exist, because a fixture never changes.
+//
+// To try the writer before a release, write the fixtures of this checkout elsewhere, and open them:
+//
+//   node verify/released/write-fixtures.ts current DIRECTORY
+//   CHRONIK_FIXTURES=DIRECTORY node --test verify/released/open-fixtures.ts
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { ROOT } from '../../harness/paths.ts'
 import { waitFor } from '../../harness/wait.ts'
-import { FeatureLevel } from '../../src/base/format-level.ts'
+import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '../../src/base/format-level.ts'
+import { addAcls } from '../../src/client/admin/acls.ts'
 import { listReassignments, reassignPartitions } from '../../src/client/admin/reassignments.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
+import { DirectoryStore } from '../../src/objects/directory-store.ts'
 import { runOrThrow, sleep } from '../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../src/chaos/processes/server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
 import { describeCluster } from './describe.ts'
-import { leaveTxnAndGroupOpen, writeFeatureFixtureData, TRANSACTIONAL_TOPIC } from './features.ts'
-import { fixturesDirectory, HTTP_TOKEN, type FixtureObjectStoreState, partitionsOf, writeFixture } from './fixture.ts'
+import { writeExpiredProducers } from './expiry.ts'
+import { leaveTxnAndGroupOpen, writeFeatureFixtureData, TRANSACTIONAL_TOPIC, USER_GROUP_ACLS } from './features.ts'
+import {
+  CLEANER_CHECKPOINT,
+  fixturesDirectory,
+  HTTP_TOKEN,
+  type FixtureObjectStoreState,
+  partitionsOf,
+  writeFixture,
+} from './fixture.ts'
+import { appendIndexPages } from './index-pages.ts'
 import { copyTopicWithReleasedLink } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
-import { findRelease, type Release } from '../../harness/released/releases.ts'
-import { leaveSchedulePending, writeDeliveredSchedule } from './schedules.ts'
+import { writeQueue } from './queues.ts'
+import { findRelease } from '../../harness/released/releases.ts'
+import {
+  leaveRepeatingSchedulePending,
+  leaveSchedulePending,
+  writeDeliveredSchedule,
+  writeRepeatingSchedules,
+} from './schedules.ts'
 import {
   backupArguments,
   backupPath,
@@ -37,6 +60,12 @@ import {
   MULTI_PARTITION_TOPIC,
   untilCompacted,
 } from './workload.ts'
+
+interface Build {
+  readonly checkout: string
+  /** The highest feature level that it supports. */
+  readonly level: number
+}
 
 interface Kind {
   readonly name: string
@@ -209,28 +238,47 @@ async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise
   }
 }
 
-async function make(release: Release, { name, nodes: ids, end }: Kind, target: string): Promise<void> {
+/** Writes the data of each feature that the build has. It precedes the nodes' restart and the backup. */
+async function fill(
+  { checkout, level }: Build,
+  nodes: Nodes,
+  notes: ProduceRecorder,
+  root: string,
+  ids: readonly number[],
+): Promise<void> {
+  const { cluster } = nodes
+  if (level >= FeatureLevel.EARLY_EXPIRY) await writeExpiredProducers(cluster)
+  await fillTopics(cluster, notes, ids)
+  if (existsSync(bucketPath(root))) {
+    await writeTieredAndSecurityData(cluster, notes, ids.length)
+    if (level >= FeatureLevel.USER_GROUPS) await addAcls(cluster, USER_GROUP_ACLS)
+  }
+  if (level >= FeatureLevel.LINK) {
+    await writeFeatureFixtureData(nodes, ids.length)
+    await copyTopicWithReleasedLink(programOf(checkout), root, nodes)
+  }
+  if (level >= FeatureLevel.SCHEDULES) await writeDeliveredSchedule(cluster, ids.length)
+  if (level >= FeatureLevel.REPEATING_JOBS) await writeRepeatingSchedules(cluster, ids.length)
+  if (level >= FeatureLevel.QUEUES) await writeQueue(cluster, ids.length)
+}
+
+const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')
+
+async function make(build: Build, { name, nodes: ids, end }: Kind, target: string): Promise<void> {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-released-'))
-  const program = path.join(buildRelease(release), 'bin', 'chronik')
-  const hasStores = release.level >= FeatureLevel.TIERS && ids.length > 1
+  const { checkout, level } = build
+  const hasStores = level >= FeatureLevel.TIERS && ids.length > 1
   if (hasStores) mkdirSync(bucketPath(root))
-  const hasFeatures = release.level >= FeatureLevel.LINK
-  const hasSchedules = release.level >= FeatureLevel.SCHEDULES
+  const hasFeatures = level >= FeatureLevel.LINK
   const joined = hasFeatures && ids.length > 1 ? [JOINED] : []
-  const nodes = await Nodes.start(program, root, ids, {
+  const nodes = await Nodes.start(programOf(checkout), root, ids, {
     ...(hasStores ? storeConfigs(root) : {}),
     ...(hasFeatures ? FEATURE_SETTINGS : {}),
   })
   const { cluster } = nodes
   const notes = new ProduceRecorder(cluster)
   try {
-    await fillTopics(cluster, notes, ids)
-    if (hasStores) await writeTieredAndSecurityData(cluster, notes, ids.length)
-    if (hasFeatures) {
-      await writeFeatureFixtureData(nodes, ids.length)
-      await copyTopicWithReleasedLink(program, root, nodes)
-    }
-    if (hasSchedules) await writeDeliveredSchedule(cluster, ids.length)
+    await fill(build, nodes, notes, root, ids)
     if (joined.length > 0) {
       await nodes.join()
       await nodes.move(MULTI_PARTITION_TOPIC)
@@ -240,6 +288,12 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     await nodes.all((server) => server.start())
     await untilCompacted(cluster)
     const stores = hasStores ? { stores: await noteStores(nodes, cluster, root) } : {}
+    if (level >= FeatureLevel.QUEUES) {
+      const isSaved = (id: number) => existsSync(path.join(root, String(id), 'data', CLEANER_CHECKPOINT))
+      await waitFor('the cleaner checkpoints', 120_000, () => ids.every(isSaved))
+      const env = nodeEnv()
+      if (hasStores) await appendIndexPages(checkout, env, new DirectoryStore(backupPath(root), env), 'cluster')
+    }
     // Reassign a partition after the restart, so that the fixture has one move that is only in the journals.
     if (joined.length > 0) await nodes.move(TRANSACTIONAL_TOPIC)
     const draining = ids.slice(1).slice(-1)
@@ -250,7 +304,8 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     const { groups, member } = await createFixtureGroups(cluster)
     const features = hasFeatures ? await leaveTxnAndGroupOpen(cluster) : undefined
     const state = await describeCluster(cluster)
-    const dueMs = hasSchedules ? await leaveSchedulePending(cluster) : Infinity
+    const dueMs = level >= FeatureLevel.SCHEDULES ? await leaveSchedulePending(cluster) : Infinity
+    if (level >= FeatureLevel.REPEATING_JOBS) await leaveRepeatingSchedulePending(cluster, dueMs)
     await sleep(LOAD_MS)
     if (end === 'stopped') {
       done.abort()
@@ -291,8 +346,15 @@ function gathered(root: string, ids: readonly number[]): string {
   return all
 }
 
-const release = findRelease(process.argv[2] ?? '')
-if (release === undefined) throw new Error('give a version that releases.ts lists')
-for (const kind of KINDS) {
-  await make(release, kind, path.join(fixturesDirectory, release.commit.slice(0, 7), kind.name))
+function chosenBuild(version = '', directory?: string): { readonly build: Build; readonly target: string } {
+  if (version === 'current' && directory !== undefined) {
+    return { build: { checkout: ROOT, level: SUPPORTED_FEATURE_LEVELS.max }, target: path.join(directory, version) }
+  }
+  const release = findRelease(version)
+  if (release === undefined) throw new Error('give a version that releases.ts lists, or "current" and a directory')
+  const build = { checkout: buildRelease(release), level: release.level }
+  return { build, target: path.join(directory ?? fixturesDirectory, release.commit.slice(0, 7)) }
 }
+
+const { build, target } = chosenBuild(process.argv[2], process.argv[3])
+for (const kind of KINDS) await make(build, kind, path.join(target, kind.name))
