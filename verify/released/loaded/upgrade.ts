@@ -150,6 +150,17 @@ async function servicesCatchUp(site: Site, program: string, store: string): Prom
   return waitFor('the backup to catch up', WAIT_MS, probe, 2000)
 }
 
+/** Waits until the backup has a cut after now. A restore aborts the transactions after its cut, which is seconds older than its records. */
+async function waitForCut(site: Site, store: string): Promise<void> {
+  const nowMs = Date.now()
+  await servicesCatchUp(site, RELEASED, store)
+  const probe = async (): Promise<boolean> => {
+    const [verified] = await site.json<{ cut?: { atMs: number } | null }>(RELEASED, `backup verify ${store}`)
+    return (verified?.cut?.atMs ?? -1) > nowMs
+  }
+  await waitFor('a cut in the backup', WAIT_MS, probe, 2000)
+}
+
 /** Waits until no node has the first segment of a partition of `events` on its disk, so that only the bucket has those records. */
 async function waitUntilTiered({ nodes }: Site): Promise<void> {
   const isTiered = (id: number): boolean => {
@@ -286,6 +297,7 @@ async function main(directory: string): Promise<void> {
   const released = startServices(site, RELEASED, store)
   await load.catchUp(SOME_RECORDS)
   const then = await load.ask('report')
+  await waitForCut(site, store)
   const before = await servicesCatchUp(site, RELEASED, store)
   await waitUntilTiered(site)
   await waitUntilCompacted(site, RELEASED, load)
