@@ -118,11 +118,15 @@ test('slices are long only while no quiet client, peer or background work needs 
     await time.advance(200)
     return 200 / slices
   }
-  const needs = [() => quiet.send(1), () => time.scheduler.keepSlicesShort(), () => time.scheduler.pace('scrub', 0)]
+  const needs = [
+    () => quiet.send(1),
+    () => time.scheduler.keepSlicesShort(),
+    () => void time.scheduler.pace('scrub', 0),
+  ]
   for (const need of needs) {
     await time.advance(BULK_SLICE.afterMs)
     assertNear(await sliceMs(), BULK_SLICE.ms)
-    void need()
+    need()
     assertNear(await sliceMs(), SLICE_MS)
   }
 })
