@@ -31,7 +31,7 @@ const MEMBERS = 2
 
 const upgradeFrom = (name: string, release: Release): FailureScenario => ({
   name,
-  what: `Upgrades from ${release.version} node by node, rolls back, and upgrades again, with one node killed in each pass.`,
+  what: `Does a rolling upgrade from ${release.version}, rolls back, and upgrades again, with one node killed in each pass.`,
   holds:
     'nothing is lost; clients see no errors beyond those of an ordinary restart of the old ' +
     'version; after the upgrade, the old version refuses to open the data, and clients that are ' +
