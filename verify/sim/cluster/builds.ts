@@ -1,9 +1,12 @@
 // The builds that simulated nodes can run: the current one, and a released one whose sources are imported alongside it.
 
+import { existsSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Chronik } from '../../../src/server/chronik.ts'
 import type { ChronikOptions } from '../../../src/server/options.ts'
+import { ROOT } from '../../../harness/paths.ts'
 import { releasedSources } from '../../../harness/released/checkout.ts'
 import type { Release, ReleasedVersion } from '../../../harness/released/releases.ts'
 
@@ -26,4 +29,27 @@ export async function loadServerBuilds(release: Release | undefined): Promise<Se
   const file = path.join(releasedSources(release), 'server', 'chronik.ts')
   const released = (await import(pathToFileURL(file).href)) as { readonly Chronik: ServerBuild }
   return { today: Chronik, released: released.Chronik }
+}
+
+const sourceOf = (release: Release | undefined, file: string): string =>
+  path.join(release === undefined ? path.join(ROOT, 'src') : releasedSources(release), file)
+
+/** Returns an export of a release, or else of today's build. The module is loaded synchronously, because features are created that way. */
+export function exportOf<T>(release: Release | undefined, name: string, file: string): T {
+  const value = (createRequire(import.meta.url)(sourceOf(release, file)) as Record<string, T>)[name]
+  if (value === undefined) throw new Error(`${sourceOf(release, file)} does not export ${name}`)
+  return value
+}
+
+/**
+ * Returns today's class or function, and the release's own if it has the file. A checker that patches a class or tests `instanceof` sees
+ * the nodes of a mixed cluster only through both.
+ */
+export function inEachBuild<T extends { readonly name: string }>(
+  release: Release | undefined,
+  today: T,
+  file: string,
+): T[] {
+  const hasFile = release !== undefined && existsSync(sourceOf(release, file))
+  return hasFile ? [today, exportOf<T>(release, today.name, file)] : [today]
 }

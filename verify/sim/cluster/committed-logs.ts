@@ -8,6 +8,7 @@ import { RaftGroup } from '../../../src/replication/group/group.ts'
 import type { SimTopicPartition } from '../client/client.ts'
 import { replaceMethod } from '../world/replace.ts'
 import type { World } from '../world/world.ts'
+import { inEachBuild } from './builds.ts'
 import { type CommitAdvance, CommittedLog } from './committed-log.ts'
 
 interface Append {
@@ -29,15 +30,17 @@ export class CommittedLogs {
 
   constructor(world: World) {
     this.#world = world
-    world.instrument(
-      replaceMethod(RaftGroup.prototype, 'append', (group, append, args) => {
-        const result = append(...args)
-        if (result.kind !== 'accepted') return result
-        const { baseOffset, end } = result
-        this.#historyOf(group.id).appends.push({ epoch: end.epoch, baseOffset, batches: new Uint8Array(args[0]) })
-        return result
-      }),
-    )
+    for (const { prototype } of inEachBuild(world.plan.release, RaftGroup, 'replication/group/group.ts')) {
+      world.instrument(
+        replaceMethod(prototype, 'append', (group, append, args) => {
+          const result = append(...args)
+          if (result.kind !== 'accepted') return result
+          const { baseOffset, end } = result
+          this.#historyOf(group.id).appends.push({ epoch: end.epoch, baseOffset, batches: new Uint8Array(args[0]) })
+          return result
+        }),
+      )
+    }
     world.invariants.watches.push({
       stepped: (_node, { id, raft, stored }) => {
         const history = this.#historyOf(id)

@@ -10,8 +10,10 @@ import { isRequestFailure } from '../../../../src/client/share/share-session.ts'
 import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowledge.ts'
 import { SharePartition } from '../../../../src/share/delivery/share-partition.ts'
 import { ReceiptLocks } from '../../../../src/share/receipts/receipt-locks.ts'
+import { RELEASE_0_4 } from '../../../../harness/released/releases.ts'
 import type { Client } from '../../client/client.ts'
 import { tokenOf } from '../../client/fetch.ts'
+import { inEachBuild } from '../../cluster/builds.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 import type { Delivery, QueueHistory } from './deliveries.ts'
@@ -35,8 +37,10 @@ export class UnseenAcquisitions {
 
   constructor(world: World, history: QueueHistory) {
     this.#history = history
-    world.instrument(
-      replaceMethod(ReceiptLocks.prototype, 'acquire', async (_self, original, args) => {
+    // Earlier releases have no HTTP queues.
+    const release = (world.plan.release?.level ?? 0) >= RELEASE_0_4.level ? world.plan.release : undefined
+    const watchAcquire = ({ prototype }: typeof ReceiptLocks): (() => void) =>
+      replaceMethod(prototype, 'acquire', async (_self, original, args) => {
         const response = await original(...args)
         for (const { partition } of response.acquired) {
           this.#unseen.add(`${args[0].holder} ${partition}`)
@@ -44,9 +48,12 @@ export class UnseenAcquisitions {
           for (const caller of this.disconnecting) caller.abort()
         }
         return response
-      }),
-      replaceMethod(SharePartition.prototype, 'undoAcquire', (self, original, args) => {
+      })
+    const watchUndo = ({ prototype }: typeof SharePartition): (() => void) =>
+      replaceMethod(prototype, 'undoAcquire', (self, original, args) => {
         if (self.hasLocksOf(args[0]) && this.settle(args[0], self.id.partition)) world.count('undone acquisitions')
+        // Version 0.4.0 can't list its jobs.
+        if (prototype !== SharePartition.prototype) return original(...args)
         const held = self.jobs(true, Infinity)
         original(...args)
         // The history rarely shows this, because any lost fetch of the partition explains one more attempt.
@@ -54,7 +61,10 @@ export class UnseenAcquisitions {
           if (!held.some((one) => one.offset === offset && one.deliveryCount === deliveryCount)) continue
           world.report({ name: 'attempt-lost', where: `offset ${offset}`, text: 'an undone acquisition was counted' })
         }
-      }),
+      })
+    world.instrument(
+      ...inEachBuild(release, ReceiptLocks, 'share/receipts/receipt-locks.ts').map(watchAcquire),
+      ...inEachBuild(release, SharePartition, 'share/delivery/share-partition.ts').map(watchUndo),
     )
   }
 
@@ -180,7 +190,10 @@ export async function callHttpQueues<T>(
   const called = open()
     .then(call)
     .catch((error: unknown) => {
-      if (error instanceof ApiError || isRequestFailure(error)) return undefined
+      const { release } = world.plan
+      if (inEachBuild(release, ApiError, 'admin/errors.ts').some((type) => error instanceof type)) return undefined
+      if (inEachBuild(release, isRequestFailure, 'client/share/share-session.ts').some((is) => is(error)))
+        return undefined
       throw error
     })
   const result = await Promise.race([called, client.sleep(TIMEOUT_MS).then(() => undefined)])

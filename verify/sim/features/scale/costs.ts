@@ -1,14 +1,11 @@
 // Gives the nodes a finite CPU, and charges it for their work on partitions. The charges are patched into the classes of a replica, so
 // the product has no accounting code, a released build pays the same, and so does any new pass over all replicas.
 
-import { createRequire } from 'node:module'
-import path from 'node:path'
 import { CpuProfile } from '../../../../src/env/sim/cpu-profile.ts'
 import { SimDisk } from '../../../../src/env/sim/sim-disk.ts'
 import type { Raft } from '../../../../src/raft/raft.ts'
 import type { RaftGroup } from '../../../../src/replication/group/group.ts'
-import { ROOT } from '../../../../harness/paths.ts'
-import { releasedSources } from '../../../../harness/released/checkout.ts'
+import { exportOf } from '../../cluster/builds.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 import { weightOf } from './plan.ts'
@@ -43,11 +40,8 @@ const REPLICA_CLASSES = {
 
 type Charge = (cause: string, microseconds: number) => void
 
-/** Returns a class of the build that the nodes run. The module is loaded synchronously, because features are created that way. */
-function classOf<T>({ plan: { release } }: World, name: string, file: string): T {
-  const sources = release === undefined ? path.join(ROOT, 'src') : releasedSources(release)
-  return (createRequire(import.meta.url)(path.join(sources, file)) as Record<string, T>)[name]!
-}
+/** Returns a class of the build that the nodes run. */
+const classOf = <T>({ plan }: World, name: string, file: string): T => exportOf(plan.release, name, file)
 
 export const groupClassOf = (world: World): typeof RaftGroup => classOf(world, 'RaftGroup', REPLICA_CLASSES.RaftGroup)
 
