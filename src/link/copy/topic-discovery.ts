@@ -29,7 +29,8 @@ import { TopicCopyState } from './topic-copy.ts'
 const PLAN_INTERVAL_MS = 10_000
 /** One broker's metadata may be stale, so a topic counts as deleted only after it is missing this many rounds in a row. */
 const GONE_ROUNDS = 3
-const EXISTS = 'a topic with this name exists in the destination and is not linked: delete it there, or exclude it'
+const EXISTS =
+  'a topic with this name exists in the destination and is not linked: exclude it, or delete it there and lose its records'
 const STANDING_BY = 'another link or a promotion has taken it over; this link stands by'
 
 export interface DiscoveryOptions extends LinkOptions {

@@ -194,7 +194,10 @@ export class LinkCheck {
     for (const { name, topicId } of topics.filter((topic) => existing.has(topic.name))) {
       const link = links.get(name)
       if (link?.sourceClusterId !== sourceClusterId || ![topicId, ZERO_UUID].includes(link.sourceTopicId)) {
-        this.problem('this cluster has another topic of that name; delete it here, or add --exclude', name)
+        this.problem(
+          'this cluster has another topic of that name; add --exclude, or delete it here and lose its records',
+          name,
+        )
       } else if (!isLinked(link)) {
         this.warn('already promoted, and no longer copied', name)
       } else {

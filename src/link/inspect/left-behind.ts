@@ -68,7 +68,8 @@ export async function findUncopiedSourceData({
     const { topic, partition, from, to } = range
     return [{ kind: 'written', topic, partition, message: lateWritesMessage(from, to) }]
   })
-  const message = 'not linked, because this cluster has another topic of that name; delete it here to link it'
+  const message =
+    'not linked, because this cluster has another topic of that name; to link it, delete it here and lose its records'
   return {
     notLinked,
     shadowed: notLinked
