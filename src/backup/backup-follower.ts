@@ -31,7 +31,7 @@ const MESSAGES: Record<Discontinuity, string> = {
   lost:
     'the cluster lost records that are in the backup; copying the partition again. To recover the ' +
     'lost records, run "chronik restore --at" with a time before the loss',
-  compacted: 'compaction has overtaken the backup; copying the partition again',
+  compacted: 'compaction may have removed records that the backup did not read; copying the partition again',
   unproven: 'compaction keeps overtaking the backup, so deleted keys may return in a restore; ' + UNPROVEN_REMEDY,
 }
 
