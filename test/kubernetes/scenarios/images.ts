@@ -17,7 +17,7 @@ import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
 import {
   FIRST_RELEASE,
-  RELEASE_0_3,
+  RELEASE_0_4,
   RELEASE_0_3_RC,
   type Release,
   RELEASE_0_2,
@@ -44,7 +44,7 @@ export async function currentImage(): Promise<PodImage> {
 export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
 export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
 export const releaseCandidateImage = (): Promise<PodImage> => imageOf(RELEASE_0_3_RC)
-export const release03Image = (): Promise<PodImage> => imageOf(RELEASE_0_3)
+export const release04Image = (): Promise<PodImage> => imageOf(RELEASE_0_4)
 
 /** Returns the current image with its program replaced by a released build. */
 async function imageOf(release: Release): Promise<PodImage> {
