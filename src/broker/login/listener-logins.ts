@@ -61,6 +61,12 @@ export class ListenerSaslRegistry {
         { listener, other: other.listener },
       )
     }
+    const hasDelegationTokens = this.#metadata.brokerConfigs()['delegation.token.secret.key'] !== ''
+    if (hasDelegationTokens && all.some(({ groupsClaim }) => groupsClaim !== '')) {
+      this.#env.log.warn(
+        "a group's Deny does not apply to delegation tokens: deny their owners by name, or unset delegation.token.secret.key",
+      )
+    }
   }
 
   close(): void {
