@@ -20,6 +20,12 @@ const LOGS_PER_TURN = 200
 /** A failed transfer has paused its partition for nothing, and fails again if the preferred replica has the slowest disk. */
 const FAILED_TRANSFER_DELAY = { firstMs: 30_000, maxMs: 300_000 }
 
+interface FailedTransfers {
+  readonly target: NodeId
+  readonly failures: number
+  readonly retryAtMs: number
+}
+
 export interface LeaderBalancerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly host: ReplicatedLogHost
@@ -31,7 +37,7 @@ export class LeaderBalancer {
   #stopListening: readonly (() => void)[] = []
   /** The logs that this node may lead although it should not. No other log is looked at. */
   readonly #candidates = new Set<LogId>()
-  readonly #failed = new WeakMap<ReplicatedLog, { readonly failures: number; readonly retryAtMs: number }>()
+  readonly #failed = new WeakMap<ReplicatedLog, FailedTransfers>()
   #timer: Timer | undefined
   #checking = false
   #closed = false
@@ -130,16 +136,21 @@ export class LeaderBalancer {
       const outcome = await this.#options.host.transferLeadership(log.id, node)
       if (outcome === 'target-unfit') continue
       if (outcome === 'done') this.#failed.delete(log)
-      else if (this.#options.host.isLeaderEligible(node)) this.#backOff(log)
+      else if (this.#options.host.isLeaderEligible(node)) this.#backOff(log, node)
       return outcome === 'done'
     }
     return false
   }
 
-  #backOff(log: ReplicatedLog): void {
-    const failures = (this.#failed.get(log)?.failures ?? 0) + 1
-    const retryAtMs = this.#options.env.clock.monotonicMs() + backoffMs(FAILED_TRANSFER_DELAY, failures)
-    this.#failed.set(log, { failures, retryAtMs })
+  #backOff(log: ReplicatedLog, target: NodeId): void {
+    const { env, host, metadata } = this.#options
+    // A drain retries every second, and ignores the delay.
+    if (metadata.image.draining.has(host.nodeId)) return
+    const [last, nowMs] = [this.#failed.get(log), env.clock.monotonicMs()]
+    // Failures expire by age, and not with the leadership, because a failed transfer often ends that too.
+    const isRepeated = last?.target === target && nowMs < last.retryAtMs + FAILED_TRANSFER_DELAY.maxMs
+    const failures = isRepeated ? last.failures + 1 : 1
+    this.#failed.set(log, { target, failures, retryAtMs: nowMs + backoffMs(FAILED_TRANSFER_DELAY, failures) })
   }
 
   /** The nodes that should lead instead of this one, best first. Empty if leadership should stay here. */
@@ -151,12 +162,13 @@ export class LeaderBalancer {
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
-    if (env.clock.monotonicMs() < (this.#failed.get(log)?.retryAtMs ?? 0)) return []
     // Take the preferred replica from the metadata, because a reassignment can reorder replicas without changing the Raft configuration.
     const group = raftMembershipOf(metadata.image, log.id)
     if (group === undefined || group.reassignment !== undefined) return []
     const preferred = group.voters[0]?.nodeId
     if (preferred === host.nodeId) return []
+    const failed = this.#failed.get(log)
+    if (failed !== undefined && failed.target === preferred && env.clock.monotonicMs() < failed.retryAtMs) return []
     return inSync.filter((node) => node === preferred && able(node))
   }
 }
