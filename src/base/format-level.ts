@@ -88,6 +88,8 @@ export const FeatureLevel = {
   QUEUES: 22,
   /** Schedules may repeat, and jobs may be deduplicated. */
   REPEATING_JOBS: 22,
+  /** Schema ids may be reserved in all contexts at once. */
+  GLOBAL_ID_RESERVATIONS: 22,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.QUEUES }

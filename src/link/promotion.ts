@@ -23,7 +23,12 @@ import {
 import { completeStagedCuts, SKIP_CUT_ADVICE } from './switchover/complete-cut.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
-import { findUnpausedSchedules, pauseIncompleteSchedules, recoverSchedules } from './switchover/schedule-topics.ts'
+import {
+  findScheduleLevelProblems,
+  findUnpausedSchedules,
+  pauseIncompleteSchedules,
+  recoverSchedules,
+} from './switchover/schedule-topics.ts'
 import {
   findLastingPromotionObstacles,
   SourceActivityMonitor,
@@ -181,10 +186,11 @@ async function drainAndRelease(
   const drain = new PromotionCatchUp(options, linked)
   try {
     await drain.copyUpTo(quiet)
+    const levelProblems = await findScheduleLevelProblems(options.destination, linked)
     await options.beforeRelease?.()
     refuseIfAny(watch.compare(quiet, await watch.sample()))
     const { sourceClusterId } = linked[0]!
-    const found = [...drain.problems]
+    const found = [...drain.problems, ...levelProblems]
     const { cuts: _cuts, ...released } = await makeLinkedTopicsWritable(options.destination, linked)
     // Check the source once more, because the link cannot stop its producers, and they may have written during the promotion.
     const late = await lateChanges().catch((error: unknown) => {

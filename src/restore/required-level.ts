@@ -31,6 +31,11 @@ export const aclLevelRequirements = (acls: readonly AclBinding[]): FeatureLevelR
   ...(acls.some(isUserGroupAcl) ? [{ level: FeatureLevel.USER_GROUPS, what: 'ACLs for user groups' }] : []),
 ]
 
+/** A copy's index does not show whether it has such schedules, so a restore and a link warn instead of refusing. */
+export const REPEATING_SCHEDULES_WARNING =
+  `below feature level ${FeatureLevel.REPEATING_JOBS}, a node of version 0.4.0 ends a repeating schedule after one delivery, and ` +
+  'ignores deduplication; if the topic has such schedules, upgrade all nodes and run "chronik cluster upgrade" before they are due'
+
 /** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
 export async function restoreLevelRequirements(
   backup: Pick<PointInTimeBackupView, 'partitions' | 'committedOffsets'>,

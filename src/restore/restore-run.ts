@@ -169,7 +169,14 @@ export class RestoreRun {
       schedules:
         this.#options.isDrill === true
           ? []
-          : await finishRestoredSchedules(cluster, backup, metadata, [...done, ...complete], this.#options.suggest),
+          : await finishRestoredSchedules(
+              cluster,
+              backup,
+              metadata,
+              [...done, ...complete],
+              plan.level,
+              this.#options.suggest,
+            ),
       skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
       leftOut: [
         ...plan.leftOut,

@@ -7,7 +7,7 @@ import { SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { finishRestoredSchedules } from './restored-schedules.ts'
 
-test('schedules that an earlier version copied get a warning until they are copied again', async () => {
+test('schedules that an earlier version copied get a warning until they are copied again, and so do those restored below level 22', async () => {
   const topic = {
     name: 'orders',
     formerName: 'orders',
@@ -26,7 +26,10 @@ test('schedules that an earlier version copied get a warning until they are copi
   ] as const) {
     backup.take(piece)
     const view = await backup.write()
-    const notes = await finishRestoredSchedules({} as Cluster, view, await view.metadata(), [topic])
+    const notes = await finishRestoredSchedules({} as Cluster, view, await view.metadata(), [topic], 22)
     assert.equal(notes.join().includes('check the overdue ones'), warns)
+    assert.doesNotMatch(notes.join(), /repeating schedule/)
+    const older = await finishRestoredSchedules({} as Cluster, view, await view.metadata(), [topic], 21)
+    assert.match(older.join(), /orders: below feature level 22, .* repeating schedule/)
   }
 })

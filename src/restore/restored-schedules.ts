@@ -3,10 +3,12 @@
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { scheduleTargetOf } from '../base/config/schedule-configs.ts'
 import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
+import { REPEATING_SCHEDULES_WARNING } from './required-level.ts'
 
 /** Formats a command for the restored cluster, in double quotes. */
 export type SuggestCommand = (words: string) => string
@@ -17,6 +19,7 @@ export async function finishRestoredSchedules(
   backup: Pick<PointInTimeBackupView, 'partitions'>,
   metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
   restored: readonly TopicToRestore[],
+  level: number,
   suggest: SuggestCommand = (words) => `"chronik ${words}"`,
 ): Promise<string[]> {
   const notes: string[] = []
@@ -25,6 +28,7 @@ export async function finishRestoredSchedules(
     if (target === '') continue
     const resume = suggest(`topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`)
     notes.push(`${topic} is paused; to deliver its schedules to ${target}, run ${resume}`)
+    if (level < FeatureLevel.REPEATING_JOBS) notes.push(`${topic}: ${REPEATING_SCHEDULES_WARNING}`)
     const copied = await backup.partitions(new Set([formerId]))
     if ([...copied.values()].some(({ lacksAnchors }) => lacksAnchors)) {
       notes.push(

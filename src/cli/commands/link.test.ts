@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
+import type { ChronikOptions } from '../../server/options.ts'
 import { createCommandRunner, type CommandRunSetup } from '../testing/run-command.ts'
 
 const AUTHORIZER = {
@@ -11,8 +12,8 @@ const AUTHORIZER = {
   'super.users': 'User:ANONYMOUS',
 }
 
-async function side(t: TestContext, config: Readonly<Record<string, string>>) {
-  const node = await Chronik.start({ config, http: { host: '127.0.0.1', port: 0 } })
+async function side(t: TestContext, config: Readonly<Record<string, string>>, options: ChronikOptions = {}) {
+  const node = await Chronik.start({ ...options, config, http: { host: '127.0.0.1', port: 0 } })
   t.after(() => node.stop())
   const http = hostPort(node.http!)
   const environment = { CHRONIK_BOOTSTRAP: node.bootstrap }
@@ -186,6 +187,28 @@ test('after a failover, no context assigns an id that the source may have assign
     assert.ok((await register(run, `${context}own`, 'string')) >= uncopied + 100_000, context)
   }
 })
+
+for (const command of ['failover', 'promote']) {
+  test(`below level 22, ${command} skips ids only in the copied contexts, and warns of those and of schedules`, async (t) => {
+    const [source, { run, http }] = [await side(t, {}), await side(t, {}, { levels: { min: 1, max: 21 } })]
+    const from = `--from ${source.node.bootstrap} --from-registry http://${source.http}/schema-registry`
+    await source.run('topic create a --partitions 1')
+    const schedules = 'cleanup.policy=compact chronik.schedule.target.topic=a chronik.schedule.paused=true'.split(' ')
+    await source.run(`topic create later --partitions 1 --config ${schedules.join(' --config ')}`)
+    await source.run('schema register copied - --type avro', { input: ['"int"'] })
+    await run(`link start ${from} --json`, { stopWhen: (line) => /"topics":2.*"following"/.test(line) })
+    const said = await run(`link ${command} --yes${command === 'promote' ? ` ${from}` : ''}`)
+    assert.match(said, /a new schema may get an id that the source has assigned/)
+    assert.match(said, /later.*below feature level 22/)
+    assert.ok(JSON.parse(await run('schema register own - --type avro --json', { input: ['"long"'] })).id > 100_000)
+    const response = await fetch(`http://${http}/schema-registry/v1/import/reserved-ids`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: '{"context":".__GLOBAL","upTo":100000}',
+    })
+    assert.match(await response.text(), /The context .__GLOBAL needs chronik.version 22/)
+  })
+}
 
 test('a promotion warns of a registry that was not copied, and of a group that the source has deleted', async (t) => {
   const [source, { run }] = [

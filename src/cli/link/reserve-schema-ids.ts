@@ -1,31 +1,33 @@
 // Keeps this cluster's registry from assigning ids that the source may have assigned after the last copy of its schemas. Copied records
 // and the caches of clients may carry such ids, and would be decoded with the wrong schema (decision 0120).
 
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Random } from '../../env/env.ts'
 import { SCHEMA_ID_MAX } from '../../schema-registry/model.ts'
 import { SKIPPED_SCHEMA_IDS_MIN } from '../../schema-registry/state/ids.ts'
 import { GLOBAL_CONTEXT } from '../../schema-registry/subjects.ts'
-import { type RegistryClient, RegistryResponseError, type VersionJson } from '../schema/registry-client.ts'
+import type { RegistryClient, VersionJson } from '../schema/registry-client.ts'
 
 /** The source may itself have skipped ids in a restore or failover, so a fixed number would lead to exactly its next id. */
 const RANDOM_IDS_MAX = 1_000_000
 
-/** Resolves to false if the cluster's feature level has no reservations. Throws Failure. */
-export async function reserveSourceSchemaIds(registry: RegistryClient, random: Random): Promise<boolean> {
+/** Resolves to false if the cluster's feature `level` leaves some contexts without a reservation. Throws Failure. */
+export async function reserveSourceSchemaIds(
+  registry: RegistryClient,
+  level: number,
+  random: Random,
+): Promise<boolean> {
+  if (level < FeatureLevel.REGISTRY_OPTIONS) return false
   const skipped = SKIPPED_SCHEMA_IDS_MIN + random.below(RANDOM_IDS_MAX)
   const reserve = (context: string, upTo: number) => registry.send('PUT', '/v1/import/reserved-ids', { context, upTo })
-  try {
-    // The source may have contexts that were never copied.
-    await reserve(GLOBAL_CONTEXT, skipped)
-  } catch (error) {
-    if (error instanceof RegistryResponseError && error.status === 404) return false
-    throw error
-  }
+  // The source may have contexts that were never copied. Version 0.4.0 accepts this request, but takes the name for an ordinary context.
+  const coversAllContexts = level >= FeatureLevel.GLOBAL_ID_RESERVATIONS
+  if (coversAllContexts) await reserve(GLOBAL_CONTEXT, skipped)
   for (const context of await registry.get<string[]>('/contexts')) {
     const highest = await highestIdOf(registry, context)
     await reserve(context, highest + Math.min(skipped, Math.floor((SCHEMA_ID_MAX - highest) / 2)))
   }
-  return true
+  return coversAllContexts
 }
 
 async function highestIdOf(registry: RegistryClient, context: string): Promise<number> {

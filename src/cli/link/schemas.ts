@@ -4,6 +4,7 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '../../base/features/link-report.ts'
+import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import { readLinkLedger } from '../../link/metadata/ledger.ts'
@@ -124,10 +125,11 @@ export async function endRegistryImportMode(
   given: LinkCommandOptions,
   scope: Scope,
 ): Promise<void> {
+  const level = await fetchClusterFeatureLevel(scope.destination)
   try {
     const registry = await ownRegistry(world, given, scope)
     const { mode } = await registry.get<{ mode: string }>('/mode')
-    if (!(await reserveSourceSchemaIds(registry, world.env.random))) world.say(NOT_RESERVED)
+    if (!(await reserveSourceSchemaIds(registry, level, world.env.random))) world.say(NOT_RESERVED)
     if (mode === 'IMPORT') await registry.send('PUT', '/mode', { mode: 'READWRITE' })
   } catch (error) {
     if (!(error instanceof Failure)) throw error

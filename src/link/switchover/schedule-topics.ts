@@ -1,13 +1,16 @@
 // What a promotion and a failover do for schedule topics, which begin to deliver as soon as they are writable (law R14).
 
 import { messageOfError } from '../../base/error-text.ts'
-import type { LinkProblemWithSource } from '../../base/features/link-report.ts'
+import type { LinkProblem, LinkProblemWithSource } from '../../base/features/link-report.ts'
 import { SCHEDULE_PAUSED_CONFIG } from '../../base/features/schedule-terms.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { alterConfig } from '../../client/admin/configs.ts'
+import { fetchClusterFeatureLevel } from '../../client/admin/feature-level.ts'
 import { listScheduleTopics, type ScheduleTopic } from '../../client/admin/schedules.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { rescheduledMessage, rescheduleMissingCopies } from '../../restore/missing-copies.ts'
+import { REPEATING_SCHEDULES_WARNING } from '../../restore/required-level.ts'
 import { describeLinks } from '../link-state.ts'
 import { isExpectedLinkError, type LinkedTopic, type PromotionObstacle } from '../link-types.ts'
 
@@ -40,6 +43,24 @@ export async function findUnpausedSchedules(
     .filter(([{ isPaused }]) => !isPaused)
     .map(([{ topic }]) => ({ kind: 'written', topic, partition: null, message }))
 }
+
+/** Warns of the schedule topics that an older node of the destination might lead. */
+export async function findScheduleLevelProblems(
+  destination: Cluster,
+  links: readonly LinkedTopic[],
+): Promise<LinkProblem[]> {
+  const topics = await scheduleTopicsAmong(destination, links)
+  if (topics.length === 0 || (await supportsRepeats(destination))) return []
+  return topics.map(([{ topic: name }]) => ({
+    kind: 'topic',
+    severity: 'warning',
+    name,
+    message: REPEATING_SCHEDULES_WARNING,
+  }))
+}
+
+const supportsRepeats = async (cluster: Cluster): Promise<boolean> =>
+  (await fetchClusterFeatureLevel(cluster)) >= FeatureLevel.REPEATING_JOBS
 
 /**
  * Call it before a failover releases the topics. A copy that may lack tombstones would deliver cancelled and delivered schedules.
@@ -79,7 +100,9 @@ export async function recoverSchedules(
       const { copiedEnd = -1, end = 0 } = link?.partitions.get(partition) ?? {}
       return link && (copiedEnd < 0 ? end : copiedEnd)
     }
+    const isBelowLevel = !(await supportsRepeats(destination))
     for (const [topic, link] of topics) {
+      if (isBelowLevel) report(link, 'warning', REPEATING_SCHEDULES_WARNING)
       if (topic.isPaused && mayLackTombstones(link)) {
         const advice = `check its overdue schedules, and then delete its config ${SCHEDULE_PAUSED_CONFIG}`
         report(link, 'error', `it is paused, because it may hold schedules that were cancelled or delivered: ${advice}`)

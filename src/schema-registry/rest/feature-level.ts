@@ -1,11 +1,11 @@
-// Rejects options of `FeatureLevel.REGISTRY_OPTIONS` below that feature level, because an older leader would ignore them and report
-// success.
+// Rejects newer options below their feature level, because an older leader would ignore them and report success.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { RegistryNodeServices } from '../cluster.ts'
 import { LATEST_VERSION, type RegistryCommand } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'
 import { SCHEMA_ID_MAX } from '../model.ts'
+import { GLOBAL_CONTEXT } from '../subjects.ts'
 import type { RunRegistryCommand } from './routes.ts'
 
 function newOptionOf(command: RegistryCommand): string | undefined {
@@ -21,8 +21,9 @@ function newOptionOf(command: RegistryCommand): string | undefined {
       if (command.clear !== undefined) return 'Clearing a setting with null'
       return command.config.validateNewSchemas === false ? 'validateNewSchemas' : undefined
     case 'checkImport':
-    case 'reserveIds':
       return 'This path'
+    case 'reserveIds':
+      return command.context === GLOBAL_CONTEXT ? `The context ${GLOBAL_CONTEXT}` : 'This path'
     default:
       return undefined
   }
@@ -35,7 +36,9 @@ export async function runIfFeatureLevelAllows(
   command: RegistryCommand,
 ): Promise<unknown> {
   const option = newOptionOf(command)
-  const isActive = (): boolean => cluster.level() >= FeatureLevel.REGISTRY_OPTIONS
+  const isGlobalReservation = command.kind === 'reserveIds' && command.context === GLOBAL_CONTEXT
+  const level = isGlobalReservation ? FeatureLevel.GLOBAL_ID_RESERVATIONS : FeatureLevel.REGISTRY_OPTIONS
+  const isActive = (): boolean => cluster.level() >= level
   if (option === undefined || isActive() || ((await cluster.caughtUp()) && isActive())) {
     return run(command)
   }
@@ -50,6 +53,6 @@ export async function runIfFeatureLevelAllows(
   throw new RegistryError(
     // Answer 404, so that an importer treats the cluster like one of an older version.
     command.kind === 'checkImport' || command.kind === 'reserveIds' ? 'notFound' : 'notPermitted',
-    `${option} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.REGISTRY_OPTIONS}: run "chronik cluster upgrade".`,
+    `${option} needs ${CHRONIK_FEATURE_NAME} ${level}: run "chronik cluster upgrade".`,
   )
 }
