@@ -1,7 +1,8 @@
 // Assembles the folder that an archive or a Debian package installs: the npm package, its dependencies, and Node.
 
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { ROOT } from '../../harness/paths.ts'
 import { type Component, NODE_FOLDER } from './components.ts'
 import type { Downloads } from './downloads.ts'
 import { LICENCES_FILE, type LicensedComponent, licencesText, withLicence } from './licences.ts'
@@ -11,6 +12,8 @@ import { unpackPackage } from './tarballs.ts'
 
 /** Node's package also has C headers and a manual. */
 const NODE_FILES = ['bin/node', 'package.json', 'LICENSE']
+/** The manual links to these, but the npm package leaves them out to stay small. */
+const REST_OF_MANUAL = ['HACKING.md', 'docs/decisions/*.md', 'docs/**/*.{png,svg}']
 
 export interface InstallationPlan {
   readonly folder: string
@@ -27,6 +30,7 @@ export interface InstallationPlan {
 export async function assembleInstallation(plan: InstallationPlan): Promise<LicensedComponent[]> {
   const { folder, platform, npmTarball, installed, bundled, downloads, epochSeconds } = plan
   await unpackPackage(npmTarball, folder)
+  for (const file of globSync(REST_OF_MANUAL, { cwd: ROOT })) cpSync(path.join(ROOT, file), path.join(folder, file))
   for (const component of installed) {
     const members = component.folder === NODE_FOLDER ? NODE_FILES : []
     await unpackPackage(downloads.tarballOf(component), path.join(folder, component.folder), members)
