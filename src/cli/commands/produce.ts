@@ -32,7 +32,7 @@ import {
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
 import { warnOfExpiredRecords } from '../produce/expired-records.ts'
-import { checkInputFile, destinationText, InputSender } from '../produce/input-sender.ts'
+import { checkInputFile, destinationText, InputSender, REST_NOT_SENT } from '../produce/input-sender.ts'
 import { type InputFormat, formatNeedsNoValidation } from '../produce/record-input.ts'
 import { InputScheduler, type SchedulingOptions } from '../produce/scheduling.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
@@ -272,7 +272,7 @@ async function produceLines(world: CliContext, cluster: Cluster, given: Given, f
     await sender.sendAll(producer)
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    reasons.push(error.message)
+    reasons.push(error.message, REST_NOT_SENT)
   } finally {
     await producer.close()
     off()

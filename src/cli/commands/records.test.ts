@@ -35,7 +35,10 @@ test('an invalid line rejects a whole file, but from a pipe the preceding lines 
   assert.deepEqual([named.code, named.said], [0, '2 records, 8 bytes written to menu'])
   assert.equal((await run('consume menu -e')).out, 'tea\nCafé\n')
   const piped = await run('produce menu --json', { input: ['{"value":"x"}\n\n', '{"valu'] })
-  assert.match(piped.said, /line 3: invalid JSON.*\n1 record written, 0 not written/)
+  assert.match(
+    piped.said,
+    /line 3: invalid JSON.*\nthe rest of the input was not sent.*\n1 record written, 0 not written/,
+  )
   assert.equal((await run('consume menu -e --from 2')).out, 'x\n')
 })
 

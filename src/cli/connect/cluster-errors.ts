@@ -11,7 +11,7 @@ import { ProduceError } from '../../client/producer/produce-batch.ts'
 
 const FLAGS = {
   config: '--command-config',
-  noListener: `start a node with "chronik start", or give a node's address with --bootstrap host:port`,
+  noListener: `start a node with "chronik start" or "chronik dev", or give the address of a running node with --bootstrap host:port`,
 }
 
 export const ELECTION_QUORUM_HINT = 'electing a leader needs a majority of the replicas; check whether nodes are down'

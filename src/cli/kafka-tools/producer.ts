@@ -8,7 +8,7 @@ import { CODECS } from '../../records/codecs.ts'
 import type { CliContext } from '../cli-context.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { optionAlias } from '../kafka-option-aliases.ts'
-import { Tally } from '../produce/input-sender.ts'
+import { REST_NOT_SENT, Tally } from '../produce/input-sender.ts'
 import { readClientProperties, readProperties } from './client-properties.ts'
 import {
   addToolConnectionOptions,
@@ -150,7 +150,7 @@ async function sendLines(
     }
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    reasons.push(error.message)
+    reasons.push(error.message, REST_NOT_SENT)
   } finally {
     await producer.close()
     off()

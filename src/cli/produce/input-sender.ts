@@ -159,6 +159,9 @@ class Progress {
   }
 }
 
+/** Follows an error in the input, because a `Tally` counts only the records that were sent. */
+export const REST_NOT_SENT = 'the rest of the input was not sent, and is not counted below'
+
 /** Counts the records that were written, were refused, or have an unknown outcome. */
 export class Tally {
   written = 0
