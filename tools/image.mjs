@@ -142,8 +142,9 @@ function addProgram(target, cpu) {
       rmSync(join(place, name), { recursive: true, force: true })
     }
   }
-  // Remove unneeded files: zod is bundled, and the others are package sources and a browser build.
-  for (const name of ['zod', 'ajv/lib', 'ajv-draft-04/src', 're2js/build/index.umd.js']) {
+  // Remove unneeded files: zod is bundled, and the others are package sources, tests and browser builds.
+  const unneeded = ['zod', 'ajv/lib', 'ajv-draft-04/src', 'fast-uri/test', 're2js/build/index.umd.js', 'yaml/browser']
+  for (const name of unneeded) {
     rmSync(join(place, 'node_modules', name), { recursive: true })
   }
   // Include the manual, because messages refer to its pages.
