@@ -7,7 +7,7 @@ import { SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { finishRestoredSchedules } from './restored-schedules.ts'
 
-test('schedules that an earlier version copied get a warning until they are copied again, and so do those restored below level 22', async () => {
+test('restored schedules get a warning below level 22, and until those of an earlier version are copied again', async () => {
   const topic = {
     name: 'orders',
     formerName: 'orders',
