@@ -60,7 +60,11 @@ class PeerActivity {
         original(from, received)
       }),
       replaceMethod(SimConnection.prototype, 'write', ({ local, remote }, original, [chunks, onTaken]) => {
-        if (isRaftPort(local.port) || isRaftPort(remote.port)) {
+        // A wiped node is rejected and restarted for ever, and each time its peers probe all its replicas.
+        const isWiped = world.cluster.nodes.some(
+          ({ wiped, host }) => wiped && [local.host, remote.host].includes(host.name),
+        )
+        if (!isWiped && (isRaftPort(local.port) || isRaftPort(remote.port))) {
           const link = `from ${local.host} to ${remote.host}`
           const bytes = chunks.reduce((sum, chunk) => sum + chunk.byteLength, this.#bytesByLink.get(link) ?? 0)
           this.#bytesByLink.set(link, bytes)
