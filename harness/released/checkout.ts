@@ -39,7 +39,7 @@ export function buildRelease({ commit }: Release): string {
 
 /**
  * Returns the release's sources, for importing alongside the current ones. They share the current ports in `src/env`, so one
- * environment works for nodes of either version, and both see the same error classes. A release keeps its own `src/env/node`.
+ * environment works for nodes of either version, and both see the same error classes. A release keeps its `OWN_ENTRIES`.
  */
 export function releasedSources({ commit, edits = [] }: Release): string {
   const currentEnv = path.join(ROOT, 'src', 'env')
@@ -60,7 +60,9 @@ export function releasedSources({ commit, edits = [] }: Release): string {
   return path.join(made, 'src')
 }
 
-const sharedEntriesOf = (env: string): string[] => readdirSync(env).filter((name) => name !== 'node')
+/** Version 0.2.0 calls a method that today's `SeldomLog` lacks. */
+const OWN_ENTRIES = ['node', 'seldom-log.ts']
+const sharedEntriesOf = (env: string): string[] => readdirSync(env).filter((name) => !OWN_ENTRIES.includes(name))
 
 /** Extracts `paths`, or everything, of a commit or tree from the repository's history. */
 export function extractCommit(commit: string, directory: string, paths: readonly string[] = []): void {
