@@ -142,8 +142,17 @@ function addProgram(target, cpu) {
       rmSync(join(place, name), { recursive: true, force: true })
     }
   }
-  // Remove unneeded files: zod is bundled, and the others are package sources, tests and browser builds.
-  const unneeded = ['zod', 'ajv/lib', 'ajv-draft-04/src', 'fast-uri/test', 're2js/build/index.umd.js', 'yaml/browser']
+  // Remove unneeded files: zod is bundled, and the others are package sources, tests, and builds for browsers or CommonJS.
+  const unneeded = [
+    'zod',
+    'ajv/lib',
+    'ajv-draft-04/src',
+    'fast-uri/test',
+    're2js/build/index.umd.js',
+    're2js/build/index.cjs',
+    'yaml/browser',
+    '@bufbuild/protobuf/dist/cjs',
+  ]
   for (const name of unneeded) {
     rmSync(join(place, 'node_modules', name), { recursive: true })
   }
