@@ -53,7 +53,7 @@ interface Assessment {
 
 export interface DemotionInput {
   readonly symptoms: readonly Symptom[]
-  /** Whether the newest samples still show the symptom. */
+  /** Whether the newest samples still show the symptom, and those of the peers do not. */
   readonly isCurrent: (cause: HealthCause) => boolean
   readonly describe: (symptom: Symptom) => string
   /** The peers that have reported. Empty if no node may be demoted. */

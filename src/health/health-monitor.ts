@@ -15,6 +15,7 @@ import { MetadataFreshness, type MetadataProgress } from './metadata-freshness.t
 import { MovingBacklog } from './moving-backlog.ts'
 import { PeerLink } from './peer-link.ts'
 import { PeerOutages } from './peer-outages.ts'
+import { PeerStalls } from './peer-stalls.ts'
 import { ReadProbe } from './read-probe.ts'
 import { SignalMeter } from './signal-meter.ts'
 import { describeCauses, type HealthVerdict, isSick, keepsUp, type NodeHealthView, type Staleness } from './verdict.ts'
@@ -55,6 +56,7 @@ export class HealthMonitor implements NodeHealthView {
   readonly #limits: SignalLimits
   readonly #meter = new SignalMeter()
   readonly #outages = new PeerOutages()
+  readonly #peerStalls = new PeerStalls()
   readonly #backlog = new MovingBacklog()
   readonly #capacity = new LinkCapacity()
   readonly #demotion: Demotion
@@ -228,13 +230,16 @@ export class HealthMonitor implements NodeHealthView {
       peers: peers.map(({ verdict }) => verdict),
       nowMs,
     })
+    this.#peerStalls.add(peers)
     this.#demotion.check({
       symptoms: symptoms
         .filter(({ cause }) => cause !== 'flapping' || meter.flappingBackOffMs > 0)
         .filter(({ cause }) => cause !== 'link-backlog' || !isLoad)
         .filter(({ cause }) => !explained.includes(cause)),
       isCurrent: (cause) =>
-        (meter.current[cause] ?? 0) >= this.#limits[cause].floor && !isSpreading(cause, meter.signals, peers),
+        (meter.current[cause] ?? 0) >= this.#limits[cause].floor &&
+        !isSpreading(cause, meter.signals, peers) &&
+        !this.#peerStalls.explain(cause, meter, this.#limits[cause]),
       describe: (symptom) => meter.describe(symptom),
       peers: mayDemote && !hasOlderPeer ? peers : [],
       nodes,

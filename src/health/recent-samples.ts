@@ -16,10 +16,20 @@ export class RecentSamples {
 
   /** The highest value that was sustained or kept recurring. Undefined if there are too few samples. */
   get sustained(): number | undefined {
-    return this.#samples.filter((sample) => sample !== undefined).sort((a, b) => b - a)[SUSTAINED - 1]
+    return this.#measured.sort((a, b) => b - a)[SUSTAINED - 1]
+  }
+
+  /** Like `sustained`, but the newest samples must all have reached the value. */
+  get uninterrupted(): number | undefined {
+    const newest = this.#measured.slice(-SUSTAINED)
+    return newest.length < SUSTAINED ? undefined : Math.min(...newest)
   }
 
   get current(): number {
     return Math.max(0, ...this.#samples.slice(-CURRENT).map((sample) => sample ?? 0))
+  }
+
+  get #measured(): number[] {
+    return this.#samples.filter((sample) => sample !== undefined)
   }
 }

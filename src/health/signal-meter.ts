@@ -47,6 +47,7 @@ export class SignalMeter {
   #samplesSinceReadError = Infinity
   #signals: HealthSignals = {}
   #current: HealthSignals = {}
+  #uninterrupted: HealthSignals = {}
   #flapping = { detail: '', backOffMs: 0 }
   #peakBytesPerSecond = 0
 
@@ -57,6 +58,11 @@ export class SignalMeter {
   /** The signals of the last two seconds alone. */
   get current(): HealthSignals {
     return this.#current
+  }
+
+  /** See `RecentSamples.uninterrupted`. */
+  get uninterrupted(): HealthSignals {
+    return this.#uninterrupted
   }
 
   get loopLagMs(): number {
@@ -112,6 +118,7 @@ export class SignalMeter {
     }
     this.#signals = signalsBy((samples) => samples.sustained)
     this.#current = signalsBy((samples) => samples.current)
+    this.#uninterrupted = signalsBy((samples) => samples.uninterrupted)
   }
 
   /** The queueing delay on the link to the peer, if this node's other links show that the fault is the peer's. Otherwise 0. */

@@ -4,12 +4,27 @@ import { InheritedTimeouts } from '../../../../src/groups/inherited-timeouts.ts'
 import { Demotion } from '../../../../src/health/demotion.ts'
 import { Incidents } from '../../../../src/health/incidents.ts'
 import { MetadataFreshness } from '../../../../src/health/metadata-freshness.ts'
+import { PeerStalls } from '../../../../src/health/peer-stalls.ts'
 import { SignalMeter } from '../../../../src/health/signal-meter.ts'
 import { DiskWatch } from '../../../../src/health/watched-disk.ts'
 import { FollowerGains } from '../../../../src/replication/catch-up/follower-gains.ts'
 import { RepairPacing } from '../../../../src/replication/loss/repair-pacing.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
+import type { World } from '../../world/world.ts'
+
+const STALLS = { rounds: 12, ms: 320, apartMs: 1_600 }
+
+/** Every disk stalls, but only the first node's stalls fall close together, as they may by chance. */
+async function stallOneDiskMoreOften(world: World): Promise<void> {
+  const { nodes } = world.cluster
+  for (let round = 0; round < STALLS.rounds; round++) {
+    await world.sleep(STALLS.apartMs)
+    const cures = (round === 2 ? nodes : nodes.slice(0, 1)).map(({ host }) => host.faults.hang('writes'))
+    await world.sleep(STALLS.ms)
+    for (const cure of cures) cure()
+  }
+}
 
 export const SICK_BUGS: readonly Bug[] = [
   {
@@ -39,6 +54,13 @@ export const SICK_BUGS: readonly Bug[] = [
     what: 'the queue on the link to a node that is catching up counts as a symptom',
     needs: { sickScenario: 'catching-up' },
     plant: () => replaceMethod(FollowerGains.prototype, 'take', () => new Map()),
+  },
+  {
+    name: 'stalls-of-peers-forgotten',
+    what: "a node's intermittent stalls are compared only with the last ten seconds of its peers",
+    needs: { sickScenario: 'healthy' },
+    provoke: stallOneDiskMoreOften,
+    plant: () => replaceMethod(PeerStalls.prototype, 'explain', () => false),
   },
   {
     name: 'no-back-off',

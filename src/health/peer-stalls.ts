@@ -1,0 +1,36 @@
+// The worst seconds that the peers have had in the last minute. If all disks or links stall now and then, one node's stalls sometimes
+// fall close together by chance. Ten seconds of the peers' samples are too few to tell that from a fault of the node (law R8).
+
+import type { NodeId } from '../base/brand.ts'
+import { type HealthSignals, type SignalLimit, upperMedian } from './judge.ts'
+import type { HealthCause } from './verdict.ts'
+
+/** Reports are added once a second. */
+const REPORTS_KEPT = 60
+
+export class PeerStalls {
+  #history: ReadonlyMap<NodeId, readonly HealthSignals[]> = new Map()
+
+  /** Adds the newest samples of the peers that have reported, and forgets the other peers. */
+  add(peers: readonly { readonly nodeId: NodeId; readonly current?: HealthSignals | undefined }[]): void {
+    this.#history = new Map(
+      peers.map(({ nodeId, current = {} }) => [
+        nodeId,
+        [...(this.#history.get(nodeId) ?? []), current].slice(-REPORTS_KEPT),
+      ]),
+    )
+  }
+
+  /** Whether the node's symptom is intermittent and not severe, and the typical peer has had a second that was about as bad. */
+  explain(
+    cause: HealthCause,
+    own: { readonly signals: HealthSignals; readonly uninterrupted: HealthSignals },
+    { floor, severe, factor }: SignalLimit,
+  ): boolean {
+    const value = own.signals[cause] ?? 0
+    if (value >= severe || (own.uninterrupted[cause] ?? 0) >= floor) return false
+    const worst = [...this.#history.values()].map((reports) => Math.max(...reports.map((one) => one[cause] ?? 0)))
+    const typical = upperMedian(worst) ?? 0
+    return typical >= floor && value < factor * typical
+  }
+}
