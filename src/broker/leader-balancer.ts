@@ -103,18 +103,18 @@ export class LeaderBalancer {
     const ids = misplaced.values()
     let moved = 0
     let seen = 0
+    const { min, max } = CONCURRENT_TRANSFERS
+    const concurrency = Math.min(max, Math.max(min, Math.floor(misplaced.length * CONCURRENT_SHARE)))
+    const isBulk = concurrency > min
     const moveEach = async (): Promise<void> => {
       for (const id of ids) {
         const log = host.get(id)
-        if (!this.#closed && log !== undefined && (await this.#move(log))) moved += 1
+        if (!this.#closed && log !== undefined && (await this.#move(log, isBulk))) moved += 1
         if (++seen % LOGS_PER_TURN > 0) continue
         await new Promise<void>((resolve) => void env.timers.soon(resolve))
       }
     }
-    const { min, max } = CONCURRENT_TRANSFERS
-    await Promise.all(
-      Array.from({ length: Math.min(max, Math.max(min, misplaced.length * CONCURRENT_SHARE)) }, moveEach),
-    )
+    await Promise.all(Array.from({ length: concurrency }, moveEach))
     if (moved > 0) env.log.info('partition leaders were rebalanced', { event: 'leader-change', count: moved })
   }
 
@@ -129,28 +129,30 @@ export class LeaderBalancer {
     return isMisplaced
   }
 
-  async #move(log: ReplicatedLog): Promise<boolean> {
+  async #move(log: ReplicatedLog, isBulk: boolean): Promise<boolean> {
     const { role } = log
     if (log.isSoleVoter || role.kind !== 'leader' || !role.established) return false
     for (const node of this.#targets(log)) {
       const outcome = await this.#options.host.transferLeadership(log.id, node)
       if (outcome === 'target-unfit') continue
       if (outcome === 'done') this.#failed.delete(log)
-      else if (this.#options.host.isLeaderEligible(node)) this.#backOff(log, node)
+      else if (this.#options.host.isLeaderEligible(node)) this.#backOff(log, node, isBulk)
       return outcome === 'done'
     }
     return false
   }
 
-  #backOff(log: ReplicatedLog, target: NodeId): void {
+  #backOff(log: ReplicatedLog, target: NodeId, isBulk: boolean): void {
     const { env, host, metadata } = this.#options
     // A drain retries every second, and ignores the delay.
     if (metadata.image.draining.has(host.nodeId)) return
     const [last, nowMs] = [this.#failed.get(log), env.clock.monotonicMs()]
     // Failures expire by age, and not with the leadership, because a failed transfer often ends that too.
     const isRepeated = last?.target === target && nowMs < last.retryAtMs + FAILED_TRANSFER_DELAY.maxMs
-    const failures = isRepeated ? last.failures + 1 : 1
-    this.#failed.set(log, { target, failures, retryAtMs: nowMs + backoffMs(FAILED_TRANSFER_DELAY, failures) })
+    // Hundreds of transfers can overload a restarted node, so a first failure among them is retried at the next check.
+    const failures = isRepeated ? last.failures + 1 : isBulk ? 0 : 1
+    const delayMs = failures === 0 ? 0 : backoffMs(FAILED_TRANSFER_DELAY, failures)
+    this.#failed.set(log, { target, failures, retryAtMs: nowMs + delayMs })
   }
 
   /** The nodes that should lead instead of this one, best first. Empty if leadership should stay here. */
