@@ -1,6 +1,7 @@
 // Chooses a restore's group offsets while partitions are stale (decision 0106): the latest ones, held back to the safe ones.
 
 import type { OffsetsOfGroup } from './chunk-index.ts'
+import type { PartitionSummary } from './partition-history.ts'
 
 type TopicOffsets = OffsetsOfGroup['topics'][number]
 
@@ -50,13 +51,18 @@ export function* holdBackOffsets(
   }
 }
 
+export interface RestoredLogBounds extends Pick<PartitionSummary, 'logStart' | 'emptyFrom'> {
+  readonly end: number
+}
+
 /**
  * The offset to commit in a restored log. It is capped at the log end, because a 0.2.0 backup can hold higher offsets. One that is held
- * back is raised to the log start offset. Either would otherwise make consumers reset.
+ * back, or that was in range at the cut, is raised to the log start offset. Each would otherwise make consumers reset.
  */
 export function offsetInRestoredLog(
   { offset, latestOffset = offset }: PartitionOffsetToRestore,
-  { logStart, end }: { readonly logStart: number; readonly end: number } = { logStart: 0, end: 0 },
+  { logStart, end, emptyFrom = Infinity }: RestoredLogBounds = { logStart: 0, end: 0 },
 ): number {
-  return Math.min(Math.max(offset, logStart), latestOffset, end)
+  const raised = Math.min(Math.max(offset, logStart), end)
+  return latestOffset >= emptyFrom ? raised : Math.min(raised, latestOffset)
 }

@@ -32,6 +32,8 @@ export interface BackedUpLog {
 
 export interface PartitionSummary extends BackedUpLog {
   readonly logStart: number
+  /** Set if the log start offset at the cut is lower, but the backup has no record from there on. The restored log is then empty. */
+  readonly emptyFrom?: number | undefined
   readonly isTransactional: boolean
   /** The log before each time that the cluster lost backed-up records, oldest first. The backup as of `atMs` still has them. */
   readonly beforeLosses: readonly (BackedUpLog & { readonly atMs: number })[]
@@ -155,11 +157,14 @@ export class PartitionHistory {
 
   /** `logStartMax` is the log start offset at the cut. */
   summary(logStartMax = Infinity): PartitionSummary {
-    const { transactionalBelow, uncheckedBelow, uncheckedMs } = this.#current
-    const logStart = Math.min(this.#current.logStart, logStartMax)
+    const { last, logStart: latestStart, transactionalBelow, uncheckedBelow, uncheckedMs } = this.#current
+    // A log of only fillers would have an end that no consumer can reach, because a fetch returns no filler alone.
+    const emptyFrom = logStartMax < latestStart && (last?.to ?? 0) <= logStartMax ? logStartMax : undefined
+    const logStart = emptyFrom === undefined ? Math.min(latestStart, logStartMax) : latestStart
     return {
       ...this.log,
       logStart,
+      emptyFrom,
       isTransactional: transactionalBelow > logStart,
       beforeLosses: this.#beforeLosses,
       beforeRecopies: this.#beforeRecopies,

@@ -134,7 +134,7 @@ async function offsetProblems(
     for (const one of partitions) {
       const { partition } = one
       const log = ranges.get(fetchPositionKey({ topicId: ids.get(topic)!, partition }))
-      const wanted = offsetInRestoredLog(one, log && { logStart: log.logStart, end: log.next })
+      const wanted = offsetInRestoredLog(one, log && { ...log, end: log.next })
       const found = restored.get(partition)
       if (found !== wanted)
         problems.push(

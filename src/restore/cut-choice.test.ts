@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { offsetInRestoredLog } from '../backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { verifyBackup } from '../backup/verify.ts'
 import { CutBackup } from '../backup/testing/cut-backup.ts'
@@ -14,9 +15,10 @@ import { chooseCut, type CutRequest, cutWarningsOf } from './cut-choice.ts'
 const transaction = (from: number, options = {}) =>
   rangeOfBatches(from, [recordBatch(1), markerBatch(1, from)], options)
 
+const ALL: CutRequest = { mode: undefined, topicIds: new Set([TOPIC_ID]), earlierCuts: [] }
+
 async function choose(view: PointInTimeBackupView, request: Partial<CutRequest> = {}) {
-  const all = { mode: undefined, topicIds: new Set([TOPIC_ID]), earlierCuts: [], ...request }
-  const choice = await chooseCut(view, await view.metadata(), all)
+  const choice = await chooseCut(view, await view.metadata(), { ...ALL, ...request })
   const { cut, mayTear, refusals } = choice
   const outcome = refusals.length > 0 ? 'refused' : (cut?.cut.positions[0]?.offset ?? (mayTear ? 'may tear' : 'no cut'))
   return { outcome, id: cut?.id ?? '', text: [...cutWarningsOf(choice), ...refusals].join('\n') }
@@ -64,6 +66,27 @@ test('an old cut needs a choice if transactions followed it', async () => {
   assert.equal((await choose(view, { topicIds: new Set(['a plain topic']) })).outcome, 'no cut')
   const chosen = await choose(view, { mode: 'cut' })
   assert.deepEqual([chosen.outcome, chosen.text], [1, 'the last consistent cut is 62 s older than the last records'])
+})
+
+test('a partition that has no record since its log start offset at the cut is restored empty', async () => {
+  const restoredWith = async (logStartAtCut: number) => {
+    const backup = new CutBackup()
+    backup.take(transaction(0))
+    backup.take(testRecordRange(0, 2, { partition: 1, logStart: logStartAtCut }))
+    backup.cut(1)
+    backup.take(testRecordRange(9, 9, { partition: 1, missed: 7, logStart: 9 }), 2)
+    const view = await backup.write()
+    const { cut } = await chooseCut(view, await view.metadata(), { ...ALL, mode: 'cut' })
+    const logs = await view.withCut(cut!).partitions(new Set([TOPIC_ID]))
+    const log = [...logs.values()].find(({ partition }) => partition === 1)!
+    const offsets = [1, 2, 5].map((offset) =>
+      offsetInRestoredLog({ partition: 1, offset, leaderEpoch: -1, metadata: null }, { ...log, end: log.next }),
+    )
+    return { start: log.logStart, end: log.next, offsets }
+  }
+  // Offset 1 was out of range at the cut too.
+  assert.deepEqual(await restoredWith(2), { start: 9, end: 9, offsets: [1, 9, 9] })
+  assert.deepEqual(await restoredWith(1), { start: 1, end: 9, offsets: [1, 2, 5] })
 })
 
 test('missing records after the cut need a choice, unless they were all in aborted transactions', async () => {

@@ -3,6 +3,7 @@
 import {
   type GroupOffsetsToRestore,
   offsetInRestoredLog,
+  type RestoredLogBounds,
   type PartitionOffsetToRestore,
 } from '../backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
@@ -97,7 +98,7 @@ export class GroupOffsetsRestorer {
    * Restores all groups' offsets for one topic. `logs` are by partition. If a group fails, throws TopicNotRestored
    * after trying the others, so that the topic stays closed to consumers. Also throws RequestError.
    */
-  async restore(topic: string, logs: readonly Readonly<Record<'logStart' | 'end', number>>[]): Promise<void> {
+  async restore(topic: string, logs: readonly RestoredLogBounds[]): Promise<void> {
     const errors: string[] = []
     await forEachPipelined(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
       // Omit the leader epochs, which belong to the old cluster.

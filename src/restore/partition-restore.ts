@@ -10,7 +10,7 @@ import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '../records/
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
 import { type AbortedCommits, CutAborter } from './cut-aborter.ts'
 
-type Contents = Pick<PartitionSummary, 'logStart' | 'next' | 'isTransactional'>
+type Contents = Pick<PartitionSummary, 'logStart' | 'emptyFrom' | 'next' | 'isTransactional'>
 
 export class PartitionRestore {
   readonly topic: string
@@ -67,6 +67,10 @@ export class PartitionRestore {
 
   get logStart(): number {
     return this.#contents?.logStart ?? 0
+  }
+
+  get emptyFrom(): number | undefined {
+    return this.#contents?.emptyFrom
   }
 
   get isFull(): boolean {

@@ -30,6 +30,8 @@ export interface BackedUpPartition extends SimTopicPartition {
   readonly end: number
   /** With a cut, `start` is an earlier log start offset. Records up to the last one may have been deleted before they were read. */
   readonly trimmedBelow?: number
+  /** Set if the partition is empty, although it began at this lower offset at the cut. */
+  readonly emptyFrom?: number | undefined
   /** Set if the backup names the partition as stale: it claims only the records that were acknowledged before this time. */
   readonly staleMs?: number | undefined
 }
@@ -110,11 +112,11 @@ async function pointOf(view: PointInTimeBackupView): Promise<BackupPoint> {
   const [{ topics }, pieces] = [await view.metadata(), await piecesOf(view, 'all')]
   const partitions = [...topics.values()].filter(isTopicIncludedInBackup).flatMap((topic) =>
     topic.partitions.map(({ index: partition }): BackedUpPartition => {
-      const { logStart = 0, next = 0 } = pieces.get(fetchPositionKey({ topicId: topic.id, partition })) ?? {}
+      const { logStart = 0, next = 0, emptyFrom } = pieces.get(fetchPositionKey({ topicId: topic.id, partition })) ?? {}
       const isCompacted = topic.configs.get('cleanup.policy') === 'compact'
       const stale = view.staleness.partitions.find((one) => one.topicId === topic.id && one.partition === partition)
       const staleMs = stale && stale.upToMs - SIM_EPOCH_MS
-      return { topic: topic.name, partition, isCompacted, start: logStart, end: next, staleMs }
+      return { topic: topic.name, partition, isCompacted, start: logStart, end: next, emptyFrom, staleMs }
     }),
   )
   return {

@@ -93,7 +93,7 @@ export class RestoreTarget {
       if (partition === undefined) continue
       const [found, wanted] = [
         await groupOffsetOf(client, stored.group, stored),
-        Math.min(stored.offset, partition.end),
+        stored.offset >= (partition.emptyFrom ?? Infinity) ? partition.end : Math.min(stored.offset, partition.end),
       ]
       world.count('restored offsets compared')
       if (found === wanted) continue
