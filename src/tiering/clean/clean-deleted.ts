@@ -5,9 +5,15 @@ import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/features/tier-state.ts'
 import type { Turns } from '../../env/turns.ts'
-import { type ListedObject, LIST_PAGE_OBJECTS_MAX } from '../../objects/object-store.ts'
+import {
+  type ListedObject,
+  LIST_PAGE_OBJECTS_MAX,
+  type ObjectStore,
+  ObjectStoreError,
+} from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { tieredPartitionOf } from '../object-names.ts'
+import { findObjectProblem } from '../verify-object.ts'
 import { type Bucket, objectsOfTopic } from './orphans.ts'
 
 export type DeletedTopicTierStates = readonly (readonly [LogId, TierState])[]
@@ -33,7 +39,7 @@ export async function findDeletedTieredTopics(
  * cleanup is retried. A leader that has not seen the deletion may still upload objects, which become orphans.
  */
 export async function cleanDeletedTopic(
-  store: Bucket['store'],
+  store: Pick<ObjectStore, 'delete' | 'get' | 'list'>,
   metadata: TierMetadata,
   topicId: string,
   tiers: DeletedTopicTierStates,
@@ -49,6 +55,12 @@ export async function cleanDeletedTopic(
       store,
       objects.filter(({ name }) => !committed.has(name)),
     )
+  }
+  // Some stores list new objects late. The orphan check would keep those for ever, because it spares a folder with a manifest.
+  const listed = new Set(last.map(({ name }) => name))
+  for (const name of committed) {
+    if (listed.has(name) || (await findObjectProblem(store, { name })) !== undefined) continue
+    throw new ObjectStoreError('unavailable', `${name} exists, but the store does not list it yet`)
   }
   await deleteObjects(store, last)
   await Promise.all(

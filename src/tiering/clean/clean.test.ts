@@ -118,6 +118,18 @@ test('a deleted topic stays in the metadata until its objects are gone', async (
   assert.equal(time.timerCount, 0)
 })
 
+test('a deleted topic stays in the metadata while the store does not list its objects yet', async (t) => {
+  const { store, metadata, cleaner, write, names } = fixture()
+  write(1)
+  metadata.topics.delete(topicId)
+  const stale = t.mock.method(store, 'list', () => Promise.resolve({ objects: [], more: false }))
+  await cleaner.clean()
+  assert.deepEqual([names().length, metadata.tiers.size], [3, 1])
+  stale.mock.restore()
+  await cleaner.clean()
+  assert.deepEqual([names().length, metadata.tiers.size], [0, 0])
+})
+
 test('after tiering is disabled, the log start offset moves to the local log start', async () => {
   const { metadata, replica, cleaner, write } = fixture()
   replica.fill(5)
