@@ -1,7 +1,7 @@
 // An in-process network without sockets, for a node that acts as its own client. It is unreachable from outside.
 
 import { assert } from '../base/assert.ts'
-import type { Timers } from './env.ts'
+import type { Timer, Timers } from './env.ts'
 import {
   NetError,
   type Connection,
@@ -91,6 +91,7 @@ class InnerConnection implements Connection {
   #ending = false
   #closed = false
   #closeNotified = false
+  #lingerTimer: Timer | undefined
 
   constructor(timers: Timers, local: NetAddress, remote: NetAddress) {
     this.#timers = timers
@@ -150,8 +151,7 @@ class InnerConnection implements Connection {
   }
 
   #linger(left: number): void {
-    this.#timers.after(LINGER_MS, () => {
-      if (this.#closed) return
+    this.#lingerTimer = this.#timers.after(LINGER_MS, () => {
       if (this.#pendingBytes === left) this.#end()
       else this.#linger(this.#pendingBytes)
     })
@@ -204,6 +204,7 @@ class InnerConnection implements Connection {
       if (side.#closed) continue
       side.#closed = true
       side.#ending = true
+      side.#lingerTimer?.cancel()
       side.#drop()
       side.#notifyClosed()
     }

@@ -52,6 +52,23 @@ function failWrites(t: TestContext): () => void {
   return restore
 }
 
+test('a stopped node leaves no timer that keeps the program alive', async () => {
+  const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
+  const before = timers()
+  const node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 } })
+  for (const [path, body] of [
+    ['api/v1/topics', { name: 'orders' }],
+    ['api/v1/topics/orders/records', { value: 'one' }],
+    ['schema-registry/subjects/orders/versions', { schema: '"int"' }],
+  ] as const) {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
+    const response = await fetch(`http://127.0.0.1:${node.http!.port}/${path}`, request)
+    assert.ok(response.ok, await response.text())
+  }
+  await node.stop()
+  assert.ok(timers() <= before, `${timers()} timers, against ${before} before the start`)
+})
+
 test('unknown options cause warnings, and wrong types errors', async (t) => {
   const warning = once(process, 'warning')
   const dataDir = await directory(t)
