@@ -2,7 +2,7 @@
 // their threads, and a generator of pre-encoded requests runs on another. An unknown workload name lists them all.
 //   --save            stores each workload's result, and rewrites the tables in docs/reference/benchmarks.md
 //   --report          only rewrites those tables from the stored results
-//   --systems LIST    of chronik,kafka (default) and release (Chronik's latest)
+//   --systems LIST    of chronik,kafka (default) and release (version 0.4.0)
 //   --baseline D      the checkout that `release` runs instead
 //   --rounds N (3)    --seconds N   of each round, instead of the workload's own
 //   --warmup N (180)  the most seconds for which to warm the brokers up for one workload
