@@ -43,8 +43,14 @@ export const RELEASE_0_4 = {
   level: FeatureLevel.SCHEDULES,
 } as const satisfies Release
 
+export const RELEASE_0_5 = {
+  version: '0.5.0',
+  commit: '4d996f2d26a2ec67ecd9e8e18b25f1546f2d380d',
+  level: FeatureLevel.GLOBAL_ID_RESERVATIONS,
+} as const satisfies Release
+
 /** Oldest first. */
-export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4] as const
+export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5] as const
 
 export type ReleasedVersion = (typeof RELEASES)[number]['version']
 
