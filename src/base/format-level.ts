@@ -90,9 +90,15 @@ export const FeatureLevel = {
   REPEATING_JOBS: 22,
   /** Schema ids may be reserved in all contexts at once. */
   GLOBAL_ID_RESERVATIONS: 22,
+  /** Nodes detect a data directory that has gone back in time, and issue ids that a rollback cannot repeat (law R16). */
+  ROLLBACKS: 23,
+  /** A topic may be compacted while it is being restored. */
+  COMPACTED_RESTORES: 23,
+  /** Placement keeps a majority out of each rack, and topics may name the racks that should lead them. */
+  RACKS: 23,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.QUEUES }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.ROLLBACKS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'
