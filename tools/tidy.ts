@@ -272,7 +272,8 @@ const globalCollection =
 const moduleState = lineRule(
   'module-state',
   'state has an owner: nothing mutable at module level',
-  (path) => (isSource(path) || isConsole(path)) && !isTest(path),
+  // An assertion has no owner through which the simulator could observe it.
+  (path) => (isSource(path) || isConsole(path)) && !isTest(path) && path !== 'src/base/assert.ts',
   (line) => {
     if (mutableGlobal.test(line)) return 'a module-level variable'
     const collection = globalCollection.exec(line)

@@ -67,8 +67,8 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
   },
   registry: {
     'retired-id-forgotten': from(1, 'id-reused'),
-    // This bug shows as a client error, because an assertion in the leader rejects the reused schema id.
-    'registration-decided-early': from(1, 'client-failed'),
+    // An assertion in the leader rejects the reused schema id.
+    'registration-decided-early': from(1, 'node-failed'),
     'registration-not-durable': from(1, 'schema-lost'),
     'registry-read-unconfirmed': from(1, 'schema-lost'),
     'deleted-config-applies': from(1, 'incompatible-accepted'),

@@ -64,7 +64,7 @@ function world() {
     (await simulation.settle(login.handshake(mechanism, { bare }))).errorCode
   const show = (token: Uint8Array | string) =>
     simulation.settle(login.authenticate(typeof token === 'string' ? new TextEncoder().encode(token) : token))
-  return { env, lines, login, known, passwords, provider, begin, show, decoysMade: () => decoys }
+  return { simulation, env, lines, login, known, passwords, provider, begin, show, decoysMade: () => decoys }
 }
 
 const alice = encodeSaslPlainMessage({ user: 'alice', password: 'a' })
@@ -143,7 +143,8 @@ test("a client with a token can act only as the token's user", async () => {
 })
 
 test('an internal error closes one connection and is logged', async () => {
-  const { lines, login, passwords, begin, show } = world()
+  const { simulation, lines, login, passwords, begin, show } = world()
+  simulation.defects.expect(/nobody thought of it/)
   passwords.check = () => Promise.reject(new Error('nobody thought of it'))
   await begin('PLAIN')
   assert.equal(await show(alice), undefined)

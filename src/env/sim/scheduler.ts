@@ -3,7 +3,8 @@
 
 /* oxlint-disable no-restricted-globals -- the simulated world itself stands on setImmediate and on the process's events */
 
-import { assert } from '../../base/assert.ts'
+import { assert, observeAssertions } from '../../base/assert.ts'
+import { Defects } from './defects.ts'
 import { EventQueue, type SimEvent } from './event-queue.ts'
 import type { SimCpu } from './sim-cpu.ts'
 
@@ -30,6 +31,7 @@ export const EVENT = { timer: 1, soon: 2, disk: 3, network: 4, test: 5, cpu: 6 }
 const IMMEDIATES_AHEAD = 32
 
 export class Scheduler {
+  readonly defects = new Defects((error) => this.fail(error))
   /** The finite CPU whose task is running, until the task's microtasks have finished. */
   runningCpu: SimCpu | undefined
   #nowMs = 0
@@ -105,9 +107,11 @@ export class Scheduler {
     assert(!this.#running, 'run is not reentrant')
     this.#running = true
     const restore = this.#catchRejections()
+    const stopObserving = observeAssertions((error) => this.defects.report(error))
     try {
       return await this.#loop(options)
     } finally {
+      stopObserving()
       restore()
       this.#running = false
     }
@@ -144,6 +148,8 @@ export class Scheduler {
           }
         } catch (error) {
           ended = true
+          // An assertion that nothing caught was also observed, and must not fail the next run too.
+          if (this.#failure?.error === error) this.#failure = undefined
           reject(error)
           return
         }

@@ -239,6 +239,7 @@ export class SimHost {
 
   #log(level: LogLevel, message: string, fields: LogFields): void {
     const { log, scheduler } = this.#world
+    if (level === 'warn' || level === 'error') scheduler.defects.checkLogLine(this.name, message, fields)
     if (log === undefined) return
     const time = `${scheduler.nowMs.toFixed(3).padStart(10)}ms ${this.name}`
     log(formatLine(time, level, message, fields))

@@ -1,5 +1,6 @@
 // A deterministic simulation: virtual time, hosts with disks, and the network between them, all driven by one seed.
 
+import type { Defects } from './defects.ts'
 import { Prng } from './prng.ts'
 import { EVENT, Scheduler, type RunEnd, type SimulationLimits } from './scheduler.ts'
 import { SimHost } from './sim-host.ts'
@@ -37,6 +38,11 @@ export class Simulation {
       this.#hosts.set(name, host)
     }
     return host
+  }
+
+  /** Failed assertions and unexpected errors, caught or not. They fail the run unless the test expects them. */
+  get defects(): Defects {
+    return this.#scheduler.defects
   }
 
   get nowMs(): number {

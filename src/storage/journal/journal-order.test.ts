@@ -30,6 +30,7 @@ async function started(): Promise<{ world: StoreTestMachine; store: Store; log: 
 }
 
 async function assertFires(world: StoreTestMachine, message: string): Promise<void> {
+  world.simulation.defects.expect(new RegExp(message))
   await world.pass(1_000)
   assert.deepEqual(
     world.host.fatals.map((fatal) => fatal.split('AssertionError: ')[1]),

@@ -79,6 +79,8 @@ export class World {
     this.spec = spec
     this.#without = without
     this.plan = { ...plan, faults: this.keep(plan.faults), aimed: this.keep(plan.aimed) }
+    simulation.defects.onDefect = (error) =>
+      this.report({ name: 'node-failed', where: 'a defect', text: formatErrorStack(error) })
     this.invariants = new RaftInvariants((problem) => this.report(problem))
     this.cluster = new MainCluster(this, products)
   }
