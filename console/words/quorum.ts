@@ -110,6 +110,12 @@ function damageProblems({ nodeId, damage }: NodeStatus): string[] {
   return problems
 }
 
+function bucketProblems({ nodeId, bucket }: NodeStatus): string[] {
+  if (bucket === undefined || bucket.damagedPartitions === 0) return []
+  const partitions = pluralize(bucket.damagedPartitions, 'partition')
+  return [`Node ${nodeId} has found missing or damaged objects of ${partitions} in tiered storage.`]
+}
+
 /** The cluster's current problems, most urgent first. Each states its cause or consequence. */
 export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): string[] {
   const { underMinInSync, underReplicated, twoReplicas } = partitions
@@ -121,7 +127,7 @@ export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): 
         `Node ${nodeId} is ${health?.isDemoted === true ? 'demoted' : 'degraded'} (${cause}): ${detail}.`,
     ),
   )
-  troubles.unshift(...nodes.flatMap(damageProblems))
+  troubles.unshift(...nodes.flatMap(damageProblems), ...nodes.flatMap(bucketProblems))
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'

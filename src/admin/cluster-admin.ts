@@ -1,5 +1,6 @@
 // The node's cluster administration interface. It is independent of HTTP; the HTTP API (`api/`) is one of its callers.
 
+import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { HealthVerdict } from '../health/verdict.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
@@ -113,6 +114,8 @@ export interface NodeView {
   readonly health?: HealthVerdict
   /** Absent if the node reports no damaged replica. */
   readonly damage?: NodeDamage
+  /** Absent if the node's check of tiered storage has nothing to report. */
+  readonly bucket?: BucketFindings
   /** `host:port`, as advertised; by listener name. */
   readonly kafka: Readonly<Record<string, string>>
   readonly raft: string | null

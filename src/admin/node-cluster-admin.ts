@@ -54,6 +54,7 @@ export type PeerNodeStatus = Pick<
   | 'trouble'
   | 'health'
   | 'damage'
+  | 'bucket'
   | 'raft'
   | 'http'
 >

@@ -1,6 +1,7 @@
 // The RPCs by which nodes exchange their health reports and measure their links.
 
 import { FeatureLevel } from '../base/format-level.ts'
+import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import { type NodeDamage, REPAIR_STATES } from '../base/features/scrub-terms.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
 import { emptyBody, jsonBody, opaqueBody } from '../peers/rpc-bodies.ts'
@@ -30,6 +31,7 @@ export interface HealthReport {
   /** The result of the node's latest such test. */
   readonly testedBytesPerSecond?: number | undefined
   readonly damage?: NodeDamage | undefined
+  readonly bucket?: BucketFindings | undefined
   /** What the node has observed of the caller. */
   readonly caller: {
     /** The queueing delay on the link to the caller, or 0 if the node's other links have one too. */
@@ -76,6 +78,20 @@ export const HEALTH_REPORT_RPC = defineRpc({
             }),
           ),
           hasMore: json.boolean,
+        }),
+      ),
+      bucket: json.optional(
+        json.object({
+          damagedPartitions: json.integer,
+          damaged: json.array(
+            json.object({
+              topic: json.nullable(json.string),
+              partition: json.integer,
+              from: json.number,
+              to: json.number,
+            }),
+          ),
+          uncheckedPartitions: json.integer,
         }),
       ),
       caller: json.object({

@@ -6,6 +6,7 @@ import type { LogId, NodeId } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
+import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { TierState } from '../base/features/tier-state.ts'
 import type { Broker } from '../broker/broker.ts'
 import { activeFeatureLevelOf } from '../controller/metadata/metadata-image.ts'
@@ -18,6 +19,7 @@ import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import { BucketMonitor } from '../tiering/bucket-monitor.ts'
 import { TierCleaner } from '../tiering/clean/clean.ts'
 import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
 import { TierUploader } from '../tiering/copy/copying.ts'
@@ -55,6 +57,7 @@ export class ObjectStorage {
   readonly #reading: TierReadService
   /** Undefined until `serve` is called. */
   #copying: TierUploader | undefined
+  #monitor: BucketMonitor | undefined
 
   constructor(options: ObjectStorageOptions) {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
@@ -98,6 +101,10 @@ export class ObjectStorage {
     return this.#fence.mayWrite()
   }
 
+  findings(): BucketFindings | undefined {
+    return this.#monitor?.findings()
+  }
+
   recordsOf(log: ReplicatedLog): RemoteLog {
     return this.#reading.recordsOf({
       id: log.id,
@@ -105,10 +112,11 @@ export class ObjectStorage {
       state: () => this.#tiers.stateOf(log.id),
       epochs: () => log.epochs,
       onDamaged: () => this.#copying?.repair(log.id),
+      onUnreadable: () => this.#monitor?.expedite(log.id),
     })
   }
 
-  /** Starts uploading and cleaning for the broker's partitions. */
+  /** Starts uploading, cleaning and checking for the broker's partitions. */
   serve(broker: Pick<Broker, 'partitions'>): TierAdmin {
     const { env, nodeId, controller, metrics, closing, bounds } = this.#options
     this.#fence.start()
@@ -139,6 +147,19 @@ export class ObjectStorage {
     })
     closing.add('cleaning of the object store', () => cleaner.close())
     cleaner.start()
+    const monitor = new BucketMonitor({
+      env,
+      metrics,
+      store: this.#store,
+      metadata: this.#metadata(),
+      replicas: () => broker.partitions.all(),
+      repair: (log) => copying.repair(log),
+      intervalMs: bounds?.checkMs ?? controller.brokerConfigs()['chronik.object.check.interval.ms'],
+      pace: bounds?.pace ?? TIER_INTERVALS,
+    })
+    closing.add('checking of the object store', () => monitor.close())
+    this.#monitor = monitor
+    monitor.start()
     return new TierAdmin({
       store: this.#store,
       metadata: this.#metadata(),

@@ -4,6 +4,7 @@
 import type { LogId } from '../base/brand.ts'
 import type { TierState } from '../base/features/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import { objectsOfPartition } from './clean/orphans.ts'
 import { ManifestCache } from './tiered-segment-list.ts'
@@ -46,14 +47,44 @@ export async function findDamagedObjects(
   if (damage.objects.length === 0) return damage
   // Check the findings against up-to-date metadata, because the leader may have replaced the manifest and deleted expired objects
   // meanwhile.
-  if (!(await metadata.catchUp())) {
-    throw new ObjectStoreError('unavailable', 'objects in tiered storage cannot be checked without a controller')
-  }
+  await catchUp(metadata)
   const now = metadata.tiers.get(log)
   if (now === undefined) return NO_DAMAGE
   if (now.manifest === state.manifest) return damage
-  if (!damage.isListed) return findDamagedObjects(store, metadata, log)
-  return { ...damage, objects: damage.objects.filter(({ to }) => to > now.start) }
+  const objects = damage.objects.filter(({ name, to }) => name !== state.manifest && to > now.start)
+  // Do not start again for a page that is still needed, because a busy partition has a new manifest after every attempt.
+  if (!damage.isListed && objects.length === 0) return findDamagedObjects(store, metadata, log)
+  return { ...damage, objects }
+}
+
+/**
+ * Returns the offsets that a leader has neither on its disk nor in the committed manifest, which a rollback or a loss of metadata can
+ * cause. Throws ObjectStoreError if the metadata is unavailable.
+ */
+export async function findUnlistedRecords(
+  metadata: Pick<TierMetadata, 'catchUp' | 'tiers'>,
+  log: Pick<ReplicatedLog, 'id' | 'localStart' | 'logStart' | 'readBarrier' | 'role'>,
+): Promise<readonly DamagedObject[]> {
+  const { localStart } = log
+  const gaps = (): DamagedObject[] => {
+    const state = metadata.tiers.get(log.id)
+    if (state === undefined || log.role.kind !== 'leader') return []
+    const object = { name: state.manifest, problem: 'does not list these records, which are not on disk either' }
+    return [
+      { ...object, from: log.logStart, to: Math.min(state.start, localStart) },
+      { ...object, from: Math.max(log.logStart, state.end.offset), to: localStart },
+    ].filter(({ from, to }) => from < to)
+  }
+  if (gaps().length === 0) return []
+  await catchUp(metadata)
+  const found = gaps()
+  // A deposed leader's log start offset may be stale.
+  return (await log.readBarrier()).kind === 'committed' ? found : []
+}
+
+async function catchUp(metadata: Pick<TierMetadata, 'catchUp'>): Promise<void> {
+  if (await metadata.catchUp()) return
+  throw new ObjectStoreError('unavailable', 'objects in tiered storage cannot be checked without a controller')
 }
 
 async function damageUnder(store: Store, log: LogId, state: TierState): Promise<Damage> {

@@ -33,10 +33,15 @@ export const TIER_INTERVALS: TierIntervals = {
 /** How often the bucket lease is renewed: 15 s. */
 export const leaseRenewalMs = ({ deletionMs }: TierIntervals): number => deletionMs / 4
 
+/** The time between two requests of the automatic check for missing objects: 200 ms. */
+export const checkRequestGapMs = ({ lookMs }: TierIntervals): number => lookMs / 25
+
 /** Overrides of the default intervals and limits, for tests. */
 export interface TieringOverrides {
   readonly pace?: TierIntervals
   readonly limits?: TierLimits
   /** The size of one store request that reads records. */
   readonly partBytes?: number
+  /** Replaces `chronik.object.check.interval.ms`, which released builds in the same cluster would refuse. */
+  readonly checkMs?: number
 }

@@ -55,13 +55,13 @@ function mayDescribeAll(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>):
 
 /** Hides the names of the damaged topics that the caller may not describe. */
 export function visibleStatus(status: ClusterStatus, may: IsAuthorized): ClusterStatus {
-  const nodes = status.nodes.map((node) => {
-    if (node.damage === undefined) return node
-    const ranges = node.damage.ranges.map((range) =>
-      range.topic === null || mayDescribeTopic(may, range.topic) ? range : { ...range, topic: null },
-    )
-    return { ...node, damage: { ...node.damage, ranges } }
-  })
+  const visible = <T extends { readonly topic: string | null }>(range: T): T =>
+    range.topic === null || mayDescribeTopic(may, range.topic) ? range : { ...range, topic: null }
+  const nodes = status.nodes.map((node) => ({
+    ...node,
+    ...(node.damage && { damage: { ...node.damage, ranges: node.damage.ranges.map(visible) } }),
+    ...(node.bucket && { bucket: { ...node.bucket, damaged: node.bucket.damaged.map(visible) } }),
+  }))
   return { ...status, nodes }
 }
 

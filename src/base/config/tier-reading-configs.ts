@@ -26,6 +26,14 @@ export const tieredReadConfigs = {
     dynamic: 'cluster-wide',
     documentation: 'The maximum number of concurrent requests to the object store for tiered reads on this node.',
   }),
+  'chronik.object.check.interval.ms': longConfig({
+    default: 3_600_000,
+    min: -1,
+    refuse: (value) => (value === -1 || value >= 1000 ? undefined : 'give at least 1000, or -1 to turn the check off'),
+    documentation:
+      "How often the leader of a tiered partition checks that the object store has all of the partition's objects. With -1, only " +
+      '`chronik tier check` does.',
+  }),
   'chronik.object.cache.bytes': longConfig({
     default: 1024 * MIB,
     min: 0,

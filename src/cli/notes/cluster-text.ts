@@ -18,6 +18,7 @@ export function clusterText(status: ClusterStatus): string {
     ...troubleRows(status.nodes),
     ...healthRows(status.nodes),
     ...damageRows(status.nodes),
+    ...bucketRows(status.nodes),
     ...foundingRow(status.nodes),
     ...clusterReplicationWarnings(status.partitions).map((warning) => ['warning', warning]),
     ['seen by', `node ${status.nodeId}`],
@@ -121,6 +122,23 @@ const damageRows = (nodes: readonly NodeStatus[]): [string, string][] =>
     if (damage.hasMore) lines.push(`${plural(damage.replicas, 'replica')} in all, see "chronik cluster scrub --status"`)
     return lines.map((line): [string, string] => ['damaged', `node ${nodeId}, ${line}`])
   })
+
+/** The findings in tiered storage. A partition's leader and a former leader may report the same. */
+function bucketRows(nodes: readonly NodeStatus[]): [string, string][] {
+  const lines = nodes.flatMap(({ nodeId, bucket }) => {
+    if (bucket === undefined) return []
+    const { damaged, damagedPartitions, uncheckedPartitions } = bucket
+    const found = damaged.map(
+      ({ topic, partition, from, to }) =>
+        `partition ${topic ?? '(hidden)'}-${partition}, offsets ${from} to ${to - 1}: missing or damaged, see "chronik tier check"`,
+    )
+    if (damagedPartitions > damaged.length) found.push(`node ${nodeId}: ${damagedPartitions} damaged partitions in all`)
+    if (uncheckedPartitions > 0)
+      found.push(`node ${nodeId}: the check of ${plural(uncheckedPartitions, 'partition')} is overdue`)
+    return found
+  })
+  return [...new Set(lines)].map((line) => ['bucket', line])
+}
 
 function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']>): string {
   const waiting = `${plural(replicas, 'replica')} of this node excluded from quorums until recovered`

@@ -104,11 +104,15 @@ export class TieredCluster {
     return this.sim.settle(this.sim.node(1).tiers!.check(remove))
   }
 
-  /** The value of `chronik_remote_fenced` on each running node. */
   get fenced(): unknown[] {
+    return this.metric('chronik_remote_fenced')
+  }
+
+  /** The metric's value on each running node. */
+  metric(wanted: string): unknown[] {
     return this.sim.up.map((id) => {
       const families = this.sim.node(id).metrics.families()
-      const family = families.find(({ name }) => name === 'chronik_remote_fenced')
+      const family = families.find(({ name }) => name === wanted)
       return [...family!.series()][0]?.value
     })
   }

@@ -48,6 +48,8 @@ export interface TieredLog {
   readonly epochs: () => EpochTable
   /** Called when an object is missing or damaged while its records are still on this node's disk. */
   readonly onDamaged?: () => void
+  /** Called when a read has failed on a missing or damaged object. */
+  readonly onUnreadable?: () => void
 }
 
 /** The segment that a read has reached, for the log line if it fails. */
@@ -159,6 +161,7 @@ export class TierReader implements RemoteLog {
       } catch (error) {
         if (tries === TRIES || !mayBeOld(error)) {
           this.#logFailure(error, state, reading)
+          if (mayBeOld(error)) this.#log.onUnreadable?.()
           throw error
         }
         this.#places.clear()

@@ -240,6 +240,13 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
       caller: { ...healthReport.caller, isCatchingUp: true },
     })[1],
   ],
+  [
+    'rpc HEALTH/0 with findings in tiered storage',
+    exchange(HEALTH_REPORT_RPC, null, {
+      ...healthReport,
+      bucket: { damagedPartitions: 1, damaged: [{ topic: 't', partition: 2, from: 3, to: 4 }], uncheckedPartitions: 5 },
+    })[1],
+  ],
   exchange(DATA_LANE_PING_RPC, null, null),
   exchange(LINK_TEST_RPC, new Uint8Array(4), null),
   exchange(LIVE_PEERS_RPC, null, [asNodeId(2), asNodeId(3)]),

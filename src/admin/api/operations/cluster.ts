@@ -14,6 +14,7 @@ import {
   integerField,
 } from '../fields.ts'
 import type { Operation } from '../operation.ts'
+import { bucketFindings } from './tiers.ts'
 
 export const PAGE_LIMIT_DEFAULT = 500
 export const PAGE_LIMIT_MAX = 5000
@@ -142,6 +143,10 @@ const node = namedSchema(
     damage: withDescription(
       'Corrupt or unreadable records on the node that are not repaired yet; absent if it reports none.',
       z.optional(damage),
+    ),
+    bucket: withDescription(
+      "The findings of the node's automatic check of tiered storage; absent if there are none.",
+      z.optional(bucketFindings),
     ),
     kafka: withDescription('Addresses for Kafka clients, by listener name.', z.record(z.string(), z.string())),
     raft: z.nullable(z.string()),

@@ -15,6 +15,22 @@ const fence = z.strictObject({
   reason: z.nullable(z.string()),
 })
 
+export const bucketFindings = z.strictObject({
+  damagedPartitions: withDescription('The number of partitions with missing or damaged objects.', integerField()),
+  damaged: withDescription(
+    'Up to ten of them, with the range that includes the affected offsets. The range excludes `to`.',
+    z.array(
+      z.strictObject({
+        topic: withDescription('Null if the caller may not describe the topic.', z.nullable(z.string())),
+        partition: integerField(),
+        from: integerField(),
+        to: integerField(),
+      }),
+    ),
+  ),
+  uncheckedPartitions: withDescription('The number of partitions whose check is overdue.', integerField()),
+})
+
 export const tierOperations = {
   checkTiers: {
     method: 'POST',
