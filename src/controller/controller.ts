@@ -129,6 +129,7 @@ export class Controller extends CommandMethods implements MetadataView {
       log,
       machine: this.#machine,
       configs: () => this.brokerConfigs(),
+      configLayers: () => this.brokerConfigLayers(),
       health: { isUp, isReachable: (node) => buildOf(node) !== undefined },
       isDemoted,
     })

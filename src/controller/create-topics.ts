@@ -14,7 +14,8 @@ import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { activeFeatureLevelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
-import { checkAssignments, machineCount, oddQuorumSize, type Placement, type PlacementNode } from './placement.ts'
+import { checkAssignments, machineCount, type Placement, type PlacementNode } from './placement.ts'
+import { autoReplicationFactor } from './reassignment/internal-replication.ts'
 import { queueConfigProblem } from './queue-rules.ts'
 import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
@@ -129,21 +130,20 @@ function decideAutoCreate(
   return { changes: decided.changes, response }
 }
 
-function autoTopic({ broker, nodes }: BatchCommandContext): (name: string) => CreateTopicSpec {
+function autoTopic(context: BatchCommandContext): (name: string) => CreateTopicSpec {
   return (name) => {
-    const layout = internalTopicSpec(name)?.layout(broker)
+    const layout = internalTopicSpec(name)?.layout(context.broker)
     return {
       name,
       numPartitions: layout?.partitions ?? -1,
-      replicationFactor: layout === undefined ? -1 : internalReplicas(layout.replicationFactor, machineCount(nodes)),
+      replicationFactor:
+        layout?.replicationFactor === -1
+          ? autoReplicationFactor({ name, isInternal: true, configs: new Map() }, context)
+          : (layout?.replicationFactor ?? -1),
       assignments: [],
       configs: [],
     }
   }
-}
-
-function internalReplicas(configured: number, machines: number): number {
-  return configured === -1 ? oddQuorumSize(machines) : configured
 }
 
 function effectiveReplicationFactor(requested: number, broker: BrokerConfigs, machines: number): number {

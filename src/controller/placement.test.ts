@@ -133,3 +133,33 @@ test('a drained node gets a replica only for lack of other machines, live nodes 
   assert.equal(used(drained(1), node(2, null, false), node(3), node(4)), '1,3,4')
   assert.equal(used(drained(1, 'a'), drained(2, 'b'), node(3, 'b'), node(4, 'c'), node(5, 'c')), '1,3,4,5')
 })
+
+/** One letter for each node's rack; a capital if the node is down. */
+const inRacks = (layout: string): PlacementNode[] =>
+  Array.from(layout, (rack, i) => node(i + 1, rack.toLowerCase(), rack === rack.toLowerCase()))
+
+function spreadsOf(layout: string, replicationFactor: number, nodes = inRacks(layout)): string[] {
+  const spreads = assignmentsOf(nodes, { count: 200, replicationFactor }).map((ids) =>
+    ids
+      .map((id) => layout[id - 1]!)
+      .toSorted()
+      .join(''),
+  )
+  return [...new Set(spreads)].toSorted()
+}
+
+test('no rack gets three of five replicas, even if a drained node must take one', () => {
+  for (const layout of ['abcabca', 'abcabcabc', 'aaaaaaabbcc']) {
+    for (const spread of spreadsOf(layout, 5)) assert.doesNotMatch(spread, /(.)\1\1/)
+  }
+  const nodes = inRacks('aaabbc').map((one) => ({ ...one, isDraining: one.nodeId === 4 }))
+  assert.deepEqual(spreadsOf('aaabbc', 5, nodes), ['aabbc'])
+})
+
+test('a rack that is down gets its replica if the partition needs that rack and has a live majority', () => {
+  assert.deepEqual(spreadsOf('abCab', 3), ['Cab'])
+  assert.deepEqual(spreadsOf('aaabbbCCC', 5), ['Caabb'])
+  assert.deepEqual(spreadsOf('abCd', 3), ['abd'])
+  assert.deepEqual(spreadsOf('aaaBC', 3), ['aaa'])
+  assert.deepEqual(spreadsOf('aaaB', 3), ['aaa'])
+})

@@ -1,6 +1,17 @@
 // Places the replicas of new partitions, and validates manual assignments.
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
+import { lowest } from '../base/collections/lowest.ts'
+import {
+  countInRack,
+  machineOf,
+  type NodeLocation,
+  rackCapacity,
+  rackOf,
+  racksAllow,
+  replicasPerRackMax,
+} from '../base/rack-rule.ts'
+import { majorityOf } from '../base/voter-set.ts'
 import { type CommandResult, commandError } from './commands.ts'
 import { isLeaving } from './members/member-image.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
@@ -10,11 +21,8 @@ export type Placement =
   | { readonly ok: true; readonly assignments: ReplicaAssignments }
   | { readonly ok: false; readonly error: CommandResult }
 
-export interface PlacementNode {
+export interface PlacementNode extends NodeLocation {
   readonly nodeId: NodeId
-  readonly rack: string | null
-  /** Nodes on one machine never hold replicas of the same partition. Null or absent if the node has its own machine. */
-  readonly machine?: string | null
   /** Whether the controller can reach the node. Such nodes are chosen as preferred leaders, and are favored for replicas. */
   readonly up: boolean
   /** A demoted node is a preferred leader only if every node that is up is demoted (law R8). */
@@ -48,17 +56,13 @@ export function nodesEligibleForReplicas(
     .toSorted((a, b) => a.nodeId - b.nodeId)
 }
 
-/** Returns a key that is equal for nodes in the same rack. A node without a rack gets its own key. */
-export const rackOf = ({ rack, nodeId }: PlacementNode): string | NodeId => rack ?? nodeId
-export const machineOf = ({ machine, nodeId }: PlacementNode): string | NodeId => machine ?? nodeId
-
 /** The highest replication factor that the nodes allow. */
 export const machineCount = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(machineOf)).size
 
 /** Returns 1, 3 or 5 voters. An even number of voters would tolerate no more failures than the next lower odd number. */
 export const oddQuorumSize = (machines: number): number => (machines >= 5 ? 5 : machines >= 3 ? 3 : 1)
 
-/** Whether `some` nodes can give a partition as many racks and machines, and as many live ones, as `all` can. */
+/** Whether `some` nodes can give a partition as many racks, machines and live ones as `all` can, and keep the rack rule too. */
 export function spreadsAsWell(
   some: readonly PlacementNode[],
   all: readonly PlacementNode[],
@@ -66,7 +70,8 @@ export function spreadsAsWell(
 ): boolean {
   const racks = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(rackOf)).size
   const live = (nodes: readonly PlacementNode[]): PlacementNode[] => nodes.filter(({ up }) => up)
-  return [racks, machineCount].every(
+  const capacity = (nodes: readonly PlacementNode[]): number => rackCapacity(nodes, replicas)
+  return [racks, machineCount, ...(racksAllow(all, replicas) ? [capacity] : [])].every(
     (count) =>
       count(some) >= Math.min(replicas, count(all)) && count(live(some)) >= Math.min(replicas, count(live(all))),
   )
@@ -86,8 +91,8 @@ function withoutSpareDrainedNodes(all: readonly PlacementNode[], replicas: numbe
 
 /**
  * Spreads partitions over the nodes, like Kafka's StripedReplicaPlacer. Leaders rotate and followers are shifted, so that all other
- * nodes share the load of a failed node. Two replicas of a partition never share a machine, and share a rack only if there are too
- * few racks. `from` is the number of partitions placed before.
+ * nodes share the load of a failed node. Two replicas of a partition never share a machine, and each goes to the least used
+ * rack. `from` is the number of partitions placed before.
  */
 export function placeReplicas(
   eligible: readonly PlacementNode[],
@@ -107,7 +112,12 @@ export function placeReplicas(
   const up = nodes.filter((node) => node.up)
   const healthy = up.filter(({ isDemoted }) => isDemoted !== true)
   const leaders = interleaveRacks([healthy, up].find(({ length }) => length > 0) ?? nodes)
-  const pool = interleaveRacks(machineCount(up) >= replicationFactor ? up : nodes)
+  // An outage ends, but a placement stays. So the rack rule outranks liveness, as long as a majority of the replicas is up.
+  const keepsRule =
+    racksAllow(nodes, replicationFactor) && rackCapacity(up, replicationFactor) >= majorityOf(replicationFactor)
+  const perRackMax = keepsRule ? replicasPerRackMax(replicationFactor) : replicationFactor
+  const areEnoughUp = keepsRule ? racksAllow(up, replicationFactor) : machineCount(up) >= replicationFactor
+  const pool = interleaveRacks(areEnoughUp ? up : nodes)
   // The replicas depend only on the leader and the shift. There are few such combinations, so cache them.
   const others = Math.max(1, pool.length - 1)
   const chosen = new Map<number, readonly NodeId[]>()
@@ -117,7 +127,7 @@ export function placeReplicas(
     const combination = leads * others + (Math.floor(turn / pool.length) % others)
     const known = chosen.get(combination)
     if (known !== undefined) return known
-    const replicas = replicasAfter(leaders[leads]!, { pool, turn, replicationFactor })
+    const replicas = replicasAfter(leaders[leads]!, { pool, turn, replicationFactor, perRackMax })
     chosen.set(combination, replicas)
     return replicas
   })
@@ -126,23 +136,34 @@ export function placeReplicas(
 
 function replicasAfter(
   leader: PlacementNode,
-  options: { pool: readonly PlacementNode[]; turn: number; replicationFactor: number },
+  options: { pool: readonly PlacementNode[]; turn: number; replicationFactor: number; perRackMax: number },
 ): NodeId[] {
-  const { pool, turn, replicationFactor } = options
+  const { pool, turn, replicationFactor, perRackMax } = options
   const others = pool.filter((node) => node !== leader)
   const shift = Math.floor(turn / pool.length) + pool.indexOf(leader)
   const ordered = others.map((_, i) => others[(shift + i) % others.length]!)
   const chosen = [leader]
   while (chosen.length < replicationFactor) {
-    const racks = new Set(chosen.map(rackOf))
     const machines = new Set(chosen.map(machineOf))
     const left = ordered.filter((node) => !machines.has(machineOf(node)))
     // Prefer nodes that are up, because the partition needs a majority of live, intact replicas to elect a leader.
-    const up = left.filter((node) => node.up)
-    const able = up.length > 0 ? up : left
-    chosen.push(able.find((node) => !racks.has(rackOf(node))) ?? able[0]!)
+    const best = lowest(left, (node) => {
+      const inRack = countInRack(chosen, node)
+      return [Number(inRack >= perRackMax), Number(!node.up), inRack]
+    })
+    chosen.push(best!)
   }
   return chosen.map(({ nodeId }) => nodeId)
+}
+
+/** Keeps `size` replicas. Drops those that are down first, then those of the most used rack, then the last ones. */
+export function trimReplicas(replicas: readonly PlacementNode[], size: number): readonly PlacementNode[] {
+  if (replicas.length <= size) return replicas
+  const dropped = lowest(replicas.toReversed(), (node) => [Number(node.up), -countInRack(replicas, node)])
+  return trimReplicas(
+    replicas.filter((node) => node !== dropped),
+    size,
+  )
 }
 
 /** Orders nodes round-robin by rack, and within a rack by machine. */

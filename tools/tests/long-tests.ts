@@ -14,6 +14,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/cli/commands/records.test.ts',
   'src/cli/commands/restore.test.ts',
   'src/cli/connect/http-discovery.test.ts',
+  'src/controller/reassignment/rack-repair.test.ts',
   'src/iceberg/convert/duckdb/rewrite.test.ts',
   'src/query/engine/execute.test.ts',
   'src/query/typing/queries.test.ts',

@@ -59,10 +59,9 @@ export function explainStalledNodeRemoval(parts: Parts, departure: LeavingNodes)
 
 function planOf({ controller, probe }: Parts, { nodes }: LeavingNodes): EvacuationPlan {
   return planEvacuation(
-    controller.image,
+    controller,
     nodes,
     (id) => probe.isUp(id),
-    controller.brokerConfigs(),
     (id) => probe.isDemoted(id),
   )
 }

@@ -1,10 +1,12 @@
 // Logs cluster metadata changes. Every node applies them, but only the controller logs them.
 
 import type { NodeId } from '../../base/brand.ts'
+import { misplacementTest, misplacementWarning } from '../../base/rack-rule.ts'
 import { RAISE_ADVICE, threeReplicasAdvice, TWO_REPLICAS_RISK } from '../../base/two-replicas.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
-import type { MetadataChange, TopicImage } from '../../controller/metadata/metadata-image.ts'
-import { replicationFactorOf } from '../../controller/reassignment/membership.ts'
+import type { MetadataChange, PartitionImage, TopicImage } from '../../controller/metadata/metadata-image.ts'
+import { nodesEligibleForReplicas } from '../../controller/placement.ts'
+import { nodeIdsOf, replicationFactorOf, targetVotersOf } from '../../controller/reassignment/membership.ts'
 import type { Logger } from '../../env/env.ts'
 
 export interface MetadataChangeLogOptions {
@@ -34,6 +36,7 @@ function logMetadataChange(log: Logger, change: MetadataChange): void {
     if (old !== undefined) logTopicChange(log, old, topic)
   }
   logTwoReplicas(log, change)
+  logMisplacements(log, change)
   if (change.brokerConfigsChanged) {
     for (const id of new Set([...before.brokerConfigs.keys(), ...image.brokerConfigs.keys()])) {
       const configs = differences(before.brokerConfigs.get(id), image.brokerConfigs.get(id))
@@ -61,6 +64,20 @@ function logTwoReplicas(log: Logger, { before, topicsCreated, topicsChanged }: M
     if (old?.partitions === topic.partitions || !hasTwo(topic)) continue
     if (old?.partitions.length === topic.partitions.length && hasTwo(old)) continue
     log.warn(`${TWO_REPLICAS_RISK}; ${threeReplicasAdvice()}; ${RAISE_ADVICE}`, { event: 'topic', topic: topic.name })
+  }
+}
+
+/** Warns of a topic in which a partition has just been assigned against the rack rule, by hand or for lack of live nodes. */
+function logMisplacements(log: Logger, { before, image, topicsCreated, topicsChanged }: MetadataChange): void {
+  if (topicsCreated.length + topicsChanged.length === 0) return
+  const test = misplacementTest(nodesEligibleForReplicas(image, () => true))
+  const isMisplaced = (one: PartitionImage | undefined): boolean =>
+    one !== undefined && test(one.membership === undefined ? one.replicas : nodeIdsOf(targetVotersOf(one.membership)))
+  for (const { id, name, isInternal, partitions } of [...topicsCreated, ...topicsChanged]) {
+    const old = before.topicsById.get(id)?.partitions ?? []
+    if (old !== partitions && partitions.some((one, i) => one !== old[i] && isMisplaced(one) && !isMisplaced(old[i]))) {
+      log.warn(misplacementWarning(isInternal), { event: 'topic', topic: name })
+    }
   }
 }
 

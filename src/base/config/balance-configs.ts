@@ -1,4 +1,4 @@
-// Configs for automatic balancing and dead node replacement by the controller. Both are disabled by default.
+// Configs for automatic balancing, rack repair and dead node replacement by the controller.
 
 import { booleanConfig, longConfig } from './definition.ts'
 
@@ -19,6 +19,13 @@ export const balanceConfigs = {
     documentation:
       'With chronik.balance.enable: how long the cluster must be stable, with no reassignment and no node joining, leaving, ' +
       'failing or returning, before the controller checks the balance.',
+  }),
+  'chronik.rack.repair.enable': booleanConfig({
+    default: true,
+    dynamic: 'cluster-wide',
+    documentation:
+      'Whether the controller moves replicas of internal topics, and lowers the number of their replicas and of the metadata voters, ' +
+      'so that they survive the loss of any rack. Set it to false to assign internal topics by hand.',
   }),
   'chronik.dead.node.replace.after.ms': longConfig({
     default: -1,

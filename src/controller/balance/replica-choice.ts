@@ -1,6 +1,7 @@
 // Plans that add or drop single replicas: changing a topic's replication factor, and replacing the replicas of dead nodes.
 
 import type { NodeId } from '../../base/brand.ts'
+import { lowest } from '../../base/collections/lowest.ts'
 import type { BalanceNode, BalancePartition, PausableWork } from './replica-layout.ts'
 import type { BalanceInput } from './planner.ts'
 
@@ -154,15 +155,4 @@ class ReplicaChooser {
     load.replicas += by
     load.byTopic.set(topic, (load.byTopic.get(topic) ?? 0) + by)
   }
-}
-
-/** Returns the first item with the lexicographically lowest ranks. */
-function lowest<T>(items: readonly T[], ranksOf: (item: T) => readonly number[]): T | undefined {
-  let best: { item: T; ranks: readonly number[] } | undefined
-  for (const item of items) {
-    const ranks = ranksOf(item)
-    const at = ranks.findIndex((rank, i) => rank !== best?.ranks[i])
-    if (best === undefined || (at >= 0 && ranks[at]! < best.ranks[at]!)) best = { item, ranks }
-  }
-  return best?.item
 }

@@ -1,10 +1,12 @@
-// Drives reassignments on the controller: it sets the targets that membership changes call for, and the next step of each group. Every
-// pass plans from the metadata alone, so a new controller resumes wherever the old one stopped.
+// Drives reassignments on the controller: it sets the targets that membership changes and racks call for, and each group's next step.
+// Every pass plans from the metadata alone, so a new controller resumes wherever the old one stopped.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import type { ConfigLayers } from '../../base/config/resolve.ts'
 import { epochEraOf } from '../../base/era.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
+import { RACK_REPAIR_CONFIG } from '../../base/rack-rule.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ReplicatedStateMachine } from '../../replicated-log/state-machine.ts'
@@ -17,16 +19,18 @@ import {
 } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
-import { nodesEligibleForReplicas } from '../placement.ts'
+import { nodesEligibleForReplicas, type PlacementNode } from '../placement.ts'
 import { planAutomaticReassignments } from './evacuation.ts'
 import { votersForNodes, buildVoterChangeRecords } from './groups.ts'
 import { areSameVoters, type RaftGroupMembership, membershipOf, targetVotersOf } from './membership.ts'
 import {
   chooseMetadataVoters,
+  doFoundersNeedRackRepair,
   hasMembershipChanged,
   haveMachinesChanged,
   metadataMembership,
 } from './metadata-quorum.ts'
+import { RACK_REPAIR_DELAY_MS, RackRepairPlanner } from './rack-repair.ts'
 import { type NodeHealth, planReassignmentSteps } from './steps.ts'
 import { type ReassignmentStepStamp, stepIdOf, withNewTarget } from './transitions.ts'
 
@@ -36,6 +40,7 @@ export interface ReassignmentDriverOptions {
   readonly log: Pick<ReplicatedLog, 'role' | 'voters'>
   readonly machine: Pick<ReplicatedStateMachine<MetadataState, MetadataRecord>, 'state' | 'serving' | 'submit'>
   readonly configs: () => BrokerConfigs
+  readonly configLayers: () => ConfigLayers
   readonly health: Omit<NodeHealth, 'isGone'>
   readonly isDemoted?: (node: NodeId) => boolean
 }
@@ -52,6 +57,10 @@ export const ABANDON_MOVE_AFTER_DOWN_MS = 30_000
 /** Bounds the size of a batch and the time that its decision takes. */
 const TARGETS_PER_PASS_MAX = 500
 
+/** Three nodes leave no choice of where a majority is. */
+const hasRackChoices = ({ brokers }: MetadataImage): boolean =>
+  brokers.size > 3 && [...brokers.values()].some(({ rack }) => rack !== null)
+
 export class ReassignmentDriver {
   readonly #options: ReassignmentDriverOptions
   /** When this controller first saw each node down, on the monotonic clock. */
@@ -62,8 +71,10 @@ export class ReassignmentDriver {
   #isPassDue = false
   /** Planning targets may scan all partitions, so it runs on a tick or a membership change, not after every step. */
   #areTargetsDue = true
-  /** The last image and set of live nodes for which there was nothing to do. Planning is skipped while both stay the same. */
-  #settled: { readonly image: MetadataImage; readonly up: string } | undefined
+  /** The last image and state of the nodes for which there was nothing to do. Planning is skipped while both stay the same. */
+  #settled: { readonly image: MetadataImage; readonly state: string } | undefined
+  /** The nodes with their racks, and since when this controller has seen them so, on the monotonic clock. */
+  #layout = { text: '', sinceMs: 0 }
   #closed = false
 
   constructor(options: ReassignmentDriverOptions) {
@@ -90,7 +101,7 @@ export class ReassignmentDriver {
       !this.#closed &&
       machine.serving !== undefined &&
       activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP &&
-      (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters))
+      (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters) || hasRackChoices(image))
     if (!isActive) return this.#downSinceMs.clear()
     this.#tick ??= env.timers.after(TICK_MS, () => {
       this.#tick = undefined
@@ -142,28 +153,43 @@ export class ReassignmentDriver {
     { isUp, isGone }: NodeHealth,
     moment: ReassignmentStepStamp,
   ): Map<LogId, RaftGroupMembership> {
-    const { nodeId: controllerId, log, configs, isDemoted } = this.#options
+    const { nodeId: controllerId, log, configs, configLayers, isDemoted } = this.#options
     const nodes = nodesEligibleForReplicas(image, isUp, isDemoted)
     const targets = new Map<LogId, RaftGroupMembership>()
-    const quorum = haveMachinesChanged(image, log.voters) ? metadataMembership(image, log.voters) : undefined
+    const repairsRacks = this.#mayRepairRacks(image, nodes)
+    const choosesVoters =
+      haveMachinesChanged(image, log.voters) || (repairsRacks && doFoundersNeedRackRepair(nodes, log.voters))
+    const quorum = choosesVoters ? metadataMembership(image, log.voters) : undefined
     if (quorum !== undefined && nodes.length > 0) {
-      const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId })
+      const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId, repairsRacks })
       const voters = votersForNodes(image, quorum, chosen)
       if (!areSameVoters(voters, targetVotersOf(quorum))) {
         targets.set(METADATA_LOG_ID, withNewTarget(quorum, voters, moment))
       }
     }
-    const up = nodes.flatMap((node) => (node.up ? node.nodeId : [])).join()
-    if (image === this.#settled?.image && up === this.#settled.up) return targets
-    const moves = planAutomaticReassignments(image, { nodes, isGone, broker: configs() }, TARGETS_PER_PASS_MAX)
+    const state = `${repairsRacks} ${nodes.map((node) => `${node.up} ${node.isDemoted}`).join()}`
+    if (image === this.#settled?.image && state === this.#settled.state) return targets
+    const context = { nodes, isGone, broker: configs(), brokerLayers: configLayers() }
+    const needed = planAutomaticReassignments(image, context, TARGETS_PER_PASS_MAX)
+    const moves = needed.length === 0 && repairsRacks ? new RackRepairPlanner(image, context).plan() : needed
     for (const { topic: name, partition, to } of moves) {
       const topic = image.topics.get(name)!
       const group = membershipOf(topic.partitions[partition]!)
       targets.set(logIdOf(topic, partition), withNewTarget(group, votersForNodes(image, group, to), moment))
     }
-    if (moves.length === 0 && image.reassignments.size === 0) this.#settled = { image, up }
+    if (moves.length === 0 && image.reassignments.size === 0) this.#settled = { image, state }
     this.#areTargetsDue ||= moves.length === TARGETS_PER_PASS_MAX || targets.has(METADATA_LOG_ID)
     return targets
+  }
+
+  /** Below the feature level, an older controller would undo the change from five voters to three. */
+  #mayRepairRacks(image: MetadataImage, nodes: readonly PlacementNode[]): boolean {
+    if (!hasRackChoices(image) || activeFeatureLevelOf(image) < FeatureLevel.RACKS) return false
+    const { env, configs } = this.#options
+    const nowMs = env.clock.monotonicMs()
+    const text = JSON.stringify(nodes.map(({ nodeId, rack }) => [nodeId, rack]))
+    if (text !== this.#layout.text) this.#layout = { text, sinceMs: nowMs }
+    return configs()[RACK_REPAIR_CONFIG] && nowMs - this.#layout.sinceMs >= RACK_REPAIR_DELAY_MS
   }
 
   #health({ brokers }: MetadataImage): NodeHealth {

@@ -2,18 +2,25 @@
 // cluster has grown. The functions are pure, so the removal preview uses them too.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import { lowest } from '../../base/collections/lowest.ts'
+import { countInRack, machineOf, racksAllow, replicasPerRackMax } from '../../base/rack-rule.ts'
 import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
+import type { MetadataView } from '../metadata/metadata-view.ts'
 import {
   machineCount,
   machineNameOf,
-  machineOf,
   type PlacementNode,
   nodesEligibleForReplicas,
-  rackOf,
+  trimReplicas,
 } from '../placement.ts'
-import { replicationFactorAfterShrink, hasAutoReplicationFactor, replicationFactorMin } from './internal-replication.ts'
+import {
+  replicationFactorAfterShrink,
+  hasAutoReplicationFactor,
+  replicationFactorForRacks,
+  replicationFactorMin,
+  type ReplicationContext,
+} from './internal-replication.ts'
 import { replicaHoldersOf, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
 
@@ -38,25 +45,27 @@ export interface EvacuationPlan {
   readonly refusals: readonly EvacuationRefusal[]
 }
 
-export interface AutomaticReassignmentContext {
-  /** The nodes that may hold replicas: registered and not leaving. */
-  readonly nodes: readonly PlacementNode[]
-  readonly broker: BrokerConfigs
+export interface AutomaticReassignmentContext extends ReplicationContext {
   /** Whether the node has been down so long that it should be replaced in targets where it is not yet a voter. */
   readonly isGone: (node: NodeId) => boolean
 }
 
 /** What would move if the nodes were marked as leaving, and which partitions could not. */
 export function planEvacuation(
-  image: MetadataImage,
+  metadata: Pick<MetadataView, 'image' | 'brokerConfigs' | 'brokerConfigLayers'>,
   leaving: readonly NodeId[],
   isUp: (node: NodeId) => boolean,
-  broker: BrokerConfigs,
   isDemoted?: (node: NodeId) => boolean,
 ): EvacuationPlan {
+  const { image } = metadata
+  const configs = { broker: metadata.brokerConfigs(), brokerLayers: metadata.brokerConfigLayers() }
   const leaves = (nodeId: NodeId): boolean => leaving.includes(nodeId)
   const nodes = nodesEligibleForReplicas(image, isUp, isDemoted).filter(({ nodeId }) => !leaves(nodeId))
-  const planner = new TargetPlanner(image, { nodes, broker, isGone: () => false })
+  const planner = new TargetPlanner(
+    image,
+    { ...configs, nodes, isGone: () => false },
+    nodes.filter(({ up }) => up),
+  )
   const moves: PlannedMove[] = []
   const refusals: EvacuationRefusal[] = []
   for (const topic of image.topics.values()) {
@@ -88,7 +97,8 @@ export function planAutomaticReassignments(
   context: AutomaticReassignmentContext,
   limit: number,
 ): PlannedMove[] {
-  const planner = new TargetPlanner(image, context)
+  const awaited = context.nodes.filter(({ nodeId }) => !context.isGone(nodeId))
+  const planner = new TargetPlanner(image, context, awaited)
   const isShrinking = context.nodes.length < image.brokers.size || image.removedMembers.size > 0
   const moves: PlannedMove[] = []
   for (const topic of isShrinking ? image.topics.values() : internalTopicsIn(image)) {
@@ -109,9 +119,14 @@ class TargetPlanner {
   readonly #context: AutomaticReassignmentContext
   readonly #nodes: ReadonlyMap<NodeId, PlacementNode>
   readonly #machines: number
+  readonly #awaited: ReadonlySet<PlacementNode>
+  /** By the size of a target, whether the awaited nodes can keep the rack rule. */
+  readonly #canKeepRule: boolean[] = []
   #loads: Map<NodeId, number> | undefined
 
-  constructor(image: MetadataImage, context: AutomaticReassignmentContext) {
+  /** `awaited` are the nodes that are up, or that a move may wait for in order to keep the rack rule. */
+  constructor(image: MetadataImage, context: AutomaticReassignmentContext, awaited: readonly PlacementNode[]) {
+    this.#awaited = new Set(awaited)
     this.#image = image
     this.#context = context
     this.#nodes = new Map(context.nodes.map((node) => [node.nodeId, node]))
@@ -149,14 +164,16 @@ class TargetPlanner {
       this.#isFirstOfMachine(id, target) &&
       !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
     if (target.length >= sizeMin && target.every(stays)) return target
-    const size = hasAutoReplicationFactor(topic, this.#context.broker)
+    const wanted = hasAutoReplicationFactor(topic, this.#context.broker)
       ? Math.max(sizeMin, replicationFactorAfterShrink(target.length, this.#machines))
       : target.length
-    const kept = this.#trimmed(target.filter(stays), size)
+    const size = replicationFactorForRacks(topic, wanted, this.#context)
+    const staying = target.filter(stays).map((id) => this.#nodes.get(id)!)
+    const kept = trimReplicas(staying, size).map(({ nodeId }) => nodeId)
     const added: NodeId[] = []
     const holders = nodeIdsOf(replicaHoldersOf(group))
     while (kept.length + added.length < size) {
-      const next = this.#best([...kept, ...added], { target, holders })
+      const next = this.#best([...kept, ...added], { target, holders, size })
       if (next === undefined) return undefined
       added.push(next)
     }
@@ -172,34 +189,30 @@ class TargetPlanner {
   #sizeMin(topic: TopicImage, target: readonly NodeId[]): number {
     if (!topic.isInternal) return 0
     const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))
-    return replicationFactorMin(this.#image, topic, { ...this.#context, nodes })
-  }
-
-  /** Drops the nodes that are down first, then the last ones. */
-  #trimmed(nodes: readonly NodeId[], size: number): readonly NodeId[] {
-    const isDown = (id: NodeId): number => Number(!this.#nodes.get(id)!.up)
-    return nodes.toSorted((a, b) => isDown(a) - isDown(b)).slice(0, size)
+    const min = replicationFactorMin(this.#image, topic, { ...this.#context, nodes })
+    return replicationFactorForRacks(topic, min, this.#context)
   }
 
   #best(
     chosen: readonly NodeId[],
-    { target, holders }: { readonly target: readonly NodeId[]; readonly holders: readonly NodeId[] },
+    { target, holders, size }: { target: readonly NodeId[]; holders: readonly NodeId[]; size: number },
   ): NodeId | undefined {
     const others = chosen.map((id) => this.#nodes.get(id)!)
+    const canKeepRule = (this.#canKeepRule[size] ??= racksAllow([...this.#awaited], size))
+    const keepsRule = (node: PlacementNode): boolean =>
+      this.#awaited.has(node) && countInRack(others, node) < replicasPerRackMax(size)
     const costs = (node: PlacementNode): number[] => [
+      Number(canKeepRule && !keepsRule(node)),
       Number(!node.up),
       Number(!target.includes(node.nodeId)),
-      others.filter((other) => rackOf(other) === rackOf(node)).length,
+      countInRack(others, node),
       Number(this.#image.draining.has(node.nodeId)),
       Number(node.isDemoted === true),
       Number(!holders.includes(node.nodeId)),
       this.#loadOf(node.nodeId),
     ]
-    const ranked = this.#context.nodes
-      .filter((node) => others.every((other) => machineOf(other) !== machineOf(node)))
-      .map((node) => ({ nodeId: node.nodeId, costs: costs(node) }))
-      .toSorted((a, b) => a.costs.map((cost, i) => cost - b.costs[i]!).find(Boolean) ?? 0)
-    return ranked[0]?.nodeId
+    const able = this.#context.nodes.filter((node) => others.every((other) => machineOf(other) !== machineOf(node)))
+    return lowest(able, costs)?.nodeId
   }
 
   #loadOf(nodeId: NodeId): number {

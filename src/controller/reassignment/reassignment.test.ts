@@ -143,8 +143,7 @@ test('bad targets are refused, and so is any target below the feature level', as
 test('a dead node that leaves is replaced, and so is a replacement that dies', async () => {
   const { cluster, id } = await withTopic(5, [3, 1, 2])
   cluster.down.add(3)
-  const preview = () =>
-    planEvacuation(cluster.image, [asNodeId(3)], (node) => !cluster.down.has(node), cluster.controller.brokerConfigs())
+  const preview = () => planEvacuation(cluster.controller, [asNodeId(3)], (node) => !cluster.down.has(node))
   assert.deepEqual(preview().moves, [{ topic: 't', partition: 0, from: [3, 1, 2], to: [4, 1, 2] }])
   cluster.down.add(2)
   assert.equal(preview().refusals[0]?.kind, 'no-majority')
@@ -198,6 +197,9 @@ test('metadata voters spread over racks and machines, and grow only with nodes t
     ['a a b c-', [1, 2, 3], [1, 2, 3]],
     ['a1 a1 a2 a3', [1], [1, 3, 4]],
     ['a1 a1 a2', [1], [1]],
+    ['a a a b b c c', [1, 2, 3, 4, 6], [1, 2, 4, 5, 6]],
+    ['a b c a a', [1, 2, 3], [1, 2, 3]],
+    ['a b c a a b-', [1, 2, 3], [1, 2, 3]],
     ['a a a a a-', [1, 2, 3], [1, 2, 3]],
     ['a a a-', [1, 2, 9], [1, 2, 3]],
     ['a a a a a-', [1, 2, 3, 4, 9], [1, 2, 3]],

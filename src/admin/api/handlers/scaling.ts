@@ -1,6 +1,8 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
+import { misplacementTest, misplacementWarning } from '../../../base/rack-rule.ts'
 import { hasTwoReplicas, twoReplicasWarnings } from '../../../base/two-replicas.ts'
+import { nodesEligibleForReplicas } from '../../../controller/placement.ts'
 import { votingNodes } from '../../../controller/reassignment/membership.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
@@ -26,7 +28,10 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
     const [result] = await controller.alterReassignments([body])
     throwIfCommandFailed(result!)
     const drained = [...controller.image.draining].filter((id) => body.replicas.includes(id) && !replicas.includes(id))
+    const isMisplaced = misplacementTest(nodesEligibleForReplicas(controller.image, () => true))
+    const isInternal = controller.image.topics.get(body.topic)?.isInternal === true
     const warnings = [
+      ...(isMisplaced(body.replicas) ? [`${body.topic}: ${misplacementWarning(isInternal)}`] : []),
       ...twoReplicasWarnings(hasTwoReplicas(body) ? [body.topic] : []),
       ...drained.map((id) => `node ${id} gets a replica although it is drained`),
     ]
