@@ -176,11 +176,6 @@ export class Partition implements LogObserver {
     return this.#link?.(this.topicId) === undefined ? undefined : this.linked
   }
 
-  #newCompactor(): Compactor {
-    const env = { clock: this.#clock, log: this.logger }
-    return new Compactor(this.log, env, this.formatLevel, compactorStateOf(this, this.#abortedIndex))
-  }
-
   /** See `ReadCommittedView.lastStableOffset`. Listeners are woken when it becomes known. */
   get lastStableOffset(): Offset | undefined {
     return this.stable.lastStableOffset
@@ -366,8 +361,9 @@ export class Partition implements LogObserver {
     return this.config['remote.storage.enable']
   }
 
-  /** Frees space on a full disk by deleting some local segments that are also in tiered storage. */
+  /** Frees space on a full disk by compaction, or by deleting some local segments that are also in tiered storage. */
   async freeDiskSpace(): Promise<void> {
+    if (this.isCompacted && this.earlyRoll === undefined) this.#compactor?.onDiskFull()
     // Delete nothing if tiering has been disabled, because the log start offset would then advance past the deleted local segments.
     await this.#release(() => (this.isTiered ? this.#retention.diskFullReleaseEnd() : undefined))
   }
@@ -396,7 +392,9 @@ export class Partition implements LogObserver {
   async #readyCompactor(): Promise<Compactor | undefined> {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
-    return (this.#compactor ??= this.#newCompactor())
+    const env = { clock: this.#clock, log: this.logger }
+    this.#compactor ??= new Compactor(this.log, env, this.formatLevel, compactorStateOf(this, this.#abortedIndex))
+    return this.#compactor
   }
 
   /** Call periodically, so that a restart has little to replay even after a kill. Returns true if it began to write a file. */

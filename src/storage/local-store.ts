@@ -203,7 +203,7 @@ export class LocalStore implements Store {
         saveCheckpoint: (checkpoint) => this.#cleaned.save(log.state, checkpoint),
         openScratch: () => this.#rewrites.openScratch(log),
       }),
-      rewrite: (log, range) => this.#rewrites.begin(log, range),
+      rewrite: (log, range) => this.#space.measureIfNearlyFull().then(() => this.#rewrites.begin(log, range)),
     }
   }
 

@@ -24,8 +24,10 @@ export function compactBatch(chunk: Uint8Array, at: number, pass: Pass): Compact
   const isTransactional = header.isTransactionalAt(chunk, at)
   let batch = compactRecords(chunk, at, pass)
   if (batch.bytes === undefined && producerId >= 0) {
-    const fate = isTransactional ? undefined : sequences.fateOf(producerId, batch.base)
-    const isNeeded = isTransactional ? cleaner.isRemembered(chunk, at) : fate === 'needed'
+    // A coordinator's batches have no sequence. Without the producers' expiry, no marker could ever be removed.
+    const hasFate = !isTransactional || (header.baseSequenceAt(chunk, at) >= 0 && pass.options.producers !== undefined)
+    const fate = hasFate ? sequences.fateOf(producerId, batch.base) : undefined
+    const isNeeded = hasFate ? fate === 'needed' : cleaner.isRemembered(chunk, at)
     if (isNeeded) batch = batch.records === 0 ? unchanged(chunk, at) : { ...batch, bytes: emptiedBatch(chunk, at) }
     else if (fate === 'expired') batch = { ...batch, isExpiry: true }
   }
@@ -34,7 +36,7 @@ export function compactBatch(chunk: Uint8Array, at: number, pass: Pass): Compact
 }
 
 /** Decodes the batch only if it has a tombstone, or loses some of its records but not all. */
-function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options }: Pass): CompactedBatch {
+function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options, hasSkipped }: Pass): CompactedBatch {
   const same = unchanged(chunk, at)
   const { base, last, records } = same
   const removed = cleaner.isAborted(chunk, at) ? records : marks.count(Mark.SUPERSEDED, base, last)
@@ -42,7 +44,7 @@ function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options
   // This also protects the tombstones beyond the end of the scan.
   if (removed === 0 && marks.count(Mark.HAS_TOMBSTONE, base) === 0) return same
   const removableBelow = Math.min(options.tombstonesUpTo ?? Infinity, options.lastOffset ?? Infinity)
-  const expiryMs = tombstoneExpiryOf(chunk, at, options)
+  const expiryMs = hasSkipped ? -Infinity : tombstoneExpiryOf(chunk, at, options)
   let tombstonesRemovedBelow = asOffset(0)
   const keep = ({ offset, hasValue, timestampMs }: CompactionCandidateRecord): boolean => {
     if (marks.count(Mark.SUPERSEDED, offset) > 0) return false
@@ -50,7 +52,9 @@ function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options
     tombstonesRemovedBelow = asOffset(offset + 1)
     return false
   }
-  const newHorizonMs = options.deleteHorizons === true ? horizonOf(options.now, options.deleteRetentionMs) : undefined
+  // A consumer that reads a deleted value must have all of delete.retention.ms to reach its tombstone.
+  const newHorizonMs =
+    options.deleteHorizons === true && !hasSkipped ? horizonOf(options.now, options.deleteRetentionMs) : undefined
   const { batch, kept, tombstones } = filterBatch(chunk, at, keep, newHorizonMs)
   const horizonMs = batch && deleteHorizonAt(batch, 0)
   // Only a new record frees the last tombstone, so an idle log must not be compacted again and again for it.
@@ -65,9 +69,14 @@ function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options
   }
 }
 
-function compactMarker(chunk: Uint8Array, at: number, { cleaner, options, sealedTo }: Pass): CompactedBatch {
+function compactMarker(
+  chunk: Uint8Array,
+  at: number,
+  { cleaner, options, sealedTo, hasSkipped }: Pass,
+): CompactedBatch {
   const { now, deleteRetentionMs, tombstonesUpTo = sealedTo } = options
   const same = unchanged(chunk, at)
+  if (hasSkipped) return same
   const fate = cleaner.fateOfMarker(chunk, at, { nowMs: now, removableBelow: tombstonesUpTo })
   if (fate === 'stays') return same
   if (fate === 'waits') return { ...same, deleteHorizonMs: header.baseTimestampAt(chunk, at) }

@@ -7,6 +7,7 @@ import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { fillerBatch, isExpiryFillerAt } from '../../records/filler.ts'
 import { ProducerState } from '../producers/producer-state.ts'
+import { markerBatch } from '../testing/transactional.ts'
 import { compactOnce } from './compaction.ts'
 import {
   append,
@@ -131,4 +132,48 @@ test('the batch of a producer that was forgotten early counts as expired only on
     return state.sequencesNeededFrom(1, asOffset(0), asOffset(1))
   })
   assert.deepEqual(neededFrom, [0, 0, undefined])
+})
+
+test("a replay accepts a transactional producer's next batch after compaction has removed its last records", async () => {
+  const transactional = (baseSequence: number) => ({
+    producer: { producerId: 1, producerEpoch: 0, baseSequence },
+    transactional: true,
+  })
+  const forgetEarly = (state: ProducerState): void => {
+    state.pack(1)
+    assert.equal(state.forgetIdlest(1e6, 'transactional', { seenUpToMs: 0, nowMs: 0 }), 1)
+  }
+  for (const steps of ['stays commit last commit', 'stays last commit']) {
+    for (const forget of [(state: ProducerState) => state.expire(1, 1), forgetEarly]) {
+      const machine = new CompactionTestMachine()
+      const log = await machine.open()
+      for (const key of steps.split(' ')) {
+        const marker = markerBatch(1, true)
+        if (key !== 'commit') append(log, [{ key, value: 'v' }], transactional(Number(key === 'last')))
+        else log.append(marker, header.assignBatchOffsetsAndEpoch(marker, log.end.offset, log.end.epoch))
+      }
+      const below = log.end.offset
+      await sealSegments(machine, log)
+      const replay = async (): Promise<ProducerState> => {
+        const replayed = new ProducerState()
+        const { chunks } = await machine.do((async () => log.read({ from: asOffset(0), below, maxBytes: 1e6 }))())
+        for (const bytes of chunks) for (const at of header.batchPositionsIn(bytes)) replayed.observe(bytes, at, 0)
+        return replayed
+      }
+      const state = await replay()
+      forget(state)
+      await machine.do(
+        compactOnce(log, {
+          upTo: log.end.offset,
+          now: 0,
+          deleteRetentionMs: 0,
+          segmentBytes: 1e6,
+          producers: { sequencesNeededFrom: (id, base) => state.sequencesNeededFrom(id, base, below) },
+          transactions: { abortedIn: () => [], isRemembered: (id, base) => state.remembers(id, base) },
+        }),
+      )
+      const next = buildBatch([{ key: null, value: null, timestampMs: 0 }], transactional(2))
+      assert.equal((await replay()).check(next, 0).kind, 'next', steps)
+    }
+  }
 })

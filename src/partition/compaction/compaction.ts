@@ -3,10 +3,12 @@
 // segments that change, oldest first, so that a tombstone is never removed before the values that it deleted. Differences from Kafka:
 //
 // - One pass handles any number of keys (decision 0126).
+// - Segments whose copy does not fit on the disk are skipped. The rest of that pass then leaves tombstones and markers alone.
 // - Every offset stays covered by a batch: one empty filler batch replaces each run of removed batches.
 // - At the first feature level, a tombstone is removed `delete.retention.ms` after its own timestamp, not after the pass that first
 //   saw it (KIP-534).
 
+import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { FILLER_BATCH_OFFSET_SPAN_MAX } from '../../records/filler.ts'
@@ -47,6 +49,8 @@ export type CompactionResult =
       readonly why: string
       /** True if the disk was too full for a pass with scratch files. */
       readonly lacksScratchSpace?: boolean
+      /** Present if the pass ran to its end, but skipped segments for lack of disk space. */
+      readonly skipped?: { readonly scannedTo: Offset; readonly freedBytes: number }
       readonly io: CompactionIo
     }
 
@@ -73,6 +77,10 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
   try {
     const cleanedTo = await scanAndRewrite(pass, sealed, totals)
     if (cleanedTo === undefined) return { kind: 'interrupted', why: 'the segments could not be replaced', io: io() }
+    if (pass.hasSkipped) {
+      const skipped = { scannedTo: cleanedTo, freedBytes: totals.bytesBefore - totals.bytesAfter }
+      return { kind: 'interrupted', why: 'the disk has no space for the live records of a segment', skipped, io: io() }
+    }
     const { deleteHorizonMs, ...counts } = totals
     const { abortsKept } = pass.cleaner
     return {
@@ -99,11 +107,21 @@ async function scanAndRewrite(pass: Pass, sealed: readonly SegmentInfo[], totals
     for (const group of groupSegments(scanned, pass.options.segmentBytes)) {
       // Retention may have deleted segments meanwhile. If that ended the pass, a long one would never finish.
       const left = group.filter(({ endOffset }) => endOffset > pass.log.localStart)
-      if (left.length > 0 && !(await rewriteGroup(pass, left, totals))) return undefined
+      if (left.length > 0 && !(await rewriteOrSkip(pass, left, totals))) return undefined
     }
     return scannedTo
   } finally {
     await pass.close()
+  }
+}
+
+async function rewriteOrSkip(pass: Pass, group: readonly SegmentInfo[], totals: Totals): Promise<boolean> {
+  try {
+    return await rewriteGroup(pass, group, totals)
+  } catch (error) {
+    if (!(error instanceof StoreError) || error.code !== 'storage-full') throw error
+    pass.hasSkipped = true
+    return true
   }
 }
 
@@ -165,11 +183,14 @@ async function rewriteGroup(pass: Pass, group: readonly SegmentInfo[], totals: T
       await output.writeIfFull()
     }
     await output.flush()
+    if (rewriter !== undefined) {
+      const { tombstonesRemovedBelow } = output
+      assert(!pass.hasSkipped || tombstonesRemovedBelow === 0, 'R10: a tombstone outlasts the values before it')
+      if (pass.options.isCurrent?.() === false || !(await rewriter.commit({ tombstonesRemovedBelow }))) return false
+    }
     totals.bytesBefore += bytesOfSegments(group)
     totals.bytesAfter += rewriter === undefined ? bytesOfSegments(group) : output.bytes
-    if (rewriter === undefined) return true
-    if (pass.options.isCurrent?.() === false) return false
-    return await rewriter.commit({ tombstonesRemovedBelow: output.tombstonesRemovedBelow })
+    return true
   } finally {
     await rewriter?.abandon()
   }

@@ -8,7 +8,7 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { isExpiryFillerAt } from '../../records/filler.ts'
 import { dataRecordsIn } from '../../records/read.ts'
-import { type CleanerFiles, type StoredLog, StoreError } from '../../storage/store.ts'
+import { type CleanerFiles, type SegmentRange, type StoredLog, StoreError } from '../../storage/store.ts'
 import { compactOnce, type CompactionResult } from './compaction.ts'
 import { Compactor } from './compactor.ts'
 import {
@@ -30,7 +30,13 @@ const CONFIG = {
 interface Rig {
   readonly machine: CompactionTestMachine
   readonly log: StoredLog
-  readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset; cleanerFiles: CleanerFiles }
+  readonly replica: {
+    highWatermark: Offset
+    released: Offset
+    tombstonesKeptFrom: Offset
+    cleanerFiles: CleanerFiles
+    copyBytesMax: number
+  }
   readonly compactor: Compactor
   readonly clock: FakeClock
   /** The feature level. */
@@ -53,8 +59,16 @@ async function rig(machine = new CompactionTestMachine()): Promise<Rig> {
       return asLocalLogStartOffset(Math.max(replica.released, log.localStart))
     },
     segments: () => log.segments(),
+    roll: () => log.roll(),
     read: log.read.bind(log),
-    rewriteSegments: log.rewriteSegments.bind(log),
+    copyBytesMax: Infinity,
+    async rewriteSegments(range: SegmentRange) {
+      const rewriter = (await log.rewriteSegments(range))!
+      const writeCopy = rewriter.write.bind(rewriter)
+      rewriter.write = (bytes): Promise<void> =>
+        bytes.length > replica.copyBytesMax ? Promise.reject(new StoreError('storage-full', 'full')) : writeCopy(bytes)
+      return rewriter
+    },
   }
   const clock = new FakeClock({ nowMs: COMPACTION_NOW })
   const level = { inForce: 1 }
@@ -149,6 +163,96 @@ test('a disk without room for scratch files is compacted in several passes', asy
   const kept: number[] = []
   for (let result = await run(); result?.kind === 'compacted'; result = await run()) kept.push(result.kept)
   assert.deepEqual([kept.length > 1, kept.at(-1)], [true, 801])
+})
+
+/** The first segment has the key `gone`, and a live record that does not fit into the free space. */
+async function rigWithFullDisk(): Promise<Rig> {
+  const world = await rig()
+  append(world.log, [
+    { key: 'gone', value: 'old' },
+    { key: 'cold', value: 'x'.repeat(2_000) },
+  ])
+  await world.machine.settle()
+  append(world.log, [{ key: 'gone', value: null, timestampMs: 1 }])
+  world.replica.copyBytesMax = 1_500
+  return world
+}
+
+async function keysOf({ machine, log }: Rig): Promise<string[]> {
+  const keys: string[] = []
+  for (let from = asOffset(0); from < log.end.offset;) {
+    const read = await machine.do((async () => log.read({ from, below: log.end.offset, maxBytes: 1e6 }))())
+    for (const { key } of dataRecordsIn(Buffer.concat(read.chunks))) keys.push(Buffer.from(key!).toString())
+    from = read.next
+  }
+  return keys
+}
+
+test('a segment that does not fit on the disk is skipped, and its tombstones neither go nor age', async () => {
+  for (const level of [FeatureLevel.FIRST, FeatureLevel.DELETE_HORIZONS]) {
+    const world = await rigWithFullDisk()
+    world.level.inForce = level
+    await write(world, 30)
+    // The first pass tries to merge all segments.
+    for (let i = 0; i < 3; i++) {
+      assert.equal((await world.run({ 'segment.bytes': 1e6 }))?.kind, 'interrupted')
+      world.clock.stall(2 * CONFIG['delete.retention.ms'])
+    }
+    const rest = ['k0', 'k1', 'k2', 'last', 'active']
+    assert.deepEqual(await keysOf(world), ['gone', 'cold', 'gone', ...rest])
+    world.replica.copyBytesMax = Infinity
+    assert.equal((await world.run())?.kind, 'compacted')
+    assert.deepEqual(await keysOf(world), ['cold', ...(level === FeatureLevel.FIRST ? [] : ['gone']), ...rest])
+  }
+})
+
+test('passes without scratch files get past a skipped segment, and return to it', async () => {
+  const world = await rigWithFullDisk()
+  const { machine, log, replica, compactor } = world
+  replica.cleanerFiles.openScratch = () => Promise.reject(new StoreError('storage-full', 'the disk is full'))
+  for (let i = 0; i < 30; i++) {
+    append(
+      log,
+      Array.from({ length: 40 }, (_, j) => ({ key: `${i % 20} ${j}`, value: 'v' })),
+    )
+  }
+  await write(world, 0)
+  const run = () => machine.do(compactor.run(CONFIG, () => Promise.resolve(), undefined, undefined, 20_000))
+  for (let i = 0; i < 8; i++) await run()
+  assert.equal((await keysOf(world)).length, 805)
+  replica.copyBytesMax = Infinity
+  for (let i = 0; i < 12; i++) await run()
+  assert.equal((await keysOf(world))[0], 'cold')
+})
+
+test('a log rests after a pass that could free nothing', async () => {
+  const world = await rigWithFullDisk()
+  await write(world, 0)
+  const readsLog = async (): Promise<boolean> => {
+    const result = await world.machine.do(world.compactor.run(CONFIG, async () => world.clock.stall(60_000)))
+    assert.ok(result?.kind === 'interrupted')
+    return result.io.readBytes > 0
+  }
+  assert.deepEqual([await readsLog(), await readsLog(), await readsLog()], [true, true, false])
+  world.clock.stall(600_000)
+  assert.ok(await readsLog())
+})
+
+test('a full disk makes the active segment due, at any dirty ratio', async () => {
+  const world = await rig()
+  await write(world, 3)
+  await world.run()
+  append(
+    world.log,
+    ['x'.repeat(2 ** 20), 'new'].map((value) => ({ key: 'hot', value })),
+  )
+  await world.machine.settle()
+  world.replica.highWatermark = world.log.end.offset
+  assert.equal(await world.run({ 'min.cleanable.dirty.ratio': 1 }), undefined)
+  world.compactor.onDiskFull()
+  await world.machine.settle()
+  await world.run({ 'min.cleanable.dirty.ratio': 1 })
+  assert.deepEqual((await keysOf(world)).slice(-2), ['active', 'hot'])
 })
 
 test('nothing is replaced once compaction is no longer wanted', async () => {

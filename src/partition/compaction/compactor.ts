@@ -15,7 +15,7 @@ import type { CompactionProducerState } from './producer-sequences.ts'
 import type { CompactionTransactionState } from '../transactions/cleaner.ts'
 
 /** The parts of a replica that the compactor uses. */
-type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'tombstonesKeptFrom' | 'txnIndex'>
+type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'roll' | 'tombstonesKeptFrom' | 'txnIndex'>
 
 /** The transaction and producer state that the compactor uses. */
 export interface CompactorTransactions extends CompactionTransactionState, CompactionProducerState {
@@ -40,6 +40,10 @@ const NOTABLE_BYTES_MIN = 4 * 1024 * 1024
 const INTERRUPTIONS_TO_WARN = 10
 /** The interval for checking again whether tombstones retained for another replica may be removed. */
 const TOMBSTONE_RECHECK_MS = 10 * 60_000
+/** A full disk gains too little from a smaller active segment. */
+const DISK_FULL_ROLL_BYTES_MIN = 1024 * 1024
+/** After a pass that wrote only copies which did not fit, the log rests for a multiple of that pass's duration. */
+const FUTILE_PASS_REST = { factor: 10, msMax: 10 * 60_000 }
 
 export class Compactor {
   readonly #log: Replica
@@ -50,6 +54,13 @@ export class Compactor {
   #cleanedTo = asOffset(0)
   /** True from a pass that had no room for its scratch files, until smaller passes have worked off the dirty part. */
   #isDiskShort = false
+  /**
+   * Set from a pass that skipped segments, until one skips none. Meanwhile no segments are merged, because each may fit alone.
+   * `scanFrom` lets the short scans of `#isDiskShort` get past a skipped segment.
+   */
+  #skipped: { readonly scanFrom: Offset; readonly restsUntilMs: number } | undefined
+  /** Dirty segments up to this offset are due at any dirty ratio. */
+  #urgentTo = asOffset(0)
   /** Wall-clock time at which the tombstones retained by the last run become removable. */
   #deleteHorizonMs = Infinity
   /** Counts the truncations, installs and repairs that may have changed already compacted data, so that a running pass can detect one. */
@@ -79,6 +90,12 @@ export class Compactor {
     this.#reset()
   }
 
+  /** Makes all records due, also those of the active segment, because a full disk takes no write that would. */
+  onDiskFull(): void {
+    this.#urgentTo = this.#log.highWatermark
+    if ((this.#log.segments().at(-1)?.bytes ?? 0) >= DISK_FULL_ROLL_BYTES_MIN) this.#log.roll()
+  }
+
   /** The size of the segments that `run` would compact now, or 0 if it is not due. */
   async dueBytes(config: CompactorConfig, allow: (due: Offset) => Offset): Promise<number> {
     await this.#refreshProgress()
@@ -101,14 +118,19 @@ export class Compactor {
     const isUnchanged = this.#watchResets()
     const upTo = this.#dueSegments(config, allow).at(-1)?.endOffset
     if (upTo === undefined) return undefined
+    const startedMs = this.#env.clock.monotonicMs()
+    if (startedMs < (this.#skipped?.restsUntilMs ?? -Infinity)) {
+      return { kind: 'interrupted', why: 'waiting for disk space', io: { readBytes: 0, writtenBytes: 0 } }
+    }
+    const dirtyFrom = asOffset(Math.max(this.#cleanedTo, this.#skipped?.scanFrom ?? 0))
     const now = this.#env.clock.nowMs()
     const result = await compactOnce(this.#log, {
       upTo,
       now,
       deleteRetentionMs: config['delete.retention.ms'],
       deleteHorizons: this.#formatLevel() >= FeatureLevel.DELETE_HORIZONS,
-      segmentBytes: config['segment.bytes'],
-      dirtyFrom: this.#cleanedTo,
+      segmentBytes: this.#skipped === undefined ? config['segment.bytes'] : 0,
+      dirtyFrom,
       // The keys of removable tombstones could need scratch space too.
       tombstonesUpTo: this.#isDiskShort ? asOffset(0) : this.#tombstonesUpTo(),
       lastOffset: asOffset(Math.max(0, this.#log.highWatermark - 1)),
@@ -121,13 +143,28 @@ export class Compactor {
       isCurrent: () => isUnchanged() && isWanted(),
     })
     if (result.kind === 'compacted' && isUnchanged()) {
-      await this.#onCompacted(result, now)
+      // A scan that began beyond the clean part does not extend it.
+      if (dirtyFrom > this.#cleanedTo) this.#onSkipped({ scannedTo: result.cleanedTo, upTo, futileMs: 0 })
+      else await this.#onCompacted(result, now)
     } else if (result.kind === 'interrupted') {
+      if (result.skipped !== undefined) {
+        const { scannedTo, freedBytes } = result.skipped
+        const isFutile = freedBytes <= 0 && this.#skipped !== undefined
+        this.#onSkipped({ scannedTo, upTo, futileMs: isFutile ? this.#env.clock.monotonicMs() - startedMs : 0 })
+      }
       this.#isDiskShort ||= result.lacksScratchSpace === true
       const level = ++this.#interruptionsInARow === INTERRUPTIONS_TO_WARN ? 'warn' : 'debug'
       this.#env.log[level]('a compaction was interrupted', { why: result.why })
     }
     return result
+  }
+
+  #onSkipped({ scannedTo, upTo, futileMs }: { scannedTo: Offset; upTo: Offset; futileMs: number }): void {
+    const restMs = Math.min(futileMs * FUTILE_PASS_REST.factor, FUTILE_PASS_REST.msMax)
+    this.#skipped =
+      scannedTo < upTo
+        ? { scanFrom: scannedTo, restsUntilMs: -Infinity }
+        : { scanFrom: asOffset(0), restsUntilMs: this.#env.clock.monotonicMs() + restMs }
   }
 
   #onCompacted(result: Extract<CompactionResult, { kind: 'compacted' }>, startedMs: number): Promise<void> {
@@ -140,6 +177,7 @@ export class Compactor {
     this.#deleteHorizonMs = Math.min(unseenMs, deleteHorizonMs >= startedMs ? deleteHorizonMs : recheckMs)
     this.#cleanedTo = asOffset(Math.max(this.#cleanedTo, cleanedTo))
     this.#isDiskShort = cleanedTo < sealedTo
+    this.#skipped = undefined
     this.#interruptionsInARow = 0
     const level = totals.bytesBefore < NOTABLE_BYTES_MIN ? 'debug' : 'info'
     this.#env.log[level]('a log was compacted', { upTo: cleanedTo, ...totals, ...io })
@@ -195,7 +233,9 @@ export class Compactor {
     const dueSinceMs = now - config['max.compaction.lag.ms']
     const isOverdue = dirty.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && firstTimestampMs < dueSinceMs)
     const isDirtyEnough = bytesOfSegments(dirty) >= bytesOfSegments(ready) * config['min.cleanable.dirty.ratio']
-    return dirty.length > 0 && (isOverdue || isDirtyEnough || this.#isDiskShort) ? ready : []
+    const isUrgent =
+      this.#isDiskShort || this.#skipped !== undefined || (dirty[0]?.endOffset ?? Infinity) <= this.#urgentTo
+    return dirty.length > 0 && (isOverdue || isDirtyEnough || isUrgent) ? ready : []
   }
 
   /** Retains all tombstones while older records are in tiered storage, which may still hold the values that they delete. */

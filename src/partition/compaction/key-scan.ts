@@ -85,7 +85,7 @@ export class KeyScan {
     if (phase !== 'recheck') {
       marks.cover(base, header.nextOffsetAt(chunk, at), records)
       const producerId = header.producerIdAt(chunk, at)
-      if (producerId >= 0 && !header.isTransactionalAt(chunk, at)) sequences.noteScanned(producerId, base)
+      if (producerId >= 0 && !header.isControlAt(chunk, at)) sequences.noteScanned(producerId, base)
     }
     if (header.isControlAt(chunk, at)) cleaner.noteMarker(base)
     else if (!cleaner.isAborted(chunk, at)) this.#scanRecords(phase, chunk, at)

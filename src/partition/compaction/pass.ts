@@ -69,6 +69,8 @@ export class Pass {
   readonly sequences: ProducerSequences
   readBytes = 0
   rewrittenBytes = 0
+  /** True once a segment was left as it is. It may hold records that later tombstones and markers refer to. */
+  hasSkipped = false
 
   constructor(log: CompactableLog, options: CompactionOptions, sealedTo: Offset) {
     const bytes = options.memoryBytesMax ?? MEMORY_BYTES_MAX

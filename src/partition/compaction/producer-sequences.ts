@@ -1,4 +1,4 @@
-// Decides which batches of idempotent producers keep their header when compaction removes all their records. Any replica may rebuild
+// Decides which batches of producers keep their header when compaction removes all their records. Any replica may rebuild
 // its producer state from this log, and must then find either a producer's true next sequence, or an expiry filler (law R12).
 
 import type { Offset } from '../../base/brand.ts'

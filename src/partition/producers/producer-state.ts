@@ -127,10 +127,12 @@ export class ProducerState {
    */
   sequencesNeededFrom(producerId: number, base: Offset, committedTo: Offset): Offset | undefined {
     if (this.evicted.mayInclude(producerId)) return asOffset(0)
-    const batches = this.get(producerId)?.batches
+    const { batches = [], marker } = this.get(producerId) ?? {}
+    if (batches.length > 0) return batches.at(-1)!.lastOffset < committedTo ? batches[0]!.baseOffset : asOffset(0)
+    // This marker has begun an epoch, whose sequences start at 0.
+    if (marker?.isSequenceUnknown === false) return marker.offset < committedTo ? marker.offset : asOffset(0)
     // Absence alone proves no expiry, because a producer with a marker may be forgotten sooner.
-    if (batches === undefined) return base < this.#expiredBelow ? undefined : asOffset(0)
-    return (batches.at(-1)?.lastOffset ?? Infinity) < committedTo ? batches[0]!.baseOffset : asOffset(0)
+    return base < this.#expiredBelow ? undefined : asOffset(0)
   }
 
   /**
@@ -190,7 +192,7 @@ export class ProducerState {
     if (producerId < 0 || producerId > Number.MAX_SAFE_INTEGER) return
     const producerEpoch = producerEpochAt(bytes, at)
     const isControl = isControlAt(bytes, at)
-    const isSequenceUnknown = isControl && !this.knowsSequence(producerId, producerEpoch)
+    const isSequenceUnknown = isControl && this.#lacksSequence(producerId, producerEpoch)
     let entry = this.#entries.get(producerId) ?? this.#unpack(producerId)
     if (entry === undefined) {
       entry = { producerId, producerEpoch, batches: [], lastSeenMs: nowMs, earlierRecords: 0 }
@@ -230,6 +232,13 @@ export class ProducerState {
     }
     const logAppendTimeMs = isLogAppendTimeAt(bytes, at) ? maxTimestampAt(bytes, at) : undefined
     entry.batches.push(logAppendTimeMs === undefined ? batch : { ...batch, logAppendTimeMs })
+  }
+
+  #lacksSequence(producerId: number, producerEpoch: number): boolean {
+    if (!this.knowsSequence(producerId, producerEpoch)) return true
+    // An expiry filler inside the transaction has removed its batches from the entry.
+    const open = this.ledger.openOf(producerId)
+    return open?.producerEpoch === producerEpoch && this.get(producerId)?.batches.length === 0
   }
 
   #unpack(producerId: number): ProducerEntry | undefined {
@@ -279,13 +288,20 @@ export class ProducerState {
    */
   expireBelow(offset: Offset): void {
     this.#expiredBelow = Math.max(this.#expiredBelow, offset)
-    const stays = (entry: ProducerEntry): boolean => newestOffsetOf(entry) >= offset || this.#hasOpenTransaction(entry)
-    this.packed.rewrite(
-      (entry) => (stays(entry) ? entry : undefined),
-      () => true,
-    )
+    this.#rewriteAll((entry) => {
+      if (newestOffsetOf(entry) >= offset) return entry
+      if (!this.#hasOpenTransaction(entry)) return undefined
+      entry.batches = []
+      entry.earlierRecords = 0
+      return entry
+    })
+  }
+
+  /** `trim` changes an entry in place, or returns undefined to remove it. */
+  #rewriteAll(trim: (entry: ProducerEntry) => ProducerEntry | undefined): void {
+    this.packed.rewrite(trim, () => true)
     for (const entries of [this.#entries, this.#expired]) {
-      for (const [producerId, entry] of entries) if (!stays(entry)) entries.delete(producerId)
+      for (const [producerId, entry] of entries) if (trim(entry) === undefined) entries.delete(producerId)
     }
   }
 
@@ -331,17 +347,13 @@ export class ProducerState {
   forgetBelow(offset: number): void {
     if (offset <= this.#forgottenBelow) return
     this.#forgottenBelow = offset
-    const trim = (entry: ProducerEntry): ProducerEntry | undefined => {
+    this.#rewriteAll((entry) => {
       const batches = entry.batches.filter(({ baseOffset }) => baseOffset >= offset)
       if (batches.length < entry.batches.length) entry.earlierRecords = 0
       entry.batches = batches
       if (entry.marker !== undefined && entry.marker.offset < offset) delete entry.marker
       return batches.length > 0 || entry.marker !== undefined || this.#hasOpenTransaction(entry) ? entry : undefined
-    }
-    this.packed.rewrite(trim, () => true)
-    for (const entries of [this.#entries, this.#expired]) {
-      for (const [producerId, entry] of entries) if (trim(entry) === undefined) entries.delete(producerId)
-    }
+    })
   }
 
   clear(): void {

@@ -160,6 +160,13 @@ export class DiskSpaceManager {
     this.wrote(bytes)
   }
 
+  /** Call before a rewrite, because the last measurement may still count a copy that has been deleted. */
+  async measureIfNearlyFull(): Promise<void> {
+    if (!this.nearlyFull) return
+    await this.#measuring
+    if (!this.#closed) await this.#measure()
+  }
+
   queued(bytes: number): void {
     this.#queuedBytes += bytes
   }
