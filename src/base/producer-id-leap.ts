@@ -1,5 +1,5 @@
-// Keeps the producer ids of different clusters disjoint. A producer keeps its id when its cluster is replaced, and if two producers
-// share an id, the batches of one are dropped as duplicates of the other's (decision 0029).
+// Keeps the producer ids of different clusters, and of different histories of one cluster, disjoint. A producer keeps its id when its
+// cluster is replaced or rolled back, and two producers with one id get in each other's way (decisions 0029 and 0147).
 //
 // To avoid another cluster's ids, the allocator skips ahead by `LEAP`, which is far more than any normal allocation. Nodes cache
 // blocks of ids, so a node that sees such a gap above its cached block discards the block and requests a new one.
@@ -29,6 +29,18 @@ export const minProducerIdOfCluster = (clusterId: string): number =>
  */
 export function nextProducerIdBlockStart(next: number, usedBelow: number): number {
   return usedBelow > 0 && next < usedBelow + LEAP ? Math.max(next, usedBelow) + LEAP : next
+}
+
+/** A random leap takes up to this share of the ids that are left, so no number of leaps uses them up. */
+const RANDOM_LEAP_SHARE = 2 ** -14
+const RANDOM_LEAP_RANGE_MIN = 2 ** 24
+export const RANDOM_LEAP_BYTES = 6
+
+/** Returns a random id from `next` on. A history that a rollback has erased is unlikely to have assigned the ids there. */
+export function afterRandomLeap(next: number, random: Uint8Array): number {
+  const fraction = random.reduce((sum, byte) => (sum + byte) / 256, 0)
+  const range = Math.max(RANDOM_LEAP_RANGE_MIN, (PRODUCER_ID_SKIP_TARGET_MAX - next) * RANDOM_LEAP_SHARE)
+  return next + Math.floor(fraction * range)
 }
 
 /** Whether the allocator has skipped ahead since it handed out the id block that ends at `end`. `next` is the first unassigned id. */

@@ -79,6 +79,8 @@ export interface CommandHost {
   readonly machine: Pick<ReplicatedStateMachine<MetadataState, MetadataRecord>, 'state' | 'submit' | 'read'>
   readonly timers: Pick<Timers, 'soon'>
   readonly contextOf: (state: MetadataState) => CommandContext
+  /** The end of the producer ids that this process allocated last. It is not stored, because a rollback would bring it back. */
+  producerIdBlockEnd?: number
 }
 
 export type MetadataDecision<Result> = CommandDecision<MetadataRecord, Result>

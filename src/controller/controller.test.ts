@@ -213,7 +213,8 @@ test('producer ids are allocated in blocks and never reused, across restarts and
   rig.log.lead()
   await rig.time.settle()
   blocks.push((await rig.controller.allocateProducerIds()).first)
-  assert.deepEqual(blocks, [0, 1000, 2000, 4000])
+  for (let i = 1; i < blocks.length; i++) assert.ok(blocks[i]! > blocks[i - 1]! + 2000, 'each process leaps')
+  assert.equal((await rig.controller.allocateProducerIds()).first, blocks[3]! + 1000)
 })
 
 test('topics are created on first use, internal ones with their own configs', async () => {

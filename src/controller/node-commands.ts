@@ -1,9 +1,10 @@
 // The commands that concern a node rather than topics: its registration, its drain, its producer ids, and its view of the metadata.
 
 import { FeatureLevel } from '../base/format-level.ts'
-import { nextProducerIdBlockStart } from '../base/producer-id-leap.ts'
+import { afterRandomLeap, nextProducerIdBlockStart, RANDOM_LEAP_BYTES } from '../base/producer-id-leap.ts'
 import { json } from '../protocol/json.ts'
 import {
+  type CommandHost,
   type CommandResult,
   commandResult,
   type MetadataDecision,
@@ -13,13 +14,15 @@ import {
   commandError,
   resultOfFailedOutcome,
   COMMAND_RESULT_FIELDS,
+  submitDecision,
 } from './commands.ts'
-import type { BrokerImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
 /** The number of ids in a block, as in Kafka's ProducerIdsBlock. */
 const PRODUCER_ID_BLOCK = 1000
 const PRODUCER_IDS_PER_ERA = 1_000_000_000_000
+const NO_BLOCK = { first: -1, count: 0 }
 
 const brokerImage: json.Type<BrokerImage> = json.object({
   nodeId: json.nodeId,
@@ -56,18 +59,14 @@ export const nodeCommands = {
     },
   }),
   /** Returns `count` unassigned ids, starting at `first`. `usedBelow` excludes lower ids, which another cluster has assigned. */
-  allocateProducerIds: defineCommand({
+  allocateProducerIds: defineCustomCommand({
     since: FeatureLevel.FIRST,
     args: json.tuple(json.optional(json.object({ usedBelow: json.optional(json.number) }))),
     result: json.object({ ...COMMAND_RESULT_FIELDS, first: json.number, count: json.integer }),
-    refuse: (error) => ({ ...error, first: -1, count: 0 }),
-    decide: ({ nextProducerId }, [{ usedBelow = 0 } = {}], { era }) => {
-      // Start a new id range after each accepted metadata loss, because the lost records may have allocated further blocks.
-      const first = nextProducerIdBlockStart(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
-      return {
-        changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
-        response: { ...COMMAND_OK, first, count: PRODUCER_ID_BLOCK },
-      }
+    refuse: (error) => ({ ...error, ...NO_BLOCK }),
+    run: async (host, [{ usedBelow = 0 } = {}]) => {
+      const outcome = await submitDecision(host, (state) => decideProducerIds(host, state, usedBelow))
+      return outcome.kind === 'done' ? outcome.response : { ...resultOfFailedOutcome(outcome), ...NO_BLOCK }
     },
   }),
   /** A read barrier: once it succeeds, the caller's image holds everything that was committed before the call. */
@@ -81,6 +80,25 @@ export const nodeCommands = {
       return outcome.kind === 'done' ? outcome.response : resultOfFailedOutcome(outcome)
     },
   }),
+}
+
+function decideProducerIds(
+  host: CommandHost,
+  state: MetadataState,
+  usedBelow: number,
+): MetadataDecision<CommandResult & typeof NO_BLOCK> {
+  const { era, randomBytes } = host.contextOf(state)
+  // Start a new id range after each accepted metadata loss, because the lost records may have allocated further blocks.
+  let first = nextProducerIdBlockStart(Math.max(state.nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
+  if (activeFeatureLevelOf(state) >= FeatureLevel.ROLLBACKS) {
+    // Any start but the end of this process's last block may have been used before a rollback (law R12.11).
+    if (first !== host.producerIdBlockEnd) first = afterRandomLeap(first, randomBytes(RANDOM_LEAP_BYTES))
+    host.producerIdBlockEnd = first + PRODUCER_ID_BLOCK
+  }
+  return {
+    changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
+    response: { ...COMMAND_OK, first, count: PRODUCER_ID_BLOCK },
+  }
 }
 
 function decideRegistration(

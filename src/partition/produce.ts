@@ -10,6 +10,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import {
   BATCH_BYTES_MAX,
   BATCH_HEADER_BYTES,
+  crcAt,
   isTransactionalAt,
   lastOffsetDeltaAt,
   producerIdAt,
@@ -30,6 +31,8 @@ import type { TxnVerification } from '../replicated-log/transactional-appends.ts
 import { rejectionErrorCode } from './errors.ts'
 import { checkMisplacedSchedules } from './misplaced-schedules.ts'
 import type { TopicTraffic } from './partition.ts'
+import type { PresumedDuplicate } from './producers/duplicate-evidence.ts'
+import type { ProducedBatch } from './producers/producer-entry.ts'
 import { endOfBatch } from './producers/producer-state.ts'
 import type { ProducerTracker } from './producers/producer-tracker.ts'
 import type { PartitionTransactions } from './transactions/participant.ts'
@@ -99,6 +102,8 @@ export interface ProduceAccepted {
   readonly end: Position
   /** How many voters must have the batch before it is acknowledged. Undefined means a majority, as for every commit. */
   readonly voters: number | undefined
+  /** If present, the batch may be acknowledged only once `compareWithLog` has confirmed it. It refers to the request's bytes. */
+  readonly unproven?: PresumedDuplicate
 }
 
 export type ProduceResult = ProduceRefused | ProduceAccepted
@@ -265,10 +270,11 @@ function votersBeyondMajority({ log, config }: ProduceTarget): number | undefine
 /** Undefined when the batch may be appended. */
 function checkProducer(
   target: ProduceTarget,
-  { records, voters }: NewBatch,
+  batch: NewBatch,
   { join, hasEpochPerTransaction = false, throttle, host }: ProduceRequest,
 ): ProduceResult | undefined {
   const { producers } = target
+  const { records } = batch
   const producerId = producerIdAt(records, 0)
   if (producerId < 0) return undefined
   // NOT_LEADER_OR_FOLLOWER makes the client refresh its metadata and retry, which gives the producer state time to load.
@@ -295,18 +301,30 @@ function checkProducer(
     case 'out-of-order':
       return refused(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, check.detail)
     case 'duplicate':
-      return {
-        kind: 'accepted',
-        baseOffset: check.original.baseOffset,
-        logAppendTimeMs: check.original.logAppendTimeMs ?? -1,
-        end: endOfBatch(check.original),
-        voters,
-      }
+      return acceptDuplicate(target, batch, check.original)
     // The original's offset is no longer cached, so wait for the commit of the oldest cached batch, which comes after it.
     case 'old-duplicate':
-      return { kind: 'accepted', baseOffset: undefined, logAppendTimeMs: -1, end: endOfBatch(check.oldest), voters }
+      return { ...acceptDuplicate(target, batch, check.oldest), baseOffset: undefined, logAppendTimeMs: -1 }
     default:
       return unreachable(check)
+  }
+}
+
+function acceptDuplicate(target: ProduceTarget, batch: NewBatch, listed: ProducedBatch): ProduceAccepted {
+  const { records, voters } = batch
+  const { baseOffset, logAppendTimeMs = -1 } = listed
+  const accepted = { kind: 'accepted', baseOffset, logAppendTimeMs, end: endOfBatch(listed), voters } as const
+  stamp(batch, listed.logAppendTimeMs)
+  if ((crcAt(records, 0) | 0) === listed.crc) return accepted
+  return { ...accepted, unproven: { batch: records, listed, isSchedule: target.schedules !== undefined } }
+}
+
+/** Gives the batch the timestamps with which it is stored. */
+function stamp({ records, valid }: NewBatch, logAppendTimeMs: number | undefined): void {
+  if (logAppendTimeMs !== undefined) {
+    setTimestamps(records, 0, { type: 'LogAppendTime', maxTimestampMs: logAppendTimeMs })
+  } else if (!valid.maxTimestampRight) {
+    setTimestamps(records, 0, { type: 'CreateTime', maxTimestampMs: valid.maxTimestampMs })
   }
 }
 
@@ -326,14 +344,10 @@ function checkTransaction(
   return refused(ErrorCode.INVALID_TXN_STATE, message)
 }
 
-function append(target: ProduceTarget, { records, valid, voters }: NewBatch, nowMs: number): ProduceResult {
-  const type = target.config['message.timestamp.type']
-  const appendTime = type === 'LogAppendTime'
-  if (appendTime) {
-    setTimestamps(records, 0, { type, maxTimestampMs: nowMs })
-  } else if (!valid.maxTimestampRight) {
-    setTimestamps(records, 0, { type, maxTimestampMs: valid.maxTimestampMs })
-  }
+function append(target: ProduceTarget, batch: NewBatch, nowMs: number): ProduceResult {
+  const { records, valid, voters } = batch
+  const appendTime = target.config['message.timestamp.type'] === 'LogAppendTime'
+  stamp(batch, appendTime ? nowMs : undefined)
   const result = target.log.append(records)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += records.length

@@ -14,6 +14,7 @@ import {
   type HandlerOutcome,
   type RequestContext,
 } from '../handler.ts'
+import { DuplicateChecks } from '../produce/duplicate-checks.ts'
 import { ProduceHoldQueues } from '../produce/holds.ts'
 import { isTransactionalProduceEntry, mayWaitBeforeAppend, prepareProduce } from '../produce/prepare.ts'
 import { type PreAppendCheckResults, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
@@ -36,9 +37,11 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       'limit of half of `chronik.inflight.bytes.max` of such pending requests per node.',
     '**`timeoutMs`** limits the wait for followers. With `acks=1` or a single replica, the effective timeout is ' +
       'at least 5 s.',
+    '**Duplicates** must have the keys, values and headers of the stored batch. Other records under the same sequences ' +
+      'get `OUT_OF_ORDER_SEQUENCE_NUMBER`; Kafka acknowledges and drops them.',
     '**Late retries:** if a producer retries a batch that is already in the log after it has written more than ' +
       'five later batches, Chronik returns `DUPLICATE_SEQUENCE_NUMBER`, which clients treat as success. Kafka ' +
-      'reports such a batch as out of order.',
+      'reports such a batch as out of order. If the stored batch is not found, the error is `REQUEST_TIMED_OUT`.',
     "**Transactions:** a transaction's first batch in a partition is always verified with the coordinator. From " +
       'version 12 on, it adds the partition to the transaction (KIP-890).',
     '**Repaired before it is stored:** a malformed batch that Kafka accepts (wrong offset deltas, bytes after the ' +
@@ -56,8 +59,9 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
   #settled: ProduceOperation[] | undefined
 
   constructor(services: Services) {
-    this.#shared = { services, holds: new ProduceHoldQueues(services), respondSoon: this.#respondSoon }
     this.#quietLog = new QuietLog({ ...services.env, intervalMs: LOG_INTERVAL_MS })
+    const duplicates = new DuplicateChecks(this.#quietLog)
+    this.#shared = { services, holds: new ProduceHoldQueues(services), duplicates, respondSoon: this.#respondSoon }
   }
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {

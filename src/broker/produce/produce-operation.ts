@@ -7,6 +7,7 @@ import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.t
 import { commitErrorCode } from '../../partition/errors.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { onProduceCommitOutcome, type ProduceResult } from '../../partition/produce.ts'
+import type { DuplicateVerdict } from '../../partition/producers/duplicate-evidence.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
@@ -18,6 +19,7 @@ import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type RequestContext } 
 import { LeaderHints } from '../handlers/leader-hints.ts'
 import { localCommitTimeoutMs } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
+import { DUPLICATE_REFUSALS, type DuplicateChecks } from './duplicate-checks.ts'
 import type { ProduceHoldQueues } from './holds.ts'
 import { PRODUCE_TRANSACTION_V2_SINCE, type ProduceTransactionVerifier } from './joins.ts'
 import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveProducePartitions } from './produce-entry.ts'
@@ -30,6 +32,7 @@ type Response = ResponseInputOf<typeof produce>
 export interface ProduceServices {
   readonly services: Services
   readonly holds: ProduceHoldQueues
+  readonly duplicates: DuplicateChecks
   /** Calls the operation's `respond` in a microtask, after the log has finished its current update. */
   readonly respondSoon: (operation: ProduceOperation) => void
 }
@@ -181,8 +184,9 @@ export class ProduceOperation {
     })
   }
 
-  #track(i: number, { log }: Partition, result: ProduceResult): void {
+  #track(i: number, partition: Partition, result: ProduceResult): void {
     if (this.#hasTimedOut) return
+    const { log } = partition
     const batch = this.batches[i]!
     if (result.kind === 'refused') {
       batch.recordErrors = result.recordErrors.map(({ index, message }) => ({
@@ -196,7 +200,19 @@ export class ProduceOperation {
     batch.logStartOffset = log.logStart
     this.#awaitsFollowers ||= this.acks === -1 && log.voters.length > 1
     this.#pendingCount++
-    onProduceCommitOutcome(log, result, this.#settle, i)
+    const verdict = result.unproven && this.#shared.duplicates.compare(partition, result.unproven)
+    onProduceCommitOutcome(log, result, verdict === undefined ? this.#settle : this.#settleAfter(verdict), i)
+  }
+
+  /** The verdict counts only if the records that it compared were committed. */
+  #settleAfter(comparison: Promise<DuplicateVerdict>): (outcome: CommitOutcome, i: number) => void {
+    return (outcome, i) =>
+      void comparison.then((verdict) => {
+        if (verdict === 'same' || outcome.kind !== 'committed' || this.#hasTimedOut) return this.#settle(outcome, i)
+        const { error, message } = DUPLICATE_REFUSALS[verdict]
+        this.#reject(this.batches[i]!, error, message)
+        return this.#countDown()
+      })
   }
 
   /** A leader is in sync with itself, so the ISR is only counted if more replicas are required. */

@@ -15,7 +15,12 @@ export interface ProducedBatch {
   readonly leaderEpoch: LeaderEpoch
   /** Set if the topic used LogAppendTime. Snapshots before `FeatureLevel.PRODUCERS_APPEND_TIMES` do not store it. */
   readonly logAppendTimeMs?: number
+  /** Its CRC as it was appended, as an int32. Snapshots and packed entries omit it, and a compacted batch has another. */
+  readonly crc?: number | undefined
 }
+
+/** The forward distance between two sequences, allowing for wraparound. */
+export const sequenceDistance = (from: number, to: number): number => (to - from) & 0x7fff_ffff
 
 export interface ProducerEntry {
   readonly producerId: number

@@ -8,7 +8,7 @@ import fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
 import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
-import { batchOf, NOW_MS } from '../testing/fixture.ts'
+import { batchOf, NOW_MS, withoutCrcs } from '../testing/fixture.ts'
 import { dataBatch, markerBatch } from '../testing/transactional.ts'
 import { entriesOf } from './entry-page.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
@@ -20,7 +20,8 @@ const batch = (baseSequence: number, count = 1, producerEpoch = 0, producerId = 
     { producer: { producerId, producerEpoch, baseSequence } },
   )
 
-const asStored = (state: ProducerState) => Array.from(state.entries(), (entry) => ({ ...entry, earlierRecords: 0 }))
+const asStored = (state: ProducerState) =>
+  Array.from(state.entries(), (entry) => ({ ...withoutCrcs(entry), earlierRecords: 0 }))
 
 function appender(state: ProducerState) {
   let next = 0
@@ -196,8 +197,8 @@ test('producer-snapshot-v4 stays readable, and matches what its feature level wr
   if (process.env['CHRONIK_WRITE_FIXTURE'] === 'producer-snapshot-v4') writeFileSync(file, written, { flag: 'wx' })
   assert.deepEqual(Buffer.from(written), readFileSync(file))
   const { entries, packed } = decodeProducerSnapshot(readFileSync(file))!
-  assert.deepEqual([...entries], [state.get(11)])
-  assert.deepEqual(packed!.pages.flatMap(entriesOf), [...fixtureState(NOW_MS).entries()])
+  assert.deepEqual([...entries], [withoutCrcs(state.get(11)!)])
+  assert.deepEqual(packed!.pages.flatMap(entriesOf), Array.from(fixtureState(NOW_MS).entries(), withoutCrcs))
   assert.deepEqual(packed!.evicted, [{ firstId: 3, lastId: 3, producerEpochMax: 2, evictedMs: NOW_MS }])
 })
 
@@ -208,7 +209,7 @@ test('producer-snapshot-v4-transactions stays readable, and matches what its fea
   append(markerBatch(9, false, 3))
   for (let i = 0; i < 7; i++) append(batch((0x7fff_fffb + i * 2) % 2 ** 31, 2, 0x7fff, Number.MAX_SAFE_INTEGER), 2, 3)
   for (const bytes of [dataBatch(2, 'ended'), markerBatch(2, true), dataBatch(1, 'open')]) append(bytes, 1, 3)
-  const expected = structuredClone([...state.entries()]).sort((a, b) => a.producerId - b.producerId)
+  const expected = Array.from(state.entries(), withoutCrcs).sort((a, b) => a.producerId - b.producerId)
   assert.deepEqual(
     expected.map(({ marker, earlierRecords }) => [marker?.isSequenceUnknown, earlierRecords]),
     [
@@ -225,7 +226,7 @@ test('producer-snapshot-v4-transactions stays readable, and matches what its fea
   if (process.env['CHRONIK_WRITE_FIXTURE'] === name) writeFileSync(fileOf(name), written, { flag: 'wx' })
   const { entries, packed, ledger } = decodeProducerSnapshot(readFileSync(fileOf(name)))!
   assert.deepEqual(packed!.pages.flatMap(entriesOf), expected)
-  assert.deepEqual([...entries], [state.get(5)])
+  assert.deepEqual([...entries], [withoutCrcs(state.get(5)!)])
   assert.deepEqual(ledger, state.ledger.image())
   assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
 })

@@ -2,7 +2,7 @@
 // no I/O: the partition feeds it each batch that the log appends (law R9), and consults it before an append. The rules come from
 // Kafka's `ProducerAppendInfo` and `ProducerStateManager`.
 //
-// An entry is either an object or packed, never both. Packing loses nothing, and the producer's next batch unpacks its entry.
+// An entry is either an object or packed, never both. Packing loses only CRCs, and the producer's next batch unpacks its entry.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -11,6 +11,7 @@ import { SparseMap } from '../../base/collections/sparse-map.ts'
 import {
   baseOffsetAt,
   baseSequenceAt,
+  crcAt,
   isControlAt,
   isLogAppendTimeAt,
   isTransactionalAt,
@@ -25,11 +26,18 @@ import {
   incrementSequence,
 } from '../../records/batch-header.ts'
 import { isExpiryFillerAt } from '../../records/filler.ts'
+import { deleteHorizonAt } from '../../records/filter.ts'
 import { markerAt } from '../../records/markers.ts'
 import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
 import { EvictedProducers } from './evicted-producers.ts'
 import { PackedProducers } from './packed-producers.ts'
-import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry, type ProducerKind } from './producer-entry.ts'
+import {
+  BATCHES_PER_PRODUCER,
+  type ProducedBatch,
+  type ProducerEntry,
+  type ProducerKind,
+  sequenceDistance,
+} from './producer-entry.ts'
 
 /** How many expired producers keep their next sequence. Small, because few producers live that long and partitions may be many. */
 const EXPIRED_MAX = 100
@@ -38,9 +46,9 @@ const EVICTED_RANGES = { bytesEach: 2_048, min: 8, max: 1_024 }
 
 export type SequenceCheck =
   | { readonly kind: 'next' }
-  /** Already in the log. The response has the original's offsets, and is sent once the original is committed. */
+  /** Its sequences are in the log. The response has the original's offsets, and is sent once the original is committed. */
   | { readonly kind: 'duplicate'; readonly original: ProducedBatch }
-  /** Already in the log, but no longer cached. It is only known to precede `oldest`. */
+  /** Its sequences are in the log, but no longer cached. They are only known to precede `oldest`. */
   | { readonly kind: 'old-duplicate'; readonly oldest: ProducedBatch }
   | { readonly kind: 'out-of-order'; readonly expected: number; readonly detail: string }
   | { readonly kind: 'stale-epoch'; readonly detail: string }
@@ -229,6 +237,7 @@ export class ProducerState {
       baseOffset,
       lastOffset,
       leaderEpoch: leaderEpochAt(bytes, at),
+      crc: originalCrcAt(bytes, at),
     }
     const logAppendTimeMs = isLogAppendTimeAt(bytes, at) ? maxTimestampAt(bytes, at) : undefined
     entry.batches.push(logAppendTimeMs === undefined ? batch : { ...batch, logAppendTimeMs })
@@ -369,8 +378,8 @@ export class ProducerState {
 /** Whether all of these sequences are known to be in the log, before the cached batches. */
 function isEarlier({ batches: [oldest], earlierRecords }: ProducerEntry, first: number, last: number): boolean {
   if (oldest === undefined) return false
-  const back = distance(first, oldest.firstSequence)
-  return back <= earlierRecords && distance(first, last) < back
+  const back = sequenceDistance(first, oldest.firstSequence)
+  return back <= earlierRecords && sequenceDistance(first, last) < back
 }
 
 function newestOffsetOf({ batches, marker }: ProducerEntry): number {
@@ -383,7 +392,7 @@ function forgetOldest(entry: ProducerEntry): void {
   if (oldest === undefined || next === undefined) return
   const isContiguous =
     incrementSequence(oldest.lastSequence, 1) === next.firstSequence && !isBeforeMarker(entry, oldest)
-  const count = entry.earlierRecords + distance(oldest.firstSequence, next.firstSequence)
+  const count = entry.earlierRecords + sequenceDistance(oldest.firstSequence, next.firstSequence)
   entry.earlierRecords = isContiguous ? Math.min(count, EARLIER_MAX) : 0
 }
 
@@ -405,7 +414,8 @@ function isBeforeMarker({ marker }: ProducerEntry, { baseOffset }: ProducedBatch
   return marker !== undefined && baseOffset < marker.offset
 }
 
-/** The forward distance between two sequences, allowing for wraparound. */
-function distance(from: number, to: number): number {
-  return (to - from) & 0x7fff_ffff
+/** Undefined if compaction has changed the batch. */
+function originalCrcAt(bytes: Uint8Array, at: number): number | undefined {
+  const isWhole = recordCountAt(bytes, at) === lastOffsetDeltaAt(bytes, at) + 1
+  return isWhole && deleteHorizonAt(bytes, at) === undefined ? crcAt(bytes, at) | 0 : undefined
 }

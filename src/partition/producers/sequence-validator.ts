@@ -105,7 +105,7 @@ export class SequenceValidator {
     this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs: this.#options.nowMs(), ledEpoch })
   }
 
-  /** True if the batch is known to be the retry of one in the log, and so will not be appended. */
+  /** True if the batch's sequences are in the log, so that it will not be appended. */
   isWritten(batch: Uint8Array): boolean {
     if (producerIdAt(batch, 0) < 0 || !this.#options.isLoaded()) return false
     const { kind } = this.#options.state.check(batch, 0)

@@ -11,6 +11,7 @@ import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Partition, type PartitionOptions } from '../partition.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { ProducerMemory, type ProducerMemoryOptions } from '../producers/producer-memory.ts'
 
 export const NOW_MS = 1_700_000_000_000
@@ -71,3 +72,9 @@ export function batchOf(
 export function acksAllProduceRequest(records: Uint8Array | null) {
   return { records, acks: -1, inSyncReplicas: 1, zstdAllowed: true }
 }
+
+/** The entry as it is after packing. */
+export const withoutCrcs = (entry: ProducerEntry): ProducerEntry => ({
+  ...entry,
+  batches: entry.batches.map(({ crc: _, ...batch }) => batch),
+})

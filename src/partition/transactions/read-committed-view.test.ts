@@ -12,7 +12,7 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { StoreError, UnreadableError } from '../../storage/store.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
-import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
+import { batchOf, createPartitionFixture, NOW_MS, withoutCrcs } from '../testing/fixture.ts'
 import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
 import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
 import { decodeTxnIndexCheckpoint } from '../../storage/indexes/txnindex-checkpoint.ts'
@@ -309,7 +309,7 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   const { state } = partition.producers
   const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, FeatureLevel.TRANSACTIONS))
   const { entries, ...rest } = decodeProducerSnapshot(snapshot)!
-  assert.deepEqual([...entries], [...state.entries()])
+  assert.deepEqual([...entries], Array.from(state.entries(), withoutCrcs))
   assert.deepEqual(rest, {
     packed: undefined,
     ledger: {

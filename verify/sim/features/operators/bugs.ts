@@ -96,7 +96,11 @@ const ignoring =
 function assignProducerIdsFromZero(): Undo {
   return replaceMethod(COMMANDS.allocateProducerIds, 'run', (_, original, [host, args]) => {
     const isFloor = args[0]?.usedBelow === minProducerIdOfCluster(host.machine.state.clusterId)
-    return original(host, isFloor ? [] : args)
+    const contextOf: typeof host.contextOf = (state) => ({
+      ...host.contextOf(state),
+      randomBytes: (count) => new Uint8Array(count),
+    })
+    return original({ ...host, contextOf }, isFloor ? [] : args)
   })
 }
 

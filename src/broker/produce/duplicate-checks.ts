@@ -1,0 +1,65 @@
+// Runs a node's comparisons of presumed duplicates with the log, within limits on their memory and their reads.
+
+import { stackOfError } from '../../base/error-text.ts'
+import { Limiter } from '../../env/limiter.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
+import type { Partition } from '../../partition/partition.ts'
+import {
+  compareWithLog,
+  type DuplicateVerdict,
+  type PresumedDuplicate,
+} from '../../partition/producers/duplicate-evidence.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { producerIdAt } from '../../records/batch-header.ts'
+
+const RUNNING_MAX = 2
+/** Beyond this, producers are told to retry. */
+const WAITING_BYTES_MAX = 16 * 1024 * 1024
+const OVERHEAD_BYTES = 1024
+
+export const DUPLICATE_REFUSALS = {
+  different: {
+    error: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+    message: 'a batch was refused, because other records have its producer id and sequences; restart the producer',
+  },
+  // After an out-of-order error, clients would write the batch again in a new epoch.
+  unknown: {
+    error: ErrorCode.REQUEST_TIMED_OUT,
+    message: "a batch repeats its producer's sequences, but could not be compared with the stored records",
+  },
+} as const
+
+export class DuplicateChecks {
+  readonly #quietLog: Pick<QuietLog, 'write'>
+  readonly #running = new Limiter(RUNNING_MAX)
+  #waitingBytes = 0
+
+  constructor(quietLog: Pick<QuietLog, 'write'>) {
+    this.#quietLog = quietLog
+  }
+
+  /** Copies the batch. Never rejects. */
+  async compare(
+    partition: Pick<Partition, 'index' | 'log' | 'topic'>,
+    duplicate: PresumedDuplicate,
+  ): Promise<DuplicateVerdict> {
+    if (this.#waitingBytes >= WAITING_BYTES_MAX) return 'unknown'
+    const batch = new Uint8Array(duplicate.batch)
+    const fields = { topic: partition.topic, partition: partition.index, producerId: producerIdAt(batch, 0) }
+    this.#waitingBytes += batch.length + OVERHEAD_BYTES
+    try {
+      const verdict = await this.#running.within(() => compareWithLog(partition.log, { ...duplicate, batch }))
+      const level = verdict === 'different' ? 'warn' : 'info'
+      if (verdict !== 'same') this.#quietLog.write(level, verdict, DUPLICATE_REFUSALS[verdict].message, fields)
+      return verdict
+    } catch (error) {
+      this.#quietLog.write('warn', 'comparison', DUPLICATE_REFUSALS.unknown.message, {
+        ...fields,
+        error: stackOfError(error),
+      })
+      return 'unknown'
+    } finally {
+      this.#waitingBytes -= batch.length + OVERHEAD_BYTES
+    }
+  }
+}
