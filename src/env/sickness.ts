@@ -27,6 +27,8 @@ export const DUTY_CYCLES = {
 export interface LinkShape {
   readonly delayMs: number
   readonly bytesPerMs: number
+  /** In the simulation, the TCP window, if it is larger than the usual one. */
+  readonly windowBytes?: number
 }
 
 export const LINK_SHAPES = {

@@ -20,6 +20,15 @@ export function declareHealthMetrics(metrics: Metrics, health: HealthMonitor, no
   metrics.readEach(
     'gauge',
     {
+      name: 'chronik_peer_distance_seconds',
+      help: 'The round-trip time to another node that timers and windows allow for; 0 for a near node',
+      labels: ['node'],
+    },
+    () => Array.from(health.distancesMs, ([peer, ms]) => ({ labels: [String(peer)], value: ms / 1000 })),
+  )
+  metrics.readEach(
+    'gauge',
+    {
       name: 'chronik_unhealthy',
       help: "Whether the node's health verdict names this cause: 1 or 0",
       labels: ['cause'],

@@ -48,6 +48,8 @@ export interface HealthMonitorOptions {
   readonly evacuate: (options: { readonly isForced: boolean }) => void
   /** See `FollowerGains.take`. */
   readonly takeGains: () => ReadonlyMap<NodeId, number>
+  /** Called after each check, with the `DistanceEstimate` of every peer. */
+  readonly onDistances: (distancesMs: ReadonlyMap<NodeId, number>) => void
   readonly damage: () => NodeDamage | undefined
 }
 
@@ -111,6 +113,10 @@ export class HealthMonitor implements NodeHealthView {
   /** As of the node's latest check. */
   damageOf(node: NodeId): NodeDamage | undefined {
     return node === this.#options.cluster.nodeId ? this.#damage : this.#reportOf(node)?.damage
+  }
+
+  get distancesMs(): ReadonlyMap<NodeId, number> {
+    return new Map(Array.from(this.#links, ([peer, { distance }]) => [peer, distance.ms]))
   }
 
   /** See `LoopWatch.frozenMs`. */
@@ -210,6 +216,7 @@ export class HealthMonitor implements NodeHealthView {
     const metadataLagMs = this.#freshness.lagMs
     const gains = this.#options.takeGains()
     meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, gains, reports: peers, nowMs })
+    this.#options.onDistances(this.distancesMs)
     const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)
     this.#damage = this.#options.damage()

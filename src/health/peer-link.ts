@@ -3,6 +3,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { Clock } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
+import { DistanceEstimate } from './distance-estimate.ts'
 import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC } from './health-rpc.ts'
 import { BACKLOG_FLOOR_MS } from './judge.ts'
 import { RecentSamples } from './recent-samples.ts'
@@ -72,6 +73,8 @@ export class PeerLink {
   readonly latency = new RecentSamples()
   /** How much longer a round trip takes through the data lane, while that lane is slow. An idle lane has no samples. */
   readonly backlog = new RecentSamples()
+  /** It is kept while the peer is down. */
+  readonly distance = new DistanceEstimate()
   /** The latest report, which is kept while the peer is down. */
   report: HealthReport | undefined
   reportedMs = -Infinity
@@ -105,6 +108,7 @@ export class PeerLink {
     const turnsMs = TURNS_PER_ROUND_TRIP * (loopLagMs + (this.report?.loopLagMs ?? 0))
     const controlMs = this.#control.take()
     const dataMs = this.#data.take()
+    if (controlMs !== undefined && !this.#control.isWaiting) this.distance.add(controlMs, turnsMs)
     this.#roundTripMs = Math.max(controlMs ?? 0, turnsMs)
     const queuedMs = Math.max(0, (dataMs ?? 0) - (controlMs ?? 0) - turnsMs)
     this.latency.add(controlMs === undefined || isSelfCatchingUp ? undefined : Math.max(0, controlMs - turnsMs))

@@ -126,3 +126,30 @@ test('a handicap delays every election, except that of a sole voter', () => {
   assert.deepEqual(deadlines(2_000, { count: 1 }), [0, retryMs])
   assert.deepEqual(deadlines(2_000, { count: 2 }), [2_000, 2_000 + retryMs])
 })
+
+/** The timer of the last voter. `distancesMs` are those of the others, with undefined for one that can't lead. */
+function timerBehind(...distancesMs: (number | undefined)[]): ElectionTimer {
+  return new ElectionTimer({
+    self: asNodeId(distancesMs.length),
+    voters: () => [...distancesMs.keys(), distancesMs.length].map(asNodeId),
+    timing: { ...TIMING, rankStepMs: 0, distanceMsTo: (voter) => distancesMs[voter] ?? 0 },
+    random: () => 0,
+    isNew: () => false,
+    isExpected: (voter) => distancesMs[voter] !== undefined,
+  })
+}
+
+test('the shortest wait for votes outlasts the round trip to the farthest voter', () => {
+  const timer = timerBehind(300, 0)
+  timer.voted(0)
+  assert.equal(timer.deadlineMs, retryMs / 2 + 450)
+})
+
+test('distant voters get a head start, unless the near ones are a majority', () => {
+  const timers = [timerBehind(100, 200), timerBehind(undefined, 200), timerBehind(0, 200), timerBehind(0, 0, 200)]
+  for (const timer of timers) timer.wait(0)
+  assert.deepEqual(
+    timers.map(({ deadlineMs }) => deadlineMs),
+    [300, 200, 0, 0],
+  )
+})

@@ -6,6 +6,7 @@
 // lead.
 
 import type { NodeId } from '../base/brand.ts'
+import { majorityOf } from '../base/voter-set.ts'
 import type { RaftTiming } from './timing.ts'
 
 export interface ElectionTimerOptions {
@@ -22,6 +23,8 @@ export interface ElectionTimerOptions {
 }
 
 const DOUBLINGS_MAX = 4
+/** Votes take one round trip, and the random delay of a retry may be as short as half of its mean. */
+const RETRY_ROUND_TRIPS = 3
 
 export class ElectionTimer {
   readonly #options: ElectionTimerOptions
@@ -106,7 +109,8 @@ export class ElectionTimer {
 
   #retryAfter(nowMs: number, ms: number): void {
     const rankMs = this.#options.isNew() ? this.#newRankMs : this.#rankMs
-    this.#deadlineMs = nowMs + ms * (0.5 + this.#options.random()) + rankMs
+    const farthestMs = Math.max(0, ...this.#options.voters().map((voter) => this.#distanceMsTo(voter)))
+    this.#deadlineMs = nowMs + (ms + RETRY_ROUND_TRIPS * farthestMs) * (0.5 + this.#options.random()) + rankMs
   }
 
   /** True in a new group, before this replica's first election attempt. */
@@ -116,7 +120,24 @@ export class ElectionTimer {
 
   /** This voter's election delay: `rankStepMs` for each voter that precedes it in preferred order. */
   get #rankMs(): number {
-    return this.#precedingVoters().length * this.#options.timing.rankStepMs + this.#handicapMs
+    return this.#precedingVoters().length * this.#options.timing.rankStepMs + this.#handicapMs + this.#headStartMs
+  }
+
+  /**
+   * A round trip for each distant voter that precedes this one, so that its vote request arrives before this replica campaigns. A near
+   * majority gives no head start, because it has elected a leader before a distant candidate could split the vote.
+   */
+  get #headStartMs(): number {
+    const { self, voters, isExpected } = this.#options
+    const near = voters().filter((voter) => voter === self || (isExpected(voter) && this.#distanceMsTo(voter) === 0))
+    if (near.length >= majorityOf(voters().length)) return 0
+    return this.#precedingVoters()
+      .filter(isExpected)
+      .reduce((ms, voter) => ms + this.#distanceMsTo(voter), 0)
+  }
+
+  #distanceMsTo(voter: NodeId): number {
+    return this.#options.timing.distanceMsTo?.(voter) ?? 0
   }
 
   get #handicapMs(): number {

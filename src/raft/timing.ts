@@ -1,5 +1,7 @@
 // The timeouts of the Raft core, in milliseconds. The driver may adjust them at run time from measured latencies.
 
+import type { NodeId } from '../base/brand.ts'
+
 export interface RaftTiming {
   /**
    * The delay between the election timeouts of successive voters: a little over two journal commits and a round trip (architecture,
@@ -20,4 +22,6 @@ export interface RaftTiming {
   readonly transferMs: number
   /** Added to this replica's election timeouts, so that it is elected only if no other voter can be (law R8). Default 0. */
   readonly handicapMs?: number
+  /** The round-trip time to a distant voter that is up, which elections add to `rankStepMs` and `retryMs`. Otherwise 0, the default. */
+  distanceMsTo?(voter: NodeId): number
 }

@@ -1,8 +1,10 @@
 // Scales election timeouts with the node's measured sync latency. A vote needs a journal sync, so a candidate that waits less than
 // that never gets any votes and keeps others from being elected. On a machine with an overloaded disk or CPU, elections take longer
-// but still finish. Otherwise the configured timeouts apply.
+// but still finish. Timeouts also allow for the round trips to distant peers. Otherwise the configured ones apply.
 
+import type { NodeId } from '../base/brand.ts'
 import type { RaftTiming } from '../raft/raft.ts'
+import type { PeerDistances } from './peer-distances.ts'
 
 /** Longer than the healthy voters need to elect one of them, even in a new group or after a split vote. */
 const DEMOTED_HANDICAP_MS = 2_000
@@ -11,21 +13,33 @@ const DEMOTED_HANDICAP_MS = 2_000
 export const DEFER_LIMITS = { retriesPerSecond: 2_000 }
 const DEFER_MS_MAX = 10_000
 
+export interface TimingMeasurements {
+  /** The current sync latency, including any wait for the CPU. */
+  readonly syncMs: () => number
+  readonly isDemoted: () => boolean
+  /** The number of groups that wait for a deadline. */
+  readonly timerCount: () => number
+  readonly distances: Pick<PeerDistances, 'msTo' | 'farthestMs'>
+}
+
 export class AdaptiveRaftTiming implements RaftTiming {
   readonly #least: RaftTiming
   readonly #syncMs: () => number
   readonly #isDemoted: () => boolean
   readonly #timerCount: () => number
+  readonly #distances: TimingMeasurements['distances']
 
-  /**
-   * `least` has the minimum timeouts. `syncMs` returns the current sync latency, including any wait for the CPU, and `timerCount` the
-   * number of groups that wait for a deadline.
-   */
-  constructor(least: RaftTiming, syncMs: () => number, isDemoted = (): boolean => false, timerCount = (): number => 0) {
+  /** `least` has the minimum timeouts. */
+  constructor(least: RaftTiming, { syncMs, isDemoted, timerCount, distances }: TimingMeasurements) {
     this.#timerCount = timerCount
     this.#isDemoted = isDemoted
     this.#least = least
     this.#syncMs = syncMs
+    this.#distances = distances
+  }
+
+  distanceMsTo(voter: NodeId): number {
+    return this.#distances.msTo(voter)
   }
 
   /** Allows for the candidate's sync, a voter's sync, and the messages between them. */
@@ -34,7 +48,7 @@ export class AdaptiveRaftTiming implements RaftTiming {
   }
 
   get firstStepMs(): number {
-    return this.#least.firstStepMs
+    return Math.max(this.#least.firstStepMs, 4 * this.#distances.farthestMs)
   }
 
   get retryMs(): number {
@@ -42,11 +56,12 @@ export class AdaptiveRaftTiming implements RaftTiming {
   }
 
   get claimMs(): number {
-    return Math.max(this.#least.claimMs, 5 * this.#syncMs())
+    return Math.max(this.#least.claimMs, 5 * this.#syncMs() + 3 * this.#distances.farthestMs)
   }
 
+  /** The target catches up, is told to campaign, collects its votes and announces the result: up to four round trips. */
   get transferMs(): number {
-    return Math.max(this.#least.transferMs, 5 * this.#syncMs())
+    return Math.max(this.#least.transferMs, 5 * (this.#syncMs() + this.#distances.farthestMs))
   }
 
   get handicapMs(): number {

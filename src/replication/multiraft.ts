@@ -57,7 +57,7 @@ export class MultiRaft {
   readonly #storedCount: number
   #closed = false
 
-  private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[]) {
+  private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[], memoryBytes?: number) {
     const { env, nodeId, store, replicasMax, founders, levels = SUPPORTED_FEATURE_LEVELS } = options
     const cluster = new ClusterNode({ env, nodeId, store, peers, levels, replicasMax, founders })
     const { calls } = cluster
@@ -75,6 +75,7 @@ export class MultiRaft {
     this.services = new ReplicaServices({
       ...options,
       cluster,
+      memoryBytes,
       groups: this.#groups,
       onChanged,
       onProgress: (group) => this.isr.track(group),
@@ -122,7 +123,7 @@ export class MultiRaft {
   static async open(options: MultiRaftOptions): Promise<MultiRaft> {
     const { env, timing, cluster } = options
     const peers = cluster.peers.map((peer) => peer.nodeId)
-    const node = new MultiRaft(options, peers)
+    const node = new MultiRaft(options, peers, cluster.memory?.bytesOf('replication'))
     const handlers = node.#handlers()
     await node.cluster.join({ ...cluster, env, timing, frameBytesMax: FRAME_BYTES_MAX, handlers })
     node.isr.watch()

@@ -30,6 +30,7 @@ import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'
 import { TieredRangeVerifier } from './catch-up/remote-starts.ts'
 import type { ElectionPriority } from './election-queue.ts'
+import { PeerDistances } from './peer-distances.ts'
 import { PeerEvents } from './peer-events.ts'
 import { RaftGroupScheduler } from './group-scheduler.ts'
 
@@ -38,6 +39,8 @@ const INSTALLS_MAX = 2
 
 export interface ReplicaServicesOptions extends Pick<StandaloneRaftOptions, 'env' | 'store' | 'timing' | 'observer'> {
   readonly cluster: ClusterNode
+  /** The memory budget's share for replication. */
+  readonly memoryBytes: number | undefined
   readonly groups: ReadonlyMap<LogId, RaftGroup>
   /** Called when a leader's followers may have begun to lag. */
   readonly onProgress: (group: RaftGroup) => void
@@ -54,6 +57,7 @@ export class ReplicaServices implements RaftGroupServices {
   readonly clock: Clock
   readonly jitter: () => number
   readonly timing: RaftTiming
+  readonly distances: PeerDistances
   readonly diskReads: CatchUpReadScheduler
   readonly gains = new FollowerGains()
   readonly express = new ExpressBudget()
@@ -90,12 +94,17 @@ export class ReplicaServices implements RaftGroupServices {
     this.store = store
     this.clock = env.clock
     this.jitter = () => env.random.float()
-    this.timing = new AdaptiveRaftTiming(
-      timing,
-      () => cluster.syncMs,
-      () => cluster.isDemoted(nodeId),
-      () => this.#scheduler.timerCount,
-    )
+    this.distances = new PeerDistances({
+      clock: env.clock,
+      isUp: (peer) => cluster.isUp(peer),
+      memoryBytes: options.memoryBytes,
+    })
+    this.timing = new AdaptiveRaftTiming(timing, {
+      syncMs: () => cluster.syncMs,
+      isDemoted: () => cluster.isDemoted(nodeId),
+      timerCount: () => this.#scheduler.timerCount,
+      distances: this.distances,
+    })
     this.observer = observer
     this.diskReads = new CatchUpReadScheduler(env.scheduler)
     this.#host = env.host
@@ -125,6 +134,7 @@ export class ReplicaServices implements RaftGroupServices {
     this.throttle = new CatchUpThrottle({
       env,
       calls,
+      distances: this.distances,
       grantsCredit: (peer) => CATCH_UP_CREDIT_RPC.isSupportedBy(cluster.buildOf(peer)),
       failed: (what, error) => this.failed(what, error),
     })

@@ -45,6 +45,7 @@ export function openHealth(parts: {
     evacuate: ({ isForced }) =>
       node.transfers.evacuate({ isForced, isDraining: (peer) => controller.image.draining.has(peer) }),
     takeGains: () => node.services.gains.take(),
+    onDistances: (distancesMs) => node.services.distances.update(distancesMs),
     damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })
   declareHealthMetrics(parts.metrics, health, node.nodeId)

@@ -165,6 +165,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(25, sim('--mode sick --bugs --seeds 5'))],
   },
   {
+    name: 'distance',
+    what: 'elections, moves and copies among simulated nodes that are up to 450 ms apart',
+    // Five consecutive seeds run every scenario.
+    seeds: { gate: 5, soak: 120 },
+    budgetSeconds: 12,
+    fixed: [slot(12, sim('--mode distance --bugs --seeds 2'))],
+  },
+  {
     name: 'scale',
     what: 'recovery with 49,000 partitions on simulated nodes with a finite CPU',
     seeds: { gate: 1, soak: 100 },

@@ -5,6 +5,7 @@ import { shuffled } from './faults/cluster-faults.ts'
 import { backup } from './features/backup/feature.ts'
 import { compaction } from './features/compaction/feature.ts'
 import { consumers } from './features/consumers/feature.ts'
+import { distance } from './features/distance/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
@@ -52,6 +53,7 @@ export const FEATURES: readonly Feature[] = [
   compaction,
   expiry,
   sick,
+  distance,
   scale,
 ]
 
@@ -134,6 +136,7 @@ export const PROFILES = {
   iceberg: { faults: 'own', features: [iceberg] },
   'iceberg-takeover': { faults: 'own', features: [icebergTakeover] },
   sick: { faults: 'short', features: [sick] },
+  distance: { faults: 'short', features: [distance] },
   scale: { faults: 'short', features: [scale] },
   combined: {
     faults: 'aimed',

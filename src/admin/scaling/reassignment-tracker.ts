@@ -3,7 +3,6 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
-import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { majorityOf } from '../../base/voter-set.ts'
 import type { ClusterProbe } from '../../controller/balance/cluster-load.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
@@ -74,8 +73,8 @@ export class ReassignmentTracker {
   #marks = new Map<LogId, Mark>()
   #reports = new Map<LogId, LastReport>()
   #samples: Sample[] = []
-  /** The progress of each move when it was first seen with a learner. */
-  readonly #firstSeen = new Map<LogId, { readonly atMs: number; readonly bytesCopied: number }>()
+  /** The recent lag of each move that has a learner, oldest first. */
+  readonly #lags = new Map<LogId, readonly Omit<Sample, 'partitions'>[]>()
 
   constructor(options: ReassignmentTrackerOptions) {
     this.#options = options
@@ -100,7 +99,7 @@ export class ReassignmentTracker {
       groups.length === 0 ? [] : host.describeCatchUps(),
     ])
     const byLog = Map.groupBy(catchUps, ({ log }) => log)
-    for (const id of this.#firstSeen.keys()) if (!byLog.has(id)) this.#firstSeen.delete(id)
+    for (const id of this.#lags.keys()) if (!byLog.has(id)) this.#lags.delete(id)
     const moves: MoveProgress[] = []
     const reports = new Map<LogId, LastReport>()
     for await (const group of turns.each(groups)) {
@@ -150,7 +149,7 @@ export class ReassignmentTracker {
     const bytes = copies * replicaBytes
     const copying = sum(learners.map(({ bytesDone }) => Math.min(bytesDone, replicaBytes)))
     const bytesCopied = (copies - adding.length) * replicaBytes + copying
-    const rate = this.#rateOf(group.id, bytesCopied, learners)
+    const rate = this.#rateOf(group.id, bytes - bytesCopied, learners)
     const obstacle = this.#obstacleOf(nodeIdsOf(membership.voters), adding)
     const isCopying = isReported && learners.some(({ bytesDone }) => bytesDone < replicaBytes)
     const running = step === undefined ? 'queued' : isCopying ? 'copying' : 'switching'
@@ -168,14 +167,18 @@ export class ReassignmentTracker {
     }
   }
 
-  /** The mean rate since the move was first seen. The leader's recent rate fluctuates, because throttled learners take turns. */
-  #rateOf(id: LogId, bytesCopied: number, learners: readonly LearnerProgress[]): number {
+  /**
+   * How fast the move's lag has shrunk lately; negative if producers write faster than it copies. The leader's rate serves only until
+   * there are samples, because it fluctuates while throttled learners take turns.
+   */
+  #rateOf(id: LogId, bytesRemaining: number, learners: readonly LearnerProgress[]): number {
     if (learners.length === 0) return 0
-    const atMs = this.#options.env.clock.monotonicMs()
-    const first = getOrInsert(this.#firstSeen, id, () => ({ atMs, bytesCopied }))
-    const [ms, bytes] = [atMs - first.atMs, bytesCopied - first.bytesCopied]
-    if (ms >= RATE_WINDOW_MS.min && bytes > 0) return (1000 * bytes) / ms
-    return sum(learners.map(({ bytesPerSecond }) => bytesPerSecond))
+    const now = { atMs: this.#options.env.clock.monotonicMs(), bytesRemaining }
+    const lags = (this.#lags.get(id) ?? []).filter(({ atMs }) => now.atMs - atMs <= RATE_WINDOW_MS.max)
+    if (now.atMs - (lags.at(-1)?.atMs ?? -Infinity) >= RATE_WINDOW_MS.min) lags.push(now)
+    this.#lags.set(id, lags)
+    if (lags.length === 1) return sum(learners.map(({ bytesPerSecond }) => bytesPerSecond))
+    return (1000 * (lags[0]!.bytesRemaining - bytesRemaining)) / (now.atMs - lags[0]!.atMs)
   }
 
   #obstacleOf(voters: readonly NodeId[], adding: readonly NodeId[]): string | null {
@@ -196,6 +199,10 @@ export class ReassignmentTracker {
     const rates = this.#ratesUpTo(now)
     const bytesPerSecond = rates.bytes > 0 ? rates.bytes : catchUpRate
     const [left, rate] = bytesRemaining > 0 ? [bytesRemaining, bytesPerSecond] : [moves.length, rates.partitions]
+    // The progress of the others must not hide a move that would never end.
+    const isBehind = moves.some(
+      (move) => move.state === 'copying' && move.bytesCopied > 0 && move.secondsRemaining === null,
+    )
     const throttle = metadata.brokerConfigs()['chronik.reassignment.max.bytes.per.second']
     return {
       partitions: moves.length,
@@ -203,7 +210,7 @@ export class ReassignmentTracker {
       obstacle: blocked[0]?.obstacle ?? null,
       bytesRemaining,
       bytesPerSecond: Math.round(bytesPerSecond),
-      secondsRemaining: rate > 0 && blocked.length === 0 ? Math.ceil(left / rate) : null,
+      secondsRemaining: rate > 0 && blocked.length === 0 && !isBehind ? Math.ceil(left / rate) : null,
       throttle: throttle >= LONG_MAX ? null : throttle,
     }
   }

@@ -199,8 +199,12 @@ export class SimConnection implements Connection {
     })
   }
 
+  get #windowBytes(): number {
+    return this.#network.shapeOf(this.hostName, this.peerHostName)?.windowBytes ?? WINDOW_BYTES
+  }
+
   #pump(): void {
-    while (this.#queuedBytes > 0 && this.#windowUsed < WINDOW_BYTES) {
+    while (this.#queuedBytes > 0 && this.#windowUsed < this.#windowBytes) {
       const bytes = this.#cutSegment()
       this.#windowUsed += bytes.byteLength
       this.#send({ kind: 'data', bytes })
@@ -223,7 +227,7 @@ export class SimConnection implements Connection {
     const { chance } = this.#network
     const bytesPerMs = this.#network.shapeOf(this.hostName, this.peerHostName)?.bytesPerMs ?? Infinity
     const bytesMax = Math.min(SEGMENT_BYTES_MAX, Math.ceil(bytesPerMs * SHAPED_SEGMENT_MS_MAX))
-    const most = Math.min(this.#queuedBytes, bytesMax, WINDOW_BYTES - this.#windowUsed)
+    const most = Math.min(this.#queuedBytes, bytesMax, this.#windowBytes - this.#windowUsed)
     const size = chance.chance(0.85) ? most : chance.between(1, chance.pick([16, 512, most]))
     const segment = this.#network.room(Math.min(size, most))
     let filled = 0

@@ -19,14 +19,14 @@ export class ByteRateLimiter {
     this.#refilledMs = clock.monotonicMs()
   }
 
-  /** How many bytes may be sent now: one burst, or 0 while the bucket is in debt. */
-  available(): number {
+  /** How many bytes may be sent now: one burst or `forMs` at the rate, whichever is more, or 0 while the bucket is in debt. */
+  available(forMs = 0): number {
     const nowMs = this.#clock.monotonicMs()
     const perMs = this.#bytesPerSecond() / 1000
     const burst = perMs * BURST_MS
     this.#tokens = Math.min(burst, this.#tokens + perMs * (nowMs - this.#refilledMs))
     this.#refilledMs = nowMs
-    return this.#tokens < 0 ? 0 : Math.max(GRANT_BYTES_MIN, Math.floor(burst))
+    return this.#tokens < 0 ? 0 : Math.max(GRANT_BYTES_MIN, Math.floor(perMs * Math.max(BURST_MS, forMs)))
   }
 
   /** Takes the bytes from the bucket. A negative number returns them. */

@@ -5,9 +5,10 @@ import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { RawRpcHandler, RpcTransport } from '../../peers/rpc.ts'
-import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
+import { CATCH_UP_CREDIT_RPC, CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
 import { LearnerProgressReporter } from './learner-progress.ts'
 import { TieredRangeVerifier } from './remote-starts.ts'
+import { fixedDistances } from '../testing/distances.ts'
 
 const [one, four] = [asNodeId(1), asNodeId(4)]
 const log = asLogId('t-0')
@@ -43,6 +44,7 @@ test('CATCH_UP_CREDIT', async () => {
   const throttle = new CatchUpThrottle({
     env: { clock: time, timers: time },
     calls,
+    distances: fixedDistances(time),
     grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })
@@ -69,6 +71,7 @@ test('a permit that is released unused returns its credit', async () => {
   const throttle = new CatchUpThrottle({
     env,
     calls: loopback().calls,
+    distances: fixedDistances(time),
     grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })
@@ -94,4 +97,21 @@ test('VERIFY_REMOTE', async () => {
     [22, '0003742d3000000000000000070000010000000000', '000000ffffffffff'],
     [22, '0003742d3100000000000000070000010000000000', 'ffffffffffffffff'],
   ])
+})
+
+test('a distant leader gets the credit of a whole round trip', async () => {
+  const { calls } = loopback()
+  const time = new FakeClock()
+  const distances = fixedDistances(time, { 1: 300 })
+  const env = { clock: time, timers: time }
+  const throttle = new CatchUpThrottle({
+    env,
+    calls,
+    distances,
+    grantsCredit: () => true,
+    failed: (what) => assert.fail(what),
+  })
+  throttle.config = { ...throttle.config, rate: () => 1_000_000 }
+  const askAfter = (ms: number) => time.advance(ms).then(() => CATCH_UP_CREDIT_RPC.call(calls, four, 0, 1_000))
+  assert.deepEqual([await askAfter(0), await askAfter(300), await askAfter(200)], [300_000, 300_000, 0])
 })

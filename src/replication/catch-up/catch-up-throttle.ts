@@ -1,7 +1,7 @@
 // Limits what a node sends to replicas that are catching up. These limits apply to each append:
 //
 // - a window of unacknowledged bytes per receiving node, which shrinks while producers write, because their records share the
-//   connection and the receiver's disk;
+//   connection and the receiver's disk, and grows with the receiver's distance;
 // - `chronik.reassignment.max.bytes.per.second` and `leader.replication.throttled.rate` of this node;
 // - `follower.replication.throttled.rate` of the receiving node. Several leaders push to it, so it hands out credit by RPC.
 //
@@ -13,12 +13,16 @@ import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody } from '../../peers/rpc-bodies.ts'
 import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
+import type { PeerDistances } from '../peer-distances.ts'
+import type { WindowExtension } from '../window-extension.ts'
 import { ByteRateLimiter } from './byte-rate-limiter.ts'
 
 const IDLE = { windowBytes: 16 << 20, appendBytes: 1 << 20 }
 const BUSY = { windowBytes: 1 << 20, appendBytes: 256 << 10 }
 /** The node counts as busy for this long after a producer's write was seen. */
 const BUSY_MS = 200
+/** It counts as busy for this many round trips more, because a producer that waits for a distant commit writes nothing meanwhile. */
+const BUSY_ROUND_TRIPS = 4
 const POLL_MS = 10
 const CREDIT_BYTES_MAX = 8 << 20
 /** Unused credit expires after this long, so that a lowered rate takes effect quickly. */
@@ -69,6 +73,7 @@ export interface CatchUpPermit {
 export interface CatchUpThrottleOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly calls: RpcTransport
+  readonly distances: PeerDistances
   /** Whether the node's build supports the credit RPC. */
   readonly grantsCredit: (node: NodeId) => boolean
   readonly failed: (what: string, error: unknown) => void
@@ -84,6 +89,7 @@ interface Turn {
 interface Receiver {
   readonly nodeId: NodeId
   inFlightBytes: number
+  readonly extension: WindowExtension
   /** The bytes that the receiver still allows. Negative if more was sent, which the next credit request reports. */
   creditBytes: number
   creditUntilMs: number
@@ -113,9 +119,10 @@ export class CatchUpThrottle {
     this.#outgoing = new ByteRateLimiter(options.env.clock, () => this.config.rate('leader'))
     this.#toLearners = new ByteRateLimiter(options.env.clock, () => this.config.rate('reassignment'))
     this.#incoming = new ByteRateLimiter(options.env.clock, () => this.config.rate('follower'))
-    CATCH_UP_CREDIT_RPC.serve(options.calls, (overdraft) => {
+    CATCH_UP_CREDIT_RPC.serve(options.calls, (overdraft, from) => {
       this.#incoming.charge(overdraft)
-      const credit = Math.min(this.#incoming.available(), CREDIT_BYTES_MAX)
+      // A leader asks at most once per round trip, so the credit must last that long.
+      const credit = Math.min(this.#incoming.available(options.distances.msTo(from)), CREDIT_BYTES_MAX)
       this.#incoming.charge(credit)
       return credit
     })
@@ -154,7 +161,7 @@ export class CatchUpThrottle {
 
   #permit(receiver: Receiver, sides: ApplicableThrottles): CatchUpPermit | undefined {
     const { windowBytes, appendBytes } = this.#limits()
-    if (receiver.inFlightBytes >= windowBytes) return undefined
+    if (receiver.inFlightBytes >= windowBytes + receiver.extension.bytes) return undefined
     let maxBytes = appendBytes
     if (sides.follower) {
       const hasLapsed = this.#options.env.clock.monotonicMs() > receiver.creditUntilMs
@@ -196,6 +203,7 @@ export class CatchUpThrottle {
         if (state === 'granted') settle(0)
         state = 'released'
         receiver.inFlightBytes -= held
+        receiver.extension.acknowledged(held)
         if (held > 0 && receiver.waiters.size > 0) this.#serveSoon()
       },
     }
@@ -207,21 +215,21 @@ export class CatchUpThrottle {
 
   #limits(): typeof IDLE {
     const nowMs = this.#options.env.clock.monotonicMs()
-    if (this.hasProduced) this.#busyUntilMs = nowMs + BUSY_MS
+    if (this.hasProduced) this.#busyUntilMs = nowMs + BUSY_MS + BUSY_ROUND_TRIPS * this.#options.distances.farthestMs
     this.hasProduced = false
     return nowMs < this.#busyUntilMs ? BUSY : IDLE
   }
 
   #askForCredit(receiver: Receiver): void {
     if (receiver.isAskingForCredit) return
-    const { env, calls, failed } = this.#options
+    const { env, calls, distances, failed } = this.#options
     const overdraft = -receiver.creditBytes
     receiver.isAskingForCredit = true
     receiver.creditBytes = 0
     CATCH_UP_CREDIT_RPC.call(calls, receiver.nodeId, overdraft, CREDIT_TIMEOUT_MS)
       .then((credit) => {
         receiver.creditBytes += credit
-        receiver.creditUntilMs = env.clock.monotonicMs() + CREDIT_LIFETIME_MS
+        receiver.creditUntilMs = env.clock.monotonicMs() + CREDIT_LIFETIME_MS + distances.msTo(receiver.nodeId)
         if (receiver.creditBytes > 0) this.#serveSoon()
       })
       .catch((error: unknown) => {
@@ -266,7 +274,7 @@ export class CatchUpThrottle {
     const { waiters } = receiver
     let hasGranted = false
     for (const waiter of [...waiters]) {
-      if (receiver.inFlightBytes >= this.#limits().windowBytes) break
+      if (receiver.inFlightBytes >= this.#limits().windowBytes + receiver.extension.bytes) break
       const turn = { waiter, outcome: 'unused' } as Turn
       this.#turn = turn
       waiter()
@@ -286,6 +294,7 @@ export class CatchUpThrottle {
     const receiver = {
       nodeId,
       inFlightBytes: 0,
+      extension: this.#options.distances.extensionOf(nodeId, 'catchUp'),
       creditBytes: 0,
       creditUntilMs: 0,
       isAskingForCredit: false,

@@ -22,6 +22,7 @@ const catchUp = json.object({
   bytesDone: json.number,
   /** The size of the leader's local log. */
   bytesTotal: json.number,
+  /** How fast the lag shrinks, or 0 if it does not. Up to 0.5.0, leaders did not subtract what producers append. */
   bytesPerSecond: json.number,
 })
 

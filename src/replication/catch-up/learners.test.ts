@@ -12,6 +12,7 @@ import { judgeGroupLoss, type ReplicaDataLossReport } from '../loss/loss-verdict
 import { tombstoneRetentionOffset } from '../loss/spare.ts'
 import { at } from '../testing/fake-log.ts'
 import { APPEND, RaftGroupHarness } from '../testing/group-harness.ts'
+import { fixedDistances } from '../testing/distances.ts'
 
 const nodes = (...ids: number[]) => ids.map(asNodeId)
 const voters = (...ids: number[]) => nodes(...ids).map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
@@ -137,6 +138,7 @@ test('partitions take turns within the window, which shrinks while producers wri
   const throttle = new CatchUpThrottle({
     env: { clock: time, timers: time },
     calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
+    distances: fixedDistances(time),
     grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })

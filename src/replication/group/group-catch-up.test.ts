@@ -11,6 +11,7 @@ import { CatchUpThrottle, type ApplicableThrottles, UNTHROTTLED } from '../catch
 import { RateMeter } from '../catch-up/learner-progress.ts'
 import { TieredRangeVerifier } from '../catch-up/remote-starts.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
+import { fixedDistances } from '../testing/distances.ts'
 
 const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
 const four = asNodeId(4)
@@ -125,6 +126,7 @@ test('an append that is smaller than its permit occupies only its own size of th
   const throttle = new CatchUpThrottle({
     env: { clock: time, timers: time },
     calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
+    distances: fixedDistances(time),
     grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })

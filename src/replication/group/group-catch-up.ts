@@ -36,6 +36,7 @@ export interface GroupCatchUpOptions {
 }
 
 interface Learner {
+  /** Measures how fast the lag shrinks. */
   readonly meter: RateMeter
   /** The offset up to which the learner's node has verified tiered storage. */
   remoteStart: Offset | 'unknown' | 'asking'
@@ -100,6 +101,12 @@ export class GroupCatchUp {
     return { localStart: start as number as LocalLogStartOffset, tombstonesRemovedBelow }
   }
 
+  /** Records that the leader's log has grown, and with it the lag of each learner. */
+  appended(bytes: number): void {
+    if (this.#learners.size === 0) return
+    for (const { meter } of this.#learners.values()) meter.add(-bytes, this.#options.node.clock.monotonicMs())
+  }
+
   /** Records that the follower has persisted this many more bytes. */
   acknowledged(from: NodeId, bytes: number): void {
     const { node, stored, raft, followers } = this.#options
@@ -134,7 +141,7 @@ export class GroupCatchUp {
         nodeId,
         bytesTotal,
         bytesDone: bytesTotal - estimateLogBytesFromOffset(segments, match.offset, copied),
-        bytesPerSecond: meter?.bytesPerSecond(node.clock.monotonicMs()) ?? 0,
+        bytesPerSecond: Math.max(0, meter?.bytesPerSecond(node.clock.monotonicMs()) ?? 0),
       }
     })
   }

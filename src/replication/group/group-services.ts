@@ -17,6 +17,7 @@ import type { DamagedActivity } from '../loss/replica-repair.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupObserver } from '../observer.ts'
+import type { PeerDistances } from '../peer-distances.ts'
 import type { TieredRangeVerifier } from '../catch-up/remote-starts.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 
@@ -27,6 +28,7 @@ export interface RaftGroupServices {
   /** Returns uniform numbers in [0, 1). */
   readonly jitter: () => number
   readonly timing: RaftTiming
+  readonly distances: PeerDistances
   /** Schedules the catch-up reads that cannot be served from memory. */
   readonly diskReads: CatchUpReadScheduler
   readonly gains: FollowerGains

@@ -10,13 +10,16 @@ import type { RaftGroupServices } from '../group/group-services.ts'
 import { FollowerLags, inSyncCountOf } from './in-sync.ts'
 
 export interface FollowerTrackerOptions {
-  readonly node: Pick<RaftGroupServices, 'clock' | 'isUp'>
+  readonly node: Pick<RaftGroupServices, 'clock' | 'isUp' | 'distances'>
   readonly stored: Pick<StoredLog, 'durable'>
   readonly raft: Raft<WireBatch>
 }
 
 /** How long a request for a damaged range counts. A damaged replica repeats it every 500 ms, unless it waits for other repairs. */
 const REPAIRING_MS = 30_000
+
+/** Under steady appends, a follower that keeps up is known to have been caught up only this many round trips ago. */
+const CAUGHT_UP_ROUND_TRIPS = 2
 
 export class FollowerTracker {
   readonly #node: FollowerTrackerOptions['node']
@@ -94,12 +97,16 @@ export class FollowerTracker {
     return false
   }
 
-  /** Whether the follower has acknowledged in this epoch, has not lost data, and was fully caught up at most `lagMsMax` ago. */
+  /**
+   * Whether the follower has acknowledged in this epoch, has not lost data, and was fully caught up at most `lagMsMax` ago, not counting
+   * the delay that its distance explains.
+   */
   isCaughtUp(node: NodeId, lagMsMax: number): boolean {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !progress.answered || progress.suspect) return false
     const caughtUpMs = this.caughtUpMs(node)
-    return caughtUpMs !== undefined && this.#now() - caughtUpMs <= lagMsMax
+    const transitMs = CAUGHT_UP_ROUND_TRIPS * this.#node.distances.msTo(node)
+    return caughtUpMs !== undefined && this.#now() - caughtUpMs <= lagMsMax + transitMs
   }
 
   /**

@@ -99,6 +99,7 @@ export class Replicator {
   appended(batches: Uint8Array, from: Offset, end: Position): void {
     const isQuiet = this.#node.isClientQuiet() && batches.length <= EXPRESS_APPEND_BYTES_MAX
     this.#quietFrom = isQuiet ? Math.min(this.#quietFrom, from) : Infinity
+    this.catchUp.appended(batches.length)
     if (this.#fresh !== undefined) this.#fresh.add(batches, end)
     else if (this.#raft.followers.size > 0) {
       this.#fresh = new UnsentBatches(batches, from, end)
@@ -392,7 +393,7 @@ export class Replicator {
   #addPeer(node: NodeId): Peer {
     const peer: Peer = {
       reading: false,
-      window: new SendWindow(),
+      window: new SendWindow(this.#node.distances.extensionOf(node, 'send')),
       lane: new FollowerLane(),
       snapshotAsked: false,
       resume: () => {

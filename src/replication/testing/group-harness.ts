@@ -23,6 +23,7 @@ import { DEFAULT_TIMING } from '../options.ts'
 import { type FrameSendOptions, payloadCrc } from '../../peers/transport/frames.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 import { ExpressBudget } from '../leader/express-budget.ts'
+import { fixedDistances } from './distances.ts'
 import { at, FakeLog, type FakeLogOptions, buildSingleRecordBatch, formatLogPosition } from './fake-log.ts'
 
 export interface RaftGroupHarnessOptions extends FakeLogOptions {
@@ -242,6 +243,7 @@ export class RaftGroupHarness {
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       jitter: () => 0.5,
       timing: DEFAULT_TIMING,
+      distances: fixedDistances({ monotonicMs: () => this.nowMs }),
       diskReads: new CatchUpReadScheduler({ pace: () => Promise.resolve() }),
       gains: new FollowerGains(),
       express: this.express,

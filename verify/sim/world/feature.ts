@@ -6,6 +6,7 @@ import type { BuildMix } from '../cluster/builds.ts'
 import type { ForcedPlanChoices, Plan, PlanOverrides } from '../cluster/plan.ts'
 import type { ForcedBackupChoices } from '../features/backup/continuous-backup.ts'
 import type { ForcedConsumerChoices } from '../features/consumers/feed.ts'
+import type { ForcedDistanceChoices } from '../features/distance/plan.ts'
 import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/iceberg/plan.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
@@ -21,6 +22,7 @@ import type { World } from './world.ts'
 export type SeedConstraints = ForcedPlanChoices &
   ForcedBackupChoices &
   ForcedConsumerChoices &
+  ForcedDistanceChoices &
   ForcedLinkChoices &
   ForcedMembershipChoices &
   ForcedOperatorChoices &

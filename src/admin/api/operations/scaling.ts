@@ -35,7 +35,10 @@ const reassignment = namedSchema(
     ),
     obstacle: z.nullable(z.string()),
     startedMs: withDescription('When it was requested, in milliseconds since 1970.', integerField()),
-    secondsRemaining: withDescription('An estimate; null unless it is copying.', z.nullable(integerField())),
+    secondsRemaining: withDescription(
+      'An estimate; null unless it is copying faster than producers write.',
+      z.nullable(integerField()),
+    ),
   }),
 )
 

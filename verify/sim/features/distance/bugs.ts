@@ -1,0 +1,44 @@
+// The bugs that the distance simulation must find.
+
+import { GroupCatchUp } from '../../../../src/replication/group/group-catch-up.ts'
+import { FollowerTracker } from '../../../../src/replication/leader/followers.ts'
+import { AdaptiveRaftTiming } from '../../../../src/replication/measured-timing.ts'
+import { WindowExtension } from '../../../../src/replication/window-extension.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replaceGetter, replaceMethod } from '../../world/replace.ts'
+
+export const DISTANCE_BUGS: readonly Bug[] = [
+  {
+    name: 'elections-ignore-distance',
+    what: 'a candidate gives up before distant votes can arrive',
+    needs: { distanceScenario: 'moves', roundTripMs: 300 },
+    plant: () => replaceMethod(AdaptiveRaftTiming.prototype, 'distanceMsTo', () => 0),
+  },
+  {
+    name: 'distance-counts-as-lag',
+    what: 'a distant learner never counts as caught up while producers write',
+    needs: { distanceScenario: 'moves', roundTripMs: 300 },
+    plant: () =>
+      replaceMethod(FollowerTracker.prototype, 'isCaughtUp', (_self, original, [node, lagMsMax]) =>
+        original(node, lagMsMax - 2 * 300),
+      ),
+  },
+  {
+    name: 'window-ignores-distance',
+    what: 'a new replica gets 1 MiB per round trip',
+    needs: { distanceScenario: 'copy', roundTripMs: 150 },
+    plant: () => replaceGetter(WindowExtension.prototype, 'bytes', () => 0),
+  },
+  {
+    name: 'window-ignores-bandwidth',
+    what: 'the window to a distant node is large, however narrow the link is',
+    needs: { distanceScenario: 'narrow-copy', roundTripMs: 150 },
+    plant: () => replaceGetter(WindowExtension.prototype, 'bytes', () => 8 << 20),
+  },
+  {
+    name: 'estimate-ignores-producers',
+    what: "a move's estimate assumes that the log does not grow",
+    needs: { distanceScenario: 'falling-behind' },
+    plant: () => replaceMethod(GroupCatchUp.prototype, 'appended', () => {}),
+  },
+]
