@@ -152,9 +152,11 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
     cursor.isOverdue = this.behindMs > owner.deleteRetentionMs
     const { next, bytes } = queue
+    const { isVerifying } = cursor
     const isConfirmed = cursor.take(fetched, nowMs)
     this.gate.fetched(next, queue.bytes - bytes, nowMs)
-    this.#failingSinceMs = undefined
+    // The anchor may be readable although the next batch is not.
+    if (!isVerifying || next >= cursor.highWatermark) this.#failingSinceMs = undefined
     if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
   }
 

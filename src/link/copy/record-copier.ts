@@ -108,6 +108,8 @@ export class RecordCopier {
         },
         partitionBytesMax: PARTITION_BYTES,
       },
+      reportsReconnects: true,
+      unassigned: ({ cursor }) => cursor.onUnassigned(),
       room: () => this.#untilQueueSpace(),
       take: (partition, fetched, askedMs) => this.#take(partition, fetched, askedMs),
       outOfRange: (partition, leader) => {

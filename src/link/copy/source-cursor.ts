@@ -1,8 +1,8 @@
 // The read position in one source partition. It fills the write queue for as long as the source's log has not diverged from the
 // copied records.
 //
-// The leader reports truncation, because each fetch carries the last epoch (KIP-320). But epochs do not reveal a re-created topic,
-// and old brokers fetch by topic name. So at startup, and with such brokers after every interruption, the cursor first refetches an
+// The leader reports truncation, because each fetch carries the last epoch (KIP-320). But epochs do not reveal a rollback or a
+// re-created topic, which old brokers fetch by name. So at startup and after every interruption, the cursor first refetches an
 // already copied batch (the anchor) and compares it. If the source no longer has that batch as it was, the cursor goes on, and says so.
 
 import type { LinkBatchFingerprint } from '../../base/features/topic-link.ts'
@@ -61,6 +61,17 @@ export class SourceCursor {
     const offset = this.#verifying?.offset ?? this.#skipTo
     if (offset !== undefined) return { offset, lastEpoch: -1 }
     return { offset: this.#queue.next, lastEpoch: this.#queue.lastEpoch }
+  }
+
+  get isVerifying(): boolean {
+    return this.#verifying !== null
+  }
+
+  /** Call while no fetch is pending. The source may have restarted from a disk snapshot, and used the same epoch for other records. */
+  onUnassigned(): void {
+    const anchor = this.#queue.lastFetched
+    if (this.#hasTopicId && this.#skipTo === undefined && anchor !== null && anchor.offset >= this.logStart)
+      this.#verifying = anchor
   }
 
   interrupt(): void {

@@ -67,6 +67,11 @@ export class WriteQueue {
     return this.#anchor ?? this.#queue[0]?.anchor ?? null
   }
 
+  /** The last fetched batch with records, whether or not it has been written. */
+  get lastFetched(): LinkBatchFingerprint | null {
+    return this.#queue.findLast(({ anchor }) => anchor !== null)?.anchor ?? this.#anchor
+  }
+
   get bytes(): number {
     return this.#bytes
   }
