@@ -1,6 +1,8 @@
 // This node's replica of the registry's one partition. Every replica keeps the table. The leader decides changes one at a time, each
 // against a table that reflects its whole log, and appends the decision only if the log has not moved meanwhile.
 
+import { asOffset } from '../base/brand.ts'
+import { epochEraOf } from '../base/era.ts'
 import { Limiter } from '../env/limiter.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
@@ -8,7 +10,7 @@ import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RegistryOptions } from './cluster.ts'
 import type { RegistryDecision } from './commands/context.ts'
 import { RegistryError } from './errors.ts'
-import { currentMinimumSchemaIds } from './state/ids.ts'
+import { currentMinimumSchemaIds, randomSchemaIdLeap, skipSchemaIds } from './state/ids.ts'
 import { assertRegistryBatch } from './state/invariants.ts'
 import {
   decodeRegistryRecord,
@@ -109,6 +111,15 @@ export class RegistryPartition {
     }
   }
 
+  #minimumIds(topicId: string): MinimumSchemaIds {
+    const { clock, random } = this.#env
+    const { role, epochs } = this.#log
+    const floors = currentMinimumSchemaIds(this.#table, topicId, clock.nowMs() - this.#lastRecordMs)
+    // An accepted loss or a declared rollback begins an era. Its first change skips the ids that the lost records may have assigned.
+    const writtenEra = this.#appliedTo === 0 ? 0 : epochEraOf(epochs.epochAt(asOffset(this.#appliedTo - 1)))
+    return writtenEra < epochEraOf(role.epoch) ? skipSchemaIds(this.#table, floors, randomSchemaIdLeap(random)) : floors
+  }
+
   async #change({ topicId, deadlineMs, decide }: RegistryWrite): Promise<unknown> {
     const { clock } = this.#env
     const epoch = this.#partition.serving
@@ -118,7 +129,7 @@ export class RegistryPartition {
     const earlier = await this.#log.whenCommitted(end)
     if (earlier.kind !== 'committed' || !(await this.confirm())) return NOT_REGISTRY_LEADER
     const table = this.#table
-    const floors = currentMinimumSchemaIds(table, topicId, clock.nowMs() - this.#lastRecordMs)
+    const floors = this.#minimumIds(topicId)
     const [decided] = await Promise.allSettled([decide(table, floors)])
     const hasMoved = this.#partition.serving !== epoch || this.#log.logEnd.offset !== end.offset
     if (hasMoved || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { firstEpochOfNextEra } from '../base/era.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isTxnLogPositionBefore } from '../replicated-log/transaction-ports.ts'
@@ -295,3 +296,29 @@ test('the gauges count ids, and count a transaction as open until its markers ar
   await time.advance(50)
   assert.deepEqual(gauges(), [2, 0, 0])
 })
+
+for (const state of ['Ongoing', 'timed out', 'PrepareCommit', 'CompleteCommit']) {
+  test(`a loss in the coordinator's log fences a producer whose transaction was ${state}`, async () => {
+    const { a, log, begin, add, commit, now, time } = await coordinatorRig({ [TIMEOUT_CHECK]: '500' })
+    const old = await begin(['a'])
+    if (state === 'PrepareCommit') a.markerError = NOT_LEADER_OR_FOLLOWER
+    if (state.endsWith('Commit')) await now(commit(old))
+    log.loseLeadership()
+    log.lead({ epoch: firstEpochOfNextEra(log.role.epoch) })
+    await time.advance(state === 'timed out' ? 2_000 : 0)
+    // This may be the commit of a later transaction, which the log has lost.
+    const committing = commit(old)
+    await time.advance(0)
+    a.markerError = NONE
+    await time.advance(100)
+    assert.equal((await now(committing)).errorCode, ErrorCode.PRODUCER_FENCED)
+    assert.equal((await now(add(old, ['b']))).errorCode, ErrorCode.PRODUCER_FENCED)
+    assert.deepEqual(
+      a.markers.map(({ committed }) => committed),
+      [state.endsWith('Commit')],
+    )
+    const next = await begin(['a'])
+    assert.notEqual(next.producerId, old.producerId)
+    assert.equal((await now(commit(next))).errorCode, NONE)
+  })
+}

@@ -1,7 +1,9 @@
 // One partition of `__transaction_state` on this node. While the node leads it, it handles the requests of its transactional ids,
 // completes decided transactions, aborts those that time out, and expires unused ids.
 
+import { asOffset } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import { epochEraOf } from '../base/era.ts'
 import type { BoundLog } from '../env/bound-log.ts'
 import type { Env } from '../env/env.ts'
 import type { SeldomLog } from '../env/seldom-log.ts'
@@ -19,12 +21,13 @@ import { isPrepared, isUnfinished, type TransactionMetadata } from './transactio
 import type { TransactionCounts, TransactionMetrics } from './transaction-metrics.ts'
 import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './transaction-records.ts'
 import { type TransactionRow, TransactionTable, transactionalIdWeight } from './transaction-table.ts'
-import { TransitionQueue, type TransitionResult } from './transition-queue.ts'
+import { type DecideTransition, TransitionQueue, type TransitionResult } from './transition-queue.ts'
 import {
   type AddPartitionsCommand,
   decideAddPartitions,
   decideCompleteTransaction,
   decideEndTxn,
+  decideFenceAfterLoss,
   decideForcedAbort,
   decideInitProducerId,
   decideVerifyPartition,
@@ -172,7 +175,7 @@ export class TransactionPartition {
 
   init(id: string, request: InitProducerIdCommand): Promise<TransitionResult> {
     const { idsMax, bounds, metrics } = this.#options
-    return this.#queue.submit(id, (current, context) => {
+    return this.#submit(id, (current, context) => {
       if (current === undefined && request.expected !== undefined && this.#table.hasExpiryGuard) {
         const message = 'fenced a producer whose transactional id may have expired early; create the producer again'
         this.#options.seldomLog.write('warn', id, message, { transactionalId: truncateForAudit(id) })
@@ -193,7 +196,7 @@ export class TransactionPartition {
   /** `connectedAtMs` is when the client's connection was accepted. It is absent if a partition's leader sent the request. */
   add(id: string, request: AddPartitionsCommand, connectedAtMs?: number): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
-    return this.#queue.submit(id, (current, { nowMs }) => {
+    return this.#submit(id, (current, { nowMs }) => {
       const transition = decideAddPartitions(current, request, { nowMs, partitionsMax })
       if (transition.kind !== 'respond') return transition
       if (transition.errorCode === ErrorCode.POLICY_VIOLATION) {
@@ -210,12 +213,12 @@ export class TransactionPartition {
 
   verify(id: string, request: VerifyPartitionCommand): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
-    return this.#queue.submit(id, (current) => decideVerifyPartition(current, request, partitionsMax))
+    return this.#submit(id, (current) => decideVerifyPartition(current, request, partitionsMax))
   }
 
   async end(id: string, request: EndTxnCommand, connectedAtMs: number): Promise<EndTransactionResult> {
     let isStale = false
-    const result = await this.#queue.submit(id, (current, context) => {
+    const result = await this.#submit(id, (current, context) => {
       const transition = decideEndTxn(current, request, context)
       // With transaction version 1, the epoch does not change between transactions, so a delayed EndTxn could end the next one
       // (KAFKA-17754). Reject it if its connection is older than the one that added the partitions.
@@ -244,7 +247,10 @@ export class TransactionPartition {
   async abort(open: ProducerInPartition): Promise<ErrorCode> {
     const row = this.#table.unfinishedOf(open.producerId)
     if (row === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
-    const { errorCode, wrote } = await this.#queue.submit(row.transactionalId, (current, context) => {
+    if (row.metadata.state === 'Ongoing' && this.#predatesLoss(row.offset)) {
+      return (await this.#submit(row.transactionalId, () => responseOnlyTransition(ErrorCode.NONE))).errorCode
+    }
+    const { errorCode, wrote } = await this.#submit(row.transactionalId, (current, context) => {
       const verdict = verdictOn(current, open)
       if (current === undefined || verdict !== ErrorCode.NONE) return responseOnlyTransition(verdict)
       if (current.state === 'PrepareCommit') return responseOnlyTransition(ErrorCode.INVALID_TXN_STATE)
@@ -256,6 +262,26 @@ export class TransactionPartition {
     })
     if (wrote === true) this.#options.metrics.forcedAborts.operator.add()
     return errorCode
+  }
+
+  /** Whether the log has lost records, by an accepted loss or a declared rollback, since the one at this offset was written. */
+  #predatesLoss(offset: number): boolean {
+    const { role, epochs } = this.#options.log
+    const era = epochEraOf(role.epoch)
+    return era > 0 && epochEraOf(epochs.epochAt(asOffset(offset))) < era
+  }
+
+  /** Decides nothing on a state that predates a loss, but fences its producers first (law R9.20). */
+  #submit(id: string, decide: DecideTransition): Promise<TransitionResult> {
+    return this.#queue.submit(id, (current, context) => {
+      const row = this.#table.get(id)
+      if (current === undefined || current !== row?.metadata || !this.#predatesLoss(row.offset))
+        return decide(current, context)
+      if (isPrepared(current)) return { kind: 'wait' }
+      const message = 'fenced the producers of a transactional id, because its coordinator has lost data; restart them'
+      this.#options.seldomLog.write('warn', id, message, { transactionalId: truncateForAudit(id) })
+      return decideFenceAfterLoss(current, context)
+    })
   }
 
   #apply(record: TransactionRecord, offset: number): void {
@@ -325,8 +351,12 @@ export class TransactionPartition {
     for (let attempt = 0; round.isCurrent(); attempt++) {
       await this.#queue.submit(
         transactionalId,
-        (current, { nowMs }) =>
-          current === metadata ? decideCompleteTransaction(current, nowMs) : responseOnlyTransition(ErrorCode.NONE),
+        (current, context) => {
+          if (current !== metadata) return responseOnlyTransition(ErrorCode.NONE)
+          return this.#predatesLoss(offset)
+            ? decideFenceAfterLoss(current, context)
+            : decideCompleteTransaction(current, context.nowMs)
+        },
         true,
       )
       if (round.isCurrent()) await retries.after(attempt)
@@ -365,7 +395,7 @@ export class TransactionPartition {
     const { transactionalId, metadata } = row
     const { producerId, producerEpoch, timeoutMs, startMs } = metadata
     if (metadata.state !== 'Ongoing' || this.#ageReader()(row) <= timeoutMs) return undefined
-    const aborted = this.#queue.submit(transactionalId, (current, context) =>
+    const aborted = this.#submit(transactionalId, (current, context) =>
       current?.state === 'Ongoing' && current.startMs === startMs
         ? decideForcedAbort(current, false, context)
         : responseOnlyTransition(ErrorCode.NONE),

@@ -238,6 +238,33 @@ export function decideCompleteTransaction(current: TransactionMetadata, nowMs: n
   })
 }
 
+/**
+ * Gives a transactional id a new producer id, because the log has lost records since the id's last one (law R9.20). They may have
+ * granted any epoch and begun any transaction, so every running producer is fenced. A prepared transaction must have all of its markers.
+ */
+export function decideFenceAfterLoss(current: TransactionMetadata, context: TransitionContext): TransactionTransition {
+  const { nowMs, freshProducerId } = context
+  if (freshProducerId === undefined) return NEEDS_PRODUCER_ID
+  if (current.state === 'Ongoing') {
+    const aborting = prepareWithBump(current, 'PrepareAbort', true, context)!
+    return { kind: 'wait', next: { ...aborting, nextProducerId: freshProducerId } }
+  }
+  const next: TransactionMetadata = {
+    ...current,
+    state: 'Empty',
+    producerId: freshProducerId,
+    producerEpoch: 0,
+    previousProducerId: current.producerId,
+    nextProducerId: -1,
+    lastProducerEpoch: -1,
+    partitions: EMPTY_PARTITION_SET,
+    topicIds: NO_TOPIC_IDS,
+    startMs: -1,
+    updatedMs: nowMs,
+  }
+  return { kind: 'wait', next }
+}
+
 /** Whether the coordinator will write a marker for the producer's open transaction in this partition. */
 export function willWriteMarkerFor(current: TransactionMetadata, open: ProducerInPartition): boolean {
   if (current.producerId !== open.producerId) return false

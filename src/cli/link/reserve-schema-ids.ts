@@ -4,12 +4,9 @@
 import { FeatureLevel } from '../../base/format-level.ts'
 import type { Random } from '../../env/env.ts'
 import { SCHEMA_ID_MAX } from '../../schema-registry/model.ts'
-import { SKIPPED_SCHEMA_IDS_MIN } from '../../schema-registry/state/ids.ts'
+import { randomSchemaIdLeap } from '../../schema-registry/state/ids.ts'
 import { GLOBAL_CONTEXT } from '../../schema-registry/subjects.ts'
 import type { RegistryClient, VersionJson } from '../schema/registry-client.ts'
-
-/** The source may itself have skipped ids in a restore or failover, so a fixed number would lead to exactly its next id. */
-const RANDOM_IDS_MAX = 1_000_000
 
 /** Resolves to false if the cluster's feature `level` leaves some contexts without a reservation. Throws Failure. */
 export async function reserveSourceSchemaIds(
@@ -18,7 +15,7 @@ export async function reserveSourceSchemaIds(
   random: Random,
 ): Promise<boolean> {
   if (level < FeatureLevel.REGISTRY_OPTIONS) return false
-  const skipped = SKIPPED_SCHEMA_IDS_MIN + random.below(RANDOM_IDS_MAX)
+  const skipped = randomSchemaIdLeap(random)
   const reserve = (context: string, upTo: number) => registry.send('PUT', '/v1/import/reserved-ids', { context, upTo })
   // The source may have contexts that were never copied. Version 0.4.0 accepts this request, but takes the name for an ordinary context.
   const coversAllContexts = level >= FeatureLevel.GLOBAL_ID_RESERVATIONS

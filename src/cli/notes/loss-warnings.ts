@@ -9,8 +9,7 @@ const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
   [
     '__transaction_state',
     'transactions that the coordinator has forgotten are aborted wherever they are still open, even if their commit was acknowledged, ' +
-      'and producers that were fenced may be accepted again. ' +
-      'Restart transactional producers, or their next commit may expose aborted records',
+      'and its running producers are fenced. Restart transactional producers',
   ],
   ['__consumer_offsets', 'groups may go back to older committed offsets, or lose them and follow auto.offset.reset'],
   [
@@ -20,7 +19,7 @@ const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
   ],
   [
     '__chronik_schemas',
-    'the newest schemas may be lost, and their ids may be assigned to other schemas: import them again before clients register any',
+    'the newest schemas may be lost, and records with their ids cannot be decoded until you import them again',
   ],
 ])
 

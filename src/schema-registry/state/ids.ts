@@ -1,10 +1,13 @@
 // Which id a context assigns next. A backup lags behind its cluster, so a restored registry skips the ids that the lost cluster may have
-// assigned after the backup: clients still cache those ids, and records may still carry them.
+// assigned after the backup: clients still cache those ids, and records may still carry them. So does a registry whose log has lost
+// records.
 
+import type { Random } from '../../env/env.ts'
 import type { MinimumSchemaIds } from './records.ts'
 import type { RegistryTable } from './table.ts'
 
-export const SKIPPED_SCHEMA_IDS_MIN = 100_000
+const SKIPPED_SCHEMA_IDS_MIN = 100_000
+const RANDOM_IDS_MAX = 1_000_000
 /**
  * One more id is skipped for each such interval of the backup's age, so that a second restore also skips the ids assigned after the
  * first.
@@ -21,11 +24,19 @@ export function currentMinimumSchemaIds(table: RegistryTable, topicId: string, i
   // Only an empty table counts as new. Ids without an ID_FLOORS record mean a restore from a backup that ended before that record.
   if (table.floors === undefined && table.highestIds.size === 0) return floors
   const leap = SKIPPED_SCHEMA_IDS_MIN + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
+  return skipSchemaIds(table, { ...floors, topicId }, leap)
+}
+
+/** How many ids to skip if another history may have skipped ids from the same highest one. */
+export const randomSchemaIdLeap = (random: Pick<Random, 'below'>): number =>
+  SKIPPED_SCHEMA_IDS_MIN + random.below(RANDOM_IDS_MAX)
+
+export function skipSchemaIds(table: RegistryTable, floors: MinimumSchemaIds, leap: number): MinimumSchemaIds {
   const contexts = [...new Set([...table.highestIds.keys(), ...Object.keys(floors.contexts)])].map(
     (context) => [context, nextSchemaId(table, floors, context) + leap] as const,
   )
   const otherContexts = floors.otherContexts + leap
-  return { topicId, contexts: Object.fromEntries(contexts), otherContexts }
+  return { topicId: floors.topicId, contexts: Object.fromEntries(contexts), otherContexts }
 }
 
 export function nextSchemaId(table: RegistryTable, floors: MinimumSchemaIds, context: string): number {
