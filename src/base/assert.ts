@@ -1,5 +1,5 @@
-// Assertions that stay enabled in production. They guard against programmer errors. A failed assertion ends the process, because
-// state that violates an invariant must not be persisted or acknowledged.
+// Assertions that stay enabled in production. They guard against programmer errors. One that fails in Raft, replication or storage
+// stops the node, whoever the caller is. Elsewhere it may fail only its request or task (decision 0145).
 
 const observers = new Set<(error: AssertionError) => void>()
 
@@ -16,6 +16,11 @@ export class AssertionError extends Error {
 export function observeAssertions(observer: (error: AssertionError) => void): () => void {
   observers.add(observer)
   return () => void observers.delete(observer)
+}
+
+/** Whether the error can only be a programmer's: a failed assertion, or a value that its type excludes. */
+export function isDefect(error: unknown): boolean {
+  return error instanceof AssertionError || error instanceof TypeError
 }
 
 /** Throws unless `condition` holds. Pass a function as `message` to build the text only on failure. */

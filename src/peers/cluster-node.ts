@@ -12,7 +12,7 @@ import type { Connection, NetAddress } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import type { Store } from '../storage/store.ts'
-import { Rpc } from './rpc.ts'
+import { type RpcOptions, Rpc } from './rpc.ts'
 import { DiskHealth, type DiskStalls } from './disk-health.ts'
 import type { ClusterFormation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
@@ -33,7 +33,7 @@ export interface ClusterTiming {
 }
 
 export interface ClusterNodeOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'> & Partial<Pick<Env, 'log'>>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'> & Partial<Pick<Env, 'log'>> & Pick<RpcOptions, 'host'>
   readonly nodeId: NodeId
   readonly store: Pick<
     Store,
@@ -133,6 +133,7 @@ export class ClusterNode {
     this.calls = new Rpc({
       timers: env.timers,
       log: env.log,
+      host: env.host,
       send: (to, frame, lane) => this.#hasRoomForCall(to) && this.send(to, lane, frame),
     })
     const own = { levels, version: VERSION, replicasMax, founders, knownForMs: () => store.levelAge.ms }

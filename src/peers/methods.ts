@@ -38,5 +38,21 @@ export const RpcMethodId = {
   SCHEDULE_COPY_ONCE: 34,
 } as const
 
+/** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */
+export const REPLICATION_RPC_IDS: ReadonlySet<number> = new Set([
+  RpcMethodId.FETCH_RANGE,
+  RpcMethodId.TRANSFER,
+  RpcMethodId.QUORUM,
+  RpcMethodId.SNAPSHOT,
+  RpcMethodId.SUSPECTS,
+  RpcMethodId.LOSSES,
+  RpcMethodId.ACCEPT_LOSS,
+  RpcMethodId.ACCEPT_NEW_DISK,
+  RpcMethodId.CATCH_UPS,
+  RpcMethodId.CATCH_UP_CREDIT,
+  RpcMethodId.VERIFY_REMOTE,
+  RpcMethodId.DISCARD_PERMIT,
+])
+
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */
 export const HIGHEST_RPC_ID = Math.max(...Object.values(RpcMethodId))

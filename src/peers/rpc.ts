@@ -5,12 +5,15 @@
 // ANSWER: u8 kind, u32 call id, u8 status, body (status 0: the result; 1: the error text).
 // Each side numbers its own calls. A response without a pending call is dropped.
 
-import { assert } from '../base/assert.ts'
+import { assert, isDefect } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
-import type { Logger, Timer, Timers } from '../env/env.ts'
+import { messageOfError, stackOfError } from '../base/error-text.ts'
+import type { Host, Logger, Timer, Timers } from '../env/env.ts'
+import { DEFECT_MESSAGE } from '../env/halt-on-defects.ts'
 import type { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from './frame-kinds.ts'
+import { REPLICATION_RPC_IDS } from './methods.ts'
 import type { Lane } from './transport/transport.ts'
 
 /** The node was unreachable, disconnected, timed out or sent no valid response, so the outcome of the call is unknown. */
@@ -41,6 +44,7 @@ export interface RpcTransport {
 export interface RpcOptions {
   readonly timers: Timers
   readonly log?: Pick<Logger, 'error'> | undefined
+  readonly host?: Pick<Host, 'fatal'> | undefined
   readonly send: (to: NodeId, frame: readonly Uint8Array[], lane: Lane) => boolean
 }
 
@@ -63,11 +67,14 @@ export class Rpc implements RpcTransport {
   }
   readonly #timers: Timers
   readonly #log: RpcOptions['log']
+  readonly #host: RpcOptions['host']
   readonly #send: RpcOptions['send']
   /** Keyed by method, then by kind. */
   readonly #handlers = new Map<number, Map<number | undefined, RawRpcHandler>>()
   /** The methods for which each peer has sent a malformed body in its current session. */
   readonly #malformed = new Map<NodeId, Set<number>>()
+  /** The kind of error that each method has logged since it last succeeded. Callers retry, and would flood the log. */
+  readonly #failures = new Map<number, string>()
   readonly #pending = new Map<number, Pending>()
   readonly #inFlight = new Map<NodeId, number>()
   /** The number of sessions with each peer that have ended. */
@@ -78,6 +85,7 @@ export class Rpc implements RpcTransport {
   constructor(options: RpcOptions) {
     this.#timers = options.timers
     this.#log = options.log
+    this.#host = options.host
     this.#send = options.send
   }
 
@@ -188,11 +196,23 @@ export class Rpc implements RpcTransport {
     }
     try {
       answer(0, await handler(from, body))
+      this.#failures.delete(method)
     } catch (error) {
-      answer(1, text(error instanceof Error ? error.message : String(error)))
+      this.#reportFailure(from, method, error)
+      answer(1, text(messageOfError(error)))
     } finally {
       this.#inFlight.set(from, (this.#inFlight.get(from) ?? 1) - 1)
     }
+  }
+
+  #reportFailure(peer: NodeId, method: number, error: unknown): void {
+    if (isDefect(error) && REPLICATION_RPC_IDS.has(method)) this.#host?.fatal(DEFECT_MESSAGE, error)
+    // A CallError is a refusal, or a malformed request that is already logged.
+    if (error instanceof CallError || (this.#closed && !isDefect(error))) return
+    const kind = error instanceof Error ? error.name : typeof error
+    if (this.#failures.get(method) === kind) return
+    this.#failures.set(method, kind)
+    this.#log?.error('an RPC failed unexpectedly', { peer, method, error: stackOfError(error) })
   }
 
   /** Sends a response. If that fails, the caller notices through the lost connection or its timeout. */

@@ -5,10 +5,12 @@ import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
+import { haltOnDefects } from '../env/halt-on-defects.ts'
 import type { PeerDoubt } from '../peers/peer-doubts.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from '../raft/removal.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { declareReplicationMetrics } from '../replication/replication-metrics.ts'
+import { StoreError } from '../storage/store.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { RaftLog } from './raft-log.ts'
 import type {
@@ -31,6 +33,10 @@ export class RaftLogHost implements ReplicatedLogHost {
   readonly #logs = new Map<LogId, RaftLog>()
   readonly #opening = new Map<LogId, Promise<ReplicatedLog>>()
   #closed = false
+
+  static {
+    haltOnDefects(this.prototype, (self) => self.#host)
+  }
 
   /** The caller owns `node`, and must open it before and close it after this host. */
   constructor(options: {
@@ -150,7 +156,8 @@ export class RaftLogHost implements ReplicatedLogHost {
 
   /** Fails with StoreError `storage-full` if a new log cannot be created. A sole voter is the leader when this resolves. */
   open(spec: LogSpec): Promise<ReplicatedLog> {
-    assert(!this.#closed, () => `open ${spec.id} on a closed host`)
+    // The call may have been queued before the node began to stop.
+    if (this.#closed) return Promise.reject(new StoreError('closed', `${spec.id} is opened on a closed host`))
     const open = this.#logs.get(spec.id)
     if (open !== undefined) return Promise.resolve(open)
     return getOrInsert(this.#opening, spec.id, () => this.#open(spec))
@@ -167,7 +174,7 @@ export class RaftLogHost implements ReplicatedLogHost {
         return log
       })
       const [log] = logs
-      assert(log !== undefined && !this.#closed, () => `${id} opened while its host closed`)
+      assert(log !== undefined, () => `${id} opened without a listener`)
       this.#logs.set(id, log)
       // Do not wait for leadership if the sole voter may have lost data, because such a replica never becomes leader (law R5).
       if (group.isSoleVoter && !group.raft.suspect) await whenEstablishedLeader(log)
@@ -222,8 +229,8 @@ export class RaftLogHost implements ReplicatedLogHost {
   /** Flushes accepted appends and closes the logs. Appends that a majority acknowledges in time still commit. The store stays open. */
   async close(): Promise<void> {
     if (this.#closed) return
-    await Promise.allSettled(this.#opening.values())
     this.#closed = true
+    await Promise.allSettled(this.#opening.values())
     for (const log of this.#logs.values()) log.refuseAppends()
     await this.#node.store.flush()
     for (const log of this.#logs.values()) log.end()

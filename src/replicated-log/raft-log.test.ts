@@ -166,7 +166,7 @@ test('the log start advances at most to the commit, and observers are notified',
   log.observe({ onLogStartChanged: (offset) => starts.push(offset) })
   assert.deepEqual(await log.advanceLogStart(asOffset(5)), { kind: 'committed' })
   assert.deepEqual([log.logStart, starts], [5, [5]])
-  await assert.rejects(() => log.advanceLogStart(asOffset(11)), /above the commit/)
+  await assert.rejects(() => log.advanceLogStart(asOffset(11)), /an invariant of a log was violated/)
 })
 
 test('an observer that fails ends the process', async () => {

@@ -1,11 +1,12 @@
 // Implements `ReplicatedLog` on Raft: the view that state machines and partitions have of one group's local replica.
 
-import { assert } from '../base/assert.ts'
+import { assert, isDefect } from '../base/assert.ts'
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { Host } from '../env/env.ts'
+import { DEFECT_MESSAGE, haltingOnDefect, haltOnDefects } from '../env/halt-on-defects.ts'
 import type { RaftGroup } from '../replication/group/group.ts'
 import type { GroupListener } from '../replication/group/group-listener.ts'
 import { tombstoneRetentionOffset } from '../replication/loss/spare.ts'
@@ -26,6 +27,7 @@ import type { AppendResult, CommitOutcome, LogObserver, OnCommit, ReplicatedLog,
 export class RaftLog implements ReplicatedLog, GroupListener {
   readonly id: LogId
   readonly #group: RaftGroup
+  readonly #host: Pick<Host, 'fatal'>
   readonly #waiters: CommitWaiters
   readonly #watch: ElectionMetricsRecorder | undefined
   readonly #observers: LogObserverList
@@ -37,11 +39,16 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   #wasObserved = false
   #state: 'open' | 'closing' | 'ended' = 'open'
 
+  static {
+    haltOnDefects(this.prototype, (self) => self.#host)
+  }
+
   constructor(group: RaftGroup, host: Pick<Host, 'fatal'>, metrics?: LogMetrics) {
     this.id = group.id
     this.#waiters = new CommitWaiters(metrics)
     this.#watch = metrics && new ElectionMetricsRecorder(metrics)
     this.#group = group
+    this.#host = host
     this.#observers = new LogObserverList(host)
     this.#role = roleOf(group)
     this.#highWatermark = group.raft.commit.offset
@@ -129,9 +136,16 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   append(batches: Uint8Array, { expectedEpoch }: { readonly expectedEpoch?: LeaderEpoch } = {}): AppendResult {
     if (this.#state !== 'open') return { kind: 'rejected', reason: 'closed' }
-    const result = this.#group.append(batches, expectedEpoch)
-    if (result.kind === 'accepted') this.#observers.notify((one) => one.onAppended?.(batches))
-    return result
+    try {
+      const result = this.#group.append(batches, expectedEpoch)
+      if (result.kind === 'accepted') this.#observers.notify((one) => one.onAppended?.(batches))
+      return result
+    } catch (error) {
+      if (!isDefect(error)) throw error
+      this.#host.fatal(DEFECT_MESSAGE, error)
+      // Only a halted embedded node gets here. Many callers catch nothing, so an exception would end the program around it.
+      return { kind: 'rejected', reason: 'closed' }
+    }
   }
 
   whenCommitted(position: Position): Promise<CommitOutcome> {
@@ -180,9 +194,15 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   }
 
   async rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined> {
-    if (this.#state !== 'open') return undefined
-    assert(range.to <= this.highWatermark, () => `${this.id}: rewrite to ${range.to} above the commit`)
-    return this.#group.stored.rewriteSegments(range)
+    // A log reset may have lowered the high watermark since the caller chose the range (law R10).
+    if (this.#state !== 'open' || range.to > this.highWatermark) return undefined
+    const rewriter = await this.#group.stored.rewriteSegments(range)
+    if (rewriter === undefined) return undefined
+    return {
+      write: (batches) => haltingOnDefect(this.#host, rewriter.write(batches)),
+      commit: (options) => haltingOnDefect(this.#host, rewriter.commit(options)),
+      abandon: () => haltingOnDefect(this.#host, rewriter.abandon()),
+    }
   }
 
   get tombstonesRemovedBelow(): Offset {
@@ -195,6 +215,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   async advanceLogStart(offset: Offset): Promise<CommitOutcome> {
     if (this.#state !== 'open') return CLOSED
+    if (this.#role.kind !== 'leader') return LOST
     assert(offset <= this.highWatermark, () => `${this.id}: log start ${offset} above the commit`)
     return (await this.#group.advanceLogStart(offset)) ? COMMITTED : LOST
   }

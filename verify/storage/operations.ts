@@ -416,9 +416,7 @@ async function rewriteRange(life: StoreLifetime, log: StoredLog, range: SegmentR
       count(life, counts ? 'rewrite' : 'rewrite void')
     }
   } catch (error) {
-    // Tolerate an assertion error, which occurs if a concurrent operation replaced a batch during the rewrite.
-    const overtaken = error instanceof Error && error.name === 'AssertionError'
-    if (!overtaken) gone(error)
+    gone(error)
   } finally {
     await rewriter.abandon().catch(gone)
   }

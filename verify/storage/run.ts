@@ -407,7 +407,6 @@ class FuzzRun {
 
   #life(store: Store): StoreLifetime {
     const simulation = this.#simulation
-    simulation.defects.expect(/^batch (at \d+(, not| is not)|beyond)|^rewritten up to/)
     const report = (error: unknown): void => {
       this.#failure ??= { error }
     }

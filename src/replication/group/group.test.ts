@@ -55,7 +55,8 @@ test('R2: a step that did not reach storage sends no messages and notifies nobod
   group.takeTrace()
   group.log.saveHardState = () => {}
   const request = { kind: 'vote', term: term(2), candidacy: 7, end: at(1, 5) } as const
-  assert.throws(() => group.receive(2, request), /storage is in term 1, consensus in 2/)
+  group.receive(2, request)
+  assert.match(group.takeTrace().join(), /a step of .* failed: .*storage is in term 1, consensus in 2/)
   assert.deepEqual(group.takeSent(), [])
 })
 

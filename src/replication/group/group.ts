@@ -1,7 +1,7 @@
 // One replica of a Raft group. It carries out the effects of the Raft core in the order that law R2 requires: save term and vote,
 // write the log, send messages, notify the listener.
 
-import { assert } from '../../base/assert.ts'
+import { assert, isDefect } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -127,7 +127,6 @@ export class RaftGroup {
     return this.#raft.voters
   }
 
-  /** The members of `voterSet`. */
   get voters(): readonly Voter[] {
     return this.#raft.voters.members
   }
@@ -217,8 +216,7 @@ export class RaftGroup {
   /** Discards an unrepairable log (law R5). The replica counts as having lost data until it has copied the leader's log. */
   distrust(): void {
     const { role, voters, self } = this.#raft
-    if (role === 'leader' || !hasQuorumWithout(voters, self)) return
-    this.#step({ kind: 'distrust' })
+    if (role !== 'leader' && hasQuorumWithout(voters, self)) this.#step({ kind: 'distrust' })
   }
 
   /** This replica's state, as reported to an operator who decides whether to accept data loss. */
@@ -303,7 +301,6 @@ export class RaftGroup {
     return this.#replicator?.catchUp.describe() ?? []
   }
 
-  /** See `GroupListener.verifyRemote`. */
   verifyRemote(range: SegmentRange): Promise<Offset> | undefined {
     return this.#listener.verifyRemote?.(range)
   }
@@ -326,8 +323,7 @@ export class RaftGroup {
     if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejectedGroupAppend('fenced-epoch')
     // Reject records if too many followers have full disks. Such records could never commit, and would keep the next leader from
     // applying retention.
-    const priority = priorityOfAppend(this.stored.priority, batches)
-    if (priority === 'records') {
+    if (priorityOfAppend(this.stored.priority, batches) === 'records') {
       if (this.#node.lacksSpace(this.voterSet)) return rejectedGroupAppend('storage-full')
       this.#node.throttle.hasProduced = true
     }
@@ -354,7 +350,6 @@ export class RaftGroup {
     return this.#logStarts.wait(offset)
   }
 
-  /** See `LogOpApplier.release`. */
   release(to: Offset): Promise<boolean> {
     return this.#changes.release(to)
   }
@@ -412,14 +407,19 @@ export class RaftGroup {
 
   #step(event: RaftEvent<WireBatch>): void {
     if (this.#closed) return
-    const before = this.#raft.deadlineMs
-    const effects = this.#raft.step(event)
-    const { votersChanged, roleChanged } = effects
-    this.#applyEffects(effects)
-    if (this.#raft.deadlineMs !== before) this.#node.deadlineMoved(this)
-    this.#node.observer?.stepped(this)
-    if (votersChanged) this.#votersChanged()
-    if (roleChanged && this.#raft.role !== 'leader') this.peers.leadershipEnded()
+    try {
+      const before = this.#raft.deadlineMs
+      const effects = this.#raft.step(event)
+      const { votersChanged, roleChanged } = effects
+      this.#applyEffects(effects)
+      if (this.#raft.deadlineMs !== before) this.#node.deadlineMoved(this)
+      this.#node.observer?.stepped(this)
+      if (votersChanged) this.#votersChanged()
+      if (roleChanged && this.#raft.role !== 'leader') this.peers.leadershipEnded()
+    } catch (error) {
+      if (!isDefect(error)) throw error
+      this.#node.failed(`a step of ${this.id}`, error)
+    }
   }
 
   #votersChanged(): void {

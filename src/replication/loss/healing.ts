@@ -13,6 +13,7 @@
 //
 // If the leader has the range only in tiered storage, the replica deletes its local copy too.
 
+import { isDefect } from '../../base/assert.ts'
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { RepairState } from '../../base/features/scrub-terms.ts'
 import type { Position } from '../../base/position.ts'
@@ -205,6 +206,7 @@ export class ReplicaRepairer {
     try {
       await stored.reread()
     } catch (error) {
+      if (isDefect(error)) return this.#options.failed(`the repair of ${id}`, error)
       this.#options.env.log?.warn('an unreadable replica could not be read again', { log: id, error: String(error) })
     }
   }
@@ -309,7 +311,8 @@ export class ReplicaRepairer {
   }
 
   #warnNotYet({ id }: RaftGroup, error: unknown): undefined {
-    this.#options.env.log?.warn('a damaged replica could not be repaired yet', { log: id, error: String(error) })
+    if (isDefect(error)) this.#options.failed(`the repair of ${id}`, error)
+    else this.#options.env.log?.warn('a damaged replica could not be repaired yet', { log: id, error: String(error) })
   }
 
   async #askForSnapshot({ id }: RaftGroup, leader: NodeId): Promise<void> {

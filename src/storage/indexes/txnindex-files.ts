@@ -5,6 +5,7 @@
 import type { Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Host, Logger } from '../../env/env.ts'
+import { haltOnDefects } from '../../env/halt-on-defects.ts'
 import { isDiskError, readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
 import { listIfExists } from '../segments/log-files.ts'
 import { TXNINDEX_CHECKPOINT, txnIndexName } from '../segments/segment-files.ts'
@@ -28,6 +29,10 @@ export class TxnIndexFiles implements TxnIndexStore {
   #discarding = 0
   /** Operations run one at a time, in order. */
   #last: Promise<unknown> = NOTHING_QUEUED
+
+  static {
+    haltOnDefects(this.prototype, (self) => self.#options.host)
+  }
 
   /** `mayExist` is false if no earlier process can have left a checkpoint. */
   constructor(options: TxnIndexFilesOptions, directory: string, mayExist: boolean) {

@@ -13,6 +13,7 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Env, Logger } from '../../env/env.ts'
+import { haltOnDefects } from '../../env/halt-on-defects.ts'
 import { RetryLoop } from '../../env/retry.ts'
 import { ByteReader, ByteWriter, FormatError } from '../byte-io.ts'
 import { isDiskError, readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
@@ -27,6 +28,7 @@ export const SNAPSHOT_HEADER_BYTES = 28
 
 export interface SnapshotFilesOptions {
   readonly disk: Disk
+  readonly host: Pick<Env['host'], 'fatal'>
   readonly time: Pick<Env, 'clock' | 'timers'>
   readonly isClosed: () => boolean
   readonly logger: Logger
@@ -48,6 +50,10 @@ export class SnapshotFiles implements LogSnapshotStore {
   #settled: Position | undefined
   /** The position of the last snapshot received from another replica. That snapshot is kept until the log reaches its position. */
   #adopted: Position | undefined
+
+  static {
+    haltOnDefects(this.prototype, (self) => self.#options.host)
+  }
 
   constructor(options: SnapshotFilesOptions, log: StoredLog, directory: string) {
     this.#options = options

@@ -310,7 +310,6 @@ test('a repair succeeds if the leader has the damaged range only from its log st
 
 test('a repair rejects batches that do not match the log or were not requested', async () => {
   const world = new StoreTestMachine()
-  world.simulation.defects.expect(/nothing to repair|repair from 1|repair beyond 4/)
   const { log, sent } = await damagedLog(world)
   await assert.rejects(world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))), /nothing to repair/)
   await assert.rejects(readOne(world, log, 2), isCorrupt)

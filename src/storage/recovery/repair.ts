@@ -105,7 +105,7 @@ export class SegmentRepairs {
   async #repair(log: Log, batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset> {
     const from = summary[0]?.baseOffset
     const damage = from === undefined ? undefined : log.damages.at(from)
-    assert(from !== undefined && damage !== undefined, () => `nothing to repair from ${from} in ${log.id}`)
+    requireFit(from !== undefined && damage !== undefined, () => `nothing to repair from ${from} in ${log.id}`)
     const job = await this.#job(log, damage, from)
     if (job === undefined) return damage.from
     const fitting = upTo(damage.to, batches, summary)
@@ -132,7 +132,7 @@ export class SegmentRepairs {
     // The leader's batches may start after the damage begins, if its log start offset is higher. A gap below the local start offset
     // is never read, so it is covered with an empty batch.
     const filled = from > damage.from && from <= log.localStart && from < damage.to
-    assert(from === damage.from || filled, () => `repair from ${from}, the damage is at ${damage.from}`)
+    requireFit(from === damage.from || filled, () => `repair from ${from}, the damage is at ${damage.from}`)
     await this.#ensureDirectory(log.path)
     this.#admit(segment.bytes)
     const rewrite = await SegmentRewrite.begin(this.#disk, log.path, {
@@ -194,6 +194,11 @@ export class SegmentRepairs {
   }
 }
 
+/** Not an assertion: the batches come from a peer, and the damage may have changed while they were fetched. */
+function requireFit(fits: boolean, problem: () => string): asserts fits {
+  if (!fits) throw new StoreError('corrupt', problem())
+}
+
 /** If the last batch is a filler (an empty batch left by the leader's compaction) that extends past the damage, trims it to end at `to`. */
 function upTo(
   to: Offset,
@@ -215,8 +220,8 @@ function checkBatches(log: Log, job: Job, batches: Uint8Array, summary: readonly
   let { next } = job
   let at = 0
   for (const batch of summary) {
-    assert(batch.baseOffset === next, () => `repair with a batch at ${batch.baseOffset}, not ${next}`)
-    assert(batch.lastOffset < job.damage.to, () => `repair beyond ${job.damage.to}`)
+    requireFit(batch.baseOffset === next, () => `repair with a batch at ${batch.baseOffset}, not ${next}`)
+    requireFit(batch.lastOffset < job.damage.to, () => `repair beyond ${job.damage.to}`)
     const crc = crc32c(batches.subarray(at + ATTRIBUTES_FIELD_POS, at + batch.bytes))
     const epoch = leaderEpochAt(batches, at)
     const known = batch.lastOffset < log.logStart || epoch === log.epochs.epochAt(next)

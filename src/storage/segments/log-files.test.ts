@@ -76,7 +76,11 @@ async function oneSegment(world: StoreTestMachine) {
     tail: new LogTail(new TailCache(host, 0)),
     reads: new LogReadPath(reader, new ReadAheadCache(world.env.timers, Infinity)),
     snapshots: (owner, directory) =>
-      new SnapshotFiles({ disk, time: world.env, isClosed: () => false, logger, ready }, owner, directory),
+      new SnapshotFiles(
+        { disk, time: world.env, host: world.env.host, isClosed: () => false, logger, ready },
+        owner,
+        directory,
+      ),
     txnIndex: new TxnIndexFiles({ disk, logger, ready, host: world.env.host }, path, false),
     created: true,
   })

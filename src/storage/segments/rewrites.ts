@@ -29,12 +29,14 @@ export class CompactionRewrites {
     const replaced = sealedSegments(log, range)
     const first = replaced[0]
     if (this.#closed || first === undefined || range.to > log.durable.offset) return undefined
+    const { truncations } = log
     const file = await withStoreErrors(log, () =>
       SegmentRewrite.begin(this.#disk, log.path, { base: first.baseOffset, revision: log.files.nextRevision(first) }),
     )
     const rewriter: Rewriter = new Rewriter(log, replaced, file, {
       admit: this.#admit,
       ended: () => this.#open.delete(rewriter),
+      hasLogChanged: () => log.truncations !== truncations,
     })
     this.#open.add(rewriter)
     if (this.#closed) {
@@ -80,6 +82,7 @@ class Rewriter implements SegmentRewriter {
   readonly #file: SegmentRewrite
   readonly #admit: (bytes: number) => void
   readonly #ended: () => void
+  readonly #hasLogChanged: () => boolean
   readonly #end: Offset
   #next: Offset
   #maxTimestampMs = -1
@@ -91,13 +94,18 @@ class Rewriter implements SegmentRewriter {
     log: Log,
     replaced: readonly SegmentState[],
     file: SegmentRewrite,
-    hooks: { readonly admit: (bytes: number) => void; readonly ended: () => void },
+    hooks: {
+      readonly admit: (bytes: number) => void
+      readonly ended: () => void
+      readonly hasLogChanged: () => boolean
+    },
   ) {
     this.#log = log
     this.#replaced = replaced
     this.#file = file
     this.#admit = hooks.admit
     this.#ended = hooks.ended
+    this.#hasLogChanged = hooks.hasLogChanged
     this.#next = replaced[0]!.baseOffset
     this.#end = replaced.at(-1)!.endOffset
   }
@@ -108,12 +116,12 @@ class Rewriter implements SegmentRewriter {
       this.#admit(batches.length)
       let at = 0
       for (const batch of summarizeBatches(batches)) {
-        assert(batch.baseOffset === this.#next, () => `batch at ${batch.baseOffset}, not ${this.#next}`)
-        assert(batch.lastOffset < this.#end, () => `batch beyond ${this.#end}`)
+        this.#assertFit(batch.baseOffset === this.#next, () => `batch at ${batch.baseOffset}, not ${this.#next}`)
+        this.#assertFit(batch.lastOffset < this.#end, () => `batch beyond ${this.#end}`)
         const known = batch.baseOffset >= this.#log.logStart
         const epoch = this.#log.epochs.epochAt(batch.baseOffset)
         const right = leaderEpochAt(batches, at) === epoch && this.#log.epochs.epochAt(batch.lastOffset) === epoch
-        assert(!known || right, () => `batch at ${batch.baseOffset} is not of epoch ${epoch}`)
+        this.#assertFit(!known || right, () => `batch at ${batch.baseOffset} is not of epoch ${epoch}`)
         at += batch.bytes
         this.#next = asOffset(batch.lastOffset + 1)
         this.#maxTimestampMs = Math.max(this.#maxTimestampMs, batch.maxTimestampMs)
@@ -125,7 +133,7 @@ class Rewriter implements SegmentRewriter {
   commit(options: { readonly tombstonesRemovedBelow: Offset }): Promise<boolean> {
     return this.#after(async () => {
       this.#checkOpen()
-      assert(this.#next === this.#end, () => `rewritten up to ${this.#next}, not ${this.#end}`)
+      this.#assertFit(this.#next === this.#end, () => `rewritten up to ${this.#next}, not ${this.#end}`)
       await withStoreErrors(this.#log, () => this.#file.finish())
       this.#close()
       const counts = await this.#log.replaceSegments({
@@ -147,6 +155,12 @@ class Rewriter implements SegmentRewriter {
       this.#close()
       await withStoreErrors(this.#log, () => this.#file.abandon())
     })
+  }
+
+  /** Batches that don't fit are the caller's mistake, unless a truncation, install or repair has changed what it was reading. */
+  #assertFit(fits: boolean, problem: () => string): void {
+    if (!fits && this.#hasLogChanged()) throw new StoreError('closed', `the log changed under a rewrite: ${problem()}`)
+    assert(fits, problem)
   }
 
   #close(): void {
