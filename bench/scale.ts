@@ -1,6 +1,7 @@
 // Takes three nodes with many partitions through creation, a failover, a restart of all nodes and a rolling restart. After each step,
 // every partition must accept a write, no live node may have been declared down, and the cluster must go quiet.
-//   node bench/scale.ts [--partitions 49000] [--steps failover,restart,rolling,idle,connections] [--checkout DIR] [--set K=V]… [--keep DIR]
+//   node bench/scale.ts [--partitions 49000] [--steps what-if,failover,restart,rolling,idle,connections] [--checkout DIR]
+//     [--set K=V]… [--keep DIR]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -117,6 +118,22 @@ async function restartEach(): Promise<void> {
   }
 }
 
+/** Two of three nodes are assumed lost, so the response lists every partition. */
+async function measureWhatIf(): Promise<void> {
+  const timed = async (route: string): Promise<number> => {
+    const sinceMs = performance.now()
+    const response = await fetch(`http://127.0.0.1:${cluster.httpPort(1)}${route}`)
+    assert.ok(response.ok, await response.text())
+    return performance.now() - sinceMs
+  }
+  await timed('/livez')
+  const prediction = timed('/api/v1/cluster/what-if?nodes=2,3')
+  let longestMs = 0
+  do longestMs = Math.max(longestMs, await timed('/livez'))
+  while ((await Promise.race([prediction, sleep(1)])) === undefined)
+  console.log(`what-if: ${(await prediction).toFixed(0)} ms; the longest /livez meanwhile: ${longestMs.toFixed(0)} ms`)
+}
+
 async function openConnections(): Promise<void> {
   const sinceMs = performance.now()
   const { network } = nodeEnv()
@@ -135,6 +152,7 @@ try {
   await writer.writeToAll(STEP_MS_MAX)
   if (steps.has('idle')) console.log(`ten busy partitions alone: ${await measureP99()}`)
   await step('create', () => writer.create(partitions))
+  if (steps.has('what-if')) await measureWhatIf()
   if (steps.has('failover')) await step('kill one', () => end(3, 'kill'))
   if (steps.has('restart')) {
     await step('kill all', async () => {

@@ -125,6 +125,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/base/text/point-in-time.ts',
   'src/base/text/primitive-formats.ts',
   'src/base/features/schedule-terms.ts',
+  'src/base/features/survival-text.ts',
   'src/base/two-replicas.ts',
   'src/admin/api-path.ts',
   'src/query/search.ts',

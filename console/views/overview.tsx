@@ -1,5 +1,6 @@
 // The cluster overview: write availability, node roles, throughput and recent events.
 
+import { rackSurvivalSentences } from '../../src/base/features/survival-text.ts'
 import type { ClusterStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
@@ -53,6 +54,11 @@ function State({ cluster }: { readonly cluster: ClusterStatus }) {
     <section class={`verdict ${mood}`} aria-label="State of the cluster">
       <p class="headline">{headline}</p>
       <p class="detail">{detail}</p>
+      {rackSurvivalSentences(cluster).map((sentence) => (
+        <p class="detail" key={sentence}>
+          {sentence}
+        </p>
+      ))}
       {troubles.length > 0 && (
         <ul>
           {troubles.map((trouble) => (

@@ -118,3 +118,13 @@ test('partitions with two replicas are a problem although all nodes are up', () 
     /^12 partitions have two replicas/,
   )
 })
+
+test('a cluster in several racks is a warning unless it survives the loss of each', () => {
+  const moodOf = (...verdicts: boolean[]): string => {
+    const none = { offline: 0, underMinInSync: 0, topics: [], topicCount: 0 }
+    const racks = verdicts.map((survives, i) => ({ ...none, rack: `r${i}`, survives, losesController: !survives }))
+    return summarizeHealth({ ...cluster([true, true, true]), survival: { racks, misplaced: { user: 0, internal: 0 } } })
+      .mood
+  }
+  assert.deepEqual([moodOf(true, true, true), moodOf(true, false), moodOf(false)], ['good', 'warn', 'good'])
+})

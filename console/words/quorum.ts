@@ -18,7 +18,7 @@ export function groupNodesByMachine(nodes: readonly NodeStatus[]): NodeStatus[][
   return [...new Set(names)].map((name) => nodes.filter((_, i) => names[i] === name))
 }
 
-export function summarizeHealth({ nodes, partitions, controller, spareNodes }: ClusterStatus): HealthSummary {
+export function summarizeHealth({ nodes, partitions, controller, spareNodes, survival }: ClusterStatus): HealthSummary {
   const machines = groupNodesByMachine(nodes)
   const unit = machines.length < nodes.length ? 'machine' : 'node'
   const up = machines.filter((shards) => shards.every((node) => node.up)).length
@@ -57,7 +57,9 @@ export function summarizeHealth({ nodes, partitions, controller, spareNodes }: C
   }
   const { mood, detail } = outlook(machines.length, up, { unit, spareVoters: votersUp - majority, spare: spareNodes })
   const isDegraded = nodes.some(({ health }) => health !== undefined && health.causes.length > 0)
-  return { headline, detail, mood: isDegraded ? 'warn' : mood }
+  const racks = survival?.racks ?? []
+  const dependsOnRack = racks.length > 1 && racks.some(({ survives }) => !survives)
+  return { headline, detail, mood: isDegraded || dependsOnRack ? 'warn' : mood }
 }
 
 function headlineOf(

@@ -53,6 +53,21 @@ tests:
         exp_samples:
           - { labels: '{alertname="ChronikTwoReplicas", job="chronik-ill"}', value: 1 }
 
+  - name: depends on one rack
+    interval: 1m
+    input_series:
+      - { series: 'chronik_survives_rack_loss{job="chronik", instance="a", rack="only"}', values: 0x40 }
+      # The controller moves from a to b, and one scrape finds none.
+      - { series: 'chronik_survives_rack_loss{job="chronik-ill", instance="a", rack="x"}', values: 0x19 stale }
+      - { series: 'chronik_survives_rack_loss{job="chronik-ill", instance="a", rack="y"}', values: 1x19 stale }
+      - { series: 'chronik_survives_rack_loss{job="chronik-ill", instance="b", rack="x"}', values: _x21 0x19 }
+      - { series: 'chronik_survives_rack_loss{job="chronik-ill", instance="b", rack="y"}', values: _x21 1x19 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="ChronikDependsOnOneRack", job="chronik-ill"}', value: 1 }
+
   - name: stuck reassignment, stuck removal
     interval: 1m
     input_series:

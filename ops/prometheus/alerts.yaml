@@ -69,6 +69,18 @@ groups:
             nodes is down, also in a rolling restart.
           runbook: docs/operations/alerts.md#chroniktworeplicas
 
+      - alert: ChronikDependsOnOneRack
+        # A cluster in a single rack is not meant to survive its loss. The range bridges a change of the controller.
+        expr: >-
+          max by (job, rack) (max_over_time(chronik_survives_rack_loss[2m])) == 0
+          and on (job) count by (job) (max by (job, rack) (max_over_time(chronik_survives_rack_loss[2m]))) > 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the cluster would not survive the loss of rack {{ $labels.rack }}"
+          description: Without this rack, partitions would refuse writes, or there would be no controller. "chronik cluster status" says what to do.
+          runbook: docs/operations/alerts.md#chronikdependsononerack
+
       - alert: ChronikNodeDown
         expr: up{job=~"chronik.*"} == 0
         for: 1m

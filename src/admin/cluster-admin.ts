@@ -10,6 +10,7 @@ export interface ClusterAdmin {
   /** Reassignments, balancing and node removal. Unlike the other queries, these contact other nodes. */
   readonly scaling: ScalingAdmin
   view(): ClusterOverview
+  metadataQuorum(): MetadataQuorumView
   topics(): Iterable<string>
   topic(name: string): TopicView | undefined
   /** 0 for a topic that does not exist. */
@@ -68,6 +69,12 @@ export interface ClusterOverview {
   readonly level?: FeatureLevelView
   /** Absent unless replicas on this node may have lost acknowledged data. */
   readonly suspects?: DamagedReplicaCounts
+}
+
+export interface MetadataQuorumView {
+  /** The voters of the metadata log: one set, or the old and the new one while they change. */
+  readonly sets: readonly (readonly number[])[]
+  readonly inSync: readonly number[]
 }
 
 /** Feature levels (`base/format-level.ts`). */

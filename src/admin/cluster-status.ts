@@ -1,6 +1,6 @@
 // Computes the cluster status, with partition health totals and leader counts per node, and the paginated partition list.
 
-import { majorityOf } from '../base/voter-set.ts'
+import type { Survival } from '../base/features/survival-text.ts'
 import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
 import {
@@ -13,12 +13,15 @@ import {
   votingReplicas,
 } from './cluster-admin.ts'
 import { selectSortedNamePage } from './names.ts'
+import { SurvivalTally } from './survival/survival-tally.ts'
 
 export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
   readonly nodes: readonly NodeStatus[]
   readonly partitions: PartitionTotals
   /** How many more nodes, whichever they are, can fail while every partition stays writable. */
   readonly spareNodes: number
+  /** Absent from the responses of versions up to 0.5. */
+  readonly survival?: Survival
 }
 
 export interface NodeStatus extends NodeView {
@@ -69,10 +72,8 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
   const behind = new Map<number, number>()
   const counts = { topics: 0, total: 0, underReplicated: 0, underMinInSync: 0, offline: 0 }
   const view = admin.view()
-  const up = new Set(view.nodes.filter((node) => node.up).map(({ nodeId }) => nodeId))
   const turns = new Turns(timers)
-  const voters = view.nodes.filter(({ role }) => role !== 'learner').map(({ nodeId }) => nodeId)
-  let spareNodes = spareVoters(voters, up)
+  const tally = new SurvivalTally(admin)
   let reassigning = 0
   let twoReplicas = 0
   const add = (to: Map<number, number>, nodeId: number): void => {
@@ -92,7 +93,7 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
       for (const nodeId of votingReplicas(partition)) {
         if (!partition.isr.includes(nodeId)) add(behind, nodeId)
       }
-      spareNodes = Math.min(spareNodes, spareReplicas(partition, up))
+      tally.add(topic, partition)
     }
   }
   const nodes = view.nodes
@@ -104,17 +105,7 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
       behind: behind.get(node.nodeId) ?? 0,
     }))
   const partitions = { ...counts, ...(reassigning > 0 && { reassigning }), ...(twoReplicas > 0 && { twoReplicas }) }
-  return { ...view, nodes, partitions, spareNodes: Math.max(0, spareNodes) }
-}
-
-/** How many replicas can fail before writes are rejected, for lack of a majority or because of `min.insync.replicas`. */
-function spareReplicas(partition: PartitionView, up: ReadonlySet<number>): number {
-  const { isr, minInSync } = partition
-  return Math.min(spareVoters(votingReplicas(partition), up), isr.length - minInSync)
-}
-
-function spareVoters(voters: readonly number[], up: ReadonlySet<number>): number {
-  return voters.filter((nodeId) => up.has(nodeId)).length - majorityOf(voters.length)
+  return { ...view, nodes, partitions, ...tally.result() }
 }
 
 /** Returns one page of partitions, sorted by topic name (by code unit) and then by index. */

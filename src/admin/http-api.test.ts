@@ -96,7 +96,11 @@ describe('status', () => {
     assert.deepEqual([clusterId, nodeId], ['fake', 1])
     assert.deepEqual(controller, { leader: 2, epoch: 7 })
     assert.deepEqual(partitions, { topics: 2, total: 4, underReplicated: 2, underMinInSync: 1, offline: 1 })
-    assert.deepEqual(rest, { spareNodes: 0, level: { inForce: 1, known: 2 } })
+    assert.deepEqual(rest, {
+      spareNodes: 0,
+      survival: { racks: [], misplaced: { user: 0, internal: 0 } },
+      level: { inForce: 1, known: 2 },
+    })
     const counts = (nodes as { nodeId: number; leaders: number; replicas: number }[]).map(
       ({ nodeId: id, leaders, replicas }) => [id, leaders, replicas],
     )

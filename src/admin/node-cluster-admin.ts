@@ -9,6 +9,7 @@ import type {
   ClusterOverview as AdminView,
   NodeDrainResult,
   MetadataBackupSnapshot,
+  MetadataQuorumView,
   NodeView,
   PartitionView,
   TieredPartitionView,
@@ -81,8 +82,7 @@ export interface NodeClusterAdminOptions {
   readonly moves: LeaderMover
   readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
-  /** During a membership change, includes the voters of both configurations. */
-  readonly metadataVoters: () => readonly NodeId[]
+  readonly metadataQuorum: () => MetadataQuorumView
   readonly scaling: ScalingAdmin
 }
 
@@ -101,7 +101,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const { nodeId, metadata, controllerEpoch, facts } = this.#parts
     const suspects = this.#parts.suspects()
     const { clusterId, brokers, members } = metadata.image
-    const voters = this.#parts.metadataVoters()
+    const voters = this.metadataQuorum().sets.flat()
     const hasShards = [...members.values()].some(({ machine }) => machine !== null)
     const joining = [...members.keys()].filter((id) => !brokers.has(String(id)))
     return {
@@ -121,6 +121,10 @@ export class NodeClusterAdmin implements ClusterAdmin {
       level: { inForce: activeFeatureLevelOf(metadata.image), known: metadata.knownLevels.max },
       ...(suspects === undefined ? {} : { suspects }),
     }
+  }
+
+  metadataQuorum(): MetadataQuorumView {
+    return this.#parts.metadataQuorum()
   }
 
   topics(): Iterable<string> {

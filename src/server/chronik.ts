@@ -401,7 +401,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   broker.serve()
   health.start()
   const moves = isCluster ? new ClusterLeaderMover({ env, host, controller }) : SINGLE_NODE_LEADER_MOVER
-  const admin = createClusterAdmin({ env, nodeId, node, health, suspects, controller, broker, log, moves, scaling })
+  const admin = createClusterAdmin({ ...shared, node, health, suspects, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
   const scrub = openScrub({ ...shared, store, replication, closing })

@@ -2,7 +2,9 @@
 
 import { type LeaderMover, NodeClusterAdmin, type PeerNodeStatus } from '../admin/node-cluster-admin.ts'
 import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'
+import { declareSurvivalMetrics } from '../admin/survival/survival-metrics.ts'
 import type { NodeId } from '../base/brand.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { SuspectReplicaMonitor } from '../broker/suspects.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -22,9 +24,10 @@ export function createClusterAdmin(parts: {
   readonly log: ReplicatedLog
   readonly moves: LeaderMover
   readonly scaling: ScalingAdmin
+  readonly metrics: Metrics
 }): NodeClusterAdmin {
   const { env, nodeId, node, suspects, controller, broker, log, moves, scaling } = parts
-  return new NodeClusterAdmin({
+  const admin = new NodeClusterAdmin({
     timers: env.timers,
     nodeId,
     metadata: controller,
@@ -34,10 +37,12 @@ export function createClusterAdmin(parts: {
     facts: (of) => factsOf(of, { nodeId, node, controller, health: parts.health }),
     moves,
     scaling,
-    metadataVoters: () => log.voters,
+    metadataQuorum: () => ({ sets: log.voterSet.sets, inSync: node.isr.inSync(log.id, log.voters) }),
     suspects: () => suspects.view(),
     buildOf: (peer) => node.cluster.buildOf(peer),
   })
+  declareSurvivalMetrics(parts.metrics, admin, env.timers)
+  return admin
 }
 
 function factsOf(

@@ -1,5 +1,6 @@
 // Decides whether a node that is shutting down may stop, from what it knows about the other nodes and about each of its logs.
 
+import { availabilityWith } from '../base/availability.ts'
 import type { NodeId } from '../base/brand.ts'
 import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 
@@ -41,9 +42,9 @@ export function assessReplicaShutdown(
   if (upWithIt < majority) return 'lost'
   // Ignore a minimum ISR that the other replicas could never meet, or that is not met even with this node.
   const isAsked = minInSync <= others.length && minInSync <= upWithIt
-  const asked = isAsked ? Math.max(majority, minInSync) : majority
+  const quorum = { voters: others.length + 1, minInSync: isAsked ? minInSync : 1 }
   const left = (inSync ?? others).filter((node) => nodes.staying.has(node)).length
-  if (left >= asked) return 'spare'
+  if (availabilityWith(quorum, left) === 'writable') return 'spare'
   return inSync === undefined ? 'unled' : 'needed'
 }
 

@@ -42,12 +42,31 @@ function growingPart(seed: number): Part {
   const released = node('--test verify/members/processes.ts')
   const underLoad = (runs: number, from: number): Command =>
     node(`verify/members/under-load.ts --runs ${runs} --seed ${from}`)
+  const zones = (args: string): Command => node(`verify/zones/main.ts --from ${seed} ${args}`)
   return {
     name: 'growing',
     what: 'clusters grow and shrink: in simulated time, and as real processes on data of an earlier release',
-    gate: [slot(15, simulated), slot(95, released, underLoad(1, seed), chaos(`reassign --seed ${seed}`))],
+    gate: [
+      slot(15, simulated),
+      slot(
+        95,
+        released,
+        underLoad(1, seed),
+        chaos(`reassign --seed ${seed}`),
+        zones('--seeds 400'),
+        zones('--losses --seeds 7'),
+      ),
+    ],
     // Only seed 1 replaces all of the first nodes.
-    soak: [simulated, released, underLoad(1, 1), underLoad(9, seed), chaos(`reassign --repeat 3 --seed ${seed}`)],
+    soak: [
+      simulated,
+      released,
+      underLoad(1, 1),
+      underLoad(9, seed),
+      chaos(`reassign --repeat 3 --seed ${seed}`),
+      zones('--seeds 1000'),
+      zones('--losses --seeds 20'),
+    ],
     sample: [simulated],
   }
 }

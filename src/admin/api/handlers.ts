@@ -13,6 +13,7 @@ import { queueListHandlers } from './handlers/queue-lists.ts'
 import { queueHandlers } from './handlers/queues.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
+import { survivalHandlers } from './handlers/survival.ts'
 import { scheduleHandlers } from './handlers/schedules.ts'
 import { scrubHandlers } from './handlers/scrub.ts'
 import { securityHandlers } from './handlers/security.ts'
@@ -28,6 +29,7 @@ import { type Operations, operations } from './operations.ts'
 
 export const handlers: Handlers<Operations> = {
   ...clusterHandlers,
+  ...survivalHandlers,
   ...scalingHandlers,
   ...scrubHandlers,
   ...tierHandlers,

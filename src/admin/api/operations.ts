@@ -14,6 +14,7 @@ import { queueListOperations } from './operations/queue-lists.ts'
 import { queueOperations } from './operations/queues.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
+import { survivalOperations } from './operations/survival.ts'
 import { scheduleOperations } from './operations/schedules.ts'
 import { scrubOperations } from './operations/scrub.ts'
 import { securityOperations } from './operations/security.ts'
@@ -26,6 +27,7 @@ import { monitoringOperations } from './operations/watch.ts'
 
 export const operations = {
   ...clusterOperations,
+  ...survivalOperations,
   ...scalingOperations,
   ...scrubOperations,
   ...tierOperations,

@@ -53,7 +53,7 @@ function mayDescribeAll(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>):
   return true
 }
 
-/** Hides the names of the damaged topics that the caller may not describe. */
+/** Hides the names of the topics that the caller may not describe. */
 export function visibleStatus(status: ClusterStatus, may: IsAuthorized): ClusterStatus {
   const visible = <T extends { readonly topic: string | null }>(range: T): T =>
     range.topic === null || mayDescribeTopic(may, range.topic) ? range : { ...range, topic: null }
@@ -62,7 +62,13 @@ export function visibleStatus(status: ClusterStatus, may: IsAuthorized): Cluster
     ...(node.damage && { damage: { ...node.damage, ranges: node.damage.ranges.map(visible) } }),
     ...(node.bucket && { bucket: { ...node.bucket, damaged: node.bucket.damaged.map(visible) } }),
   }))
-  return { ...status, nodes }
+  const { survival } = status
+  if (survival === undefined) return { ...status, nodes }
+  const racks = survival.racks.map((one) => ({
+    ...one,
+    topics: one.topics.filter((name) => mayDescribeTopic(may, name)),
+  }))
+  return { ...status, nodes, survival: { ...survival, racks } }
 }
 
 export function seriesFilter(may: IsAuthorized): SeriesFilter {

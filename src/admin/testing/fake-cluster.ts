@@ -9,6 +9,7 @@ import type {
   NodeDrainResult,
   FeatureLevelView,
   MetadataBackupSnapshot,
+  MetadataQuorumView,
   NodeView,
   PartitionView,
   DamagedReplicaCounts,
@@ -59,6 +60,14 @@ export class FakeCluster implements ClusterAdmin {
     const { nodes, suspects, level } = this
     const some = suspects === undefined ? {} : { suspects }
     return { clusterId: 'fake', nodeId: 1, controller, nodes, level, ...some }
+  }
+
+  metadataQuorum(): MetadataQuorumView {
+    const voters = this.nodes.filter(({ role }) => role !== 'learner')
+    return {
+      sets: [voters.map(({ nodeId }) => nodeId)],
+      inSync: voters.flatMap(({ nodeId, up }) => (up ? nodeId : [])),
+    }
   }
 
   topics(): Iterable<string> {

@@ -23,6 +23,7 @@ import { clusterRemoveCommand } from './cluster-remove.ts'
 import { clusterScrubCommand } from './cluster-scrub.ts'
 import { clusterUpgradeCommand } from './cluster-upgrade.ts'
 import { clusterWaitCommand } from './cluster-wait.ts'
+import { clusterWhatIfCommand } from './cluster-what-if.ts'
 
 type World = () => AdminCliContext
 
@@ -32,6 +33,7 @@ export function command(world: World = realAdminCliContext): Command {
       'Shows cluster status, moves partitions and their leadership, removes nodes, and supports rolling restarts and upgrades.',
     )
     .addCommand(status(world))
+    .addCommand(clusterWhatIfCommand(world))
     .addCommand(transferLeader(world))
     .addCommand(drain(world))
     .addCommand(clusterBalanceCommand(world))
@@ -53,7 +55,7 @@ interface StatusGiven extends AdminConnectionOptions {
 
 function status(world: World): Command {
   return addAdminConnectionOptions(new Command('status'))
-    .description('Shows the nodes, the controller and the health of the partitions.')
+    .description('Shows the nodes, the controller, the health of the partitions, and what the cluster survives.')
     .option('--json', 'print one JSON object')
     .option('--partitions', 'also list every partition')
     .option('--topic <name>', 'list the partitions of this topic')

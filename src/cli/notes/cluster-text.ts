@@ -1,6 +1,7 @@
 // Formats the cluster status as text.
 
 import type { ClusterStatus, NodeStatus, PartitionRow } from '../../admin/cluster-status.ts'
+import { nodeSurvivalSentence, rackSurvivalSentences } from '../../base/features/survival-text.ts'
 import { plural } from '../terminal/amounts.ts'
 import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 import { clusterReplicationWarnings } from './replication-warnings.ts'
@@ -24,9 +25,19 @@ export function clusterText(status: ClusterStatus): string {
     ['seen by', `node ${status.nodeId}`],
     ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
   ]
-  return [...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`), '', nodeTable(status.nodes)].join(
-    '\n',
-  )
+  return [
+    ...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`),
+    '',
+    nodeTable(status.nodes),
+    ...survivalLines(status),
+  ].join('\n')
+}
+
+/** Nothing for a single node, or for a node whose version does not report it. */
+function survivalLines(status: ClusterStatus): string[] {
+  if (status.survival === undefined || status.nodes.length === 1) return []
+  const racks = rackSurvivalSentences(status)
+  return [[nodeSurvivalSentence(status), ...racks.slice(0, 1)].join(' '), ...racks.slice(1), '']
 }
 
 function totalsText(totals: ClusterStatus['partitions']): string {

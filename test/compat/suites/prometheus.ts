@@ -260,12 +260,13 @@ function filledIn(expr: string): string {
   return filled
 }
 
-/** Metrics that are absent, because the test cluster has no shards, TLS listener, backup or link. */
+/** Metrics that are absent, because the test cluster has no shards, racks, TLS listener, backup or link. */
 const NOT_THERE = [
   'chronik_certificate_left_seconds',
   'chronik_backup_behind_seconds',
   'chronik_backup_cut_age_seconds',
   'chronik_shard_up',
+  'chronik_survives_rack_loss',
 ]
 
 async function quietAlerts({ prometheus }: MonitoredCluster): Promise<void> {

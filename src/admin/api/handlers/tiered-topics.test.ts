@@ -36,7 +36,7 @@ before(async () => {
     controllerEpoch: () => 1,
     facts: notAsked,
     moves: { transfer: notAsked, setDraining: notAsked },
-    metadataVoters: () => [],
+    metadataQuorum: () => ({ sets: [], inSync: [] }),
     scaling: undefined as never,
     suspects: () => undefined,
     buildOf: () => undefined,

@@ -14,6 +14,7 @@ import {
   integerField,
 } from '../fields.ts'
 import type { Operation } from '../operation.ts'
+import { survivalSchema } from './survival.ts'
 import { bucketFindings } from './tiers.ts'
 
 export const PAGE_LIMIT_DEFAULT = 500
@@ -216,6 +217,7 @@ const clusterStatus = {
     'How many more nodes, whichever they are, can fail while every partition stays writable.',
     integerField(),
   ),
+  survival: withDescription('Which racks the cluster can lose.', z.optional(survivalSchema)),
 }
 
 const partitionName = { topic: textField(), partition: nodeIdOrPartitionField() }

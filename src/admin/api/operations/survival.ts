@@ -1,0 +1,87 @@
+// What the cluster survives: the summary in the status, and the prediction for chosen nodes and racks.
+
+import * as z from 'zod/mini'
+import { AclOperation } from '../../../security/acl-operations.ts'
+import { TOPICS_NAMED_MAX } from '../../survival/survival-tally.ts'
+import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
+import type { Operation } from '../operation.ts'
+
+const OFFLINE = 'Partitions that have a leader now, and would lack a majority of in-sync replicas.'
+const UNDER_MIN = 'Partitions that would stay online, but refuse `acks=all`.'
+const NO_CONTROLLER = 'Whether there would be no controller.'
+
+export const survivalSchema = z.strictObject({
+  racks: withDescription(
+    'What the loss of each rack would do; empty if no node has a rack.',
+    z.array(
+      z.strictObject({
+        rack: z.string(),
+        survives: withDescription('Whether the metadata log and every partition would be writable.', z.boolean()),
+        losesController: withDescription(NO_CONTROLLER, z.boolean()),
+        offline: withDescription(OFFLINE, integerField()),
+        underMinInSync: withDescription(UNDER_MIN, integerField()),
+        topics: withDescription(`Up to ${TOPICS_NAMED_MAX} of the affected topics.`, z.array(z.string())),
+        topicCount: withDescription('The number of affected topics.', integerField()),
+      }),
+    ),
+  ),
+  misplaced: withDescription(
+    'Partitions that depend on one rack although the racks allow better. The metadata log counts as an internal one.',
+    z.strictObject({ user: integerField(), internal: integerField() }),
+  ),
+})
+
+const consequences = <Field extends z.ZodMiniType>(field: () => Field) => ({
+  offline: withDescription(OFFLINE, field()),
+  alreadyOffline: withDescription('Partitions that have no leader now.', field()),
+  underMinInSync: withDescription(UNDER_MIN, field()),
+  mayLoseRecords: withDescription(
+    'Partitions that would keep a replica, but could lose acknowledged records with the disks.',
+    field(),
+  ),
+  losesAllReplicas: withDescription('Partitions that have no replica on another node.', field()),
+})
+
+const ids = () => z.array(nodeIdOrPartitionField())
+
+export const survivalOperations = {
+  whatIf: {
+    method: 'GET',
+    path: '/cluster/what-if',
+    quota: 'request',
+    needs: { request: AclOperation.describe },
+    subject: 'Cluster',
+    summary: 'Predicts what the loss of nodes or racks would do',
+    details:
+      'The request changes nothing. Without nodes and racks, it describes the present state. ' +
+      'The totals count all topics; the list has those that the caller may describe.',
+    query: z.strictObject({
+      nodes: withDescription('Node ids, separated by commas.', z.optional(textField())),
+      racks: withDescription(
+        'Racks, separated by commas. Give a rack whose name has a comma alone.',
+        z.optional(textField()),
+      ),
+      machine: withDescription("Includes all shards of the nodes' machines.", z._default(z.boolean(), false)),
+    }),
+    answer: z.strictObject({
+      nodeId: withDescription('The responding node.', nodeIdOrPartitionField()),
+      nodes: withDescription('The nodes that are assumed lost.', ids()),
+      down: withDescription('Other nodes that are down. They are assumed to stay down, with intact disks.', ids()),
+      staysOnline: withDescription('Whether there would be a controller, and no offline partition.', z.boolean()),
+      metadata: z.strictObject({
+        offline: withDescription(NO_CONTROLLER, z.boolean()),
+        mayLoseRecords: withDescription('Whether metadata changes could be lost with the disks.', z.boolean()),
+      }),
+      partitions: z.strictObject({
+        total: integerField(),
+        reassigning: withDescription('Moving partitions, for which the recorded voters count.', integerField()),
+        ...consequences(integerField),
+      }),
+      topics: withDescription(
+        'The affected topics, with the indexes of their partitions.',
+        z.array(z.strictObject({ topic: z.string(), ...consequences(ids) })),
+      ),
+    }),
+    errors: ['UNKNOWN_NODE'],
+  },
+} as const satisfies Record<string, Operation>

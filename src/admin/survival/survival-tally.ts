@@ -1,0 +1,75 @@
+// Adds up, partition by partition, how many nodes and which racks the cluster can lose.
+
+import type { Survival } from '../../base/features/survival-text.ts'
+import { dependsOnOneRack, misplacementTest, racksAllow } from '../../base/rack-rule.ts'
+import { internalTopicSpec } from '../../controller/internal-topics.ts'
+import type { ClusterAdmin, PartitionView } from '../cluster-admin.ts'
+import { LossModel } from './loss-model.ts'
+
+export const TOPICS_NAMED_MAX = 5
+
+interface RackTally {
+  readonly rack: string
+  readonly nodes: ReadonlySet<number>
+  readonly topics: Set<string>
+  offline: number
+  underMinInSync: number
+}
+
+export class SurvivalTally {
+  readonly #model: LossModel
+  readonly #racks: readonly RackTally[]
+  readonly #isMisplaced: (voters: readonly number[]) => boolean
+  readonly #misplaced = { user: 0, internal: 0 }
+  #spareNodes: number
+  #hasOffline = false
+
+  constructor(admin: ClusterAdmin) {
+    const model = new LossModel(admin)
+    const { nodes, metadata } = model
+    this.#model = model
+    this.#racks = [...new Set(nodes.flatMap(({ rack }) => rack ?? []))]
+      .sort()
+      .map((rack) => ({
+        rack,
+        nodes: new Set(nodes.filter((node) => node.rack === rack).map(({ nodeId }) => nodeId)),
+        topics: new Set(),
+        offline: 0,
+        underMinInSync: 0,
+      }))
+    const staying = nodes.filter(({ leaving }) => leaving !== true)
+    this.#isMisplaced = misplacementTest(staying)
+    this.#spareNodes = Math.min(...metadata.map((set) => model.spareNodes(set)))
+    const isExposed = metadata.some(({ voters }) =>
+      dependsOnOneRack(nodes.filter(({ nodeId }) => voters.includes(nodeId))),
+    )
+    if (this.#racks.length > 0 && isExposed && racksAllow(staying, 3)) this.#misplaced.internal++
+  }
+
+  add(topic: string, partition: PartitionView): void {
+    const group = this.#model.stateOf(topic, partition)
+    this.#spareNodes = Math.min(this.#spareNodes, this.#model.spareNodes(group))
+    this.#hasOffline ||= group.isOffline
+    let isExposed = false
+    for (const rack of this.#racks) {
+      const effect = this.#model.effect(group, rack.nodes)
+      isExposed ||= effect !== 'writable'
+      if (effect === 'writable' || effect === 'alreadyOffline') continue
+      rack[effect]++
+      rack.topics.add(topic)
+    }
+    if (isExposed && this.#isMisplaced(partition.reassignment?.target ?? group.voters)) {
+      this.#misplaced[internalTopicSpec(topic) === undefined ? 'user' : 'internal']++
+    }
+  }
+
+  result(): { readonly spareNodes: number; readonly survival: Survival } {
+    const racks = this.#racks.map(({ rack, nodes, topics, offline, underMinInSync }) => {
+      const losesController = this.#model.losesController(nodes)
+      const survives = !losesController && topics.size === 0 && !this.#hasOffline
+      const named = [...topics].slice(0, TOPICS_NAMED_MAX).sort()
+      return { rack, survives, losesController, offline, underMinInSync, topics: named, topicCount: topics.size }
+    })
+    return { spareNodes: this.#spareNodes, survival: { racks, misplaced: this.#misplaced } }
+  }
+}

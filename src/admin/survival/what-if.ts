@@ -1,0 +1,69 @@
+// Lists what the loss of chosen nodes would take offline, and what could be lost with their disks.
+
+import type { Timers } from '../../env/env.ts'
+import type { ClusterAdmin } from '../cluster-admin.ts'
+import { type DataRisk, type LossEffect, LossModel, visitPartitions } from './loss-model.ts'
+
+export type Consequence = Exclude<LossEffect | DataRisk, 'writable' | 'none'>
+
+/** Partition indexes, ascending. */
+type TopicConsequences<Indexes = readonly number[]> = { readonly topic: string } & Record<Consequence, Indexes>
+
+export interface WhatIfReport {
+  /** The responding node. */
+  readonly nodeId: number
+  readonly nodes: readonly number[]
+  /** The other nodes that are down, and are assumed to stay so with intact disks. */
+  readonly down: readonly number[]
+  readonly staysOnline: boolean
+  readonly metadata: { readonly offline: boolean; readonly mayLoseRecords: boolean }
+  readonly partitions: Readonly<Record<Consequence | 'total' | 'reassigning', number>>
+  readonly topics: readonly TopicConsequences[]
+}
+
+/** The totals count all topics. The list has only the affected topics that `shows` selects. */
+export async function computeWhatIf(
+  { admin, timers }: { readonly admin: ClusterAdmin; readonly timers: Pick<Timers, 'soon'> },
+  lost: ReadonlySet<number>,
+  shows: (topic: string) => boolean,
+): Promise<WhatIfReport> {
+  const model = new LossModel(admin)
+  const partitions = {
+    total: 0,
+    reassigning: 0,
+    offline: 0,
+    alreadyOffline: 0,
+    underMinInSync: 0,
+    mayLoseRecords: 0,
+    losesAllReplicas: 0,
+  }
+  const topics: TopicConsequences[] = []
+  let last: TopicConsequences<number[]> | undefined
+  const note = (topic: string, partition: number, consequence: Consequence): void => {
+    if (last?.topic !== topic) {
+      last = { topic, offline: [], alreadyOffline: [], underMinInSync: [], mayLoseRecords: [], losesAllReplicas: [] }
+      if (shows(topic)) topics.push(last)
+    }
+    last[consequence].push(partition)
+    partitions[consequence]++
+  }
+  await visitPartitions(admin, timers, (topic, view) => {
+    partitions.total++
+    if (view.reassignment !== undefined) partitions.reassigning++
+    const group = model.stateOf(topic, view)
+    const [effect, risk] = [model.effect(group, lost), model.dataRisk(group, lost)]
+    if (effect !== 'writable') note(topic, view.partition, effect)
+    if (risk !== 'none') note(topic, view.partition, risk)
+  })
+  const offline = model.losesController(lost)
+  const down = model.nodes.filter(({ up, nodeId }) => !up && !lost.has(nodeId)).map(({ nodeId }) => nodeId)
+  return {
+    nodeId: admin.view().nodeId,
+    nodes: [...lost].sort((a, b) => a - b),
+    down: down.sort((a, b) => a - b),
+    staysOnline: !offline && partitions.offline + partitions.alreadyOffline === 0,
+    metadata: { offline, mayLoseRecords: model.metadata.some((set) => model.dataRisk(set, lost) !== 'none') },
+    partitions,
+    topics,
+  }
+}

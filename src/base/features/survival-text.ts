@@ -1,0 +1,110 @@
+// Says in sentences what the cluster survives, for `chronik cluster status` and the console.
+
+import { FeatureLevel } from '../format-level.ts'
+
+/** What the loss of one rack would do. */
+export interface RackSurvival {
+  readonly rack: string
+  /** Whether the metadata log and every partition would be writable afterwards. */
+  readonly survives: boolean
+  readonly losesController: boolean
+  /** Partitions that are online now. */
+  readonly offline: number
+  readonly underMinInSync: number
+  /** The first of the affected topics, and the number of all. */
+  readonly topics: readonly string[]
+  readonly topicCount: number
+}
+
+export interface Survival {
+  /** By name. Empty if no node has a rack. */
+  readonly racks: readonly RackSurvival[]
+  /** Groups that depend on one rack although the racks allow better: partitions of user topics, and the controller's own groups. */
+  readonly misplaced: { readonly user: number; readonly internal: number }
+}
+
+interface Status {
+  readonly spareNodes: number
+  readonly survival?: Survival | undefined
+  readonly level?: { readonly inForce: number } | undefined
+  readonly partitions: {
+    readonly offline: number
+    readonly underReplicated: number
+    readonly reassigning?: number | undefined
+  }
+  readonly nodes: readonly {
+    readonly nodeId: number
+    readonly rack: string | null
+    readonly up: boolean
+    readonly machine?: string | undefined
+  }[]
+}
+
+const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+
+export function nodeSurvivalSentence({ spareNodes, nodes }: Status): string {
+  const unit = nodes.some(({ machine }) => machine !== undefined) ? 'machine' : 'node'
+  const noun = nodes.every(({ up }) => up) ? unit : `more ${unit}`
+  if (spareNodes > 0) return `Survives the loss of any ${counted(spareNodes, noun)}.`
+  return `The loss of 1 ${noun} can stop writes.`
+}
+
+/** The verdicts, and then what to do. Empty if no node has a rack. */
+export function rackSurvivalSentences(status: Status): string[] {
+  const { survival, nodes } = status
+  if (survival === undefined || survival.racks.length === 0) return []
+  const { racks } = survival
+  const unknown = nodes.filter(({ rack }) => rack === null).map(({ nodeId }) => nodeId)
+  if (racks.length === 1 && unknown.length === 0)
+    return [`All nodes are in rack ${racks[0]!.rack}, so its loss stops the cluster.`]
+  const notes =
+    unknown.length === 0
+      ? []
+      : [`No rack is set on node ${unknown.join(', ')}, so no rack's loss includes it: set broker.rack.`]
+  const fatal = racks.filter(({ survives }) => !survives)
+  if (fatal.length === 0) return ['Survives the loss of any 1 rack.', ...notes]
+  const verdicts = fatal.map((one) => `Does NOT survive the loss of rack ${one.rack}: ${consequences(one)}.`)
+  return [...verdicts, ...notes, ...remedies(status, survival)]
+}
+
+function consequences({ losesController, offline, underMinInSync, topics, topicCount }: RackSurvival): string {
+  const more = topicCount - topics.length
+  const names =
+    topics.length === 0
+      ? counted(more, 'topic')
+      : `${topics.join(', ')}${more > 0 ? ` and ${counted(more, 'more topic')}` : ''}`
+  const effect =
+    underMinInSync === 0
+      ? 'go offline'
+      : offline === 0
+        ? 'refuse acks=all'
+        : `go offline (${offline}) or refuse acks=all (${underMinInSync})`
+  const parts = [
+    ...(topicCount > 0 ? [`${counted(offline + underMinInSync, 'partition')} of ${names} would ${effect}`] : []),
+    ...(losesController ? ['there would be no controller'] : []),
+  ]
+  return parts.length === 0 ? 'partitions are offline already' : parts.join(', and ')
+}
+
+function remedies({ nodes, partitions, level }: Status, { racks, misplaced }: Survival): string[] {
+  if (racks.length === 2 && nodes.every(({ rack }) => rack !== null)) {
+    return [
+      'Two racks tolerate no rack failure: one of them holds at least half of the replicas of each partition. Add a third rack.',
+    ]
+  }
+  const found: string[] = []
+  if (nodes.some(({ up }) => !up) || partitions.underReplicated + partitions.offline > 0) {
+    found.push('Replicas that are down or out of sync do not count: bring them back first.')
+  }
+  if (partitions.reassigning !== undefined) found.push('Partitions are moving, so this may change.')
+  if (misplaced.internal > 0) {
+    found.push(
+      (level?.inForce ?? 0) < FeatureLevel.RACKS
+        ? 'To let the controller repair the internal topics and the metadata voters: chronik cluster upgrade'
+        : 'The controller repairs the internal topics and the metadata voters, unless chronik.rack.repair.enable is false.',
+    )
+  }
+  if (misplaced.user > 0) found.push('To repair this: chronik cluster balance --execute')
+  if (found.length > 0) return found
+  return ['Check the replication factors and min.insync.replicas against the racks: see docs/operations/zones.md.']
+}
