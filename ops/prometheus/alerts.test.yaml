@@ -246,6 +246,11 @@ tests:
       - { series: 'chronik_remote_delete_errors_total{job="chronik", instance="delete-ill"}', values: 0x12 0+5x72 }
       - { series: 'chronik_remote_fenced{job="chronik", instance="a"}', values: 0x84 }
       - { series: 'chronik_remote_fenced{job="chronik", instance="fenced-ill"}', values: 0x40 1x44 }
+      # The node uploads a missing object again.
+      - { series: 'chronik_remote_damaged_partitions{job="chronik", instance="a"}', values: 0x34 1 0x48 }
+      - { series: 'chronik_remote_damaged_partitions{job="chronik", instance="lost-ill"}', values: 0x40 1x44 }
+      - { series: 'chronik_remote_unchecked_partitions{job="chronik", instance="a"}', values: 0x84 }
+      - { series: 'chronik_remote_unchecked_partitions{job="chronik", instance="unchecked-ill"}', values: 0x40 3x44 }
       # A new copy begins, and is behind for some minutes.
       - { series: 'chronik_backup_behind_seconds{job="backup", instance="a"}', values: 5x34 120x1 5x48 }
       - { series: 'chronik_backup_behind_seconds{job="backup", instance="backup-ill"}', values: 5x36 90+300x48 }
@@ -261,6 +266,8 @@ tests:
         exp_samples:
           - { labels: '{alertname="ChronikCopyStalled", instance="copy-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBucketFenced", instance="fenced-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikBucketDamaged", instance="lost-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikBucketNotChecked", instance="unchecked-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBucketNotCleaned", instance="delete-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBackupBehind", instance="backup-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBackupCutStale", instance="cut-ill"}', value: 1 }

@@ -284,6 +284,26 @@ groups:
             nothing, so its disks fill up.
           runbook: docs/operations/alerts.md#chronikbucketfenced
 
+      - alert: ChronikBucketDamaged
+        expr: sum without (shard) (chronik_remote_damaged_partitions) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: tiered storage has lost objects"
+          description: >-
+            Objects of {{ $value }} partitions are missing from the bucket or have the wrong size. Consumers cannot read past them.
+          runbook: docs/operations/alerts.md#chronikbucketdamaged
+
+      - alert: ChronikBucketNotChecked
+        expr: sum without (shard) (chronik_remote_unchecked_partitions) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the check of tiered storage is overdue"
+          description: >-
+            The objects of {{ $value }} partitions have not been checked in time, so a loss would go unnoticed.
+          runbook: docs/operations/alerts.md#chronikbucketnotchecked
+
       - alert: ChronikBackupBehind
         expr: chronik_backup_behind_seconds > 60
         for: 10m
