@@ -1,8 +1,10 @@
 // Planted bugs in compaction, its saved progress, and its rules for producers.
 
 import { asOffset } from '../../../../src/base/brand.ts'
+import { DuplicateChecks } from '../../../../src/broker/produce/duplicate-checks.ts'
 import { KeyOffsets } from '../../../../src/partition/compaction/key-offsets.ts'
 import { KeyScan } from '../../../../src/partition/compaction/key-scan.ts'
+import { Pass } from '../../../../src/partition/compaction/pass.ts'
 import { ProducerState } from '../../../../src/partition/producers/producer-state.ts'
 import { TxnIndexFiles } from '../../../../src/storage/indexes/txnindex-files.ts'
 import { CleanerCheckpoints } from '../../../../src/storage/segments/cleaner-checkpoints.ts'
@@ -52,5 +54,19 @@ export const COMPACTION_BUGS: readonly Bug[] = [
     name: 'compaction-leaves-old-sequence',
     what: 'R12: a replica ignores expiry fillers, and keeps the earlier sequence of an expired producer',
     plant: () => replaceMethod(ProducerState.prototype, 'expireBelow', () => {}),
+  },
+  {
+    name: 'compaction-forgets-skip',
+    what: 'R10: a tombstone is removed although the segment with its value was skipped',
+    plant: () =>
+      replaceMethod(Pass.prototype, 'reads', (pass, original, args) => {
+        pass.hasSkipped = false
+        return original(...args)
+      }),
+  },
+  {
+    name: 'duplicate-by-sequence-alone',
+    what: 'R12: a batch is acknowledged as a duplicate without a comparison with the stored one',
+    plant: () => replaceMethod(DuplicateChecks.prototype, 'compare', () => Promise.resolve('same')),
   },
 ]

@@ -9,6 +9,7 @@ import { buildBatch } from '../../../../src/records/build.ts'
 import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
 import { CleanerCheckpoints } from '../../../../src/storage/segments/cleaner-checkpoints.ts'
 import { CompactionRewrites } from '../../../../src/storage/segments/rewrites.ts'
+import { StoreError } from '../../../../src/storage/store.ts'
 import type { Feature } from '../../world/feature.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
@@ -28,6 +29,7 @@ const TOPIC_CONFIGS = {
   'min.cleanable.dirty.ratio': '0',
 }
 const MISSED_PRODUCER_ID = 999
+const SHARED_PRODUCER_ID = 998
 const ROUNDS = 4
 const ATTEMPTS_MAX = 20
 
@@ -48,6 +50,8 @@ class CompactingCluster {
   readonly #replicas = new Set<Partition>()
   #compacts: 'all' | 'followers' | 'none' = 'all'
   #batches = 0
+  /** Segments below this offset do not fit on the disk. */
+  #fitsFrom = 0
 
   constructor(world: World) {
     this.#world = world
@@ -61,6 +65,9 @@ class CompactingCluster {
         const isHeld = this.#compacts === 'none' || (this.#compacts === 'followers' && self.isLeader)
         return isHeld ? Promise.resolve(0) : original()
       }),
+      replaceMethod(CompactionRewrites.prototype, 'begin', (_self, original, [log, range]) =>
+        range.from < this.#fitsFrom ? Promise.reject(new StoreError('storage-full', 'injected')) : original(log, range),
+      ),
       replaceMethod(CompactionRewrites.prototype, 'openScratch', (_self, original, args) => {
         world.count('scratch files')
         return original(...args)
@@ -75,6 +82,8 @@ class CompactingCluster {
     const steps = [
       () => this.#repairFromUncompactedLeader(),
       () => this.#missLastBatch(),
+      () => this.#shareProducerId(),
+      () => this.#lackSpace(),
       ...Array.from({ length: ROUNDS }, () => () => this.#loseNode()),
       () => this.#expireProducers(),
       () => this.#restartClean(),
@@ -129,6 +138,36 @@ class CompactingCluster {
     await cluster.pass(SETTLE_MS)
     await cluster.boot(id)
     await this.#check({ isClean: false })
+  }
+
+  /** A second producer repeats the sequences of the first, before and after their compaction, as it could after a rollback. */
+  async #shareProducerId(): Promise<void> {
+    const cluster = this.#cluster
+    const count = 8
+    for (let i = 0; i < count; i++) await this.#write(SHARED_PRODUCER_ID, [[`shared ${this.#chance.below(4)}`, `${i}`]])
+    for (let i = 0; i < 2 * count; i++) {
+      const producer = { producerId: SHARED_PRODUCER_ID, producerEpoch: 0, baseSequence: i % count }
+      const batch = buildBatch([{ key: Buffer.from('second'), value: null, timestampMs: 1 }], { producer })
+      const client = await cluster.connect(cluster.leaderOf(TOPIC) ?? 1)
+      const { errorCode } = await cluster.settle(produce(client, TOPIC, batch))
+      client.close()
+      if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
+        const text = `other records were acknowledged under sequence ${producer.baseSequence}`
+        return this.#world.report({ name: 'sequence-forgotten', where: `producer ${SHARED_PRODUCER_ID}`, text })
+      }
+      await cluster.pass(200)
+    }
+  }
+
+  /** Keys are deleted while the segments with their values can't be rewritten. */
+  async #lackSpace(): Promise<void> {
+    await this.#write(0, [['skipped', 'value']])
+    this.#fitsFrom = Math.max(...Array.from(this.#replicas, ({ log }) => log.logEnd.offset))
+    await this.#writeSome()
+    await this.#write(0, [['skipped', null]])
+    await this.#writeLast()
+    await this.#check({ isClean: false })
+    this.#fitsFrom = 0
   }
 
   #followers(): number[] {
