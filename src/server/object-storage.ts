@@ -111,6 +111,7 @@ export class ObjectStorage {
       topic: () => this.#topicName(tieredPartitionOf(log.id).topicId),
       state: () => this.#tiers.stateOf(log.id),
       epochs: () => log.epochs,
+      local: log,
       onDamaged: () => this.#copying?.repair(log.id),
       onUnreadable: () => this.#monitor?.expedite(log.id),
     })

@@ -46,6 +46,8 @@ interface Watched {
   dueMs: number
   /** When the partition counts as unchecked, unless a check has succeeded by then. */
   overdueMs: number
+  /** Whether the last check found records that the manifest does not list. */
+  hasUnlisted?: boolean
 }
 
 interface Finding {
@@ -139,7 +141,7 @@ export class BucketMonitor {
     const due = await this.#findDue()
     for (const watched of due.slice(0, CHECKS_PER_ROUND)) {
       try {
-        this.#record(watched, await this.#damageOf(watched.replica))
+        this.#record(watched, await this.#damageOf(watched))
       } catch (error) {
         if (!(error instanceof ObjectStoreError) || this.#closing.signal.aborted) throw error
         watched.dueMs = clock.monotonicMs() + this.#recheckMs
@@ -175,15 +177,19 @@ export class BucketMonitor {
     return each.filter(({ dueMs }) => dueMs <= nowMs).sort((a, b) => a.dueMs - b.dueMs)
   }
 
-  async #damageOf({ log }: MonitoredReplica): Promise<readonly DamagedObject[]> {
+  async #damageOf(watched: Watched): Promise<readonly DamagedObject[]> {
+    const { log } = watched.replica
     const { metadata, repair } = this.#options
     let damage = await findDamagedObjects(this.#store, metadata, log.id)
     // A manifest may have been corrupted in transit.
     if (!damage.isListed) damage = await findDamagedObjects(this.#store, metadata, log.id)
-    const objects = [...damage.objects, ...(await findUnlistedRecords(metadata, log))]
+    const unlisted = await findUnlistedRecords(metadata, log)
+    // These count only the second time, because a new leader may still be applying the log start offset.
+    const objects = [...damage.objects, ...(watched.hasUnlisted === true ? unlisted : [])]
+    watched.hasUnlisted = unlisted.length > 0
     // The tier state of a deleted topic outlives its objects.
     if (!metadata.hasTopic(tieredPartitionOf(log.id).topicId)) return []
-    if (damage.isListed && objects.some(({ from }) => from >= log.localStart)) repair(log.id)
+    if (damage.isListed && damage.objects.some(({ from }) => from >= log.localStart)) repair(log.id)
     return objects.filter(({ to }) => to > log.logStart)
   }
 
@@ -193,7 +199,7 @@ export class BucketMonitor {
     const names = namesOf(watched.replica)
     const [first] = objects
     const nowMs = env.clock.monotonicMs()
-    watched.dueMs = nowMs + (first === undefined ? intervalMs : this.#recheckMs)
+    watched.dueMs = nowMs + (first === undefined && watched.hasUnlisted !== true ? intervalMs : this.#recheckMs)
     watched.overdueMs = nowMs + 2 * intervalMs
     if (first === undefined) {
       if (this.#found.delete(id)) env.log.info('tiered storage has every object of the partition again', names)

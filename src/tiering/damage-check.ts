@@ -58,8 +58,8 @@ export async function findDamagedObjects(
 }
 
 /**
- * Returns the offsets that a leader has neither on its disk nor in the committed manifest, which a rollback or a loss of metadata can
- * cause. Throws ObjectStoreError if the metadata is unavailable.
+ * Returns the offsets that a leader expects in the committed manifest but does not find there, which a rollback or a loss of metadata
+ * can cause. Throws ObjectStoreError if the metadata is unavailable.
  */
 export async function findUnlistedRecords(
   metadata: Pick<TierMetadata, 'catchUp' | 'tiers'>,
@@ -69,9 +69,9 @@ export async function findUnlistedRecords(
   const gaps = (): DamagedObject[] => {
     const state = metadata.tiers.get(log.id)
     if (state === undefined || log.role.kind !== 'leader') return []
-    const object = { name: state.manifest, problem: 'does not list these records, which are not on disk either' }
+    const object = { name: state.manifest, problem: 'does not list these records' }
     return [
-      { ...object, from: log.logStart, to: Math.min(state.start, localStart) },
+      { ...object, from: log.logStart, to: state.start },
       { ...object, from: Math.max(log.logStart, state.end.offset), to: localStart },
     ].filter(({ from, to }) => from < to)
   }

@@ -4,18 +4,21 @@
 // metadata was lost.
 
 import { asOffset, type LogId } from '../base/brand.ts'
+import { EpochTable } from '../base/epoch-table.ts'
+import type { TierState } from '../base/features/tier-state.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Manifest } from './manifest.ts'
 import { isManifest } from './object-names.ts'
 import { parseTierObjectName } from './clean/orphan-names.ts'
 import { type Bucket, objectsOfPartition } from './clean/orphans.ts'
-import { objectsOfSegment } from './tier-drafts.ts'
+import { logPositionBeforeOffset, objectsOfSegment } from './tier-drafts.ts'
 import type { TieredSegmentList } from './tiered-segment-list.ts'
 
-/** Returns the newest manifest whose pages and segments all exist. Throws ObjectStoreError. */
+/** Returns the newest manifest whose pages and segments all exist, and that agrees with the tier state. Throws ObjectStoreError. */
 export async function newestCompleteManifest(
   { store, lists }: { readonly store: Pick<Bucket['store'], 'list'>; readonly lists: Bucket['lists'] },
   log: LogId,
+  state: TierState,
 ): Promise<Manifest | undefined> {
   const there = new Set<string>()
   for await (const objects of objectsOfPartition(store, log)) {
@@ -32,14 +35,32 @@ export async function newestCompleteManifest(
       if (code !== 'corrupt' && code !== 'not-found') throw error
     }
   }
+  // Each rollback sets a manifest aside, so the latest history has the most of them, while its epochs may be lower.
   const newestFirst = found.toSorted(
     (one, other) =>
+      other.list.manifest.setAside.length - one.list.manifest.setAside.length ||
       other.epoch - one.epoch ||
       other.list.manifest.end.offset - one.list.manifest.end.offset ||
       other.list.manifest.start - one.list.manifest.start,
   )
-  for (const { list } of newestFirst) if (await isComplete(list, there)) return list.manifest
+  for (const { list } of newestFirst) {
+    if ((await isComplete(list, there)) && !(await contradicts(list, state))) return list.manifest
+  }
   return undefined
+}
+
+/** Whether the manifest has other segments than those that the tier state sums up, and so belongs to another history of the log. */
+async function contradicts(list: TieredSegmentList, { start, end, bytes }: TierState): Promise<boolean> {
+  const { manifest } = list
+  if (start === end.offset || end.offset <= manifest.start || end.offset > manifest.end.offset) return false
+  if (logPositionBeforeOffset(new EpochTable(manifest.epochs), end.offset).epoch !== end.epoch) return true
+  let listedBytes = 0
+  for await (const segment of list.from(start)) {
+    listedBytes += segment.bytes
+    if (segment.to > end.offset) return true
+    if (segment.to === end.offset) break
+  }
+  return manifest.start <= start && listedBytes !== bytes
 }
 
 async function isComplete(list: TieredSegmentList, there: ReadonlySet<string>): Promise<boolean> {

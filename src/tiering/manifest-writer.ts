@@ -154,12 +154,13 @@ export class ManifestWriter {
    */
   async replaceMissing(): Promise<Manifest | undefined> {
     const { env, register, log, lists, epoch, store, names, check, disposal, times, topic } = this.#options
-    const before = register.stateOf(log.id)?.manifest
-    if (before === undefined) return undefined
+    const state = register.stateOf(log.id)
+    if (state === undefined) return undefined
+    const before = state.manifest
     const nowMs = env.clock.monotonicMs()
     if (this.#missing?.name !== before) this.#missing = { name: before, sinceMs: nowMs }
     if (nowMs - this.#missing.sinceMs < DELETIONS_WAITED * times.deletionMs) return undefined
-    const found = await newestCompleteManifest({ store, lists }, log.id)
+    const found = await newestCompleteManifest({ store, lists }, log.id, state)
     check()
     if (found === undefined) return undefined
     const manifest = { ...found, garbage: [] }

@@ -103,22 +103,25 @@ export async function withoutExpiredSegments(
 /**
  * Truncates a manifest after data loss, to the last segment that the log still contains. Expired segments must already have been
  * dropped. `name` is the old manifest, which is kept in `setAside` so that an operator can recover the lost records.
+ * Nothing above `sharedEnd` is kept.
  */
 export async function withoutLostSegments(
   list: TieredSegmentList,
   name: string,
   log: TieredLogView,
+  sharedEnd: Offset,
 ): Promise<Manifest> {
   const { manifest } = list
   const setAside = [...manifest.setAside, name]
   const known = new EpochTable(manifest.epochs)
-  const isHeld = (to: Offset): boolean => log.epochs.holds(logPositionBeforeOffset(known, to), log.end)
+  const isHeld = (to: Offset): boolean =>
+    to <= sharedEnd && log.epochs.holds(logPositionBeforeOffset(known, to), log.end)
   const pages = manifest.pages.slice(0, manifest.pages.findLastIndex(({ to }) => isHeld(to)) + 1)
   const segments: TieredSegment[] = []
   for await (const segment of list.from(pages.at(-1)?.to ?? manifest.start)) {
     // Of a partly lost segment, keep the records below the local start, because the bucket has their only copy.
     const to = isHeld(segment.to) ? segment.to : log.localStart
-    if (to <= segment.from || to <= log.start) break
+    if (to <= segment.from || to <= Math.max(log.start, manifest.start)) break
     segments.push(to === segment.to ? segment : { ...segment, to })
     if (to !== segment.to) break
   }

@@ -5,6 +5,7 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/features/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
+import { differsFromLog, type LocalRecords } from './shared-history.ts'
 import type { TieredSegmentList } from './tiered-segment-list.ts'
 import { type ExpectedObject, expectedObjects, findObjectProblem, verifyAbortedTxnIndex } from './verify-object.ts'
 
@@ -24,6 +25,7 @@ interface Bucket {
 
 export async function verifyTieredRange(
   { store, lists }: Bucket,
+  log: LocalRecords,
   state: TierState,
   { from, to }: { readonly from: Offset; readonly to: Offset },
 ): Promise<TierVerificationResult> {
@@ -42,6 +44,8 @@ export async function verifyTieredRange(
       if (upTo >= to || segment.from > upTo) break
       await verify(expectedObjects(segment))
       await verifyAbortedTxnIndex(store, segment)
+      if (await differsFromLog(store, log, segment))
+        return { upTo, failure: `${segment.records} has other records than this disk` }
       upTo = asOffset(Math.min(segment.to, to))
     }
   } catch (error) {

@@ -3,7 +3,7 @@
 // The objects keep their names, so no manifest changes and no leader is needed. Every replica has the same bytes at committed offsets, so
 // replicas that repair at the same time write the same records. An upload that races with the segment's expiry leaves an orphan.
 
-import type { LogId, Offset } from '../../base/brand.ts'
+import type { LogId } from '../../base/brand.ts'
 import { stackOfError } from '../../base/error-text.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -16,6 +16,7 @@ import { tieredPartitionOf } from '../object-names.ts'
 import { LogChanged, SegmentUploadBody } from './segment-body.ts'
 import { encodeSegmentExtras } from '../segment-extras.ts'
 import { inMemoryBody, type PartitionTxnState } from './segment-upload.ts'
+import { firstOnDisk } from '../shared-history.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierStateStore } from '../tier-state-store.ts'
 import { expectedObjects, findObjectProblem, verifyAbortedTxnIndex } from '../verify-object.ts'
@@ -143,9 +144,6 @@ export class TieredSegmentRepair {
 }
 
 const nameOf = ({ topic, log }: LocalReplica): string => `${topic}-${tieredPartitionOf(log.id).partition}`
-
-const firstOnDisk = ({ localStart, logStart }: UploadableLog): Offset =>
-  (localStart > logStart ? localStart : logStart) as Offset
 
 async function abortedListProblem(
   store: Pick<ObjectStore, 'get'>,

@@ -3,7 +3,7 @@
 // metadata. A change that fails or loses to another leader leaves the committed manifest as it was, and some objects to delete.
 
 import { assert } from '../../base/assert.ts'
-import { asOffset, type LeaderEpoch } from '../../base/brand.ts'
+import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import type { TierState } from '../../base/features/tier-state.ts'
 import type { Env } from '../../env/env.ts'
@@ -17,6 +17,7 @@ import type { Manifest, TieredSegment } from '../manifest.ts'
 import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
 import { type SegmentPartToUpload, type PartitionTxnState, SegmentUpload } from './segment-upload.ts'
+import { differsUnlessDamaged, findSharedEnd, firstOnDisk } from '../shared-history.ts'
 import {
   emptyManifest,
   objectsOfSegment,
@@ -49,6 +50,7 @@ export type UploadableLog = Pick<
   | 'logEnd'
   | 'logStart'
   | 'read'
+  | 'readBarrier'
   | 'role'
   | 'segments'
   | 'snapshots'
@@ -61,7 +63,7 @@ export interface TierWriterOptions {
   readonly log: UploadableLog
   readonly transactions: PartitionTxnState
   readonly epoch: LeaderEpoch
-  readonly store: Pick<ObjectStore, 'list' | 'put'>
+  readonly store: Pick<ObjectStore, 'get' | 'list' | 'put'>
   readonly lists: ManifestCache
   readonly register: TierStateStore
   readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
@@ -88,15 +90,24 @@ export class TierWriter {
    */
   #idle = NOT_IDLE
   #isOver = false
+  /**
+   * The epoch of this writer's objects and manifests. It is the leader epoch, unless the log was reverted to a disk snapshot and the
+   * tier state is from a later one.
+   */
+  readonly #tierEpoch: LeaderEpoch
+  /** The last manifest that this writer has compared with the log, or has written. */
+  #compared: string | null | undefined
 
   constructor(options: TierWriterOptions) {
     this.#options = options
-    const { log, epoch, env, store, pace, disposal } = options
+    const { log, env, store, pace, disposal } = options
+    const epoch = asLeaderEpoch(Math.max(options.epoch, this.#state()?.epoch ?? options.epoch))
+    this.#tierEpoch = epoch
     const names = new TierObjectNamer(tieredPartitionOf(log.id), epoch, env.random)
     this.#limits = options.limits ?? TIER_LIMITS
     this.#heldStart = new CommittedLogStart(log)
     const check = (): void => this.#requireLeadership()
-    this.#manifests = new ManifestWriter({ ...options, limits: this.#limits, names, check })
+    this.#manifests = new ManifestWriter({ ...options, epoch, limits: this.#limits, names, check })
     this.#upload = new SegmentUpload({
       log,
       transactions: options.transactions,
@@ -117,7 +128,7 @@ export class TierWriter {
     if (this.#isOver || role.kind !== 'leader' || role.epoch !== epoch) return false
     // Treat this leader as deposed if the tier state is from a later epoch, so that the new leader's uploads are not mistaken for
     // lost records.
-    return role.established && (this.#state()?.epoch ?? epoch) <= epoch
+    return role.established && (this.#state()?.epoch ?? epoch) <= this.#tierEpoch
   }
 
   /** Whether `run` has work to do. `copies` is false if uploads of further segments are disabled. */
@@ -127,7 +138,7 @@ export class TierWriter {
     const manifests = this.#manifests
     if (manifests.hasPendingChange || (state?.manifest ?? null) !== (manifests.name ?? null)) return true
     if (state !== undefined) {
-      if (!this.#holds(state)) return true
+      if (state.manifest !== this.#compared || !this.#holds(state)) return true
       if (logStart > state.start && state.segments > 0) {
         const isPassed = manifests.firstEnd === undefined || logStart >= manifests.firstEnd
         if (isPassed ? manifests.droppable > 0 : this.#isStartLate()) return true
@@ -166,14 +177,17 @@ export class TierWriter {
     try {
       inForce = await this.#loadManifest()
     } catch (error) {
-      const isGone = error instanceof ObjectStoreError && error.code === 'not-found'
-      const found = isGone ? await this.#manifests.replaceMissing() : undefined
+      if (!(error instanceof ObjectStoreError) || error.code !== 'not-found') throw error
+      await this.#confirmLeadership()
+      const found = await this.#manifests.replaceMissing()
       if (found === undefined) throw error
-      await this.#followStart(found)
+      const { store, log, lists } = this.#options
+      await this.#followStart(found, await findSharedEnd(store, log, lists.of(found)))
       return true
     }
+    await this.#confirmLeadership()
     if (inForce?.isGone === true) return this.#commitManifest(inForce, inForce.list.manifest)
-    if (inForce !== undefined && !this.#holds(inForce.list.manifest)) return this.#cut(inForce)
+    if (inForce !== undefined && !(await this.#matchesLog(inForce))) return this.#cut(inForce)
     if (!copies) return this.#advanceManifest(inForce)
     try {
       await this.#copy()
@@ -226,6 +240,26 @@ export class TierWriter {
     if (!this.leads) throw new CopyingOver('leadership was lost, or the node is stopping')
   }
 
+  /** A tier state from a later epoch is either a successor's, or from before a rollback. Only a read barrier tells which. */
+  async #confirmLeadership(): Promise<void> {
+    const { log, epoch } = this.#options
+    if (this.#tierEpoch > epoch && (await log.readBarrier()).kind !== 'committed') this.stop()
+    this.#requireLeadership()
+  }
+
+  /** Whether the tiered data ends with records that the log has too. */
+  async #matchesLog({ name, list }: CommittedManifest): Promise<boolean> {
+    const { store, log } = this.#options
+    const { end } = list.manifest
+    if (!this.#holds(list.manifest)) return false
+    if (name !== this.#compared && end.offset > firstOnDisk(log)) {
+      const last = await list.holding(asOffset(end.offset - 1))
+      if (last !== undefined && (await differsUnlessDamaged(store, log, last))) return false
+    }
+    this.#compared = name
+    return true
+  }
+
   #view(): TieredLogView {
     const { log } = this.#options
     return {
@@ -271,11 +305,12 @@ export class TierWriter {
 
   /**
    * Advances the log start offset to the start of a recovered manifest. The records below were deleted earlier, but the accepted data
-   * loss rolled the log start offset back.
+   * loss or a rollback took the log start offset back. From `sharedEnd` on, the log has other records than those that were deleted.
    */
-  async #followStart({ start }: Manifest): Promise<void> {
+  async #followStart({ start }: Manifest, sharedEnd: Offset): Promise<void> {
     const { log } = this.#options
-    const to = asOffset(Math.min(start, log.highWatermark))
+    this.#requireLeadership()
+    const to = asOffset(Math.min(start, sharedEnd, log.highWatermark))
     if (to > log.logStart) await log.advanceLogStart(to)
   }
 
@@ -306,10 +341,9 @@ export class TierWriter {
     if (stable === undefined) return undefined
     assert(stable <= log.highWatermark, 'the last stable offset is above the high watermark')
     const { tier } = this.#manifests
-    const begin = Math.max(logStart, log.localStart)
     const isFirst = this.#copied.length === 0 && (tier === undefined || tier.segments === 0)
     const end = this.#copied.at(-1)?.to ?? tier?.end.offset ?? 0
-    const from = asOffset(isFirst ? Math.max(begin, end) : end)
+    const from = asOffset(isFirst ? firstOnDisk(log) : end)
     // Upload nothing if `from` is below the log start offset, because all tiered segments have then expired and must be dropped first.
     if (from < logStart || from >= stable) return undefined
     const of = log
@@ -358,15 +392,17 @@ export class TierWriter {
   async #cut(inForce: CommittedManifest): Promise<boolean> {
     const { name, list } = inForce
     this.#dropCopied()
+    const { lists, store } = this.#options
+    const sharedEnd = await findSharedEnd(store, this.#options.log, list)
+    await this.#followStart(list.manifest, sharedEnd)
     const log = this.#view()
-    const { lists } = this.#options
     if (log.start < this.#options.log.logStart) return false
     const left = await withoutExpiredSegments(list, log, this.#manifests.droppable)
     if (left.start < log.start) {
       if (left.start === list.manifest.start) return false
       return this.#commitManifest(inForce, left)
     }
-    const next = await withoutLostSegments(lists.of(left), name, log)
+    const next = await withoutLostSegments(lists.of(left), name, log, sharedEnd)
     return this.#commitManifest(undefined, next, { manifest: name, to: left.end.offset })
   }
 
@@ -388,6 +424,7 @@ export class TierWriter {
     // The pending manifest change now tracks the uploaded segments, and deletes them if it fails.
     this.#copied = []
     await this.#manifests.settle()
+    if (replaced === undefined || replaced.name === this.#compared) this.#compared = this.#manifests.name
     this.#idle = NOT_IDLE
     return true
   }

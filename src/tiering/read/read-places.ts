@@ -47,10 +47,6 @@ export class TierReadPositions {
     return { segment, start, ahead: 0, reader: `${this.#log}/${this.#readers++}`, before: undefined }
   }
 
-  clear(): void {
-    this.#places.clear()
-  }
-
   /**
    * Records where a read ended, and returns how many parts to read ahead. That count doubles when the reader had to wait and shrinks
    * slowly otherwise, so it settles where it just hides the store's latency.

@@ -21,6 +21,7 @@ import { tieredPartitionOf } from '../object-names.ts'
 import { type ReadAheadRequest, readAhead } from './read-ahead.ts'
 import type { TieredIndexCache } from './read-indexes.ts'
 import { type TierReadPosition, TierReadPositions } from './read-places.ts'
+import { differsUnlessDamaged, type LocalRecords } from '../shared-history.ts'
 import type { TieredSegmentList } from '../tiered-segment-list.ts'
 import { TieredObjectReader } from './tiered-object.ts'
 import { verifyTieredRange } from '../verify-range.ts'
@@ -46,6 +47,7 @@ export interface TieredLog {
   readonly state: () => TierState | undefined
   /** Returns the log's leader epochs from its log start offset on. */
   readonly epochs: () => EpochTable
+  readonly local: LocalRecords
   /** Called when an object is missing or damaged while its records are still on this node's disk. */
   readonly onDamaged?: () => void
   /** Called when a read has failed on a missing or damaged object. */
@@ -66,9 +68,11 @@ const END_MAX = asOffset(Infinity)
 export class TierReader implements RemoteLog {
   readonly #shared: TierReaderResources
   readonly #log: TieredLog
-  readonly #places: TierReadPositions
+  #places: TierReadPositions
   /** The tier state whose manifest was last opened. */
   #known: TierState | undefined
+  /** `#places` and `#known` hold only below this local start. After a rollback, they may list other records above it. */
+  #localStart: number | undefined
 
   constructor(shared: TierReaderResources, log: TieredLog) {
     this.#shared = shared
@@ -83,7 +87,7 @@ export class TierReader implements RemoteLog {
   async verifiedUpTo(from: Offset, to: Offset): Promise<Offset> {
     const { state } = this
     if (state === undefined || this.#shared.isFenced()) return from
-    const { upTo, failure, isDamaged } = await verifyTieredRange(this.#shared, state, { from, to })
+    const { upTo, failure, isDamaged } = await verifyTieredRange(this.#shared, this.#log.local, state, { from, to })
     // Discard the result if this node was fenced meanwhile, or if another leader committed a manifest, which may list different objects.
     if (this.state?.epoch !== state.epoch || this.#shared.isFenced()) return from
     if (failure !== undefined && this.state === state) {
@@ -135,6 +139,10 @@ export class TierReader implements RemoteLog {
       for await (const segment of list.from(state.start)) {
         const { from: baseOffset, to: endOffset, bytes, maxTimestampMs, firstTimestampMs } = segment
         const info = { baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs }
+        // The age of records from before a rollback must not expire the new ones at their offsets.
+        if (await differsUnlessDamaged(this.#shared.store, this.#log.local, segment)) {
+          throw new ObjectStoreError('unavailable', `${segment.records} has other records than this disk`)
+        }
         if (!wanted(info)) break
         found.push(info)
       }
@@ -155,6 +163,7 @@ export class TierReader implements RemoteLog {
     for (let tries = 1; ; tries++) {
       const { state } = this
       if (state === undefined) throw this.#notThere('is not in the object store')
+      if (this.#localStart !== this.#log.local.localStart) this.#forget()
       const reading: Reading = {}
       try {
         return await body(state, reading)
@@ -164,10 +173,15 @@ export class TierReader implements RemoteLog {
           if (mayBeOld(error)) this.#log.onUnreadable?.()
           throw error
         }
-        this.#places.clear()
-        this.#known = undefined
+        this.#forget()
       }
     }
+  }
+
+  #forget(): void {
+    this.#places = new TierReadPositions(this.#log.id)
+    this.#known = undefined
+    this.#localStart = this.#log.local.localStart
   }
 
   get #names(): { log: LogId; topic: string | undefined; partition: number } {
@@ -195,7 +209,8 @@ export class TierReader implements RemoteLog {
         `has offsets from ${state.start} to ${state.end.offset} in the object store, and not ${from}`,
       )
     }
-    const place = this.#places.at(from, state) ?? (await this.#find(state, from, reading))
+    const places = this.#places
+    const place = places.at(from, state) ?? (await this.#find(state, from, reading))
     const segment = place.segment ?? (await this.#segmentAt(state, from))
     reading.segment = segment
     const object = this.#open(segment, place.reader)
@@ -213,7 +228,7 @@ export class TierReader implements RemoteLog {
       const { position } = hint
       object.markConsumedTo(position)
       const { hasWaited } = object
-      const parts = this.#places.recordRead({ from, place, segment, hint, state, hasWaited })
+      const parts = places.recordRead({ from, place, segment, hint, state, hasWaited })
       if (parts > 0) this.#readAhead(state, { segment, position, parts, caller: place.reader })
       return read
     } catch (error) {

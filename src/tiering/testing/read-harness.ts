@@ -11,6 +11,7 @@ import { ManifestCache } from '../tiered-segment-list.ts'
 import { TierReadService, type TierReadServiceOptions } from '../read/tier-reading.ts'
 import { InMemoryObjectStore } from './memory-objects.ts'
 import { TieredLogDouble } from './tiered-log.ts'
+import { TieredReplica } from './tiered-replicas.ts'
 
 export const TIER_READ_DATA_DIR = '/data'
 
@@ -54,7 +55,13 @@ export class TierReadHarness {
   }
 
   recordsOf(log: TieredLogDouble): RemoteLog {
-    return this.reading.recordsOf({ id: log.id, topic: () => 't', state: () => log.state, epochs: () => log.epochs })
+    return this.reading.recordsOf({
+      id: log.id,
+      topic: () => 't',
+      state: () => log.state,
+      epochs: () => log.epochs,
+      local: new TieredReplica(log.id, 0),
+    })
   }
 
   do<T>(promise: Promise<T>): Promise<T> {

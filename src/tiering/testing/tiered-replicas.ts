@@ -28,6 +28,8 @@ export class TieredReplica implements UploadableLog, PartitionTxnState {
   beforeRead: () => Promise<void> = () => Promise.resolve()
   /** Awaited inside `advanceLogStart`, so that a test can delay the replication of a new log start offset. */
   beforeStartHeld: () => Promise<void> = () => Promise.resolve()
+  /** True once another replica has been elected, whether or not this one knows. */
+  isDeposed = false
   /** How many of the group's entries this replica has applied. */
   applied = 0
   readonly #segmentBytes: number
@@ -110,6 +112,10 @@ export class TieredReplica implements UploadableLog, PartitionTxnState {
     return this.role === role ? COMMITTED : { kind: 'unknown', reason: 'leadership-lost' }
   }
 
+  readBarrier(): Promise<CommitOutcome> {
+    return Promise.resolve(this.isDeposed ? { kind: 'unknown', reason: 'leadership-lost' } : COMMITTED)
+  }
+
   /** Deletes the local segments that are in the bucket, if the log contains the tier's end. */
   releaseBelow(state: TierState): void {
     if (!this.epochs.holds(state.end, this.logEnd.offset)) return
@@ -180,6 +186,7 @@ export class TieredReplicas {
       other.role = { kind: 'follower', epoch, leader: undefined }
     }
     this.#replicate()
+    for (const one of this.replicas) one.isDeposed = one !== replica
     replica.role = { kind: 'leader', epoch, established: true }
   }
 

@@ -1,0 +1,146 @@
+// Tests nodes that are reverted to a disk snapshot, and then write other records at the epochs and offsets that the bucket already has.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
+import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
+
+const TIERED = {
+  'remote.storage.enable': 'true',
+  'segment.bytes': '4096',
+  'retention.ms': '-1',
+  'local.retention.bytes': '1',
+}
+const PADDING = ' '.repeat(3000)
+
+/** A cluster in which node 1 has the only replica of `t`. All records have the same size and timestamp. */
+class Drill {
+  readonly world = new TieredStorageSimulation()
+  readonly cluster
+  readonly sim
+  #snapshots = 0
+
+  constructor(nodes: number) {
+    this.cluster = this.world.cluster('node', nodes, { 'chronik.object.check.interval.ms': '2000' })
+    this.sim = this.cluster.sim
+  }
+
+  async begin(): Promise<this> {
+    await this.cluster.boot()
+    await this.sim.create('t', { assignments: [[1]], configs: TIERED })
+    await this.write('aa')
+    return this
+  }
+
+  async restart(whileDown?: () => void): Promise<void> {
+    this.sim.kill(1)
+    whileDown?.()
+    await this.sim.boot(1)
+    await this.sim.until('t is led', () => this.sim.leaderOf('t') === 1, 30_000)
+  }
+
+  /** Returns a function that reverts node 1. The restart after the snapshot and the one after the rollback begin the same epoch. */
+  async snapshot(): Promise<() => Promise<void>> {
+    const disks = this.world.cluster(`snapshot${this.#snapshots++}`, 1)
+    await this.restart(() => disks.copyFrom(this.cluster, 'snapshot'))
+    return () => this.restart(() => this.cluster.copyFrom(disks, 'snapshot', [1]))
+  }
+
+  /** Writes one record for each letter. */
+  async write(letters: string): Promise<void> {
+    const client = await this.sim.connect(1)
+    for (const letter of letters) {
+      assert.equal((await this.sim.settle(produce(client, 't', batchOf([letter + PADDING])))).errorCode, 0)
+    }
+    await this.sim.pass(TIERING_SETTLE_MS)
+  }
+
+  async trim(offset: number): Promise<void> {
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset }] }]
+    await this.sim.settle((await this.sim.connect(1)).send(deleteRecords, 1, { topics, timeoutMs: 1000 }))
+    await this.sim.pass(TIERING_SETTLE_MS)
+  }
+
+  async claim(): Promise<void> {
+    await this.sim.settle(this.sim.node(1).tiers!.claim())
+    await this.sim.pass(2 * TIERING_SETTLE_MS)
+  }
+
+  /** Asserts that the records from `start` on are these, and that they come from the bucket. */
+  async assertTiered(letters: string, start = 0): Promise<void> {
+    const client = await this.sim.connect(1)
+    let read = ''
+    while (read.length < letters.length) {
+      const [value] = await this.sim.settle(fetchValues(client, 't', start + read.length, { maxWaitMs: 500 }))
+      read += value!.trim().at(-1)!
+    }
+    assert.equal(read, letters)
+    assert.ok(this.cluster.localStart >= start + letters.length - 1, 'the records have left the disk')
+    assert.equal(this.cluster.metric('chronik_remote_damaged_partitions')[0], 0)
+  }
+
+  get segments() {
+    return [...this.world.s3.server.objects].filter(([key]) => key.endsWith('.log'))
+  }
+}
+
+for (const [what, nodes, restarts] of [
+  ['cluster', 1, 0],
+  ['node', 3, 0],
+  ['node whose epoch is behind that of its manifest', 3, 2],
+] as const) {
+  test(`a reverted ${what} serves its new records, and keeps the objects from before the rollback`, async () => {
+    const drill = await new Drill(nodes).begin()
+    const revert = await drill.snapshot()
+    for (let i = 0; i < restarts; i++) await drill.restart()
+    await drill.write('bbb')
+    const { segments } = drill
+    await revert()
+    await drill.write('cccc')
+    if (nodes === 1) await drill.claim()
+    await drill.assertTiered('aacccc')
+    for (const [key, object] of segments) assert.equal(drill.world.s3.server.objects.get(key), object)
+  })
+
+  test(`a trim from before the rollback deletes no new record of a reverted ${what}`, async () => {
+    const drill = await new Drill(nodes).begin()
+    const revert = await drill.snapshot()
+    for (let i = 0; i < restarts; i++) await drill.restart()
+    await drill.write('bbb')
+    await drill.trim(restarts === 0 ? 4 : 5)
+    await revert()
+    await drill.write('cccc')
+    if (nodes === 1) await drill.claim()
+    await drill.assertTiered('cccc', 2)
+  })
+}
+
+test('a second rollback does not adopt the manifest that the first one has set aside', async () => {
+  const drill = await new Drill(1).begin()
+  const revert = await drill.snapshot()
+  await drill.write('bbbb')
+  for (let i = 0; i < 3; i++) await drill.restart()
+  await drill.write('b')
+  await revert()
+  await drill.write('cc')
+  await drill.claim()
+  const revertAgain = await drill.snapshot()
+  await drill.write('d')
+  await revertAgain()
+  await drill.write('ee')
+  await drill.claim()
+  await drill.assertTiered('aaccee')
+})
+
+test('a topic that was deleted after the snapshot is reported as damaged until it is trimmed', async () => {
+  const drill = await new Drill(1).begin()
+  const revert = await drill.snapshot()
+  await drill.cluster.deleteTopic()
+  await revert()
+  await drill.write('cc')
+  await drill.claim()
+  assert.deepEqual(drill.cluster.metric('chronik_remote_damaged_partitions'), [1])
+  await drill.trim(2)
+  await drill.assertTiered('cc', 2)
+})
