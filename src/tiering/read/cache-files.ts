@@ -26,6 +26,8 @@ interface CacheFile {
 const FREE_BYTES_MIN = 1024 ** 3
 /** How often the free disk space is checked while the cache has files. */
 const FREE_SPACE_CHECK_MS = 2_000
+/** Bounds the memory for the list of files, however small they are. */
+const FILES_MAX = 100_000
 /** How long writes pause after a failure. */
 const PAUSE_MS = 30_000
 
@@ -104,17 +106,16 @@ export class CacheFiles {
     }
   }
 
-  /** Returns undefined if the entry is missing or unreadable. Never rejects. */
-  async read(key: string): Promise<Uint8Array | undefined> {
+  /** Fills `target` from `position` of the entry. Returns false if the entry is missing or unreadable. Never rejects. */
+  async read(key: string, target: Uint8Array, position: number): Promise<boolean> {
     const found = this.#files.get(key)
-    if (found === undefined) return undefined
+    if (found === undefined) return false
     this.#files.delete(key)
     this.#files.set(key, found)
     try {
       const file = await this.#env.disk.open(found.path, 'read')
       try {
-        const content = new Uint8Array(found.bytes)
-        if ((await file.read(content, 0)) === found.bytes) return content
+        if ((await file.read(target, position)) === target.length) return true
       } finally {
         await file.close()
       }
@@ -123,7 +124,7 @@ export class CacheFiles {
       if (!isDiskError(error, 'ENOENT')) this.#failed(error)
     }
     await this.remove(key)
-    return undefined
+    return false
   }
 
   /** Deletes the entry, if it exists. Never rejects. */
@@ -147,7 +148,7 @@ export class CacheFiles {
 
   async #evictDownTo(bytesMax: number): Promise<void> {
     for (const key of this.#files.keys()) {
-      if (this.#bytes <= bytesMax) return
+      if (this.#bytes <= bytesMax && this.#files.size < FILES_MAX) return
       await this.remove(key)
     }
   }

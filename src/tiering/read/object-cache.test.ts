@@ -7,7 +7,8 @@ import { sleepFor } from '../../env/retry.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { CacheFiles } from './cache-files.ts'
-import { ObjectCache, type ObjectPart } from './object-cache.ts'
+import { ObjectCache } from './object-cache.ts'
+import type { ObjectPart } from './part-index.ts'
 import { TierReadMetrics } from './read-metrics.ts'
 import { InMemoryObjectStore } from '../testing/memory-objects.ts'
 
@@ -48,9 +49,9 @@ function opened({ memoryParts = 8, diskParts = 20, requestsMax = 2, getMs = 100 
   }
   /** Resolves to the number of bytes read. */
   const read = async (name: string, caller: string): Promise<number> => {
-    let bytes = 0
-    await cache.read(part(name), caller, ({ length }) => void (bytes = length))
-    return bytes
+    const target = new Uint8Array(PART)
+    await cache.read(part(name), caller, target, 0)
+    return target.filter((byte) => byte === name.length).length
   }
   const asked = (): string[] => store.calls.map(({ name }) => name)
   const value = (name: string, label?: string) =>

@@ -4,19 +4,13 @@
 //
 //   fetched → in memory → fully read → on disk, if the disk is idle → evicted
 
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../env/env.ts'
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { CacheFiles } from './cache-files.ts'
 import { type ScheduledObjectRead, ObjectReadScheduler } from './object-read-scheduler.ts'
+import { type ObjectPart, PartIndex } from './part-index.ts'
 import type { TierReadMetrics } from './read-metrics.ts'
-
-/** A byte range of an object whose size is known. */
-export interface ObjectPart {
-  readonly name: string
-  readonly from: number
-  /** Exclusive. */
-  readonly to: number
-}
 
 export interface ObjectCacheOptions {
   readonly store: Pick<ObjectStore, 'get'>
@@ -39,14 +33,13 @@ interface CachedPart {
 }
 
 /** Receives a part's content. It must copy what it needs synchronously, because the memory is released afterwards. */
-export type PartConsumer = (content: Uint8Array) => void
+type PartConsumer = (content: Uint8Array) => void
 
 interface PendingPart {
   /** Resolves once the part has arrived and all `users` have been called. */
   readonly used: Promise<void>
   readonly users: PartConsumer[]
-  /** The store request, or undefined if the part is being read from disk. */
-  readonly request: ScheduledObjectRead | undefined
+  readonly request: ScheduledObjectRead
 }
 
 /**
@@ -59,6 +52,7 @@ const SPENT_BYTES_PER_MS = 32 * 1024
 const UNREAD_MS_MAX = 5_000
 
 export class ObjectCache {
+  readonly index = new PartIndex((part) => this.#has(part))
   readonly #options: ObjectCacheOptions
   readonly #requests: ObjectReadScheduler
   readonly #pending = new Map<string, PendingPart>()
@@ -90,9 +84,15 @@ export class ObjectCache {
     return this.#kept.has(key) || this.#spent.has(key)
   }
 
-  /** Resolves once `use` has been called with the part. Requests are queued fairly by `caller`. Throws ObjectStoreError. */
-  async read(part: ObjectPart, caller: string, use: PartConsumer): Promise<void> {
-    const { metrics } = this.#options
+  /**
+   * Fills `target` with the object's bytes from `position` on, which must lie in the part. Requests are queued fairly by `caller`.
+   * Throws ObjectStoreError.
+   */
+  async read(part: ObjectPart, caller: string, target: Uint8Array, position: number): Promise<void> {
+    const { metrics, files } = this.#options
+    const at = position - part.from
+    assert(at >= 0 && position + target.length <= part.to, 'a read beyond its part')
+    const use: PartConsumer = (content) => target.set(content.subarray(at, at + target.length))
     const key = keyOf(part)
     const kept = this.#spent.get(key) ?? this.#kept.get(key)
     if (kept !== undefined) {
@@ -100,9 +100,12 @@ export class ObjectCache {
       this.#use(key, kept)
       return use(kept.content)
     }
-    const { used, users, request } = this.#pending.get(key) ?? this.#load(key, part, caller)
+    // A file that cannot be read is removed, so the second attempt goes to the store.
+    if (files.has(key))
+      return (await files.read(key, target, at)) ? metrics.found('disk') : this.read(part, caller, target, position)
+    if (!this.#pending.has(key)) metrics.missed()
+    const { used, users, request } = this.#pending.get(key) ?? this.#fetch(key, part)
     users.push(use)
-    if (request === undefined) return used
     if (request.begun) request.isAwaited = true
     else if (!request.isAwaited) this.#requests.addAwaited(caller, request)
     return this.#timed(used)
@@ -110,12 +113,11 @@ export class ObjectCache {
 
   /** Prefetches a part that will be needed soon, as memory allows. */
   readAhead(part: ObjectPart, caller: string): void {
-    const key = keyOf(part)
-    if (this.isInMemory(part) || this.#pending.has(key) || this.#options.files.has(key)) return
-    const { used, request } = this.#fetch(key, part)
+    if (this.#has(part)) return
+    const { used, request } = this.#fetch(keyOf(part), part)
     // Ignore a failure, because a reader that needs the part fetches it again.
     used.catch(() => {})
-    if (request !== undefined) this.#requests.addAhead(caller, request)
+    this.#requests.addAhead(caller, request)
   }
 
   /** Fetches a whole object of at most a few MB, without caching it. */
@@ -131,13 +133,20 @@ export class ObjectCache {
     return this.#timed(promise)
   }
 
-  /** Marks a part as fully read, so that it is evicted first. Other readers may still use it. */
-  markConsumed(part: ObjectPart): void {
+  /** Marks a part as read, so that it is evicted first. Other readers may still use it. The bytes from `restFrom` on become a new part. */
+  markConsumed(part: ObjectPart, restFrom = part.to): void {
     const key = keyOf(part)
     const kept = this.#kept.get(key)
     if (kept === undefined || kept.isUnread) return
     this.#kept.delete(key)
     this.#spent.set(key, kept)
+    const rest = { ...part, from: restFrom }
+    if (restFrom >= part.to || this.#has(rest)) return
+    this.#keep(keyOf(rest), rest, {
+      content: new Uint8Array(kept.content.subarray(restFrom - part.from)),
+      isUnread: false,
+    })
+    this.index.add(rest)
   }
 
   /** Evicts a corrupt part from memory and disk. */
@@ -169,24 +178,9 @@ export class ObjectCache {
     this.#requests.next()
   }
 
-  #load(key: string, part: ObjectPart, caller: string): PendingPart {
-    const { files, metrics } = this.#options
-    if (!files.has(key)) {
-      metrics.missed()
-      return this.#fetch(key, part)
-    }
-    const users: PartConsumer[] = []
-    const used = files.read(key).then(async (saved) => {
-      this.#pending.delete(key)
-      if (saved === undefined) {
-        await Promise.all(users.map((use) => this.read(part, caller, use)))
-        return
-      }
-      metrics.found('disk')
-      for (const use of users) use(saved)
-      this.#keep(key, part, { content: saved, isUnread: false })
-    })
-    return this.#addPending(key, { used, users, request: undefined })
+  #has(part: ObjectPart): boolean {
+    const key = keyOf(part)
+    return this.isInMemory(part) || this.#pending.has(key) || this.#options.files.has(key)
   }
 
   #fetch(key: string, part: ObjectPart): PendingPart {
@@ -224,12 +218,10 @@ export class ObjectCache {
         resolve()
       },
     }
-    return this.#addPending(key, { used: promise, users, request })
-  }
-
-  #addPending(key: string, coming: PendingPart): PendingPart {
-    this.#pending.set(key, coming)
-    return coming
+    const pending = { used: promise, users, request }
+    this.#pending.set(key, pending)
+    this.index.add(part)
+    return pending
   }
 
   async #getPart({ name, from, to }: ObjectPart): Promise<Uint8Array> {
@@ -348,7 +340,7 @@ function free({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === byteLength) buffer.transfer(0)
 }
 
-const keyOf = ({ name, from }: ObjectPart): string => `${name} ${from}`
+const keyOf = ({ name, from, to }: ObjectPart): string => `${name} ${from} ${to}`
 
 const queueFullError = (): ObjectStoreError =>
   new ObjectStoreError('unavailable', 'too many reads are waiting for the object store')

@@ -16,6 +16,8 @@ export interface TierReadPosition {
   readonly reader: string
   /** The offset of the reader's previous position. */
   readonly before: Offset | undefined
+  /** Limits the next read, because the last one fetched much of a batch that it could neither return nor keep. */
+  readonly bytesMax?: number | undefined
 }
 
 /** The most positions remembered per partition. Each reader uses two, its current and its previous one. */
@@ -58,6 +60,7 @@ export class TierReadPositions {
     readonly hint: SequentialReadPosition
     readonly state: TierState
     readonly hasWaited: boolean
+    readonly bytesMax: number | undefined
   }): number {
     const { from, place, segment, hint, state, hasWaited } = read
     if (this.#epoch !== state.epoch) this.#places.clear()
@@ -70,6 +73,7 @@ export class TierReadPositions {
       ahead: hasWaited ? Math.min(AHEAD_MAX, Math.max(1, place.ahead * 2)) : Math.max(1, place.ahead - 1 / 16),
       reader: place.reader,
       before: from,
+      bytesMax: read.bytesMax,
     }
     if (place.before !== undefined) this.#places.delete(place.before)
     this.#places.delete(offset)

@@ -21,6 +21,7 @@ import { tieredPartitionOf } from '../object-names.ts'
 import { type ReadAheadRequest, readAhead } from './read-ahead.ts'
 import type { TieredIndexCache } from './read-indexes.ts'
 import { type TierReadPosition, TierReadPositions } from './read-places.ts'
+import { isCrowded, type ReaderShares } from './reader-shares.ts'
 import { differsUnlessDamaged, type LocalRecords } from '../shared-history.ts'
 import type { TieredSegmentList } from '../tiered-segment-list.ts'
 import { TieredObjectReader } from './tiered-object.ts'
@@ -35,7 +36,7 @@ export interface TierReaderResources {
   readonly indexes: TieredIndexCache
   readonly lists: { open(manifest: string): Promise<TieredSegmentList> }
   readonly buffers: MemoryPool
-  readonly partBytes: number
+  readonly shares: ReaderShares
   readonly log: QuietLog
 }
 
@@ -213,6 +214,8 @@ export class TierReader implements RemoteLog {
     const place = places.at(from, state) ?? (await this.#find(state, from, reading))
     const segment = place.segment ?? (await this.#segmentAt(state, from))
     reading.segment = segment
+    const { shares } = this.#shared
+    shares.count(place.reader, place.before === undefined ? 'first' : 'sequential')
     const object = this.#open(segment, place.reader)
     // Stop at the segment's end offset, because after data loss the object may contain further batches that are no longer in the log.
     const below = asOffset(Math.min(request.below, segment.to, state.end.offset))
@@ -220,7 +223,7 @@ export class TierReader implements RemoteLog {
       const result = await readBatches(
         object,
         { directory: segment.records, base: segment.from, bytes: segment.bytes, intervalBytes: 0 },
-        { from, below, maxBytes: request.maxBytes },
+        { from, below, maxBytes: Math.min(request.maxBytes, place.bytesMax ?? Infinity) },
         { start: place.start, buffers: this.#shared.buffers },
       )
       this.#checkEpochs(result)
@@ -228,8 +231,21 @@ export class TierReader implements RemoteLog {
       const { position } = hint
       object.markConsumedTo(position)
       const { hasWaited } = object
-      const parts = places.recordRead({ from, place, segment, hint, state, hasWaited })
-      if (parts > 0) this.#readAhead(state, { segment, position, parts, caller: place.reader })
+      const share = shares.current()
+      const isWasteful = isCrowded(share) && object.readTo - position > Math.max(share.bytes, read.bytes / 2)
+      const parts = places.recordRead({
+        from,
+        place,
+        segment,
+        hint,
+        state,
+        hasWaited,
+        bytesMax: isWasteful ? read.bytes : undefined,
+      })
+      if (read.next >= Math.min(request.below, state.end.offset)) shares.leave(place.reader)
+      // Prefetching less than a read would add a request without saving the wait.
+      if (parts > 0 && share.bytes >= read.bytes)
+        this.#readAhead(state, { segment, position, parts, share, caller: place.reader })
       return read
     } catch (error) {
       if (isCorrupt(error)) {
@@ -282,7 +298,7 @@ export class TierReader implements RemoteLog {
 
   /** Whether the segment fits in one cache part. Such a segment is fetched whole anyway, so its index is not needed. */
   #isSmall({ bytes }: TieredSegment): boolean {
-    return bytes < 1.5 * this.#shared.partBytes
+    return bytes < 1.5 * this.#shared.shares.current().grainBytes
   }
 
   async #seekIn(segment: TieredSegment, timestampMs: number, start: Offset): Promise<Offset | undefined> {
@@ -309,8 +325,8 @@ export class TierReader implements RemoteLog {
   }
 
   #open(segment: TieredSegment, caller: string): TieredObjectReader {
-    const { cache, partBytes } = this.#shared
-    return new TieredObjectReader(segment, { cache, partBytes, caller })
+    const { cache, shares } = this.#shared
+    return new TieredObjectReader(segment, { cache, share: shares.current(), caller })
   }
 
   async #segmentAt(state: TierState, offset: Offset): Promise<TieredSegment> {
@@ -334,12 +350,12 @@ export class TierReader implements RemoteLog {
     return this.#shared.lists.open(known.manifest)
   }
 
-  #readAhead(state: TierState, from: Omit<ReadAheadRequest, 'partBytes' | 'next'>): void {
-    const { cache, partBytes } = this.#shared
+  #readAhead(state: TierState, from: Omit<ReadAheadRequest, 'next'>): void {
+    const { cache } = this.#shared
     const next = (segment: TieredSegment): Promise<TieredSegment | undefined> =>
       segment.to < state.end.offset ? this.#segmentAt(state, segment.to) : Promise.resolve(undefined)
     // Ignore a failure, because the read that needs the data reports it.
-    readAhead(cache, { ...from, partBytes, next }).catch(() => {})
+    readAhead(cache, { ...from, next }).catch(() => {})
   }
 
   /**

@@ -11,6 +11,7 @@ import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
 import { TieredIndexCache } from './read-indexes.ts'
 import { TierReadMetrics } from './read-metrics.ts'
+import { ReaderShares } from './reader-shares.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
 import { TierReader, type TieredLog, type TierReaderResources } from './tier-reader.ts'
 import { CACHED_PART_BYTES } from './tiered-object.ts'
@@ -71,7 +72,10 @@ export class TierReadService {
         env.host,
         Math.min(DEFAULT_KEPT_BYTES_MAX, atStart['chronik.object.cache.memory.bytes'] / 4),
       ),
-      partBytes: options.partBytes ?? CACHED_PART_BYTES,
+      shares: new ReaderShares(env.clock, {
+        memoryBytes: atStart['chronik.object.cache.memory.bytes'],
+        partBytes: options.partBytes ?? CACHED_PART_BYTES,
+      }),
     }
   }
 

@@ -25,6 +25,7 @@ export class InMemoryObjectStore implements ObjectStore {
   readonly objects = new Map<string, Uint8Array>()
   /** Every call so far, with its first object name. */
   readonly calls: { readonly call: StoreCall; readonly name: string }[] = []
+  returnedBytes = 0
   /** Decides for each call whether it fails. It may also delay the call. */
   plan: (
     call: StoreCall,
@@ -47,7 +48,9 @@ export class InMemoryObjectStore implements ObjectStore {
       const bytes = this.objects.get(name)
       if (bytes === undefined) throw new ObjectStoreError('not-found', name)
       // Return a copy, because the caller may modify or free it.
-      return Uint8Array.from(bytes.subarray(range?.from, range?.to))
+      const copy = new Uint8Array(bytes.subarray(range?.from, range?.to))
+      this.returnedBytes += copy.length
+      return copy
     })
   }
 

@@ -54,7 +54,7 @@ export class TierReadHarness {
     this.older = this.recordsOf(this.log)
   }
 
-  recordsOf(log: TieredLogDouble): RemoteLog {
+  recordsOf(log: Pick<TieredLogDouble, 'epochs' | 'id' | 'state'>): RemoteLog {
     return this.reading.recordsOf({
       id: log.id,
       topic: () => 't',
