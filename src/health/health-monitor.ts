@@ -3,6 +3,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/collections/get-or-insert.ts'
+import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { Env } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
@@ -51,6 +52,7 @@ export interface HealthMonitorOptions {
   /** Called after each check, with the `DistanceEstimate` of every peer. */
   readonly onDistances: (distancesMs: ReadonlyMap<NodeId, number>) => void
   readonly damage: () => NodeDamage | undefined
+  readonly bucket: () => BucketFindings | undefined
 }
 
 export class HealthMonitor implements NodeHealthView {
@@ -69,6 +71,7 @@ export class HealthMonitor implements NodeHealthView {
   readonly #shedListeners: (() => void)[] = []
   #loop: LoopWatch | undefined
   #damage: NodeDamage | undefined
+  #bucket: BucketFindings | undefined
   #wasStale = false
   /** For how many checks this node has been demoted or stale. */
   #evacuatingChecks = 0
@@ -117,6 +120,10 @@ export class HealthMonitor implements NodeHealthView {
 
   get distancesMs(): ReadonlyMap<NodeId, number> {
     return new Map(Array.from(this.#links, ([peer, { distance }]) => [peer, distance.ms]))
+  }
+
+  bucketFindingsOf(node: NodeId): BucketFindings | undefined {
+    return node === this.#options.cluster.nodeId ? this.#bucket : this.#reportOf(node)?.bucket
   }
 
   /** See `LoopWatch.frozenMs`. */
@@ -195,6 +202,7 @@ export class HealthMonitor implements NodeHealthView {
       peakBytesPerSecond: this.#meter.peakBytesPerSecond,
       ...this.#capacity.report,
       damage: this.#damage,
+      bucket: this.#bucket,
       caller: { backlogMs: this.#meter.backlogBlamedOn(caller, this.#links), outages, backOffMs, isCatchingUp },
     }
   }
@@ -220,6 +228,7 @@ export class HealthMonitor implements NodeHealthView {
     const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)
     this.#damage = this.#options.damage()
+    this.#bucket = this.#options.bucket()
     const isSlow = LINK_CAUSES.some(
       (cause) => Math.max(meter.current[cause] ?? 0, meter.signals[cause] ?? 0) >= this.#limits[cause].floor,
     )

@@ -347,7 +347,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
 
   await replication.markFounded(controller.image.clusterId)
   options.observer?.follows?.(controller)
-  const health = openHealth({ ...member, dataDir, node, controller, log, closing })
+  const health = openHealth({ ...member, dataDir, node, controller, log, closing, bucket: () => objects?.findings() })
 
   // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state

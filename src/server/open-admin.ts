@@ -63,6 +63,7 @@ function factsOf(
   const founders = node.cluster.buildOf(of)?.founders ?? 0
   const health = here.health.verdictOf(of)
   const damage = here.health.damageOf(of)
+  const bucket = here.health.bucketFindingsOf(of)
   return {
     up: isSelf || node.cluster.isUp(of),
     bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
@@ -73,6 +74,7 @@ function factsOf(
     ...(trouble === undefined ? {} : { trouble }),
     ...(health === undefined ? {} : { health }),
     ...(damage === undefined ? {} : { damage }),
+    ...(bucket === undefined ? {} : { bucket }),
     raft: registered?.raft ?? null,
     http: registered?.http ?? null,
   }

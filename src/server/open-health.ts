@@ -1,6 +1,7 @@
 // Connects the health monitor to this node's metadata, replication and metrics.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
@@ -25,6 +26,8 @@ export function openHealth(parts: {
   readonly controller: MetadataView
   /** The metadata log. */
   readonly log: ReplicatedLog
+  /** Not called before the monitor starts. */
+  readonly bucket: () => BucketFindings | undefined
   readonly authorizer: Authorizer
   readonly metrics: Metrics
   readonly closing: CleanupStack
@@ -45,6 +48,7 @@ export function openHealth(parts: {
     evacuate: ({ isForced }) =>
       node.transfers.evacuate({ isForced, isDraining: (peer) => controller.image.draining.has(peer) }),
     takeGains: () => node.services.gains.take(),
+    bucket: parts.bucket,
     onDistances: (distancesMs) => node.services.distances.update(distancesMs),
     damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })

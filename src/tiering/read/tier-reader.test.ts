@@ -113,7 +113,10 @@ test('a read costs one request per part and one for the manifest, and none for a
 })
 
 test('a lookup by offset or time deep in a segment fetches only its index and the data there', async () => {
-  const world = new TierReadHarness({ partBytes: 64 * 1024, config: { 'chronik.object.cache.memory.bytes': 1024 * 1024 } })
+  const world = new TierReadHarness({
+    partBytes: 64 * 1024,
+    config: { 'chronik.object.cache.memory.bytes': 1024 * 1024 },
+  })
   for (let i = 0; i < 1000; i++) {
     world.log.append(plan({ records: 1, valueBytes: 3000, timestampMs: Math.max(5, i - 900) }))
   }
