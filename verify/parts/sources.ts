@@ -19,6 +19,9 @@ const EXHAUSTIVE: readonly Command[] = [
 export function sourceParts(seed: number): Part[] {
   const schemaPairs = node(`test/compat/schemas/run.ts --from ${seed}`)
   const fuzzSchemas = (seeds: number): Command => node(`verify/schemas/fuzz.ts --from ${seed} --seeds ${seeds}`)
+  const fuzzRequests = ['--seeds 16', '--seeds 8 --http'].map((more) =>
+    node(`verify/requests/main.ts --from ${seed} ${more}`),
+  )
   const fuzzStorage = (seeds: number): Command => task('fuzz', `--from ${seed} --seeds ${seeds} --jobs 2`)
   const histories = (seeds: number): Command => [
     'env',
@@ -56,9 +59,9 @@ export function sourceParts(seed: number): Part[] {
     },
     {
       name: 'exhaustive',
-      what: 'every case of the tests that `npm test` only samples',
-      gate: [slot(150, ...EXHAUSTIVE, node('verify/age/coordinators.ts --days 30'))],
-      soak: [...EXHAUSTIVE, node('verify/age/coordinators.ts')],
+      what: 'every case of the tests that `npm test` only samples; fuzzed requests',
+      gate: [slot(150, ...EXHAUSTIVE, ...fuzzRequests, node('verify/age/coordinators.ts --days 30'))],
+      soak: [...EXHAUSTIVE, ...fuzzRequests, node('verify/age/coordinators.ts')],
       sample: [],
     },
     {
