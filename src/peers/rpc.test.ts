@@ -2,12 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { AssertionError } from '../base/assert.ts'
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { nextTurns } from '../env/node/testing/event-loop.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { json } from '../protocol/json.ts'
 import { Reader } from '../protocol/reader.ts'
 import { defineRpc, type RpcDefinitionOptions } from './define-rpc.ts'
+import { RpcMethodId } from './methods.ts'
 import { jsonBody } from './rpc-bodies.ts'
 import { CallError, Rpc } from './rpc.ts'
 
@@ -22,6 +24,7 @@ class Pair {
   /** Frames wait here while the connection is `held`. */
   readonly held: (() => void)[] = []
   readonly logged: unknown[] = []
+  readonly fatals: unknown[] = []
   state: 'up' | 'held' | 'down' = 'up'
   one: Rpc = this.#calls(ONE, TWO, () => this.two)
   readonly two: Rpc = this.#calls(TWO, ONE, () => this.one)
@@ -29,6 +32,12 @@ class Pair {
   #calls(from: NodeId, peer: NodeId, other: () => Rpc): Rpc {
     return new Rpc({
       timers: this.time,
+      host: {
+        fatal: (_message, cause) => {
+          this.fatals.push(cause)
+          return new Promise(() => undefined)
+        },
+      },
       log: { error: (_message, fields) => void this.logged.push(fields?.['error']) },
       send: (to, frame) => {
         assert.equal(to, peer)
@@ -58,6 +67,16 @@ class Pair {
 
 const failsWith = (call: Promise<unknown>, message: RegExp): Promise<void> =>
   assert.rejects(call, (error) => error instanceof CallError && message.test(error.message))
+
+test("a handler's repeated failure is logged once, and a defect is fatal only in an RPC of replication", async () => {
+  const pair = new Pair()
+  const defect = new AssertionError('planted')
+  for (const method of [METHOD, RpcMethodId.TRANSFER]) pair.two.handle(method, () => Promise.reject(defect))
+  for (const text of ['first', 'retry']) await failsWith(pair.call(text), /planted/)
+  assert.deepEqual([pair.logged, pair.fatals], [[defect.stack], []])
+  await failsWith(pair.one.call(TWO, RpcMethodId.TRANSFER, new Uint8Array(0), 100), /planted/)
+  assert.deepEqual(pair.fatals, [defect])
+})
 
 test('each call resolves with its own response', async () => {
   const pair = new Pair()

@@ -6,12 +6,14 @@ import fs, { existsSync, rmSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join, relative } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { assert as invariant } from '../../src/base/assert.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { isFree } from '../../src/env/node/network/free-port.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { temporaryDirectory } from '../../src/env/node/files/temporary-directory.ts'
+import { RaftGroup } from '../../src/replication/group/group.ts'
 import { Chronik } from '../../src/server/chronik.ts'
 
 const RECORD = { topic: 'orders', partition: 0, key: null, value: Buffer.from('one') }
@@ -103,6 +105,20 @@ test('a deleted data directory fails the stop, and not the process', async (t) =
   await withProducer(node, (producer) => producer.send(RECORD))
   rmSync(node.dataDir, { recursive: true, maxRetries: 5 })
   await assert.rejects(node.stop(), /the node has halted: .*ENOENT/)
+})
+
+test('a failed assertion under a request halts its node, and no other node of the process', async (t) => {
+  const [node, other] = await Promise.all([Chronik.start(), Chronik.start()])
+  t.after(() => other.stop())
+  await withProducer(node, async (producer) => {
+    await producer.send(RECORD)
+    t.mock.method(RaftGroup.prototype, 'append', () => invariant(false, 'planted'), { times: 1 })
+    const refused = assert.rejects(producer.send(RECORD), { outcome: 'unknown' })
+    assert.match((await node.failed).message, /an invariant of a log was violated: planted/)
+    producer.abort()
+    await refused
+  })
+  await withProducer(other, (producer) => producer.send(RECORD))
 })
 
 test('after a failed journal write, a node acknowledges nothing, and releases its ports and its directory', async (t) => {

@@ -17,6 +17,7 @@ const from = (seed: number, ...names: readonly ProblemName[]): ExpectedBugFindin
   finding: new RegExp(`^(${names.join('|')}):`),
 })
 const loss = (seed: number): ExpectedBugFinding => from(seed, 'record-lost', 'backup-lost', 'not-read')
+const PLANTED_ASSERTION: ExpectedBugFinding = { seed: 1, finding: /^node-failed: a defect: AssertionError: planted/ }
 
 /** The seed known to trigger each membership bug. Unlisted bugs use seed 1. */
 const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
@@ -32,6 +33,7 @@ const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
 export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<string, ExpectedBugFinding>>>> = {
   // This profile lists only a few bugs, because CI runs them on every change.
   short: {
+    'assertion-in-request': PLANTED_ASSERTION,
     'sync-does-nothing': from(1, 'node-failed', 'lost-write', 'unseen', 'vanished'),
     'retries-written-twice': from(1, 'duplicate', 'retry-written'),
     'commit-not-done': from(1, 'stale-commit'),
@@ -55,6 +57,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     MEMBERSHIP_BUGS.map(({ name, foundAs }) => [name, from(MEMBERSHIP_SEEDS[name] ?? 1, foundAs)]),
   ),
   schedules: {
+    'assertion-in-delivery': PLANTED_ASSERTION,
     'tombstone-unconditional': from(2, 'job-lost'),
     'held-back-records-ignored': from(1, 'job-lost', 'job-withdrawn'),
     'aborted-record-cancels': from(1, 'job-lost'),
@@ -66,6 +69,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'uncommitted-window-ignored': from(1, 'job-lost', 'job-repeated'),
   },
   registry: {
+    'assertion-in-registry': PLANTED_ASSERTION,
     'retired-id-forgotten': from(1, 'id-reused'),
     // An assertion in the leader rejects the reused schema id.
     'registration-decided-early': from(1, 'node-failed'),

@@ -6,12 +6,14 @@ import { RegistryPartition } from '../../../../src/schema-registry/registry-part
 import { currentMinimumSchemaIds } from '../../../../src/schema-registry/state/ids.ts'
 import { RegistryTable } from '../../../../src/schema-registry/state/table.ts'
 import { CoordinatorPartition } from '../../../../src/replicated-log/coordinator-partition.ts'
+import { assertionBug } from '../../world/assertion-bug.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'depose-leader', 'depose-leader'] } as const
 
 export const REGISTRY_BUGS: readonly Bug[] = [
+  assertionBug('registry', RegistryPartition.prototype, 'change'),
   {
     name: 'retired-id-forgotten',
     what: 'the registry forgets the id of a permanently deleted schema',

@@ -7,10 +7,12 @@ import { CopySender } from '../../../../src/schedule/copy-sender.ts'
 import { PeerStatus } from '../../../../src/schedule/peer-status.ts'
 import { ScheduleIndex } from '../../../../src/schedule/schedule-index.ts'
 import { SearchBounds } from '../../../../src/schedule/search-bounds.ts'
+import { assertionBug } from '../../world/assertion-bug.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
 export const SCHEDULE_BUGS: readonly Bug[] = [
+  assertionBug('delivery', CopySender.prototype, 'send'),
   {
     name: 'tombstone-unconditional',
     what: 'a delivered schedule gets its tombstone although its id has a newer record',

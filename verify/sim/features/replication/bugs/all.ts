@@ -1,6 +1,7 @@
 // The planted bugs of replication, storage and the protocol.
 
 import type { Bug } from '../../../world/bug.ts'
+import { ASSERTION_BUGS } from './assertions.ts'
 import { BATCHING_BUGS } from './batching.ts'
 import { CONSENSUS_BUGS } from './consensus.ts'
 import { DAMAGE_BUGS } from './damage.ts'
@@ -31,4 +32,5 @@ export const REPLICATION_BUGS: readonly Bug[] = [
   ...DNS_BUGS,
   ...MEMORY_BUGS,
   ...RESTLESS_BUGS,
+  ...ASSERTION_BUGS,
 ]
