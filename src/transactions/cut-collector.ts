@@ -1,6 +1,7 @@
 // Takes a closed cut from all coordinators (law R13). The first round of RPCs begins their holds and collects their positions. The
 // second ends the holds, confirms them, and waits for the markers below the positions.
 
+import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { getOrInsert } from '../base/collections/get-or-insert.ts'
@@ -120,6 +121,7 @@ export class CutCollector {
     if (failed >= 0) return failureOf(held[failed]!.node, closed[failed]!)
     const all: CutPosition[] = []
     for (const { partitions, positions } of held) {
+      assert(positions.length === partitions.length, 'a cut lacks the position of a partition (law R13.3)')
       for (const [i, partition] of partitions.entries()) all[partition] = positions[i]!
     }
     return all

@@ -1,6 +1,7 @@
 // The commit markers of one partition of `__transaction_state`, as far as cuts are concerned (law R13): their stamps, the holds that
 // delay them, and the wait until those below a position are committed.
 
+import { assert } from '../base/assert.ts'
 import { asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { Condition } from '../env/condition.ts'
@@ -71,6 +72,7 @@ export class MarkerGate {
   hold(): MarkerHold {
     const { log, coordinator } = this.#options
     const [position, epoch, skipped] = [{ ...log.logEnd }, coordinator.serving, this.#skippedMarkers]
+    assert(position.epoch === epoch, "a cut's position is not in the coordinator's epoch (law R13.2)")
     const hold: MarkerHold = {
       position,
       release: () => {

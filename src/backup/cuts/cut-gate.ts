@@ -1,6 +1,7 @@
 // Decides which cuts enter the backup (decision 0108). A cut waits until the backup has every record that was acknowledged before it
 // closed, and is dropped if some of those may be missing. A partial cut does not wait for stale partitions.
 
+import { assert } from '../../base/assert.ts'
 import { fetchPositionKey } from '../../client/consumer/fetch-session.ts'
 import { encodeVersioned } from '../../protocol/message.ts'
 import { cutFollows, cutToWire } from '../../records/cut.ts'
@@ -59,6 +60,8 @@ export class CutGate {
   #pending: PendingCut[] = []
   #ready: (PendingCut & { readonly isPartial: boolean }) | undefined
   #lastReleasedMs = -Infinity
+  /** The highest `allMs` so far. */
+  #fetchedMs = -Infinity
   /** The cut in the last chunk, and whether a later piece has affected it. */
   #written: { readonly body: Uint8Array; readonly offsets: Uint8Array; readonly isPartial: boolean } | undefined
   #isOutdated = false
@@ -119,14 +122,18 @@ export class CutGate {
 
   /** Takes the cut that was last requested. */
   hold(taken: TakenCut): void {
+    assert(this.#requested !== undefined, 'gaps were not watched since the holds of a cut began (law R13.8)')
+    const lastClosedMs = this.#pending.at(-1)?.taken.closedMs ?? -Infinity
+    assert(taken.closedMs >= lastClosedMs, 'a cut would replace one that closed later (law R13.9)')
     const earlier = this.#pending.filter((one) => cutFollows(taken.cut, one.taken.cut))
-    this.#pending = [...earlier, { taken, window: this.#requested! }]
+    this.#pending = [...earlier, { taken, window: this.#requested }]
     this.#requested = undefined
     if (this.#pending.length > PENDING_MAX) this.#pending.splice(1, 1)
   }
 
   /** Every record acknowledged before these monotonic times has been fetched: from all partitions, and from those that are not stale. */
   release({ allMs, currentMs }: { readonly allMs: number; readonly currentMs: number }): void {
+    this.#fetchedMs = Math.max(this.#fetchedMs, allMs)
     // A partition that is no longer stale may not have reached a partial cut yet, and the chunk would not name it.
     if (this.#ready?.isPartial === true && this.#ready.taken.closedMs > currentMs) this.#ready = undefined
     for (const cut of this.#pending) {
@@ -174,6 +181,7 @@ export class CutGate {
     const ready = this.#ready
     if (ready === undefined) return {}
     const { isPartial, taken } = ready
+    assert(isPartial || taken.closedMs <= this.#fetchedMs, 'a cut is stored before its records (law R13.5)')
     const { atMs, closedAtMs, offsets } = taken
     this.#written = { body: encodeCut(ready), offsets, isPartial }
     this.#hasWrittenComplete ||= !isPartial

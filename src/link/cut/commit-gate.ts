@@ -108,7 +108,7 @@ export class CommitGate {
 
   /** Returns undefined if one of the cut's transactions has records behind a commit marker that is beyond the cut. */
   plan(timed: TimedCut, goal: number): GateRelease | undefined {
-    assert(this.isReadyFor(timed, goal), 'a cut is planned before the partition has reached it')
+    assert(this.isReadyFor(timed, goal), 'a cut is planned before the partition has reached it (law R13.5)')
     const from = this.#queue.end
     const to = Math.max(from, this.endOf(timed, goal))
     const commits: PendingCommit[] = []

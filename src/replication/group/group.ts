@@ -25,7 +25,7 @@ import type { RaftGroupServices, GroupOptions } from './group-services.ts'
 import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
 import { lastIntactPosition } from '../loss/healing.ts'
-import { assertStorageMatchesRaft } from './storage-consistency.ts'
+import { assertDurableBeforeSend, assertMayLead, assertStorageMatchesRaft } from './storage-consistency.ts'
 import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
 import type { ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
@@ -38,8 +38,7 @@ const JUST_CHECKED = { checked: true }
 
 export class RaftGroup {
   readonly id: LogId
-  /** The id in UTF-8. */
-  readonly key: Uint8Array
+  readonly key: Uint8Array // the id in UTF-8
   readonly stored: StoredLog
   readonly peers: GroupPeers
   /** The followers' progress, meaningful only while this replica leads. */
@@ -296,7 +295,6 @@ export class RaftGroup {
     if (this.#raft.followers.has(to)) this.#replicator?.sendSnapshot(to)
   }
 
-  /** Leader only. Returns the progress of the learners. */
   catchUps(): readonly LearnerProgress[] {
     return this.#replicator?.catchUp.describe() ?? []
   }
@@ -475,6 +473,7 @@ export class RaftGroup {
   }
 
   #startReplicating(): void {
+    assertMayLead(this.#raft)
     this.followers.elected()
     this.#replicator = createReplicator(this, {
       node: this.#node,
@@ -495,6 +494,7 @@ export class RaftGroup {
 
   #send(to: NodeId, message: GroupMessage['message']): void {
     this.#node.observer?.sent?.(this, to, message)
+    assertDurableBeforeSend(this.stored, message)
     this.#sender.sendControl(to, message)
   }
 }

@@ -47,6 +47,7 @@ export class LogOpApplier {
         return listener.onLogStart(op.logStart)
       }
       case 'advance-log-start': {
+        assert(op.offset <= this.#options.commit().offset, 'the log start passes the commit position (law R10)')
         const kept = listener.beforeLogStart(op.offset)
         if (kept === undefined) return this.#moveLogStart(op.offset)
         const moved = kept.then(() => this.#moveLogStart(op.offset))

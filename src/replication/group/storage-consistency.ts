@@ -1,9 +1,30 @@
 // Asserts that storage and the Raft core agree after each step, before any message or notification leaves the replica.
 
-import { AssertionError } from '../../base/assert.ts'
+import { assert, AssertionError } from '../../base/assert.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
+import type { Message } from '../../raft/messages.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
+
+/** Checks against storage itself what the core has concluded from its `durable` events. */
+export function assertDurableBeforeSend(
+  { durable, durableHardState }: Pick<StoredLog, 'durable' | 'durableHardState'>,
+  message: Message,
+): void {
+  const { term, votedFor } = durableHardState
+  if (message.kind === 'ack') {
+    assert(term >= message.term, 'an acknowledgement is sent before its term is durable (law R2.2)')
+    assert(comparePositions(message.durable, durable) <= 0, 'an acknowledgement exceeds the durable log (law R2.2)')
+  } else if (message.kind === 'vote' || message.kind === 'vote-grant') {
+    assert(term === message.term && votedFor !== undefined, 'a vote is sent before it is durable (law R2.1)')
+  }
+}
+
+/** Checks a replica that has just won an election. */
+export function assertMayLead({ term, end, suspect }: Pick<Raft, 'term' | 'end' | 'suspect'>): void {
+  assert(end.epoch === term, 'a leader has not begun an epoch of its own (law R2.6)')
+  assert(!suspect, 'a suspect replica leads (law R5.3)')
+}
 
 export function assertStorageMatchesRaft(
   { id, end, hardState }: Pick<StoredLog, 'id' | 'end' | 'hardState'>,

@@ -2,6 +2,7 @@
 // of three could never be healed. The leader first verifies its own log on disk, because the discarded one may hold the last
 // intact copy of a batch.
 
+import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
@@ -94,6 +95,7 @@ export class DiscardPermits {
     }
     if (verifiesLog && permits.verification === undefined) this.#verify(stored, permits).catch(this.#options.failed)
     if (verifiesLog && permits.verification?.isPassed !== true) return 'verifying'
+    assert(raft.role === 'leader' && from !== raft.self, 'only a leader permits a follower to discard (law R5.18)')
     // A holder that is a suspect already may complete that recovery before it uses the permit.
     const recoveredAt = progress.recoveries + (progress.suspect ? 2 : 1)
     permits.permit = { holder: from, progress, recoveredAt, refusals: 0 }
