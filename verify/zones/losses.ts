@@ -13,9 +13,10 @@ import { SimReassignments } from '../../src/server/testing/moves.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
 import type { Count } from './histories.ts'
 
-const LAYOUTS = ['abca', 'aaabc', 'abcab', 'aaabbc', 'aaabcd', 'aaaabbc', 'abcabcabc']
+const LAYOUTS = ['abca', 'aaabc', 'abcab', 'aaabbc', 'aaabcd', 'aaaabbc', 'abcabca']
 const LOSSES_PER_SEED = 10
 const ELECTIONS_MS = 3_000
+const PROBE_GAP_MS = 200
 
 export const runLosses = (seed: number, count: Count): Promise<void> => new LossDrill(seed, count).run()
 
@@ -87,8 +88,12 @@ class LossDrill {
       admin.partitionsOf(topic).map((one) => ({ topic, ...one })),
     )
     await this.#kill(lost)
+    // The survivors balance their leaderships, and a single probe may fall into such a move.
+    const earlier: string[] = []
+    for (const { topic, partition, replicas } of partitions) earlier.push(await this.#probe(topic, partition, replicas))
+    await cluster.pass(PROBE_GAP_MS)
     const where = `wrong prediction for ${this.#layout} without ${lost.join()}`
-    for (const { topic, partition, replicas } of partitions) {
+    for (const [at, { topic, partition, replicas }] of partitions.entries()) {
       const {
         offline = [],
         alreadyOffline = [],
@@ -99,7 +104,7 @@ class LossDrill {
         : underMinInSync.includes(partition)
           ? 'refusing'
           : 'writable'
-      const actual = await this.#probe(topic, partition, replicas)
+      const actual = earlier[at] === 'offline' ? await this.#probe(topic, partition, replicas) : earlier[at]!
       assert.equal(actual, predicted, `${where}: ${topic}-${partition} on ${replicas.join()} is ${actual}`)
       this.#count(`${actual} partitions`)
     }

@@ -4,12 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeSurvivalSentence, rackSurvivalSentences } from '../../base/features/survival-text.ts'
 import { NodeTimers } from '../../env/node/node-clock.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { PASS_LIMITS } from '../../env/turns.ts'
 import { visibleStatus } from '../api/visible.ts'
 import type { PartitionView } from '../cluster-admin.ts'
 import { computeClusterStatus } from '../cluster-status.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
-import { computeWhatIf } from './what-if.ts'
+import { computeWhatIf, LEADER_MOVE_MS } from './what-if.ts'
 
 const timers = new NodeTimers()
 
@@ -42,7 +43,7 @@ test('the consequences for a partition follow from its voters and their state', 
     [{ isr: [1, 2] }, [3], ''],
     [{ isr: [1] }, [1], 'offline mayLoseRecords'],
     [{ minInSync: 3 }, [1], 'underMinInSync'],
-    [{ leader: null }, [4], 'alreadyOffline'],
+    [{ leader: null, isr: [1] }, [4], 'alreadyOffline'],
     [{ ...on(1, 2, 3), reassignment: { voters: [1], target: [1, 2, 3] } }, [1], 'offline losesAllReplicas'],
   ]
   for (const [partition, lost, expected] of cases) {
@@ -95,4 +96,14 @@ test('a prediction for many partitions yields to the event loop', async (t) => {
   const soon = t.mock.method(timers, 'soon')
   await whatIf(inRacks('abc').addTopic('t', ...Array.from({ length: 3 * PASS_LIMITS.items }, () => ({}))), 1)
   assert.equal(soon.mock.callCount(), 3)
+})
+
+test('a leader move is no outage, but a lasting lack of a leader is', async () => {
+  const time = new FakeClock()
+  const admin = inRacks('abc').addTopic('t', { leader: null }, { leader: null }, {})
+  const report = computeWhatIf({ admin, timers: time }, new Set([1]), () => true)
+  await time.settle()
+  admin.addTopic('t', {}, { leader: null }, { leader: null })
+  await time.advance(LEADER_MOVE_MS)
+  assert.deepEqual((await report).topics[0]!.alreadyOffline, [1])
 })

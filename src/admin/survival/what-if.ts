@@ -1,8 +1,10 @@
 // Lists what the loss of chosen nodes would take offline, and what could be lost with their disks.
 
+import { majorityOf } from '../../base/voter-set.ts'
 import type { Timers } from '../../env/env.ts'
+import { sleepFor } from '../../env/retry.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { type DataRisk, type LossEffect, LossModel, visitPartitions } from './loss-model.ts'
+import { type DataRisk, type LossEffect, LossModel, type QuorumState, visitPartitions } from './loss-model.ts'
 
 export type Consequence = Exclude<LossEffect | DataRisk, 'writable' | 'none'>
 
@@ -21,11 +23,42 @@ export interface WhatIfReport {
   readonly topics: readonly TopicConsequences[]
 }
 
-/** The totals count all topics. The list has only the affected topics that `shows` selects. */
+interface WhatIfParts {
+  readonly admin: ClusterAdmin
+  readonly timers: Timers
+}
+
+/** A leader move leaves a partition without a leader for less than this. */
+export const LEADER_MOVE_MS = 300
+
+const mayBeElecting = ({ isOffline, intact, voters }: QuorumState): boolean =>
+  isOffline && intact.length >= majorityOf(voters.length)
+
+/**
+ * The totals count all topics. The list has only the affected topics that `shows` selects. A partition with a live majority is
+ * already offline only if two passes find it without a leader, so that routine leader moves do not change the answer.
+ */
 export async function computeWhatIf(
-  { admin, timers }: { readonly admin: ClusterAdmin; readonly timers: Pick<Timers, 'soon'> },
+  parts: WhatIfParts,
   lost: ReadonlySet<number>,
   shows: (topic: string) => boolean,
+): Promise<WhatIfReport> {
+  const leaderless = new Set<string>()
+  const hadController = parts.admin.view().controller.leader !== null
+  const first = await predict(parts, lost, shows, (name) => {
+    leaderless.add(name)
+    return true
+  })
+  if (leaderless.size === 0 && hadController) return first
+  await sleepFor(parts.timers, LEADER_MOVE_MS)
+  return predict(parts, lost, shows, (name) => leaderless.has(name))
+}
+
+async function predict(
+  { admin, timers }: WhatIfParts,
+  lost: ReadonlySet<number>,
+  shows: (topic: string) => boolean,
+  staysLeaderless: (partitionName: string) => boolean,
 ): Promise<WhatIfReport> {
   const model = new LossModel(admin)
   const partitions = {
@@ -50,7 +83,8 @@ export async function computeWhatIf(
   await visitPartitions(admin, timers, (topic, view) => {
     partitions.total++
     if (view.reassignment !== undefined) partitions.reassigning++
-    const group = model.stateOf(topic, view)
+    const seen = model.stateOf(topic, view)
+    const group = mayBeElecting(seen) ? { ...seen, isOffline: staysLeaderless(`${topic}-${view.partition}`) } : seen
     const [effect, risk] = [model.effect(group, lost), model.dataRisk(group, lost)]
     if (effect !== 'writable') note(topic, view.partition, effect)
     if (risk !== 'none') note(topic, view.partition, risk)
