@@ -3,6 +3,7 @@
 
 import type { AdminError, AdminResult, LeaderTransferResult } from './cluster-admin.ts'
 import { asNodeId, type LogId, type NodeId } from '../base/brand.ts'
+import { betterLeadersOf } from '../controller/leader-racks.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata/metadata-image.ts'
 import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
@@ -44,7 +45,7 @@ export class ClusterLeaderMover implements LeaderMover {
     if (wanted === leader.nodeId) return done(leader)
     const voters = nodeIdsOf(membershipOf(partition).voters)
     if (voters.length === 1) return SINGLE_NODE_LEADER_MOVER.transfer(topic, partition, wanted)
-    const to = wanted === undefined ? this.#choose(id, voters, leader) : asNodeId(wanted)
+    const to = wanted === undefined ? this.#choose(topic, id, voters, leader) : asNodeId(wanted)
     if (to === undefined) {
       return failed('TARGET_UNFIT', `no other replica of ${name} is up and in sync`)
     }
@@ -84,10 +85,10 @@ export class ClusterLeaderMover implements LeaderMover {
   }
 
   /** Returns the preferred replica or, if that already leads, the first other eligible replica. */
-  #choose(id: LogId, replicas: readonly NodeId[], leader: Leader): NodeId | undefined {
+  #choose(topic: TopicImage, id: LogId, replicas: readonly NodeId[], leader: Leader): NodeId | undefined {
     const { host, controller } = this.#parts
-    const [preferred] = replicas
-    if (preferred !== leader.nodeId) return preferred
+    const [preferred] = betterLeadersOf(controller, topic, { replicas, leader: leader.nodeId })
+    if (preferred !== undefined) return preferred
     return host
       .inSync(id, replicas)
       .find(

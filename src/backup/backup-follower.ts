@@ -77,6 +77,7 @@ export class BackupFollower {
       job: 'backup',
       limits: LIMITS,
       reportsReconnects: true,
+      mayReadFollower: ({ topicId }) => !options.cleanupOf(topicId).isCompacted,
       take: (partition, fetched, askedMs) => {
         const { upToMs } = partition
         const piece = partition.take(fetched, askedMs)

@@ -93,6 +93,7 @@ export class ClusterFollower<P extends FetchablePartition> {
         if (this.#isClosed) return
         this.#reportUnauthorized(found?.topics ?? [])
         this.#assign()
+        if (found !== undefined) this.#warnIfRackIsEmpty()
         this.#warnIfLeaderless()
         this.#scheduleRefresh(LEADER_REFRESH_MS)
       }
@@ -105,6 +106,14 @@ export class ClusterFollower<P extends FetchablePartition> {
     for (const { name, errorCode } of topics) {
       if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#host.unauthorized(name)
     }
+  }
+
+  #warnIfRackIsEmpty(): void {
+    const { rack, nodesInRack } = this.#cluster
+    if (rack === undefined || nodesInRack.length > 0) return
+    this.#quietLog.warn(`no running node is in the rack of the ${this.#host.job}, so it reads from the leaders`, {
+      rack,
+    })
   }
 
   #warnIfLeaderless(): void {

@@ -7,6 +7,7 @@ import {
   isSameFetchPosition,
   fetchPositionKey,
 } from '../client/consumer/fetch-session.ts'
+import { RackFetcher, showsCompaction } from '../client/consumer/rack-fetcher.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, ConnectionPoolKey } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'
@@ -55,6 +56,8 @@ export interface BrokerPartitionFetcherOptions<P extends FetchablePartition> {
   readonly cluster: Cluster
   /** If true, partitions are also handed back when the connection was replaced between two fetches: the node may have restarted. */
   readonly reportsReconnects?: boolean
+  /** True for a partition whose records may come from a follower in the client's rack. By default, the leader serves all. */
+  readonly mayReadFollower?: (partition: P) => boolean
   readonly quietLog: QuietLog
   /** `failed` is called with UnreadablePartition when every fetch of a partition has failed for this long. Fetching continues. */
   readonly fetchTimeoutMs: number
@@ -85,6 +88,7 @@ interface LedPartition<P> {
    * mean that the reader has caught up.
    */
   isSure: boolean
+  hasReadFollower?: boolean
 }
 
 export class BrokerPartitionFetcher<P extends FetchablePartition> {
@@ -94,6 +98,9 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
   readonly #places = new Map<string, SessionFetchPosition>()
   /** Partitions dropped since the last fetch, which the fetch session therefore still contains. */
   readonly #dropped = new Map<string, P>()
+  readonly #rackFetcher: RackFetcher
+  /** The partitions in which the leader has shown compaction. No follower serves them. */
+  readonly #compacted = new WeakSet<P>()
   #lane: ConnectionPoolKey
   #session: FetchSession
   #connection: BrokerConnection | undefined
@@ -110,6 +117,7 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
   constructor(host: BrokerPartitionFetcherOptions<P>, node: NodeInfo) {
     this.#host = host
     this.#node = node
+    this.#rackFetcher = new RackFetcher(host.cluster, node)
     this.#lane = host.cluster.openLane()
     this.#session = new FetchSession(host.cluster, { node, lane: this.#lane })
   }
@@ -233,7 +241,14 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
     this.#fetchingSinceMs = askedMs
     const limits = this.#isAtLogStart ? { ...this.#host.limits, fetchBytesMin: 1 } : this.#host.limits
-    const answer = await answered(this.#session.fetch(this.#places, limits))
+    const topicOf = (key: string): string | undefined => {
+      const { partition } = this.#led.get(key)!
+      return this.#host.mayReadFollower?.(partition) === true && !this.#compacted.has(partition)
+        ? partition.topic
+        : undefined
+    }
+    const request = { lane: this.#lane, session: this.#session, places: this.#places, limits, topicOf }
+    const answer = await answered(this.#rackFetcher.fetch(request))
     const told = new Set<LedPartition<P>>()
     const outOfRange: LedPartition<P>[] = []
     const lost: LedPartition<P>[] = []
@@ -243,7 +258,7 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
       told.add(led)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(led)
       else if (fetched.errorCode !== 0) this.#onFetchError(led, fetched.errorCode, lost)
-      else if (!this.#take(led, fetched, askedMs)) lost.push(led)
+      else if (!this.#admits(led, fetched) || !this.#take(led, fetched, askedMs)) lost.push(led)
     }
     if (!answer.isThrottled) {
       for (const led of this.#led.values()) {
@@ -262,6 +277,17 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
     const isReplaced = [...this.#dropped].some(([key, old]) => (this.#led.get(key)?.partition ?? old) !== old)
     this.#dropped.clear()
     if (isReplaced) this.#session = new FetchSession(this.#host.cluster, { node: this.#node, lane: this.#lane })
+  }
+
+  /**
+   * Returns false at the leader's first hole after a follower's records. The hole may hide their tombstones, so the partition is handed
+   * back, as after a change of leader.
+   */
+  #admits(led: LedPartition<P>, fetched: SessionFetchResult): boolean {
+    if (fetched.isFromFollower === true) led.hasReadFollower = true
+    if (this.#host.cluster.rack === undefined || !showsCompaction(fetched)) return true
+    this.#compacted.add(led.partition)
+    return led.hasReadFollower !== true
   }
 
   /** Returns false if a batch was corrupt. */
@@ -287,8 +313,8 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
     if (this.#led.get(key) !== led) return
     const place = led.partition.place(led.epoch)
     // Without a session, the broker fills each response in the order of the request, so a partition that was served goes last.
-    if (this.#host.limits.isSessionless === true && place.offset !== this.#places.get(key)?.offset)
-      this.#places.delete(key)
+    const isSessionless = this.#host.limits.isSessionless === true || this.#host.cluster.rack !== undefined
+    if (isSessionless && place.offset !== this.#places.get(key)?.offset) this.#places.delete(key)
     this.#places.set(key, place)
   }
 

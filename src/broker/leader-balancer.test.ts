@@ -35,6 +35,7 @@ function failingBalancer(partitions = 1) {
   }
   const metadata = {
     image: { draining, topicsById: { get: () => ({ partitions: Array.from(logs, () => partition) }) } },
+    topicConfigs: () => ({ 'chronik.leader.racks': [] }),
     onChange: () => () => {},
     brokerConfigs: () => ({ 'auto.leader.rebalance.enable': true, 'leader.imbalance.check.interval.seconds': 10 }),
   }

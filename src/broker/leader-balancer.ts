@@ -1,10 +1,14 @@
 // Rebalances leaders by leadership transfer, a few at a time: back to each partition's preferred replica once it is eligible (Kafka's
 // `auto.leader.rebalance.enable`), and away from a node that is being drained. Each node moves only the partitions that it leads.
+// `controller/leader-racks.ts` says which replicas are preferred.
 
 import type { LogId, NodeId } from '../base/brand.ts'
+import { betterLeadersOf } from '../controller/leader-racks.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
 import { raftMembershipOf } from '../controller/reassignment/groups.ts'
+import { nodeIdsOf } from '../controller/reassignment/membership.ts'
+import { partitionOfLog } from '../controller/records/tier.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { backoffMs } from '../env/retry.ts'
 import { filterInTurns } from '../env/turns.ts'
@@ -20,6 +24,8 @@ const LOGS_PER_TURN = 200
 /** A failed transfer has paused its partition for nothing, and fails again if the preferred replica has the slowest disk. */
 const FAILED_TRANSFER_DELAY = { firstMs: 30_000, maxMs: 300_000 }
 
+const NO_LEADER = -1
+
 interface FailedTransfers {
   readonly target: NodeId
   readonly failures: number
@@ -29,7 +35,7 @@ interface FailedTransfers {
 export interface LeaderBalancerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly host: ReplicatedLogHost
-  readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs' | 'onChange'>
+  readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs' | 'topicConfigs' | 'onChange'>
 }
 
 export class LeaderBalancer {
@@ -56,16 +62,24 @@ export class LeaderBalancer {
     this.#checkAfter(this.#intervalMs)
   }
 
-  #onMetadataChange({ before, topicsChanged, drainingChanged }: MetadataChange): void {
+  #onMetadataChange({
+    before,
+    topicsChanged,
+    drainingChanged,
+    brokersChanged,
+    brokerConfigsChanged,
+  }: MetadataChange): void {
     for (const topic of topicsChanged) {
-      const earlier = before.topicsById.get(topic.id)?.partitions
+      const earlier = before.topicsById.get(topic.id)
+      const hasNewConfigs = topic.configs !== earlier?.configs
       for (const { index, membership } of topic.partitions) {
-        if (membership !== earlier?.[index]?.membership) this.#candidates.add(logIdOf(topic, index))
+        if (hasNewConfigs || membership !== earlier.partitions[index]?.membership)
+          this.#candidates.add(logIdOf(topic, index))
       }
     }
-    if (!drainingChanged) return
-    this.#considerAll()
-    this.#checkAfter(0)
+    // A broker may have changed its rack, and the broker configs hold the default leader racks.
+    if (drainingChanged || brokersChanged || brokerConfigsChanged) this.#considerAll()
+    if (drainingChanged) this.#checkAfter(0)
   }
 
   #considerAll(): void {
@@ -120,11 +134,9 @@ export class LeaderBalancer {
 
   #keepIfMisplaced(id: LogId): boolean {
     const { host, metadata } = this.#options
-    const { image } = metadata
-    const preferred = (): NodeId | undefined => raftMembershipOf(image, id)?.voters[0]?.nodeId
     const isMisplaced =
       host.get(id)?.role.kind === 'leader' &&
-      (image.draining.has(host.nodeId) || (id !== METADATA_LOG_ID && preferred() !== host.nodeId))
+      (metadata.image.draining.has(host.nodeId) || this.#betterLeaders(id).length > 0)
     if (!isMisplaced) this.#candidates.delete(id)
     return isMisplaced
   }
@@ -161,16 +173,23 @@ export class LeaderBalancer {
     const { draining } = metadata.image
     const able = (node: NodeId): boolean => node !== host.nodeId && host.isLeaderEligible(node) && !draining.has(node)
     const inSync = host.inSync(log.id, log.voters)
-    if (draining.has(host.nodeId)) return inSync.filter(able)
-    if (log.id === METADATA_LOG_ID) return []
+    const better = this.#betterLeaders(log.id)
+    const fit = (nodes: readonly NodeId[]): NodeId[] => nodes.filter((node) => inSync.includes(node) && able(node))
+    if (draining.has(host.nodeId)) return fit([...new Set([...this.#betterLeaders(log.id, NO_LEADER), ...inSync])])
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
-    // Take the preferred replica from the metadata, because a reassignment can reorder replicas without changing the Raft configuration.
-    const group = raftMembershipOf(metadata.image, log.id)
-    if (group === undefined || group.reassignment !== undefined) return []
-    const preferred = group.voters[0]?.nodeId
-    if (preferred === host.nodeId) return []
+    if (raftMembershipOf(metadata.image, log.id)?.reassignment !== undefined) return []
     const failed = this.#failed.get(log)
-    if (failed !== undefined && failed.target === preferred && env.clock.monotonicMs() < failed.retryAtMs) return []
-    return inSync.filter((node) => node === preferred && able(node))
+    const isBackingOff = failed !== undefined && env.clock.monotonicMs() < failed.retryAtMs
+    // Only the last failure is remembered, so the targets before it wait too. Two failing ones would otherwise take turns.
+    return fit(isBackingOff ? better.slice(better.indexOf(failed.target) + 1) : better)
+  }
+
+  #betterLeaders(id: LogId, leader: number = this.#options.host.nodeId): readonly NodeId[] {
+    if (id === METADATA_LOG_ID) return []
+    const { metadata } = this.#options
+    const topic = metadata.image.topicsById.get(partitionOfLog(id).topicId)
+    // Take the order from the metadata, because a reassignment can reorder replicas without changing the Raft configuration.
+    const replicas = nodeIdsOf(raftMembershipOf(metadata.image, id)?.voters ?? [])
+    return topic === undefined ? [] : betterLeadersOf(metadata, topic, { replicas, leader })
   }
 }

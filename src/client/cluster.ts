@@ -23,6 +23,8 @@ export interface BootstrapOptions extends ConnectionOptions {
    * client that runs beside a Chronik node, which forwards requests as needed.
    */
   readonly homeFirst?: boolean
+  /** The client's rack, from whose replicas a `RackFetcher` reads. */
+  readonly rack?: string | undefined
 }
 
 export interface NodeInfo {
@@ -96,6 +98,15 @@ export class Cluster {
 
   get connectionOptions(): ConnectionOptions {
     return this.#options
+  }
+
+  get rack(): string | undefined {
+    return this.#options.rack
+  }
+
+  /** The live nodes in the client's rack, according to the cached metadata. */
+  get nodesInRack(): readonly NodeInfo[] {
+    return [...this.#nodes.values()].filter(({ rack }) => rack === this.rack)
   }
 
   get knowsController(): boolean {

@@ -38,6 +38,7 @@ import type { MetadataState } from './metadata/metadata-state.ts'
 import { deadLetterListProblem, queueConfigProblem } from './queue-rules.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { scheduleConfigProblem } from './schedule-rules.ts'
+import { leaderRacksProblem } from './leader-racks.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 
@@ -255,6 +256,7 @@ function resourceOf(
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? compactionLagProblem(after) : undefined) ??
         restoreConfigProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
+        leaderRacksProblem(state, texts) ??
         scheduleConfigProblem(state, topic, topic.configs, after) ??
         queueConfigProblem(state, topic, after, broker) ??
         icebergConfigProblem(state, { ...topic, before: topic.configs, after }, broker) ??
@@ -273,7 +275,9 @@ function resourceOf(
     defaultOf: (name) => configDefinitionOf(allBrokerConfigs, name)?.defaultText,
     isList: (name) => configDefinitionOf(allBrokerConfigs, name)?.type === 'list',
     lockedBecause: () => undefined,
-    validate: (texts) => validateDynamic(texts, resourceName === '', broker),
+    validate: (texts) =>
+      validateDynamic(texts, resourceName === '', broker) ??
+      leaderRacksProblem(state, texts, { isForOneBroker: resourceName !== '' }),
     record: (name, value) => ({ type: 'brokerConfig', broker: resourceName, name, value }),
   }
 }

@@ -21,6 +21,7 @@ import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
 import { scheduleConfigProblem } from './schedule-rules.ts'
+import { leaderRacksProblem } from './leader-racks.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 import { whyLevelUpgradeBlocked } from './levels.ts'
@@ -168,6 +169,7 @@ function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchC
   const ruleError =
     restoreConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
     schemaValidationProblem(state, after) ??
+    leaderRacksProblem(state, after) ??
     scheduleConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
     queueConfigProblem(state, { name: topic.name, isInternal }, after, context.broker) ??
     icebergConfigProblem(state, asked, context.broker)

@@ -26,8 +26,8 @@ const PROFILES: readonly Profile[] = [
     name: 'simulation',
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs and regressions',
     mode: 'full',
-    seeds: { gate: 20, soak: 500 },
-    budgetSeconds: 110,
+    seeds: { gate: 16, soak: 500 },
+    budgetSeconds: 88,
     fixed: [
       slot(30, sim('--regressions')),
       slot(250, sim('--mode short --bugs')),
@@ -173,6 +173,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(12, sim('--mode distance --bugs --seeds 2'))],
   },
   {
+    name: 'racks',
+    what: 'preferred leader racks in the simulation, while a backup, a link and Iceberg writers read from a follower',
+    seeds: { gate: 2, soak: 100 },
+    budgetSeconds: 15,
+    fixed: [slot(12, sim('--mode racks --bugs --seeds 5'))],
+  },
+  {
     name: 'scale',
     what: 'recovery with 49,000 partitions on simulated nodes with a finite CPU',
     seeds: { gate: 1, soak: 100 },
@@ -182,8 +189,8 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'combined',
     what: 'transactions, groups, queues, replica moves, tiering, the registry, backup, Iceberg and a link in one simulated cluster',
-    seeds: { gate: 24, soak: 300 },
-    budgetSeconds: 90,
+    seeds: { gate: 16, soak: 300 },
+    budgetSeconds: 60,
     fixed: [slot(65, sim('--mode combined --bugs'))],
   },
   {

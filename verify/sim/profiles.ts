@@ -13,6 +13,7 @@ import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
 import { queues } from './features/queues/feature.ts'
+import { racks } from './features/racks/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
 import { responses } from './features/responses/feature.ts'
@@ -54,6 +55,7 @@ export const FEATURES: readonly Feature[] = [
   expiry,
   sick,
   distance,
+  racks,
   scale,
 ]
 
@@ -94,11 +96,16 @@ function chooseCombined(seed: number, bug: Bug | undefined): readonly Feature[] 
   return COMBINED.filter((one) => !omitted.includes(one) || (bug !== undefined && one === featureOf(bug)))
 }
 
-/** A planted bug of the cut needs at most one copier. */
+/** A planted bug of the cut or of racks needs at most one copier. */
 function chooseRecovery(_seed: number, bug: Bug | undefined): readonly Feature[] {
-  if (bug === undefined || featureOf(bug) !== transfers) return RECOVERY
+  if (bug === undefined || ![transfers, racks].includes(featureOf(bug))) return RECOVERY
   return RECOVERY.filter((one) => one === transfers || one.name === bug.needs?.copier)
 }
+
+const recoveryNeeds = (): SeedConstraints => ({
+  ending: 'failover',
+  moments: RECOVERY.flatMap(({ moments = [] }) => moments),
+})
 
 export const PROFILES = {
   full: { faults: 'full', features: [replication, tiering] },
@@ -148,12 +155,13 @@ export const PROFILES = {
       scenario: COMBINED_SCENARIOS[seed % COMBINED_SCENARIOS.length]!,
     }),
   },
-  recovery: {
+  recovery: { faults: 'aimed', features: RECOVERY, focus: transfers, choose: chooseRecovery, needs: recoveryNeeds },
+  racks: {
     faults: 'aimed',
-    features: RECOVERY,
-    focus: transfers,
-    choose: chooseRecovery,
-    needs: () => ({ ending: 'failover', moments: RECOVERY.flatMap(({ moments = [] }) => moments) }),
+    features: [...RECOVERY, racks],
+    focus: racks,
+    choose: (seed, bug) => [...chooseRecovery(seed, bug), racks],
+    needs: recoveryNeeds,
   },
 } as const satisfies Record<string, Profile>
 

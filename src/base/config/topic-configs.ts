@@ -14,6 +14,7 @@ import {
   stringConfig,
 } from './definition.ts'
 import { icebergTopicConfigs } from './iceberg-configs.ts'
+import { leaderRackConfigs } from './leader-rack-configs.ts'
 import { queueTopicConfigs } from './queue-configs.ts'
 import { throttledReplicasConfig } from './reassignment-configs.ts'
 import { scheduleTopicConfigs } from './schedule-configs.ts'
@@ -274,6 +275,7 @@ export const topicConfigs = {
   ...icebergTopicConfigs,
   ...scheduleTopicConfigs,
   ...queueTopicConfigs,
+  ...leaderRackConfigs,
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:

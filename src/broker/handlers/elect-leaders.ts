@@ -1,6 +1,7 @@
 // ElectLeaders: transfers the leadership of partitions to their preferred replicas.
 
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
+import { betterLeadersOf } from '../../controller/leader-racks.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -24,7 +25,8 @@ const CONCURRENT_ELECTIONS_MAX = 16
 
 export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
   readonly notes =
-    'ElectLeaders transfers the leadership of the given partitions, or of all partitions, to their preferred replicas. ' +
+    'ElectLeaders transfers the leadership of the given partitions, or of all partitions, to their preferred replicas, ' +
+    'which follow `chronik.leader.racks` if that is set. ' +
     'Unclean elections (KIP-460) are rejected: if a majority of the replicas lost their data, `chronik cluster ' +
     'accept-loss` resumes the partition with the data that is left.'
 
@@ -96,11 +98,11 @@ export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
     index: number,
     electionType: number,
   ): Promise<{ readonly errorCode: ErrorCode; readonly errorMessage?: string }> {
-    const preferred = topic?.partitions[index]?.replicas[0]
-    if (topic === undefined || preferred === undefined) {
+    const replicas = topic?.partitions[index]?.replicas
+    if (topic === undefined || replicas === undefined) {
       return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }
     }
-    const { cluster, host } = this.services
+    const { cluster, controller, host } = this.services
     const { leaderId } = cluster.leadership(topic, index)
     if (electionType === UNCLEAN) {
       if (leaderId >= 0) return { errorCode: ErrorCode.ELECTION_NOT_NEEDED }
@@ -108,8 +110,13 @@ export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
         'Unclean elections are not supported: a replica that may lack acknowledged records never becomes leader.'
       return { errorCode: ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, errorMessage }
     }
-    if (leaderId === preferred) return { errorCode: ErrorCode.ELECTION_NOT_NEEDED }
-    return { errorCode: errorOf(await host.transferLeadership(logIdOf(topic, index), preferred)) }
+    const better = betterLeadersOf(controller, topic, { replicas, leader: leaderId })
+    if (better.length === 0) return { errorCode: ErrorCode.ELECTION_NOT_NEEDED }
+    for (const node of better) {
+      const outcome = await host.transferLeadership(logIdOf(topic, index), node)
+      if (outcome !== 'target-unfit') return { errorCode: errorOf(outcome) }
+    }
+    return { errorCode: errorOf('target-unfit') }
   }
 }
 

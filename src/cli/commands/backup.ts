@@ -20,7 +20,12 @@ import {
 } from '../backup/backup-options.ts'
 import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import { checkBesideWarehouse } from '../backup/warehouse-overlap.ts'
-import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import {
+  type KafkaConnectionOptions,
+  addKafkaConnectionOptions,
+  createRackOption,
+  withCluster,
+} from '../connect/cluster-access.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { backupDeleteCommand } from './backup-delete.ts'
@@ -57,6 +62,7 @@ export function command(world: () => BackupCliContext = tunedBackupCliContext): 
     addStoreOptions(addHttpOptions(addKafkaConnectionOptions(new Command('backup')))),
   )
     .description('Backs up a cluster continuously to an object store or a directory.')
+    .addOption(createRackOption())
     .option('--once', 'exit once all data that existed when the command started is backed up')
     .option('--new-base', 'start a new full copy instead of continuing the newest one')
     .option('--new-base-days <days>', 'start a new full copy when the newest one is this many days old', '7')

@@ -3,7 +3,7 @@
 import { Command, Option } from 'commander'
 import { addStoreConfigOptions } from '../backup/backup-store.ts'
 import { addAdminConnectionOptions, addHttpOptions } from '../connect/admin-client.ts'
-import { addKafkaConnectionOptions, collectRepeatedOption } from '../connect/cluster-access.ts'
+import { addKafkaConnectionOptions, collectRepeatedOption, createRackOption } from '../connect/cluster-access.ts'
 import type { IcebergClaimOptions } from '../iceberg/claim.ts'
 import { type IcebergCliContext, realIcebergCliContext } from '../iceberg/context.ts'
 import { icebergDropAction, type IcebergDropOptions } from '../iceberg/drop.ts'
@@ -84,6 +84,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .description('Writes the tables until it is stopped. Keeps no local state, and resumes after a restart.')
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics on this address')
     .option('--json', 'log one JSON object per line')
+    .addOption(createRackOption())
     .option('--stop-with-stdin', 'stop when standard input closes, for example when the parent process exits')
     .addHelpText('after', runHelp)
     .action(async (given: IcebergRunOptions) => (await import('../iceberg/run.ts')).icebergRunAction(world(), given))

@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import { addHttpOptions } from '../connect/admin-client.ts'
+import { createRackOption } from '../connect/cluster-access.ts'
 import { realBackupCliContext } from '../backup/backup-options.ts'
 import { linkCheckAction, linkStatusAction, linkVerifyAction } from '../link/inspect.ts'
 import {
@@ -36,6 +37,7 @@ export function command(world: () => LinkCliContext = realBackupCliContext): Com
     .action((given: LinkCommandOptions) => linkCheckAction(world(), given))
   copying('start')
     .description('Follows the source until it is stopped. Keeps no local state, and resumes after a restart.')
+    .addOption(createRackOption('--from-rack', 'this rack of the source'))
     .option('--rate <rate>', 'copy at most this much per second, such as 50MB (default: no limit)')
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics on this address')
     .addOption(transactionsOption('"cut" keeps transactions whole for a failover; "latest" copies commits at once'))

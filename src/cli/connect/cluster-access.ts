@@ -1,7 +1,7 @@
 // Connects commands to a cluster: finds its address (`--bootstrap`, CHRONIK_BOOTSTRAP, 127.0.0.1:9092), and explains connection and
 // request errors to the user.
 
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { parsePositiveNumber, type Address, parseAddresses } from '../../base/parse-options.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { RequestError } from '../../client/client-error.ts'
@@ -26,6 +26,7 @@ export interface KafkaConnectionOptions {
   readonly commandConfig?: string
   /** The timeout in seconds, unparsed. */
   readonly timeout?: string
+  readonly rack?: string
 }
 
 const TIMEOUT_DEFAULT_S = 30
@@ -45,6 +46,13 @@ export function addKafkaConnectionOptions(command: Command): Command {
     .option('--profile <name>', 'use this named cluster (see chronik profile)')
     .option('--timeout <seconds>', `time to wait for the cluster (default: ${TIMEOUT_DEFAULT_S})`)
 }
+
+/** For the commands that read whole topics. */
+export const createRackOption = (flag = '--rack', whose = 'this rack'): Option =>
+  new Option(`${flag} <name>`, `read records from the replicas in ${whose} where possible`).argParser((name) => {
+    if (name.trim() === '') throw usageError(`${flag}: give the name of a rack, as in broker.rack`)
+    return name.trim()
+  })
 
 type ClientCliContext = Pick<CliContext, 'environment' | 'env' | 'readFile'>
 
@@ -83,6 +91,7 @@ export async function withUnconnectedCluster<T>(
     ...config?.connection,
     bootstrap,
     clientId: 'chronik-cli',
+    rack: options.rack,
     requestTimeoutMs: timeoutMsOf(options),
     connectTimeoutMs: Math.min(timeoutMsOf(options), 10_000),
   })

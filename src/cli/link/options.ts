@@ -32,6 +32,7 @@ export type LinkCliContext = BackupCliContext
 export interface LinkCommandOptions extends KafkaConnectionOptions, AdminConnectionOptions {
   readonly from?: string
   readonly fromConfig?: string
+  readonly fromRack?: string
   readonly fromRegistry?: string
   readonly topic?: readonly string[]
   readonly exclude?: readonly string[]
@@ -209,6 +210,7 @@ export async function withBothClusters<T>(
     ...config?.connection,
     bootstrap,
     clientId: 'chronik-link',
+    rack: given.fromRack,
     requestTimeoutMs: timeoutMsOf(given),
   })
   try {

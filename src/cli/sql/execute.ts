@@ -57,6 +57,9 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
   try {
     summary = await withCluster(world, given, (cluster) => {
       connected.resolve(cluster)
+      if (cluster.rack !== undefined && cluster.nodesInRack.length === 0) {
+        world.say(`warning: no running node is in rack ${cluster.rack}, so the query reads from the leaders`)
+      }
       // Until now there was nothing to clean up, so Ctrl-C ended the process at once.
       ignoreStopSignals = world.onStop(() => stop.abort())
       return runQuery({ cluster, processes: world.processes, schemas }, { ...request, signal }, display)

@@ -6,7 +6,7 @@ import type { ConfinedProcesses } from '../../env/confined-process.ts'
 import type { LineEditor, LineEditorOptions } from '../../env/node/line-editor.ts'
 import type { CliContext } from '../cli-context.ts'
 import { addHttpOptions, type AdminCliContext } from '../connect/admin-client.ts'
-import { addKafkaConnectionOptions, type KafkaConnectionOptions } from '../connect/cluster-access.ts'
+import { addKafkaConnectionOptions, createRackOption, type KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import { createKeyValueFormatOption, type FormatOptions } from '../format-options.ts'
 import type { RecordRegistryOptions } from '../schema/external-registry.ts'
 import { addRecordSchemaOptions, type UnframedOptions } from '../schema/schema-options.ts'
@@ -32,6 +32,7 @@ export interface QueryCommandOptions
 
 export function addQueryCommandOptions(command: Command): Command {
   return addRecordSchemaOptions(addHttpOptions(addKafkaConnectionOptions(command)))
+    .addOption(createRackOption())
     .addOption(createKeyValueFormatOption('key'))
     .addOption(createKeyValueFormatOption('value'))
     .addOption(createKeyValueFormatOption('header'))

@@ -43,6 +43,10 @@ export interface SessionFetchResult {
   readonly divergesAt?: number
   /** True if the partition was fetched by topic id, so the broker has checked the id. */
   readonly isById?: boolean
+  /** The follower to which the leader redirects a fetch that names a rack (KIP-392), or -1. No records are returned then. */
+  readonly preferredReplica?: number
+  /** True if `bytes` and `aborted` come from a follower. All other fields are always the leader's. */
+  readonly isFromFollower?: boolean
   /** The raw record batches. The last one may be truncated. */
   readonly bytes: Uint8Array
 }
@@ -54,7 +58,7 @@ export interface FetchSessionResponse {
   readonly isThrottled: boolean
 }
 
-interface FetchLimits extends Pick<
+export interface SessionFetchLimits extends Pick<
   ConsumerOptions,
   'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'
 > {
@@ -62,6 +66,7 @@ interface FetchLimits extends Pick<
   readonly isolation?: Isolation
   /** If true, every request is a full one, and the broker caches no session. It suits a reader whose partitions keep changing. */
   readonly isSessionless?: boolean
+  readonly rack?: string | undefined
 }
 
 const ANSWER_GRACE_MS = 10_000
@@ -92,7 +97,10 @@ export class FetchSession {
   /**
    * `places` is the full set of partitions to fetch, keyed by `fetchPositionKey`. Calls must not overlap. Throws KafkaError, RequestError.
    */
-  async fetch(places: ReadonlyMap<string, SessionFetchPosition>, limits: FetchLimits): Promise<FetchSessionResponse> {
+  async fetch(
+    places: ReadonlyMap<string, SessionFetchPosition>,
+    limits: SessionFetchLimits,
+  ): Promise<FetchSessionResponse> {
     try {
       return await this.#fetch(places, limits)
     } catch (error) {
@@ -105,7 +113,10 @@ export class FetchSession {
     }
   }
 
-  async #fetch(places: ReadonlyMap<string, SessionFetchPosition>, limits: FetchLimits): Promise<FetchSessionResponse> {
+  async #fetch(
+    places: ReadonlyMap<string, SessionFetchPosition>,
+    limits: SessionFetchLimits,
+  ): Promise<FetchSessionResponse> {
     const connection = await this.#cluster.connectionTo(this.#at.node, this.#at.lane)
     const all = [...places.values()]
     const versionMax = all.some(({ topicId }) => topicId === ZERO_UUID) ? TOPIC_IDS_SINCE - 1 : Infinity
@@ -137,7 +148,7 @@ export class FetchSession {
   #request(
     changed: readonly (readonly [string, SessionFetchPosition])[],
     gone: readonly (readonly [string, SessionFetchPosition])[],
-    limits: FetchLimits,
+    limits: SessionFetchLimits,
   ): RequestInputOf<typeof fetch> {
     const byTopic = Map.groupBy(changed, ([, place]) => topicKey(place))
     const goneByTopic = Map.groupBy(gone, ([, place]) => topicKey(place))
@@ -147,6 +158,7 @@ export class FetchSession {
       maxBytes: limits.fetchBytesMax,
       isolationLevel: ISOLATION_CODES[limits.isolation ?? 'read_uncommitted'],
       sessionId: this.#id,
+      rackId: limits.rack ?? '',
       sessionEpoch: limits.isSessionless === true ? SESSIONLESS_EPOCH : this.#epoch,
       topics: Array.from(byTopic.values(), (places) => ({
         ...topicOf(places[0]![1]),
@@ -212,6 +224,7 @@ function fetchedOf(
         logStart: more.logStartOffset,
         isOther: more.divergingEpoch.endOffset >= 0,
         divergesAt: more.divergingEpoch.endOffset,
+        preferredReplica: more.preferredReadReplica,
         isById: topic === '',
         bytes: records ?? new Uint8Array(0),
       })

@@ -14,11 +14,15 @@ import { isUserGroupAcl } from '../../security/user-group-acls.ts'
  */
 const BACKUP_LEVEL = FeatureLevel.TIERS
 
-/** These configs refer to replicas on this cluster's nodes, so they are meaningless after a restore. */
-const THROTTLES: ReadonlySet<string> = new Set<TopicConfigName>([
+/** These configs refer to this cluster's nodes and racks, so they are meaningless after a restore. */
+const LOCAL_CONFIGS: ReadonlySet<string> = new Set<TopicConfigName>([
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
+  'chronik.leader.racks',
 ])
+
+const withoutLocalConfigs = (configs: ReadonlyMap<string, string>): ReadonlyMap<string, string> =>
+  new Map([...configs].filter(([name]) => !LOCAL_CONFIGS.has(name)))
 
 /**
  * Strips what a restore does not need and an older backup process cannot read: the bucket lease (which changes every few seconds),
@@ -30,6 +34,9 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
     ...image,
     topics: new Map(topics.map((topic) => [topic.name, topic])),
     topicsById: new Map(topics.map((topic) => [topic.id, topic])),
+    brokerConfigs: new Map(
+      Array.from(image.brokerConfigs, ([broker, configs]) => [broker, withoutLocalConfigs(configs)]),
+    ),
     reassignments: new Map(),
     metadataGroup: undefined,
     members: new Map(),
@@ -63,6 +70,5 @@ function atTarget(topic: TopicImage): TopicImage {
     const directories = target.map(({ directoryId }) => directoryId)
     return { index: partition.index, replicas: nodeIdsOf(target), directories }
   })
-  const configs = new Map([...topic.configs].filter(([name]) => !THROTTLES.has(name)))
-  return { ...topic, partitions, configs }
+  return { ...topic, partitions, configs: withoutLocalConfigs(topic.configs) }
 }

@@ -96,6 +96,7 @@ export class RecordCopier {
       job: 'link',
       cluster: source,
       log,
+      mayReadFollower: ({ owner }) => !owner.mayBeCompacted,
       fetchTimeoutMs: Infinity,
       failed,
       limits: {

@@ -29,6 +29,7 @@ export class TopicCopyState {
   /** True if the link's ledger says that the source may have re-created the topic (`UnconfirmedTopics`). */
   isStoredAsUnconfirmed = false
   deleteRetentionMs = DELETE_RETENTION_MS
+  mayBeCompacted = true
   #sequence = 0
   #copiedUpToMs = -Infinity
 
@@ -43,6 +44,7 @@ export class TopicCopyState {
 
   /** Reads the source's topic configs that the record path needs. */
   learn({ configs }: DestinationTopicSettings): void {
+    this.mayBeCompacted = configs['cleanup.policy']?.includes('compact') === true
     this.deleteRetentionMs = Number(configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
   }
 

@@ -1,8 +1,17 @@
 // Sends the Fetch requests of all scans of one query, two at a time at most, and retries them over leader changes.
 
+import { hostPort } from '../../base/hosts.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { isTransient, KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { ConnectionPoolKey, NodeInfo } from '../../client/cluster.ts'
 import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
+import {
+  fetchPositionKey,
+  FetchSession,
+  type SessionFetchLimits,
+  type SessionFetchPosition,
+} from '../../client/consumer/fetch-session.ts'
+import { RackFetcher } from '../../client/consumer/rack-fetcher.ts'
 import { watchLeaders } from '../../client/leader-watch.ts'
 import { clientPartitionKey, groupByLeader } from '../../client/partition-offsets.ts'
 import { Condition } from '../../env/condition.ts'
@@ -31,6 +40,8 @@ export class RangeFetcher {
   readonly #lanes: readonly ConnectionPoolKey[]
   readonly #freeLanes: ConnectionPoolKey[]
   readonly #positions = new ReadPositions()
+  /** By the leader's address. */
+  readonly #rackFetchers = new Map<string, RackFetcher>()
   readonly #laneFreed = new Condition()
 
   constructor(context: QueryContext, topics: QueryTopics, signal: AbortSignal) {
@@ -130,15 +141,43 @@ export class RangeFetcher {
       cluster.closeLane(lane)
     }
     const stopWatch = watchLeaders(cluster, node, { waiting: () => wanted, moved })
-    const response = fetchBatches(cluster, { node, lane }, wanted, {
+    const limits: SessionFetchLimits = {
       isolation: 'read_committed',
-      topicId,
+      isSessionless: true,
       fetchWaitMs: FETCH_WAIT_MS,
       fetchBytesMin: 1,
       fetchBytesMax: FETCH_BYTES_MAX,
       partitionBytesMax: Math.min(Math.max(offsets * BYTES_PER_OFFSET_GUESS, PARTITION_BYTES_MIN), FETCH_BYTES_MAX),
-    })
+    }
+    const response =
+      cluster.rack === undefined
+        ? fetchBatches(cluster, { node, lane }, wanted, { ...limits, topicId })
+        : this.#fetchInRack(
+            topic,
+            { node, lane },
+            wanted.map((one) => ({ ...one, topicId, lastEpoch: -1 })),
+            limits,
+          )
     return Promise.race([response, abandoned.promise]).finally(stopWatch)
+  }
+
+  async #fetchInRack(
+    topic: string,
+    at: { readonly node: NodeInfo; readonly lane: ConnectionPoolKey },
+    wanted: readonly SessionFetchPosition[],
+    limits: SessionFetchLimits,
+  ): Promise<Map<string, FetchedBatches>> {
+    const { cluster } = this.#context
+    const fetcher = getOrInsert(this.#rackFetchers, hostPort(at.node), () => new RackFetcher(cluster, at.node))
+    const places = new Map(wanted.map((place) => [fetchPositionKey(place), place]))
+    const session = new FetchSession(cluster, at)
+    const { partitions } = await fetcher.fetch({ lane: at.lane, session, places, limits, topicOf: () => topic })
+    return new Map(
+      partitions.map(({ place: { partition }, lastStableOffset = -1, aborted = [], ...fetched }) => [
+        clientPartitionKey({ topic, partition }),
+        { ...fetched, lastStableOffset, aborted },
+      ]),
+    )
   }
 }
 

@@ -101,7 +101,7 @@ export class MainCluster implements ClusterHandle {
 
   client(env: Env, options: ClientOptions): Cluster {
     const bootstrap = this.machines.map(({ host }) => ({ host: host.name, port: NODE_PORT }))
-    return new Cluster(env, { bootstrap, ...options })
+    return new Cluster(env, { bootstrap, rack: this.#world.plan.clientRack, ...options })
   }
 
   crash(id: number, how: 'kill' | 'cut', downMs: number): void {

@@ -199,6 +199,7 @@ export class SimNode {
       listeners: [{ name: 'PLAINTEXT', port: NODE_PORT, ...this.#listensOn }],
       ...(this.hasRaftPort ? { cluster: this.#cluster() } : {}),
       config: this.#config(),
+      ...(this.#plan.clientRack === undefined ? {} : { rack: `rack-${this.id}` }),
       storage: this.#plan.storage,
       ...(tiering === undefined ? {} : { tiering: tiering.bounds }),
       observer: {

@@ -126,6 +126,8 @@ export interface Plan {
   readonly nodes: number
   /** The number of spare machines, with the next ids, that may join the cluster. */
   readonly spares?: number
+  /** If set, node N is in the rack `rack-N`, and the clients are in this one. */
+  readonly clientRack?: string
   /** The initial build of each node. Undefined if all nodes run the current build. */
   readonly builds: readonly Build[] | undefined
   /** The release that the `released` nodes run. */

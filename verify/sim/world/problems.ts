@@ -110,6 +110,7 @@ export const problemMeanings = {
     'Under a moving coordinator, a silent member or an open transaction did not expire, or a live member did.',
   'not-recovered': 'After its sickness had ended, a node stayed demoted or got no leadership back.',
   'slow-at-distance': 'Among distant nodes, a failover, a move or a write took too long, or too many leader epochs.',
+  'leader-misplaced': 'After the faults had ended, a leadership did not return to the preferred rack.',
   'wrong-estimate': 'A move that was falling behind its producers had an estimate of the time left.',
   'wrongly-down': 'A node was declared down while it was running and reachable.',
   'not-quiet': 'After the faults had ended, elections, transfers, or heavy traffic or CPU use went on.',

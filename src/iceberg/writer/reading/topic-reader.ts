@@ -38,6 +38,7 @@ export class TopicReader {
         fetchBytesMax,
         partitionBytesMax: Math.ceil(fetchBytesMax / PARTITIONS_PER_FULL_FETCH),
       },
+      mayReadFollower: () => true,
       fetchTimeoutMs: Infinity,
       room: async () => this.#read?.room(),
       take: (cursor, fetched, askedMs) => this.#read?.take(cursor, fetched, askedMs),

@@ -31,7 +31,7 @@ export interface ForcedTransferChoices {
   readonly compactsAtOnce?: true
   readonly losesPartition?: true
   /** The only other feature that a planted bug needs. */
-  readonly copier?: 'backup' | 'link'
+  readonly copier?: 'backup' | 'link' | 'iceberg'
 }
 
 export interface Stage {

@@ -1,0 +1,49 @@
+// Which replicas should lead a partition, and which values of `chronik.leader.racks` the controller accepts. The preference only chooses
+// the targets of leadership transfers. Elections ignore it, so it never delays a failover.
+
+import type { NodeId } from '../base/brand.ts'
+import { LEADER_RACKS_CONFIG, leaderRackConfigs } from '../base/config/leader-rack-configs.ts'
+import { parseConfig } from '../base/config/parse.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
+import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
+
+/** The replicas that should lead instead of `leader`, best first: those in the topic's leader racks, and then the first replica. */
+export function betterLeadersOf(
+  metadata: Pick<MetadataView, 'image' | 'topicConfigs'>,
+  topic: TopicImage,
+  { replicas, leader }: { readonly replicas: readonly NodeId[]; readonly leader: number },
+): NodeId[] {
+  const { image } = metadata
+  const racks = metadata.topicConfigs(topic)['chronik.leader.racks']
+  // A static default can precede the feature level, while an older node would still hand each leadership back.
+  const inRacks =
+    racks.length > 0 && activeFeatureLevelOf(image) >= FeatureLevel.RACKS
+      ? racks.flatMap((rack) => replicas.filter((node) => image.brokers.get(String(node))?.rack === rack))
+      : []
+  const preferred = [...new Set([...inRacks, ...replicas.slice(0, 1)])]
+  const rank = preferred.findIndex((node) => node === leader)
+  return rank < 0 ? preferred : preferred.slice(0, rank)
+}
+
+/** Checks the configs that a request sets. Returns undefined if they are allowed. */
+export function leaderRacksProblem(
+  state: Pick<MetadataImage, 'features' | 'brokers'>,
+  changed: Iterable<readonly [string, string | null]>,
+  { isForOneBroker = false } = {},
+): string | undefined {
+  const name = LEADER_RACKS_CONFIG
+  const text = new Map(changed).get(name) ?? null
+  if (text === null) return undefined
+  if (activeFeatureLevelOf(state) < FeatureLevel.RACKS) {
+    return `${name} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.RACKS}: run "chronik cluster upgrade"`
+  }
+  if (isForOneBroker) return `${name} must be the same on all brokers: set it as the cluster's default, or on a topic`
+  const racks = parseConfig(name, leaderRackConfigs[name], text)
+  if (!racks.ok) return racks.message
+  const known = new Set([...state.brokers.values()].flatMap(({ rack }) => rack ?? []))
+  const unknown = (racks.value as readonly string[]).find((rack) => !known.has(rack))
+  if (unknown === undefined) return undefined
+  const advice = known.size === 0 ? 'start the nodes with --rack' : `the racks are ${[...known].toSorted().join(', ')}`
+  return `${name}: no node is in rack "${unknown}"; ${advice}`
+}
