@@ -101,6 +101,19 @@ export class PointInTimeBackupView {
     })
   }
 
+  /** This copy as it was after its chunk of exactly `atMs`, with the same cut. Throws ObjectStoreError. */
+  async earlier(atMs: number): Promise<PointInTimeBackupView | undefined> {
+    if (atMs === this.atMs) return this
+    const tail = atMs < this.atMs ? await openChainTail(this.#store, this.#tail.folder, Math.ceil(atMs)) : undefined
+    if (tail?.head.index.writtenMs !== atMs) return undefined
+    for await (const { object } of this.chunks()) {
+      // Otherwise the chunk is from a concurrent writer whose chain was abandoned.
+      if (object === tail.head.object)
+        return new PointInTimeBackupView(this.#store, tail, this.cut && { cut: this.cut })
+    }
+    return undefined
+  }
+
   /** The id of the opened base. */
   get copy(): string {
     return backupBaseIdOf(this.#tail.folder)

@@ -24,7 +24,7 @@ function topicCleanupOf(
 /** Follows the cleanup of each topic while a backup runs. */
 export class TopicCleanups {
   #metadata: Pick<MetadataState, 'topicsById' | 'features'> | undefined
-  /** When each topic's restore was seen to end, by id. Compaction then resumes, with the delete horizons of the old cluster. */
+  /** When each topic's restore was seen to end, by id. The restore command of versions up to 0.5.0 keeps the old delete horizons. */
   readonly #restoredMs = new Map<string, number>()
   /** Without delete horizons, a tombstone expires by the timestamp that its producer has given it. */
   #horizonsSinceMs = -Infinity

@@ -141,6 +141,28 @@ export function markerWithDeleteHorizon(bytes: Uint8Array, at: number, horizonMs
   return assembleBatchWithCrc(head, rebased(head, record, horizonMs))
 }
 
+/** Returns the batch without its delete horizon, so that the next compaction sets a new one. The input is not modified. */
+export function withoutDeleteHorizon(batch: Uint8Array): Uint8Array {
+  if (deleteHorizonAt(batch, 0) === undefined) return batch
+  const head = headOf(batch, 0)
+  let stored = batch.subarray(head.length)
+  try {
+    const cursor = openRecordCursor(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX)
+    const from = cursor.at
+    let firstMs: number | undefined
+    let records = 0
+    for (; cursor.next(); records++) firstMs ??= recordTimestamp(cursor, header.baseTimestampAt(batch, 0), batch, 0)
+    checkAllRecordsRead(cursor, records, batch, 0)
+    const moved = rebased(head, cursor.bytes.subarray(from), firstMs ?? header.NO_TIMESTAMP)
+    stored = compress(codecOf(header.codecIdAt(batch, 0)) ?? 'none', moved)
+  } catch (error) {
+    // The horizon then stays as an ordinary base timestamp, which changes no record's timestamp either.
+    if (!(error instanceof BadBatchError)) throw error
+  }
+  header.putInt16(head, header.ATTRIBUTES_FIELD_POS, header.attributesAt(head, 0) & ~header.DELETE_HORIZON_BIT)
+  return assembleBatchWithCrc(head, stored)
+}
+
 /** Copies the batch header. This avoids `slice`, which returns a view instead of a copy for a Buffer. */
 function headOf(bytes: Uint8Array, at: number): Uint8Array {
   return new Uint8Array(bytes.subarray(at, at + header.BATCH_HEADER_BYTES))

@@ -8,7 +8,7 @@ import { Condition } from '../env/condition.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { PartitionRestore } from './partition-restore.ts'
 
-const READS_AT_ONCE = 8
+export const READS_AT_ONCE = 8
 /** Reading a gap of this size costs less than another request. */
 const GAP_BYTES_MAX = 128 * 1024
 const RANGE_BYTES_MAX = 16 * 1024 * 1024
@@ -83,7 +83,7 @@ export class BackupRecordReader {
       const isSparse = !(content instanceof Error) && content.length > bytesOf(range)
       for (const { piece, of } of range) {
         const { target: partition, last } = of
-        const own = content instanceof Error ? content : checked(content, piece, start)
+        const own = content instanceof Error ? content : checkedPiece(content, piece, start)
         if (own instanceof Error) onDamaged(partition, own)
         if (own instanceof Error || partition.isAbandoned) {
           this.release(partition, piece.bytes)
@@ -129,23 +129,25 @@ export class BackupRecordReader {
 }
 
 /** Extracts one record range and checks its CRC. `content` starts at byte `start` of the backup object. */
-function checked(content: Uint8Array, piece: StoredRecordRange, start: number): Uint8Array | Error {
+export function checkedPiece(content: Uint8Array, piece: StoredRecordRange, start: number): Uint8Array | Error {
   const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
   return crc32c(own) === piece.crc ? own : corruptBackupError(piece.object)
 }
 
 const bytesOf = (range: readonly WantedPiece[]): number => range.reduce((sum, { piece }) => sum + piece.bytes, 0)
 
-/** Groups the nearby pieces of each object into single reads. */
 async function* rangesOf(objects: AsyncIterable<readonly WantedPiece[]>): AsyncGenerator<readonly WantedPiece[]> {
-  for await (const pieces of objects) {
-    let start = 0
-    for (let i = 1; i < pieces.length; i++) {
-      const [first, last, { at, bytes }] = [pieces[start]!.piece, pieces[i - 1]!.piece, pieces[i]!.piece]
-      if (at - last.at - last.bytes <= GAP_BYTES_MAX && at + bytes - first.at <= RANGE_BYTES_MAX) continue
-      yield pieces.slice(start, i)
-      start = i
-    }
-    yield pieces.slice(start)
+  for await (const pieces of objects) yield* groupNearbyPieces(pieces)
+}
+
+/** Groups the pieces of one object into single reads. */
+export function* groupNearbyPieces<P>(pieces: readonly PieceOf<P>[]): Generator<readonly PieceOf<P>[]> {
+  let start = 0
+  for (let i = 1; i < pieces.length; i++) {
+    const [first, last, { at, bytes }] = [pieces[start]!.piece, pieces[i - 1]!.piece, pieces[i]!.piece]
+    if (at - last.at - last.bytes <= GAP_BYTES_MAX && at + bytes - first.at <= RANGE_BYTES_MAX) continue
+    yield pieces.slice(start, i)
+    start = i
   }
+  yield pieces.slice(start)
 }

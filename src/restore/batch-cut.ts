@@ -1,6 +1,7 @@
 // Assembles copied record batches into a write that starts at a log's end offset. Batches already in the log are skipped, and offset
 // gaps are closed with empty filler batches.
 
+import { assert } from '../base/assert.ts'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { baseOffsetAt, nextOffsetAt, completeBatchSizeAt } from '../records/batch-header.ts'
 import { FILLER_BATCH_OFFSET_SPAN_MAX, fillerBatch, isFillerAt } from '../records/filler.ts'
@@ -78,6 +79,7 @@ export class BatchWriteBuilder implements BatchesToWrite {
   }
 
   #push(batch: Uint8Array, next: number): void {
+    assert(baseOffsetAt(batch, 0) === this.to && nextOffsetAt(batch, 0) === next, 'a copied batch keeps its offsets')
     this.parts.push(batch)
     this.#bytesLeft -= batch.length
     this.to = next

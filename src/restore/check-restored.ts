@@ -13,12 +13,15 @@ import { BadBatchError, recordsOf } from '../records/read.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { CutAborter } from './cut-aborter.ts'
 import { readBackedUpGroupOffsets } from './group-offsets.ts'
+import type { SpacePlan } from './space-plan.ts'
 import type { PartitionSummary } from '../backup/partition-history.ts'
 
 export interface RestoreCheckOptions {
   readonly cluster: Cluster
   readonly store: Pick<ObjectStore, 'get'>
   readonly backup: Pick<PointInTimeBackupView, 'partitions' | 'restoredPieces' | 'committedOffsets' | 'cut'>
+  /** The records that the restore left out on purpose. */
+  readonly compactions?: SpacePlan['compactions']
   /** Called often, so that the caller can interrupt the check. */
   readonly throwIfEnded: () => void
 }
@@ -92,7 +95,7 @@ export async function checkRestored(
 
 /** Reads each object once, because a backup has a piece of every busy partition every few seconds. */
 async function digestBackup(
-  { store, backup, throwIfEnded }: RestoreCheckOptions,
+  { store, backup, compactions, throwIfEnded }: RestoreCheckOptions,
   partitions: readonly PartitionSummary[],
 ): Promise<LogDigest[]> {
   const { cut } = backup
@@ -100,6 +103,7 @@ async function digestBackup(
     ...one,
     digest: new LogDigest(one),
     aborter: cut && new CutAborter(cut.cut),
+    kept: compactions?.get(one.topicId)?.partitions.get(one.partition)?.kept,
     end: 0,
   }))
   for await (const pieces of backup.restoredPieces(logs)) {
@@ -108,8 +112,9 @@ async function digestBackup(
     const content = await readRange(store, first.object, { from: first.at, to: last.at + last.bytes })
     for (const { of: log, piece } of pieces) {
       const batches = content.subarray(piece.at - first.at, piece.at - first.at + piece.bytes)
+      const settled = log.aborter?.rewrite(batches, piece.to) ?? batches
       // After a gap, the first batch may begin before its piece, and is restored whole.
-      log.digest.add(log.aborter?.rewrite(batches, piece.to) ?? batches, log.end, piece.to)
+      log.digest.add(log.kept?.filter(piece, settled).bytes ?? settled, log.end, piece.to)
       log.end = piece.to
     }
   }

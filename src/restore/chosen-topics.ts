@@ -38,6 +38,10 @@ export interface RestoreTopicSelection {
   readonly transactions?: TransactionMode | undefined
   /** Also restores the users, ACLs and quotas that the target has had and no longer has. */
   readonly restoresRemoved?: boolean | undefined
+  /** A topic or group that would be skipped is an error instead. */
+  readonly isStrict?: boolean | undefined
+  readonly skipsSpaceCheck?: boolean | undefined
+  readonly skipsSchemaCheck?: boolean | undefined
   /** Set on every restored topic, in place of the backup's values. */
   readonly topicConfigs?: Readonly<Record<string, string>> | undefined
 }
@@ -66,6 +70,8 @@ export function chooseTopics(
         configs: {
           ...Object.fromEntries(configs),
           ...(isInternal ? {} : topicConfigs),
+          // `--topic-config` can make it a schedule topic too.
+          ...(isInternal ? {} : scheduleConfigs(topicConfigs?.[SCHEDULE_TARGET_CONFIG]?.trim() ?? '', new Map())),
           ...scheduleConfigs(scheduleTargetOf(configs), renames),
           [RESTORED_FROM_CONFIG_NAME]: id,
           [RESTORING_CONFIG_NAME]: 'true',

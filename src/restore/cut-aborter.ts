@@ -1,9 +1,10 @@
 // Turns the commit markers of one partition that lie beyond the cut into abort markers (law R13), and records whose they were.
 
+import { assert } from '../base/assert.ts'
 import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { baseOffsetAt, batchPositionsIn, isControlAt, producerIdAt } from '../records/batch-header.ts'
 import { type Cut, isCommitBeyondCutAt } from '../records/cut.ts'
-import { isTransactionalOrControlAt, turnIntoAbortMarker } from '../records/markers.ts'
+import { isTransactionalOrControlAt, markerAt, turnIntoAbortMarker } from '../records/markers.ts'
 import { hasUnreservedProducerIdAt } from '../records/restored-producer-ids.ts'
 
 /** A producer's commits beyond the cut follow all its other commits, so its records are aborted from `firstOffset` on. */
@@ -11,6 +12,10 @@ export interface AbortedCommits {
   readonly firstOffset: number
   commits: number
 }
+
+/** An earlier restore has settled its transactions. Their stamps may lie beyond the cuts of a cluster that was rolled back. */
+export const isAbortedByCutAt = (bytes: Uint8Array, at: number, cut: Cut): boolean =>
+  hasUnreservedProducerIdAt(bytes, at) && isCommitBeyondCutAt(bytes, at, cut)
 
 export class CutAborter {
   readonly #cut: Cut
@@ -27,16 +32,16 @@ export class CutAborter {
   rewrite(batches: Uint8Array, to: number): Uint8Array {
     let rewritten = batches
     for (const at of batchPositionsIn(batches)) {
-      // An earlier restore has settled its transactions. Their stamps may lie beyond the cuts of a cluster that was rolled back.
-      if (!isTransactionalOrControlAt(batches, at) || !hasUnreservedProducerIdAt(batches, at)) continue
+      if (!isTransactionalOrControlAt(batches, at)) continue
       const [producerId, offset] = [producerIdAt(batches, at), baseOffsetAt(batches, at)]
       if (offset >= to) break
       const firstOffset = getOrInsert(this.#open, producerId, () => offset)
       if (!isControlAt(batches, at)) continue
       this.#open.delete(producerId)
-      if (!isCommitBeyondCutAt(batches, at, this.#cut)) continue
+      if (!isAbortedByCutAt(batches, at, this.#cut)) continue
       if (rewritten === batches) rewritten = new Uint8Array(batches)
       turnIntoAbortMarker(rewritten, at)
+      assert(markerAt(rewritten, at)?.committed === false, 'law R13: a commit beyond the cut is restored as an abort')
       getOrInsert(this.aborted, producerId, () => ({ firstOffset, commits: 0 })).commits += 1
     }
     return rewritten

@@ -5,6 +5,7 @@ import {
   topicDefaultsFromBroker,
   BACKED_UP_TOPIC_DEFAULTS,
   type BackedUpTopicDefaultName,
+  mergeTopicDefaults,
   parseCleanupPolicies,
   readTopicDefaults,
   type TopicDefaults,
@@ -74,6 +75,14 @@ export class EffectiveConfigs {
     name: 'cleanup.policy' | 'retention.ms' | 'retention.bytes',
   ): string {
     return configs[name] ?? this.#source.get(name)!
+  }
+
+  /** Like `valueOf`. If the backup lacks the old default, this is the longest that a node of the target has. */
+  durationOf(
+    { configs }: Pick<TopicToRestore, 'configs'>,
+    name: 'min.compaction.lag.ms' | 'delete.retention.ms',
+  ): number {
+    return Number(configs[name] ?? this.#source.get(name) ?? mergeTopicDefaults(this.#targets).get(name))
   }
 
   /** Whether the topic gets a safe fallback value for some config because the backup did not record the old default. */

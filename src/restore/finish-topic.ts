@@ -1,6 +1,7 @@
 // The end of a topic's restore: its log start offsets are set, its offsets are compared with the backup, groups get their offsets, and the
 // topic is released to clients. The leaders then abort the transactions that the backup left open.
 
+import { assert } from '../base/assert.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import { deleteRecordsBefore } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -39,6 +40,10 @@ export async function finishTopicRestore(
   { name, formerId, partitions }: TopicRestore,
   positions: GroupOffsetsRestorer,
 ): Promise<readonly TransactionAbortedByRestore[]> {
+  assert(
+    partitions.every(({ isFull }) => isFull),
+    'a topic is released only when all its records are acknowledged',
+  )
   // Check that this is still the topic being restored, because the steps below delete records and overwrite offsets by topic name.
   const made = (await describeRestoreStates(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {

@@ -7,6 +7,7 @@ import {
   type PartitionOffsetToRestore,
 } from '../backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
+import { assert } from '../base/assert.ts'
 import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -68,13 +69,16 @@ export async function listGroupsAhead(
 
 export class GroupOffsetsRestorer {
   readonly #cluster: Cluster
+  /** If true, a refused group fails the topic, so that another run can restore its offsets. */
+  readonly #isStrict: boolean
   readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
   readonly #coordinators = new Map<string, Coordinator>()
   readonly #restored = new Set<string>()
   /** The reason for each group whose offsets the cluster rejected, such as "has active members". */
   readonly refused = new Map<string, string>()
 
-  private constructor(cluster: Cluster, offsets: readonly TopicOffsets[]) {
+  private constructor(cluster: Cluster, offsets: readonly TopicOffsets[], isStrict: boolean) {
+    this.#isStrict = isStrict
     this.#cluster = cluster
     this.#byTopic = Map.groupBy(offsets, ({ topic }) => topic)
   }
@@ -83,10 +87,11 @@ export class GroupOffsetsRestorer {
     backup: Pick<PointInTimeBackupView, 'committedOffsets'>,
     cluster: Cluster,
     topics: readonly RestoredTopic[],
+    isStrict = false,
   ): Promise<GroupOffsetsRestorer> {
     const offsets: TopicOffsets[] = []
     for await (const one of readBackedUpGroupOffsets(backup, topics)) offsets.push(one)
-    return new GroupOffsetsRestorer(cluster, offsets)
+    return new GroupOffsetsRestorer(cluster, offsets, isStrict)
   }
 
   /** The number of groups whose offsets were restored. */
@@ -109,6 +114,10 @@ export class GroupOffsetsRestorer {
         offset: offsetInRestoredLog(one, logs[one.partition]),
         shareState: copiedStateBelow(logs[one.partition]?.end ?? 0, one.shareState),
       }))
+      assert(
+        offsets.every(({ partition, offset }) => offset <= (logs[partition]?.end ?? Infinity)),
+        'a group whose offset is beyond the restored log would skip new records',
+      )
       const coordinator = getOrInsert(this.#coordinators, group, () => new Coordinator(this.#cluster, group))
       try {
         const { requestTimeoutMs } = this.#cluster
@@ -120,6 +129,7 @@ export class GroupOffsetsRestorer {
         if (!(error instanceof KafkaError) || error.retriable) throw error
         const reason = REFUSALS.get(error.code)
         if (reason === undefined) errors.push(error.message)
+        else if (this.#isStrict) errors.push(`group ${group} ${reason}`)
         else this.refused.set(group, reason)
       }
     })

@@ -8,11 +8,14 @@ import type { Cluster } from '../client/cluster.ts'
 import { readStoredBatches } from '../client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '../client/partition-offsets.ts'
 import { Producer } from '../client/producer/producer.ts'
-import { isRedeliveryHeader, receiptIn, REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
+import { type DeliveryReceipt, isRedeliveryHeader, receiptIn, REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
 import { BadBatchError, dataRecordsIn, type LogRecord } from '../records/read.ts'
 
 /** Where the surviving records of a partition end, by its topic's id in the old cluster. Undefined for a topic that was not copied. */
 export type CopiedEndOf = (topicId: string, partition: number) => number | undefined
+
+export const isCopyMissing = ({ topicId, partition, offset }: DeliveryReceipt, endOf: CopiedEndOf): boolean =>
+  offset >= (endOf(topicId, partition) ?? Infinity)
 
 export interface MissingCopies {
   /** How many schedules are pending again. */
@@ -85,7 +88,7 @@ async function findMissing(cluster: Cluster, place: TopicPartition, endOf: Copie
     if (earlier !== undefined && !hasRepeated && !headers.some(isRedeliveryHeader)) {
       superseded.push({ ...earlier, reason: 'its id has been used again' })
     }
-    if (receipt === undefined || receipt.offset < (endOf(receipt.topicId, receipt.partition) ?? Infinity)) continue
+    if (receipt === undefined || !isCopyMissing(receipt, endOf)) continue
     newest.set(id, { id, offset: receipt.scheduleOffset, nextOffset: value === null ? undefined : offset })
   }
   return [...superseded, ...newest.values()]

@@ -5,9 +5,11 @@ import type { PartitionSummary, StoredRecordRange } from '../backup/partition-hi
 import { FeatureLevel } from '../base/format-level.ts'
 import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import type { Cut } from '../records/cut.ts'
+import { withoutDeleteHorizon } from '../records/filter.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
+import type { KeptRecords } from './compaction/kept-records.ts'
 import { type AbortedCommits, CutAborter } from './cut-aborter.ts'
 
 type Contents = Pick<PartitionSummary, 'logStart' | 'emptyFrom' | 'next' | 'isTransactional'>
@@ -17,7 +19,11 @@ export class PartitionRestore {
   readonly partition: number
   /** Undefined if the partition never had a record. */
   readonly #contents: Contents | undefined
-  readonly #read: BufferedRecordRange[] = []
+  /** `heldBytes` is the range's size in the backup, which the reader has charged to its memory limit. */
+  readonly #read: (BufferedRecordRange & { readonly heldBytes: number })[] = []
+  /** The size of the ranges without a kept record that have not been reported as freed. */
+  #skippedBytes = 0
+  readonly #kept: KeptRecords | undefined
   #next = 0
   #isRead = false
   #isAbandoned = false
@@ -26,13 +32,19 @@ export class PartitionRestore {
   readonly #aborter: CutAborter | undefined
   #needsWideTimestamps = false
 
-  /** `level`: the feature level of the cluster. The transactions beyond `cut` are aborted. */
+  /** `level`: the feature level of the cluster. The transactions beyond `cut` are aborted. Without `kept`, all records are written. */
   constructor(
     of: { readonly topic: string; readonly partition: number },
     contents: Contents | undefined,
     level: number,
     cut?: Cut,
+    kept?: KeptRecords,
   ) {
+    assert(
+      kept === undefined || kept.tailFrom < (contents?.next ?? 0),
+      'law R10: the records that supersede others are restored',
+    )
+    this.#kept = kept
     this.#aborter = cut && new CutAborter(cut)
     this.#level = level
     this.topic = of.topic
@@ -84,9 +96,13 @@ export class PartitionRestore {
 
   /** Buffers a record range read from the backup. Ranges must arrive in offset order. */
   take(piece: StoredRecordRange, bytes: Uint8Array): void {
+    assert(!this.#isRead, 'a record range arrives after its offsets were free to be filled')
     this.#isTransactional ||= hasTransactionalBatch(bytes)
     this.#needsWideTimestamps ||= this.#level < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(bytes)
-    this.#read.push({ piece, bytes: this.#aborter?.rewrite(bytes, piece.to) ?? bytes, at: 0 })
+    const settled = this.#aborter?.rewrite(bytes, piece.to) ?? bytes
+    const { bytes: kept, to } = this.#kept?.filter(piece, settled) ?? { bytes: settled, to: piece.to }
+    if (kept.length === 0) this.#skippedBytes += bytes.length
+    else this.#read.push({ piece: { object: piece.object, to }, bytes: kept, at: 0, heldBytes: bytes.length })
   }
 
   /** Signals that all of the partition's records have been read from the backup. */
@@ -106,7 +122,7 @@ export class PartitionRestore {
   /** Stops reading and sending because the topic has failed. Returns the number of buffered bytes freed. */
   abandon(): number {
     this.#isAbandoned = true
-    return this.#read.splice(0).reduce((sum, { bytes }) => sum + bytes.length, 0)
+    return this.#free(Infinity)
   }
 
   /** Records that the log now ends at `next`. Returns the number of buffered bytes freed. */
@@ -114,15 +130,25 @@ export class PartitionRestore {
     assert(next >= this.#next, () => `${this.topic}-${this.partition} ends before ${this.#next}`)
     this.#next = next
     const left = this.#read.findIndex(({ piece }) => piece.to > next)
-    return this.#read.splice(0, left < 0 ? Infinity : left).reduce((sum, { bytes }) => sum + bytes.length, 0)
+    return this.#free(left < 0 ? Infinity : left)
+  }
+
+  #free(ranges: number): number {
+    const bytes = this.#read.splice(0, ranges).reduce((sum, { heldBytes }) => sum + heldBytes, this.#skippedBytes)
+    this.#skippedBytes = 0
+    return bytes
+  }
+
+  /** Returns the batch as it is written. Readers of the restored log get a whole `delete.retention.ms` to see its tombstones (law R10). */
+  rewrite(stored: Uint8Array): Uint8Array {
+    const batch = withoutDeleteHorizon(stored)
+    // Clamp the batch's max timestamp for earlier versions, which crash if it is not a safe integer.
+    return retired(this.#level < FeatureLevel.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch)
   }
 
   /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */
   cut(bytesMax: number): BatchesToWrite {
-    const cut = new BatchWriteBuilder(this.#next, bytesMax, (batch) =>
-      // Clamp the batch's max timestamp for earlier versions, which crash if it is not a safe integer.
-      retired(this.#level < FeatureLevel.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch),
-    )
+    const cut = new BatchWriteBuilder(this.#next, bytesMax, (batch) => this.rewrite(batch))
     for (const read of this.#read) {
       if (!cut.add(read)) return cut
     }

@@ -17,6 +17,8 @@ export type RestorePlanWarning = { readonly topic: string } & (
   /** At least `bytes` of the topic are already older than `retention.ms`. */
   | { readonly kind: 'expired'; readonly bytes: number }
   | { readonly kind: 'lacking-tombstones' }
+  /** The target's registry lacks schema ids of the topic's subjects. */
+  | { readonly kind: 'missing-schemas' }
   | { readonly kind: 'one-replica' }
   | { readonly kind: 'two-replicas' }
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */

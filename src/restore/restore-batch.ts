@@ -13,6 +13,7 @@ import type { GroupOffsetsRestorer } from './group-offsets.ts'
 import { BackupRecordReader, type BackupRecordReaderOptions } from './backup-record-reader.ts'
 import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
+import type { SpacePlan } from './space-plan.ts'
 import { RestoreSender } from './restore-sender.ts'
 import {
   describeUnmetFeatureLevels,
@@ -28,6 +29,7 @@ export interface TopicSetRestorerOptions extends BackupRecordReaderOptions {
   readonly positions: GroupOffsetsRestorer
   /** The cluster's feature level. */
   readonly level: number
+  readonly compactions: SpacePlan['compactions']
   /** Called when another `bytes` of the backup have been written to the cluster. */
   onBytes(bytes: number): void
   onTopic(aborted: readonly TransactionAbortedByRestore[]): void
@@ -83,7 +85,14 @@ export class TopicSetRestorer {
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
         const summary = stored.get(fetchPositionKey({ topicId: formerId, partition }))
-        const restore = new PartitionRestore({ topic: name, partition }, summary, this.#options.level, backup.cut?.cut)
+        const kept = this.#options.compactions.get(formerId)?.partitions.get(partition)?.kept
+        const restore = new PartitionRestore(
+          { topic: name, partition },
+          summary,
+          this.#options.level,
+          backup.cut?.cut,
+          kept,
+        )
         all.set(restore, summary)
         return restore
       })

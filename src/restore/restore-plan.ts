@@ -22,6 +22,7 @@ import {
   withConfigs,
   withoutOptionalFeatures,
 } from './chosen-topics.ts'
+import { withCompactionMark } from './compaction/topic-compaction.ts'
 import { chooseCut, type CutChoice } from './cut-choice.ts'
 import { listGroupsAhead } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
@@ -30,6 +31,8 @@ import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
 import { aclLevelRequirements, describeUnmetFeatureLevels, restoreLevelRequirements } from './required-level.ts'
 import { planResumedConfigs } from './resumed-configs.ts'
+import { checkSchemaIds, SCHEMA_CONFLICT_ADVICE } from './schema-conflicts.ts'
+import { planSpace, type SpacePlan, type SpacePlanOptions } from './space-plan.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
 import { restoredAclsOf } from './restored-acls.ts'
 
@@ -69,6 +72,7 @@ export interface RestorePlan {
   readonly hasTransactions: boolean
   readonly effective: EffectiveConfigs
   readonly bytes: BackupRecordSizes
+  readonly space: SpacePlan
   readonly warnings: readonly RestorePlanWarning[]
   /** All stale parts of the backup, because the groups of any topic may write to a stale one. */
   readonly stale: readonly StaleItem[]
@@ -80,8 +84,7 @@ export interface RestorePlan {
   readonly leftOut: readonly string[]
 }
 
-export interface RestorePlanOptions extends RestoreTopicSelection {
-  readonly cluster: Cluster
+export interface RestorePlanOptions extends RestoreTopicSelection, SpacePlanOptions {
   readonly backup: PointInTimeBackupView
   readonly sealer: SecretSealer | undefined
 }
@@ -119,7 +122,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
       : NO_ACCESS_CHANGES
   // Users are missing after a restore without the key, for example.
   const addsAccess = access.added.some(({ kind }) => kind === 'user' || restoresRemoved)
-  const maySkip = options.topics === undefined ? hasWork || addsAccess : isTidying
+  const maySkip = options.isStrict !== true && (options.topics === undefined ? hasWork || addsAccess : isTidying)
   const level = await fetchClusterFeatureLevel(cluster)
   const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
   const requirements = [
@@ -138,6 +141,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...(await findClusterLimitProblems(cluster, there, wanted, clusterWide)),
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
+  const records = await planRecords(options, { backup, metadata, effective, missing, begun, complete }, resumed.topics)
   const own = new Set([RESTORE_LEDGER_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
   const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
   const nowMs = cluster.env.clock.nowMs()
@@ -151,7 +155,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     nowMs,
   })
   const bytes = await backupRecordSizes(backup)
-  const topics = { missing, begun, configChanges: resumed.changes, complete, skipped }
+  const topics = { missing: records.missing, begun, configChanges: resumed.changes, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === FeatureLevel.TRANSACTIONS)
   const staleness = {
     stale: await listStaleItems(backup),
@@ -171,9 +175,34 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     hasTransactions,
     effective,
     bytes,
-    warnings,
+    space: records.space,
+    warnings: [...warnings, ...records.warnings],
     leftOut,
   }
+}
+
+/** The checks that may read records, and therefore come last. `resumed` are the begun topics as the cluster has them. */
+async function planRecords(
+  options: RestorePlanOptions,
+  plan: Pick<RestorePlan, 'backup' | 'metadata' | 'effective' | 'missing' | 'begun' | 'complete'>,
+  resumed: readonly TopicToRestore[],
+) {
+  const topics = [...plan.begun, ...plan.missing]
+  const restoresRegistry = [...topics, ...plan.complete].some(({ name }) => name === SCHEMAS_TOPIC)
+  const { conflicts, warnings } = await checkSchemaIds(options, plan, restoresRegistry ? [] : topics)
+  if (conflicts.size > 0) {
+    throw new RestoreRefused([
+      ...Array.from(conflicts, ([name, why]) => `topic ${name}: ${why}`),
+      SCHEMA_CONFLICT_ADVICE,
+    ])
+  }
+  const space = await planSpace(options, { ...plan, begun: resumed })
+  if (space.shortage.length > 0 && options.skipsSpaceCheck !== true) throw new RestoreRefused(space.shortage)
+  const missing = plan.missing.map((topic) => {
+    const compaction = space.compactions.get(topic.formerId)
+    return compaction === undefined ? topic : withCompactionMark(topic, compaction)
+  })
+  return { missing, space, warnings }
 }
 
 const hasRegistry = ({ topics }: MetadataState, there: ClusterInfo): boolean =>

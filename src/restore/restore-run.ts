@@ -2,8 +2,10 @@
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { StoreRetrier } from '../backup/store-retrier.ts'
+import { assert } from '../base/assert.ts'
 import { alterConfig } from '../client/admin/configs.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { Env } from '../env/env.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { SecretSealer } from '../security/sealed.ts'
@@ -22,13 +24,15 @@ import { GroupOffsetsRestorer } from './group-offsets.ts'
 import { deleteRestoredFromConfig, createRestoreTopics } from './target-topics.ts'
 import { forEachPipelined } from './pipelined.ts'
 import { findTopicsWithMissingObjects } from './preflight.ts'
-import { isPerItemRestoreError, type RestoreFailure } from './restore-failures.ts'
-import { planRestore, type RestorePlan } from './restore-plan.ts'
+import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import { planRestore, type RestorePlan, type RestorePlanOptions } from './restore-plan.ts'
 import { finishRestoredSchedules, type SuggestCommand } from './restored-schedules.ts'
 import { findUnresumableTopics } from './resumed-records.ts'
+import { checkSchemaIds, SCHEMA_CONFLICT_ADVICE } from './schema-conflicts.ts'
+import type { SpacePlanOptions } from './space-plan.ts'
 import { splitIntoRestoreRounds } from './topic-rounds.ts'
 
-export interface RestoreOptions extends RestoreTopicSelection {
+export interface RestoreOptions extends RestoreTopicSelection, Pick<SpacePlanOptions, 'compaction'> {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
   readonly cluster: Cluster
   readonly store: ObjectStore
@@ -70,6 +74,8 @@ export interface RestoredCluster {
   readonly settings: RestoredSettings | undefined
   /** Topics that were not restored because the cluster has other topics with their names. */
   readonly skipped: readonly TopicToRestore[]
+  /** Groups whose offsets the cluster refused. */
+  readonly skippedGroups: readonly string[]
   readonly leftOut: readonly string[]
   /** What the operator must know about the restored schedule topics. */
   readonly schedules: readonly string[]
@@ -79,6 +85,8 @@ export interface RestoreProgress {
   readonly topics: number
   readonly topicsDone: number
   readonly bytes: number
+  /** The bytes of the backup that the plan has read. */
+  readonly scannedBytes: number
   /** Why the cluster refused a write, if it has accepted none since: a full disk, for example. */
   readonly delay: string | undefined
   /** The transactions aborted in the topics that are complete so far. */
@@ -95,6 +103,7 @@ export class RestoreRun {
   #topicsDone = 0
   #topics = 0
   #bytes = 0
+  #scannedBytes = 0
   #delay: string | undefined
 
   constructor(options: RestoreOptions) {
@@ -107,6 +116,7 @@ export class RestoreRun {
       topics: this.#topics,
       topicsDone: this.#topicsDone,
       bytes: this.#bytes,
+      scannedBytes: this.#scannedBytes,
       delay: this.#delay,
       aborted: this.#aborted,
     }
@@ -114,20 +124,36 @@ export class RestoreRun {
 
   /** Changes nothing. Throws RestoreRefused, WrongKey, ObjectStoreError, KafkaError, RequestError. */
   plan(): Promise<RestorePlan> {
-    return planRestore(this.#options)
+    return planRestore(this.#planOptions)
+  }
+
+  get #planOptions(): RestorePlanOptions {
+    const onScanned = (bytes: number): void => {
+      this.#scannedBytes += bytes
+      if (this.#reason !== undefined) throw this.#reason
+    }
+    return { memoryBytes: MEMORY_BYTES, ...this.#options, persist: this.#retrier.persist, onScanned }
   }
 
   /** For a dry run: the topics that `run` would fail, as far as that is known without reading all records. Throws as `plan` does. */
-  async expectedFailures({ backup, begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
+  async expectedFailures(plan: RestorePlan): Promise<readonly RestoreFailure[]> {
+    const { backup, begun, missing, space } = plan
     const { store } = this.#options
-    const lacking = await findTopicsWithMissingObjects(store, backup, [...begun, ...missing])
-    return [...lacking, ...(await this.#findUnresumable(backup, withoutFailed(begun, lacking)))]
+    const lacking = await findTopicsWithMissingObjects(
+      store,
+      backup,
+      withoutFailed([...begun, ...missing], space.failures),
+    )
+    const known = [...space.failures, ...lacking]
+    return [...known, ...(await this.#findUnresumable(plan, withoutFailed(begun, known)))]
   }
 
   /** Carries out the plan. After a failure or `end`, the restore can be run again. Throws as `plan` does, and RestoreIncomplete. */
   async run(plan: RestorePlan): Promise<RestoredCluster> {
-    const { cluster, topics: names } = this.#options
-    const { backup, metadata, missing, begun, complete } = plan
+    const { cluster, topics: names, isStrict = false } = this.#options
+    const { backup, metadata, begun, complete } = plan
+    for (const failure of plan.space.failures) this.#failures.push(failure)
+    const missing = withoutFailed(plan.missing, this.#failures)
     this.#topics = begun.length + missing.length
     const configs = names === undefined ? await restoreConfigs(cluster, metadata, plan) : undefined
     if (this.#topics > 0) await reserveOldProducerIds(cluster, metadata)
@@ -136,25 +162,19 @@ export class RestoreRun {
       (configs?.configs ?? 0) === 0
         ? plan.effective
         : await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
-    const refusals = await createRestoreTopics(
-      cluster,
+    const taken = await this.#create(
       missing.map((topic) => withConfigs(topic, effective.pinned(topic))),
+      plan,
     )
-    // A producer that is still running may have auto-created a topic since the plan was made.
-    const taken = new Set<string>()
-    for (const { topic, error } of refusals) {
-      if (names === undefined && error.error === 'TOPIC_ALREADY_EXISTS') taken.add(topic.name)
-      else this.#failures.push({ what: `topic ${topic.name}`, error })
-    }
     // Restore group configs after the topics, which they may name, and before clients can authenticate and join the groups.
     const groupsLeftOut: string[] = []
     const groupConfigs = names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
     const settings =
       configs === undefined ? undefined : await restoreSecuritySettings(cluster, plan, configs, this.#failures)
-    const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
-    const topics = [...(await this.#resume(plan)), ...missing.filter(({ name }) => !refusedNames.has(name))]
+    const created = withoutFailed(missing, this.#failures).filter(({ name }) => !taken.has(name))
+    const topics = [...(await this.#resume(plan)), ...created]
     this.#topics = topics.length
-    const positions = await GroupOffsetsRestorer.of(backup, cluster, topics)
+    const positions = await GroupOffsetsRestorer.of(backup, cluster, topics, isStrict)
     for (const round of splitIntoRestoreRounds(topics, plan.bytes)) await this.#fill(round, plan, positions)
     const done = withoutFailed(topics, this.#failures)
     const { refused } = positions
@@ -178,6 +198,7 @@ export class RestoreRun {
               this.#options.suggest,
             ),
       skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
+      skippedGroups: [...refused.keys()].sort(),
       leftOut: [
         ...plan.leftOut,
         ...(settings?.leftOut ?? []),
@@ -202,19 +223,41 @@ export class RestoreRun {
     this.#round?.end(this.#reason)
   }
 
+  /** Returns the names of the topics that are skipped because a client that is still running has created them since the plan was made. */
+  async #create(topics: readonly TopicToRestore[], plan: RestorePlan): Promise<ReadonlySet<string>> {
+    const { cluster, topics: names, isStrict = false } = this.#options
+    const refusals = await createRestoreTopics(cluster, topics)
+    const taken = new Set<string>()
+    for (const { topic, error } of refusals) {
+      if (names === undefined && !isStrict && error.error === 'TOPIC_ALREADY_EXISTS') taken.add(topic.name)
+      else this.#failures.push({ what: `topic ${topic.name}`, error })
+    }
+    if (!refusals.some(({ topic }) => topic.name === SCHEMAS_TOPIC)) return taken
+    const left = withoutFailed([...plan.begun, ...topics], this.#failures).filter(({ name }) => !taken.has(name))
+    for (const [name, why] of (await checkSchemaIds(this.#planOptions, plan, left)).conflicts) {
+      this.#failures.push({ what: `topic ${name}`, error: new TopicNotRestored(`${why}; ${SCHEMA_CONFLICT_ADVICE}`) })
+    }
+    return taken
+  }
+
   #findUnresumable(
-    backup: PointInTimeBackupView,
+    { backup, space: { compactions } }: RestorePlan,
     begun: readonly TopicToRestore[],
   ): Promise<readonly RestoreFailure[]> {
     const throwIfEnded = (): void => {
       if (this.#reason !== undefined) throw this.#reason
     }
-    return findUnresumableTopics({ ...this.#options, backup, persist: this.#retrier.persist, throwIfEnded }, begun)
+    return findUnresumableTopics(
+      { ...this.#options, backup, compactions, persist: this.#retrier.persist, throwIfEnded },
+      begun,
+    )
   }
 
   /** Prepares the topics that an earlier run began, and returns those that can be continued. */
-  async #resume({ backup, begun, configChanges }: RestorePlan): Promise<readonly TopicToRestore[]> {
-    for (const failure of await this.#findUnresumable(backup, begun)) this.#failures.push(failure)
+  async #resume(plan: RestorePlan): Promise<readonly TopicToRestore[]> {
+    const { configChanges } = plan
+    const begun = withoutFailed(plan.begun, this.#failures)
+    for (const failure of await this.#findUnresumable(plan, begun)) this.#failures.push(failure)
     const changed = withoutFailed(begun, this.#failures).filter(({ name }) => configChanges.has(name))
     await forEachPipelined(changed, ({ name }) =>
       alterConfig(this.#options.cluster, { type: 'topic', name }, configChanges.get(name)!).catch((error: unknown) => {
@@ -227,16 +270,18 @@ export class RestoreRun {
 
   async #fill(
     topics: readonly TopicToRestore[],
-    { backup, begun, level }: RestorePlan,
+    { backup, begun, level, space, transactions }: RestorePlan,
     positions: GroupOffsetsRestorer,
   ): Promise<void> {
     const { cluster, store, memoryBytes = MEMORY_BYTES } = this.#options
+    assert(backup.cut === (transactions.cut ?? this.#options.backup.cut), 'law R13: one cut serves all topics')
     const round = new TopicSetRestorer({
       cluster,
       store,
       memoryBytes,
       positions,
       level,
+      compactions: space.compactions,
       persist: this.#retrier.persist,
       onBytes: (bytes) => {
         this.#bytes += bytes

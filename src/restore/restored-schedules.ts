@@ -7,7 +7,7 @@ import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
-import { rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
+import { type CopiedEndOf, rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
 import { REPEATING_SCHEDULES_WARNING } from './required-level.ts'
 
 /** Formats a command for the restored cluster, in double quotes. */
@@ -36,15 +36,25 @@ export async function finishRestoredSchedules(
           'cancelled and delivered schedules may be pending again; check the overdue ones first',
       )
     }
-    const formerTarget = metadata.topics.get(scheduleTargetOf(metadata.topicsById.get(formerId)!.configs))
-    if (formerTarget === undefined) continue
-    const stored = await backup.partitions(new Set([formerTarget.id]))
-    const ends = new Map(Array.from(stored.values(), ({ partition, next }) => [partition, next]))
-    const endOf = (topicId: string, partition: number): number | undefined =>
-      topicId === formerTarget.id ? (ends.get(partition) ?? 0) : undefined
+    const endOf = await copiedEndsOfTarget(backup, metadata, formerId)
+    if (endOf === undefined) continue
     const { rescheduled, problems } = await rescheduleMissingCopies(cluster, { topic, partitions }, endOf)
     if (rescheduled > 0) notes.push(`${topic}: ${rescheduledMessage(rescheduled)}`)
     notes.push(...problems)
   }
   return notes
+}
+
+/** Undefined unless the topic is a schedule topic whose target is in the backup. Throws ObjectStoreError. */
+export async function copiedEndsOfTarget(
+  backup: Pick<PointInTimeBackupView, 'partitions'>,
+  metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
+  formerId: string,
+): Promise<CopiedEndOf | undefined> {
+  const topic = metadata.topicsById.get(formerId)
+  const target = topic && metadata.topics.get(scheduleTargetOf(topic.configs))
+  if (target === undefined) return undefined
+  const stored = await backup.partitions(new Set([target.id]))
+  const ends = new Map(Array.from(stored.values(), ({ partition, next }) => [partition, next]))
+  return (topicId, partition) => (topicId === target.id ? (ends.get(partition) ?? 0) : undefined)
 }

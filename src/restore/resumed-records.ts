@@ -11,6 +11,8 @@ import type { BackupRecordReaderOptions } from './backup-record-reader.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { forEachPipelined } from './pipelined.ts'
 import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import type { SpacePlan } from './space-plan.ts'
+import type { KeptRecords } from './compaction/kept-records.ts'
 import type { PartitionSummary, StoredRecordRange } from '../backup/partition-history.ts'
 import { PieceIndex } from '../backup/piece-index.ts'
 
@@ -20,6 +22,7 @@ const COMPARED_AT_ONCE = 8
 interface ComparisonOptions extends Pick<BackupRecordReaderOptions, 'store' | 'persist'> {
   readonly cluster: Cluster
   readonly backup: Pick<PointInTimeBackupView, 'partitions' | 'sectionCount' | 'section'>
+  readonly compactions: SpacePlan['compactions']
   /** Throws if the restore was interrupted. */
   throwIfEnded(): void
 }
@@ -89,9 +92,11 @@ async function isPrefixOfBackup(
   const { partition, logStart, next } = stored
   if (end <= logStart) return true
   if (end > next || start > logStart) return false
+  const kept = options.compactions.get(stored.topicId)?.partitions.get(partition)?.kept
+  const from = Math.max(logStart, kept?.firstOffset ?? 0)
   for (const which of ['first', 'last'] as const) {
-    const restored = index.pieces(stored, { start: logStart, end, isNewestFirst: which === 'last' })
-    const expected = await findBatch(options, restored, { from: logStart, to: end, which })
+    const restored = index.pieces(stored, { start: from, end, isNewestFirst: which === 'last' })
+    const expected = await findBatch(options, restored, { from, to: end, which }, kept)
     if (expected === undefined) break
     const offset = Math.max(logStart, header.baseOffsetAt(expected, 0))
     const { bytes } = await fetchFromLeader(
@@ -109,9 +114,11 @@ async function findBatch(
   { store, persist }: ComparisonOptions,
   pieces: AsyncIterable<StoredRecordRange>,
   { from, to, which }: { readonly from: number; readonly to: number; readonly which: 'first' | 'last' },
+  kept: KeptRecords | undefined,
 ): Promise<Uint8Array | undefined> {
   for await (const piece of pieces) {
-    const bytes = await persist(() => readRangeWithCrc(store, piece))
+    const stored = await persist(() => readRangeWithCrc(store, piece))
+    const bytes = kept?.filter(piece, stored).bytes ?? stored
     const found = [...header.batchPositionsIn(bytes)]
       .filter((at) => header.nextOffsetAt(bytes, at) > from && header.baseOffsetAt(bytes, at) < Math.min(to, piece.to))
       .filter((at) => header.recordCountAt(bytes, at) > 0 && !header.isControlAt(bytes, at))

@@ -1,5 +1,7 @@
 // Manages topics in a restore's target cluster: looks them up, creates them, and releases them to clients.
 
+import { assert } from '../base/assert.ts'
+import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '../base/features/schedule-terms.ts'
 import { alterConfig } from '../client/admin/configs.ts'
 import { callController } from '../client/admin/topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
@@ -9,6 +11,7 @@ import { createTopics } from '../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
 import { type TopicToRestore, RESTORED_FROM_CONFIG_NAME, RESTORING_CONFIG_NAME, withConfigs } from './chosen-topics.ts'
+import { COMPACTION_MARK } from './compaction/topic-compaction.ts'
 
 const AT_ONCE = 100
 /** Bounds one CreateTopics request, because the controller applies a single timeout to all of it. */
@@ -55,7 +58,9 @@ export async function describeRestoreStates(
     for (const { resourceName, configs } of results) {
       const valueOf = (key: string): string => configs.find(({ name }) => name === key)?.value ?? ''
       const isRestoring = valueOf(RESTORING_CONFIG_NAME) === 'true'
-      const [formerId = '', cutId = ''] = valueOf(RESTORED_FROM_CONFIG_NAME).split(CUT_SEPARATOR)
+      const [formerId = '', cutId = ''] = valueOf(RESTORED_FROM_CONFIG_NAME)
+        .replace(COMPACTION_MARK, '')
+        .split(CUT_SEPARATOR)
       made.set(resourceName, { formerId, cutId, isRestoring })
     }
   }
@@ -73,6 +78,11 @@ export async function createRestoreTopics(
   topics: readonly TopicToRestore[],
   validateOnly = false,
 ): Promise<readonly RejectedTopicCreation[]> {
+  for (const { configs } of validateOnly ? [] : topics) {
+    assert(configs[RESTORING_CONFIG_NAME] === 'true', 'a topic is closed to clients until it is restored')
+    const delivers = (configs[SCHEDULE_TARGET_CONFIG] ?? '').trim() !== '' && configs[SCHEDULE_PAUSED_CONFIG] !== 'true'
+    assert(!delivers, 'law R14: a restore pauses a schedule topic')
+  }
   const refusals: RejectedTopicCreation[] = []
   for (const some of requestBatches(topics, ({ partitions }) => partitions)) {
     refusals.push(...(await createTopicBatch(cluster, some, validateOnly)))

@@ -1,19 +1,27 @@
-// Planted bugs of the backup simulation. Each removes one safeguard of decision 0124.
+// Planted bugs of the backup simulation. Each removes one safeguard of decision 0124 or 0146.
 
 import { ContinuousPartition } from '../../src/backup/continuity.ts'
 import { SinceCut } from '../../src/backup/cuts/since-cut.ts'
 import { PartitionHistory } from '../../src/backup/partition-history.ts'
+import { markerAt } from '../../src/records/markers.ts'
+import { PartitionScan } from '../../src/restore/compaction/partition-scan.ts'
+import { BackupCompactor } from '../../src/restore/compaction/topic-compaction.ts'
+import { PartitionRestore } from '../../src/restore/partition-restore.ts'
 import { replaceMethod } from '../sim/world/replace.ts'
+import { runRestoreSeed } from './compacted-restores.ts'
 
 interface BackupBug {
   readonly name: string
   /** The failure that counts as finding the bug. */
   readonly symptom: RegExp
+  /** The scenario that finds it, unless that is `runBackupSeed`. */
+  readonly run?: typeof runRestoreSeed
   /** Returns a function that removes the bug. */
   plant(): () => void
 }
 
 const continuity = ContinuousPartition.prototype
+const scan = PartitionScan.prototype
 
 export const BUGS: readonly BackupBug[] = [
   {
@@ -50,5 +58,47 @@ export const BUGS: readonly BackupBug[] = [
       replaceMethod(SinceCut.prototype, 'add', (_self, add, [effect]) =>
         add({ ...effect, hasHole: false, hasLoss: false }),
       ),
+  },
+  {
+    name: 'restore-compacts-by-aborted-records',
+    run: runRestoreSeed,
+    symptom: /compaction changed the live keys/,
+    plant: () => replaceMethod(scan, 'commits', () => true),
+  },
+  {
+    name: 'restore-compacts-beyond-the-cut',
+    run: runRestoreSeed,
+    symptom: /compaction changed the live keys/,
+    plant: () => replaceMethod(scan, 'commits', (_self, _commits, [marker]) => markerAt(marker, 0)!.committed),
+  },
+  {
+    name: 'restore-drops-needed-markers',
+    run: runRestoreSeed,
+    symptom: /compaction changed the live keys/,
+    plant: () => replaceMethod(scan, 'keepMarker', () => undefined),
+  },
+  {
+    name: 'restore-drops-tombstones',
+    run: runRestoreSeed,
+    symptom: /a tombstone is missing/,
+    plant: () => replaceMethod(scan, 'keeps', (_self, keeps, args) => keeps(...args) && args[0].value !== null),
+  },
+  {
+    name: 'restore-compacts-young-records',
+    run: runRestoreSeed,
+    symptom: /a young record is missing/,
+    plant: () => replaceMethod(scan, 'isProtected', () => false),
+  },
+  {
+    name: 'restore-resumes-over-a-recopy',
+    run: runRestoreSeed,
+    symptom: /compaction changed the live keys|history lacks|law R10/,
+    plant: () => replaceMethod(BackupCompactor.prototype, 'topicsReplacedSince', async () => new Set<string>()),
+  },
+  {
+    name: 'restore-keeps-delete-horizons',
+    run: runRestoreSeed,
+    symptom: /has a delete horizon/,
+    plant: () => replaceMethod(PartitionRestore.prototype, 'rewrite', (_self, _rewrite, [batch]) => batch),
   },
 ]

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { messageOfError } from '../../src/base/error-text.ts'
 import { BUGS } from './bugs.ts'
+import { runRestoreSeed } from './compacted-restores.ts'
 import { runBackupSeed } from './scenario.ts'
 
 const { values } = parseArgs({
@@ -18,33 +19,30 @@ assert.ok(/^\d+$/.test(values.seed) && /^[1-9]\d*$/.test(values.seeds), '--seed 
 const seeds = Array.from({ length: Number(values.seeds) }, (_, i) => Number(values.seed) + i)
 const counts = new Map<string, number>()
 
-const failureOf = (seed: number): Promise<string | undefined> =>
-  runBackupSeed(seed, (what) => void counts.set(what, (counts.get(what) ?? 0) + 1)).then(
-    () => undefined,
-    messageOfError,
-  )
+const failureOf = (seed: number, run = runBackupSeed): Promise<string | undefined> =>
+  run(seed, (what) => void counts.set(what, (counts.get(what) ?? 0) + 1)).then(() => undefined, messageOfError)
 
 function fail(text: string): void {
   console.log(text)
   process.exitCode = 1
 }
 
-async function firstSeedWith(symptom: RegExp): Promise<number | undefined> {
-  for (const seed of seeds) if (symptom.test((await failureOf(seed)) ?? '')) return seed
+async function firstSeedWith({ symptom, run }: (typeof BUGS)[number]): Promise<number | undefined> {
+  for (const seed of seeds) if (symptom.test((await failureOf(seed, run)) ?? '')) return seed
   return undefined
 }
 
 if (values.bugs) {
   for (const bug of BUGS) {
     const remove = bug.plant()
-    const seed = await firstSeedWith(bug.symptom)
+    const seed = await firstSeedWith(bug)
     remove()
     if (seed === undefined) fail(`${bug.name}: not found`)
     else console.log(`${bug.name}: found by seed ${seed}`)
   }
 } else {
   for (const seed of seeds) {
-    const failure = await failureOf(seed)
+    const failure = (await failureOf(seed)) ?? (await failureOf(seed, runRestoreSeed))
     if (failure !== undefined) fail(`node verify/backup/main.ts --seed ${seed} --seeds 1: ${failure}`)
   }
   for (const [what, count] of counts) console.log(`${what}: ${count}`)

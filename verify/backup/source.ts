@@ -19,7 +19,7 @@ export interface LiveKeys {
 
 type Change = readonly [key: string, value: string | null]
 
-async function withClient<T>(cluster: SimCluster, act: (client: Cluster) => Promise<T>): Promise<T> {
+export async function withClient<T>(cluster: SimCluster, act: (client: Cluster) => Promise<T>): Promise<T> {
   const host = cluster.simulation.host('application')
   const result = await cluster.settle(act(cluster.client(host.boot())), SETTLE_MS)
   host.kill()
@@ -50,7 +50,7 @@ export class Source {
     this.#isTransactional = this.#chance.chance(0.4)
   }
 
-  static async start(seed: number): Promise<Source> {
+  static async start(seed: number, overrides: Readonly<Record<string, string>> = {}): Promise<Source> {
     const config = { ...SMALL_INTERNAL_TOPICS, 'log.cleaner.backoff.ms': '500' }
     const source = new Source(await SimCluster.start({ seed, nodes: seed % 5 === 0 ? 3 : 1, config }))
     const configs = {
@@ -58,6 +58,7 @@ export class Source {
       'segment.ms': '1000',
       'min.cleanable.dirty.ratio': '0.01',
       'delete.retention.ms': String(source.#chance.pick([100, 3000, 86_400_000])),
+      ...overrides,
     }
     await source.cluster.create(TOPIC, { configs })
     return source

@@ -104,14 +104,13 @@ async function restoreAndCheck(
     transactions,
     topicConfigs: TOPIC_CONFIGS,
     isDrill: true,
+    // The drill has its own, with other advice.
+    skipsSpaceCheck: true,
   })
   signal.addEventListener('abort', () => restore.end())
   throwIfEnded()
   const plan = await restore.plan()
-  const neededBytes = plan.missing.reduce(
-    (sum, { formerId }) => sum + (plan.bytes.byTopic.get(formerId) ?? 0),
-    SPARE_BYTES,
-  )
+  const neededBytes = plan.space.neededBytes + SPARE_BYTES
   const freeBytes = await env.disk.freeBytes(dataDir)
   if (freeBytes < neededBytes) {
     throw new Failure(
@@ -129,7 +128,11 @@ async function restoreAndCheck(
   const restoreMs = Math.round(env.clock.monotonicMs() - startedMs)
   const failed = new Set(failures.map(({ what }) => what))
   const complete = plan.missing.filter(({ name }) => !failed.has(`topic ${name}`))
-  const { records, problems } = await checkRestored({ cluster, store, backup: plan.backup, throwIfEnded }, complete)
+  const { compactions } = plan.space
+  const { records, problems } = await checkRestored(
+    { cluster, store, backup: plan.backup, compactions, throwIfEnded },
+    complete,
+  )
   const { partitions, bytes, groups, aborted } = restored
   return {
     topics: restored.topics,

@@ -29,6 +29,7 @@ export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): 
     ...Array.from(plan.configChanges, ([name, configs]) => `${name}: sets ${configsText(configs)}`),
     ...complete.map(({ name }) => `${name}: restored by an earlier run`),
     `${bytesText(plannedBytes(plan))} in ${plural(begun.length + missing.length, 'topic')}`,
+    ...compactionLines(plan),
     ...cutLines(plan.transactions.cut),
     ...(plan.hasTransactions
       ? ['transactions that are open at the end of the backup will be aborted, and listed']
@@ -40,6 +41,29 @@ export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): 
     ...warningLines(plan),
   ])
 }
+
+export function diskSpaceText({ space: { neededBytes, smallestDisk: disk } }: Pick<RestorePlan, 'space'>): string {
+  const available =
+    disk === undefined || disk.availableBytes === Infinity
+      ? 'no node reports its free space'
+      : `node ${disk.nodeId} has the least, with ${bytesText(disk.availableBytes)} available`
+  return `disk space: a node needs about ${bytesText(neededBytes)}; ${available}`
+}
+
+function summarizeCompactions({ begun, missing, space }: RestorePlan) {
+  return [...begun, ...missing].flatMap(({ name: topic, formerId }) => {
+    const results = [...(space.compactions.get(formerId)?.partitions.values() ?? [])]
+    const sumOf = (field: 'records' | 'tombstones'): number => results.reduce((sum, one) => sum + one[field], 0)
+    return results.length === 0 ? [] : [{ topic, records: sumOf('records'), tombstones: sumOf('tombstones') }]
+  })
+}
+
+const compactionLines = (plan: RestorePlan): string[] =>
+  summarizeCompactions(plan).map(
+    ({ topic, records, tombstones }) =>
+      `compacted  ${topic}: without ${plural(records - tombstones, 'superseded or aborted record')}` +
+      (tombstones === 0 ? '' : `, and ${plural(tombstones, 'tombstone')} older than delete.retention.ms`),
+  )
 
 function topicLines(topic: TopicToRestore, { effective }: RestorePlan): string[] {
   const { name, formerName, partitions, replicationFactor } = topic
@@ -80,6 +104,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
       : [
           `retention and limits are set as topic configs, because this cluster's defaults differ, for ${namesOf(pinned.map(nameOf))}`,
         ]),
+    ...compactionLines(plan),
     ...restored.schedules.map((note) => `schedules: ${note}`),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...tableLines(plan),
@@ -110,8 +135,10 @@ export function restoreJson(
   const { copy, clusterId, recordsUpToMs: upToMs } = plan.backup
   const planned = [...plan.begun, ...plan.missing]
   const skipped = restored?.skipped ?? plan.skipped
+  const skippedGroups = restored?.skippedGroups ?? null
   const report = {
     ok: failures.length === 0,
+    isComplete: failures.length + skipped.length + (skippedGroups?.length ?? 0) === 0,
     isDryRun: restored === undefined,
     copy,
     clusterId,
@@ -125,6 +152,9 @@ export function restoreJson(
     stale: plan.stale,
     schedules: restored?.schedules ?? [],
     skipped: skipped.map(nameOf),
+    skippedGroups,
+    compacted: summarizeCompactions(plan),
+    disk: { neededBytes: plan.space.neededBytes, availableBytes: plan.space.smallestDisk?.availableBytes ?? null },
     leftOut: [...(restored ?? plan).leftOut, ...leftOut],
     warnings: [...tableLines(plan), ...accessLines(plan), ...warningLines({ ...plan, skipped })].map((line) =>
       line.replace(/^warning: /, ''),
@@ -190,14 +220,23 @@ function warningLines({
   stale,
   holdsOffsetsBack,
   groupsAhead,
+  space,
 }: RestorePlan): string[] {
   const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
-  const [unknown, single] = [named('unknown-retention'), named('one-replica')]
+  const [unknown, single, schemaless] = [named('unknown-retention'), named('one-replica'), named('missing-schemas')]
+  const mayFillDisk = space.neededBytes > (space.smallestDisk?.availableBytes ?? Infinity)
   const lines = [
     ...skipped.map(
       (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
     ),
+    ...(mayFillDisk ? [`the restore may have to wait for ${diskSpaceText({ space })}`] : []),
+    ...(schemaless.length === 0
+      ? []
+      : [
+          `this cluster's registry lacks schema ids of ${namesOf(schemaless)}, and may give them to other schemas: ` +
+            'restore or import the schemas before any are registered (docs/reference/restore.md#schema-ids)',
+        ]),
     ...cutWarningsOf(transactions),
     ...otherTopicsLines(transactions, backup),
     ...staleLines(stale),

@@ -12,7 +12,7 @@ import {
 } from '../../restore/chosen-topics.ts'
 import { isCorruptBackupData, type RestoreFailure } from '../../restore/restore-failures.ts'
 import { type RestorePlan, RestoreRefused } from '../../restore/restore-plan.ts'
-import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
+import type { RestoreOptions, RestoreProgress } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
@@ -38,7 +38,13 @@ import {
   withCluster,
 } from '../connect/cluster-access.ts'
 import { addTransactionsOption, parseTransactionsOption } from '../backup/cut-report.ts'
-import { abortedTransactionLines, restoreJson, restorePlanText, restoreSummaryText } from '../backup/restore-report.ts'
+import {
+  abortedTransactionLines,
+  diskSpaceText,
+  restoreJson,
+  restorePlanText,
+  restoreSummaryText,
+} from '../backup/restore-report.ts'
 
 interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly topic?: readonly string[]
@@ -48,6 +54,9 @@ interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly restoreRemoved?: boolean
   readonly latestOffsets?: boolean
   readonly transactions?: string
+  readonly strict?: boolean
+  readonly skipSpaceCheck?: boolean
+  readonly skipSchemaCheck?: boolean
   readonly dryRun?: boolean
   readonly json?: boolean
 }
@@ -81,6 +90,12 @@ export function command(world: () => BackupCliContext = tunedBackupCliContext): 
       'if partitions are stale in the backup, take the latest group offsets anyway; an application that writes to them may skip input',
     )
     .option('--restore-removed', 'also bring back the users, ACLs and quotas that were removed from this cluster')
+    .option('--strict', 'fail instead of skipping a topic that already exists, or a group that is in use')
+    .option('--skip-space-check', 'start even if the records do not fit on the disks, and wait while one is full')
+    .option(
+      '--skip-schema-check',
+      "restore records even if their schema ids mean other schemas in this cluster's registry",
+    )
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
     .option('--json', 'print one JSON object')
     .addHelpText('after', helpEnd)
@@ -118,7 +133,12 @@ function choiceOf(given: Given): RestoreTopicSelection {
   if (restoresRemoved && topics !== undefined)
     throw usageError('--restore-removed: a restore with --topic restores no users, ACLs or quotas')
   const transactions = parseTransactionsOption(given.transactions)
-  return { topics, renames, topicConfigs, replicationFactor, restoresRemoved, transactions }
+  const checks = {
+    isStrict: given.strict,
+    skipsSpaceCheck: given.skipSpaceCheck,
+    skipsSchemaCheck: given.skipSchemaCheck,
+  }
+  return { ...checks, topics, renames, topicConfigs, replicationFactor, restoresRemoved, transactions }
 }
 
 async function restoreWith(world: BackupCliContext, options: RestoreOptions, given: Given): Promise<void> {
@@ -131,15 +151,16 @@ async function restoreWith(world: BackupCliContext, options: RestoreOptions, giv
   let failures: readonly RestoreFailure[] = []
   let plan: RestorePlan | undefined
   try {
-    plan = await restore.plan()
+    plan = await restore.plan().finally(startProgressReports(world, () => planningLines(restore.progress)))
     const lacksKey = sealer === undefined && backup.hasSecrets && topics === undefined
     const users = lacksKey ? ["users' credentials, because no --key-file was given: a run with it adds them"] : []
     if (isDryRun) {
       if (!isJson) await world.output.write(restorePlanText(plan, users))
+      if (!isJson) world.say(diskSpaceText(plan))
       failures = await restore.expectedFailures(plan)
       if (isJson) await world.output.write(restoreJson(undefined, plan, { leftOut: users, failures }))
     } else {
-      const quiet = startProgressReports(world, restore)
+      const quiet = startProgressReports(world, () => progressLines(restore.progress))
       const restored = await restore
         .run(plan)
         .catch((error: unknown) => {
@@ -193,13 +214,19 @@ async function deletedTopicHints(backup: PointInTimeBackupView, names: readonly 
   })
 }
 
+const planningLines = ({ scannedBytes }: RestoreProgress): string[] =>
+  scannedBytes === 0 ? [] : [`planning: ${bytesText(scannedBytes)} of the backup read`]
+
+const progressLines = ({ topics, topicsDone, bytes, delay }: RestoreProgress): string[] => [
+  `${topicsDone} of ${plural(topics, 'topic')} complete, ${bytesText(bytes)} restored`,
+  ...(delay === undefined ? [] : [`retrying: ${delay}`]),
+]
+
 /** Prints the restore's progress periodically until the returned function is called. */
-function startProgressReports(world: BackupCliContext, restore: RestoreRun): () => void {
+function startProgressReports(world: BackupCliContext, lines: () => readonly string[]): () => void {
   const { timers } = world.env
   const say = (): void => {
-    const { topics, topicsDone, bytes, delay } = restore.progress
-    world.say(`${topicsDone} of ${plural(topics, 'topic')} complete, ${bytesText(bytes)} restored`)
-    if (delay !== undefined) world.say(`retrying: ${delay}`)
+    for (const line of lines()) world.say(line)
     timer = timers.after(PROGRESS_INTERVAL_MS, say)
   }
   let timer = timers.after(PROGRESS_INTERVAL_MS, say)

@@ -178,7 +178,7 @@ function offsetAt(words: Int32Array, at: number): number {
   return words[at + KEY_DIGEST_WORDS]! * TWO_32 + (words[at + KEY_DIGEST_WORDS + 1]! >>> 0)
 }
 
-function isSameKey(a: Int32Array, aAt: number, b: Int32Array, bAt: number): boolean {
+export function isSameKey(a: Int32Array, aAt: number, b: Int32Array, bAt: number): boolean {
   for (let i = 0; i < KEY_DIGEST_WORDS; i++) if (a[aAt + i] !== b[bAt + i]) return false
   return true
 }
@@ -188,7 +188,7 @@ function copyEntry(source: Int32Array, from: number, target: Int32Array, to: num
 }
 
 /** Mixes the digest's words, because short keys are stored unhashed and share most of their bits. */
-function hashAt(words: Int32Array, at: number, seed: number): number {
+export function hashAt(words: Int32Array, at: number, seed: number): number {
   let mixed = Math.imul(seed, 0x9e37_79b1)
   for (let i = 0; i < KEY_DIGEST_WORDS; i++) {
     mixed = Math.imul(mixed ^ words[at + i]!, 0x85eb_ca6b)

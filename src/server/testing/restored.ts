@@ -10,6 +10,8 @@ import { findOffsets } from '../../client/partition-offsets.ts'
 import type { Env } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { produce } from '../../protocol/messages/produce.ts'
 import {
   ATTRIBUTES_FIELD_POS,
   baseOffsetAt,
@@ -22,6 +24,7 @@ import { remapRestoredProducerIds } from '../../records/restored-producer-ids.ts
 import type { RestoreOptions } from '../../restore/restore-run.ts'
 import { RestoreRun } from '../../restore/restore-run.ts'
 import type { BackedUpCluster } from './backed-up.ts'
+import { rewriteResponses } from './linked.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** Copies the backup into memory, so that it can be used outside its simulation. */
@@ -70,6 +73,24 @@ export async function newRestoreRun(
   if (backup === undefined) throw new Error('there is no backup')
   const client = cluster.client(env)
   return new RestoreRun({ env, cluster: client, store, backup, sealer: undefined, topics: undefined, ...options })
+}
+
+/** A client on a host of its own, so that a test can have several. */
+export function newClient(cluster: SimCluster): Cluster {
+  const { simulation } = cluster
+  return cluster.client(simulation.host(`client-${simulation.chance.below(2 ** 30)}`).boot())
+}
+
+/** A client whose `nth` Produce request takes effect, but appears to fail for good. That leaves a restore's topic incomplete. */
+export function clientFailingWrite(cluster: SimCluster, nth: number): Cluster {
+  const client = newClient(cluster)
+  let writes = 0
+  rewriteResponses(client, produce, (response) => {
+    if (++writes === nth)
+      Object.assign(response.responses[0]!.partitionResponses[0]!, { errorCode: ErrorCode.INVALID_REQUEST })
+    return response
+  })
+  return client
 }
 
 export interface PartitionLogSummary {

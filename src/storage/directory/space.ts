@@ -36,7 +36,7 @@ const REWRITE_FLOORS = { compaction: 3 / 8, repair: 1 / 8 } as const
 export type SegmentRewriteKind = keyof typeof REWRITE_FLOORS
 
 /** On a small file system, the reserve is capped at this fraction of its size. */
-const RESERVE_SHARE_MAX = 1 / 4
+export const RESERVE_SHARE_MAX = 1 / 4
 /** Producers resume once available space exceeds the reserve by this fraction of it. */
 const RESUME_MARGIN = 1 / 32
 /** The active file, the next one, and the one reserved for control records. */

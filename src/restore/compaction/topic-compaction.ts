@@ -1,0 +1,163 @@
+// Compacts topics on their way out of a backup (decision 0146). A record is left out in favour of a later one that is not written yet,
+// so a resumed restore must make the same choice. The topic's `chronik.restored.from` records how to repeat and check it.
+
+import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
+import type { PartitionSummary } from '../../backup/partition-history.ts'
+import { parseCleanupPolicies } from '../../backup/topic-defaults.ts'
+import { ICEBERG_MODE_CONFIG } from '../../base/config/iceberg-configs.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
+import { formatLocalTime } from '../../env/node/dates.ts'
+import type { BackupScanOptions } from '../backup-scan.ts'
+import { RESTORED_FROM_CONFIG_NAME, type TopicToRestore, withConfigs } from '../chosen-topics.ts'
+import type { EffectiveConfigs } from '../effective-configs.ts'
+import { TopicNotRestored } from '../restore-failures.ts'
+import { copiedEndsOfTarget } from '../restored-schedules.ts'
+import type { CompactedPartition, ScanRules } from './partition-scan.ts'
+import { scanPartitions } from './scan-partitions.ts'
+
+export interface CompactionChoice {
+  /** See `ScanRules`. */
+  readonly tailBytes: number
+  /** Whether tombstones are left out that the old cluster had served for `delete.retention.ms`. */
+  readonly expiresTombstones: boolean
+}
+
+export interface TopicCompaction {
+  /** By partition. */
+  readonly partitions: ReadonlyMap<number, CompactedPartition>
+  /** The end of the topic's `chronik.restored.from`. */
+  readonly mark: string
+}
+
+/** By the topic's id in the backup. A topic that can't be restored has an error, and one that loses no record is absent. */
+export type CompactionOutcomes = Map<string, TopicCompaction | Error>
+
+/** The copy, the time of its last chunk, the `CompactionChoice`, and a checksum of the kept offsets. */
+export const COMPACTION_MARK = / compacted=([^,]+),([^,]+),(\d+),(true|false),\d+$/
+
+export const withCompactionMark = (topic: TopicToRestore, { mark }: TopicCompaction): TopicToRestore =>
+  withConfigs(topic, { [RESTORED_FROM_CONFIG_NAME]: `${topic.configs[RESTORED_FROM_CONFIG_NAME]}${mark}` })
+
+export const hasIcebergTable = ({ configs }: TopicToRestore): boolean =>
+  (configs[ICEBERG_MODE_CONFIG] ?? 'off').trim() !== 'off'
+
+/** The methods throw ObjectStoreError. */
+export class BackupCompactor {
+  readonly #options: BackupScanOptions
+  readonly #effective: EffectiveConfigs
+
+  constructor(options: BackupScanOptions, effective: EffectiveConfigs) {
+    this.#options = options
+    this.#effective = effective
+  }
+
+  isCompacted(topic: TopicToRestore): boolean {
+    const policies = parseCleanupPolicies(this.#effective.valueOf(topic, 'cleanup.policy'))
+    return policies.includes('compact') && topic.name !== SCHEMAS_TOPIC
+  }
+
+  /** An Iceberg table needs a row for every record (law R11). */
+  mayCompact(topic: TopicToRestore): boolean {
+    return this.isCompacted(topic) && !hasIcebergTable(topic)
+  }
+
+  async compact(
+    backup: PointInTimeBackupView,
+    choices: ReadonlyMap<TopicToRestore, CompactionChoice>,
+  ): Promise<CompactionOutcomes> {
+    const outcomes: CompactionOutcomes = new Map()
+    if (choices.size === 0) return outcomes
+    const metadata = await backup.metadata()
+    const logs = await logsByTopic(backup, [...choices.keys()])
+    const rules = new Map<PartitionSummary, ScanRules>()
+    for (const [topic, choice] of choices) {
+      const copiedEndOf = await copiedEndsOfTarget(backup, metadata, topic.formerId)
+      const own = { ...this.#rulesOf(backup, topic, choice), copiedEndOf }
+      for (const log of logs.get(topic.formerId) ?? []) rules.set(log, own)
+    }
+    const results = await scanPartitions(this.#options, backup, rules)
+    for (const [{ formerId }, { tailBytes, expiresTombstones }] of choices) {
+      const partitions = new Map<number, CompactedPartition>()
+      for (const log of logs.get(formerId) ?? []) {
+        const result = results.get(log)!
+        if (result instanceof Error) outcomes.set(formerId, result)
+        else if (result.records > 0) partitions.set(log.partition, result)
+      }
+      if (outcomes.has(formerId) || partitions.size === 0) continue
+      const checksums = Array.from(partitions, ([partition, { kept }]) => `${partition}:${kept.checksum}`)
+      const fields = [
+        backup.copy,
+        backup.atMs,
+        tailBytes,
+        expiresTombstones,
+        crc32c(Buffer.from(checksums.sort().join())),
+      ]
+      outcomes.set(formerId, { partitions, mark: ` compacted=${fields.join()}` })
+    }
+    return outcomes
+  }
+
+  /** Repeats the compaction with which earlier runs began these topics, which must have the configs that they have in the cluster. */
+  async resume(backup: PointInTimeBackupView, begun: readonly TopicToRestore[]): Promise<CompactionOutcomes> {
+    const marked = begun.flatMap((topic) => {
+      const [mark, copy, atMs, tailBytes, expires] =
+        COMPACTION_MARK.exec(topic.configs[RESTORED_FROM_CONFIG_NAME] ?? '') ?? []
+      const choice = { tailBytes: Number(tailBytes), expiresTombstones: expires === 'true' }
+      return mark === undefined ? [] : [{ topic, mark, copy: copy!, atMs: Number(atMs), choice }]
+    })
+    const outcomes: CompactionOutcomes = new Map()
+    for (const [atMs, some] of Map.groupBy(marked, (one) => one.atMs)) {
+      for (const { topic, copy } of some) outcomes.set(topic.formerId, unresumable(copy, atMs))
+      const earlier = await backup.earlier(atMs)
+      if (earlier === undefined) continue
+      const replaced = await this.topicsReplacedSince(
+        earlier,
+        backup,
+        some.map(({ topic }) => topic),
+      )
+      const usable = some.filter(({ topic }) => this.mayCompact(topic) && !replaced.has(topic.formerId))
+      const repeated = await this.compact(earlier, new Map(usable.map(({ topic, choice }) => [topic, choice])))
+      for (const { topic, mark } of usable) {
+        const outcome = repeated.get(topic.formerId)
+        if (outcome instanceof Error || outcome?.mark === mark) outcomes.set(topic.formerId, outcome)
+      }
+    }
+    return outcomes
+  }
+
+  /** The ids of the topics in which a loss or a recopy has replaced pieces of the earlier view. */
+  async topicsReplacedSince(
+    earlier: PointInTimeBackupView,
+    backup: PointInTimeBackupView,
+    topics: readonly TopicToRestore[],
+  ): Promise<ReadonlySet<string>> {
+    const [before, now] = [await logsByTopic(earlier, topics), await logsByTopic(backup, topics)]
+    const replacements = (logs: readonly PartitionSummary[] = []): number =>
+      logs.reduce((sum, log) => sum + log.beforeLosses.length + log.beforeRecopies.length, 0)
+    return new Set([...now.keys()].filter((id) => replacements(before.get(id)) !== replacements(now.get(id))))
+  }
+
+  /** Ages count up to the end of the backup, because no consumer could read during the outage. */
+  #rulesOf({ atMs, cut }: PointInTimeBackupView, topic: TopicToRestore, choice: CompactionChoice): ScanRules {
+    const lagMs = this.#effective.durationOf(topic, 'min.compaction.lag.ms')
+    const retentionMs = this.#effective.durationOf(topic, 'delete.retention.ms')
+    return {
+      tailBytes: choice.tailBytes,
+      youngAfterMs: lagMs === 0 ? Infinity : atMs - lagMs,
+      tombstonesFromMs: choice.expiresTombstones ? atMs - lagMs - retentionMs : -Infinity,
+      cut: cut?.cut,
+    }
+  }
+}
+
+async function logsByTopic(backup: PointInTimeBackupView, topics: readonly TopicToRestore[]) {
+  const logs = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
+  return Map.groupBy(logs.values(), ({ topicId }) => topicId)
+}
+
+const unresumable = (copy: string, atMs: number): Error =>
+  new TopicNotRestored(
+    'an earlier run left out superseded records that this one may need: resume with the options of that run ' +
+      `(--copy ${copy} --at "${formatLocalTime(atMs)}"), or delete the topic and run the restore again`,
+  )

@@ -1,0 +1,232 @@
+// Tests that a restore fits its disks, gives readers time to see deletions, and refuses schema ids with another meaning.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
+import { restoreJson } from '../../../src/cli/backup/restore-report.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
+import { checkRestored } from '../../../src/restore/check-restored.ts'
+import { frameWithSchemaId } from '../../../src/schemas/records/framing.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { commitGroupOffset, dumpLog, rewriteResponses, writeBatch } from '../../../src/server/testing/linked.ts'
+import { avroRecordSchemaRequestBody, RegistryClient } from '../../../src/server/testing/registry-client.ts'
+import { clientFailingWrite, copyBackupStore, newClient, newRestoreRun } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+type Options = Parameters<typeof newRestoreRun>[2]
+const STATE = { topic: 'state', partition: 0 }
+const COMPACTED = { 'cleanup.policy': 'compact' }
+const SMALL_JOURNAL = { storage: { journalFileBytes: 128 * 1024, journalBytesMax: 512 * 1024 } }
+
+async function backUp(world: BackedUpCluster): Promise<MemoryStore> {
+  await world.cluster.settle(world.backup().once(), 60_000)
+  return copyBackupStore(world)
+}
+
+async function planned(target: SimCluster, store: MemoryStore, options: Options = {}) {
+  const run = await newRestoreRun(target, store, options)
+  const plan = await target.settle(run.plan(), 60_000)
+  return { plan, run: () => target.settle(run.run(plan), 120_000) }
+}
+
+const restore = async (...args: Parameters<typeof planned>) => (await planned(...args)).run()
+
+async function smallCluster(nodes: number): Promise<SimCluster> {
+  const target = SimCluster.off({ nodes, seed: 2, bounds: SMALL_JOURNAL })
+  for (const id of target.ids) target.host(id).files.capacityBytes = 4e6
+  await target.boot(...target.ids)
+  return target
+}
+
+const topicsOf = async (target: SimCluster) =>
+  (await target.settle(newClient(target).refresh('all'))).topics.filter(({ internal }) => !internal)
+
+test('a topic with 100 times as much history as live data fits on disks of half that history', async () => {
+  const source = await SimCluster.start({ nodes: 1 })
+  await source.create('state', { partitions: 4, configs: { 'cleanup.policy': 'compact,delete' } })
+  const world = await BackedUpCluster.of(source)
+  const client = world.client()
+  for (let i = 0; i < 400; i++) {
+    const values = [...(i < 4 ? ['old'] : []), `a${i}`.padEnd(10_000), `b${i}`.padEnd(10_000)]
+    await source.settle(writeBatch(client, { ...STATE, partition: i % 4 }, values))
+  }
+  const [store, target] = [await backUp(world), await smallCluster(3)]
+  for (const topicConfigs of [{ 'cleanup.policy': 'delete' }, { 'min.compaction.lag.ms': '3600000' }]) {
+    await assert.rejects(planned(target, store, { topicConfigs }), /needs 8.0 MB of disk space on node \d/)
+    await planned(target, store, { topicConfigs, skipsSpaceCheck: true })
+  }
+  assert.deepEqual(await topicsOf(target), [])
+  const together = (await planned(target, store)).plan.space
+  const { plan, run } = await planned(target, store, { memoryBytes: 1 })
+  assert.deepEqual(plan.space.compactions, together.compactions, 'the memory limit changes no result')
+  assert.ok(plan.space.neededBytes < 600_000)
+  await run()
+  const cluster = newClient(target)
+  const { records, end } = await target.settle(dumpLog(cluster, STATE))
+  assert.deepEqual([end, records[0]?.value, records.at(-1)?.value], [201, 'old', 'b396'])
+  const check = { cluster, store, backup: plan.backup, compactions: plan.space.compactions, throwIfEnded() {} }
+  assert.deepEqual((await target.settle(checkRestored(check, plan.missing))).problems, [])
+})
+
+test('tombstones that the old cluster served long enough are left out only if they do not fit', async () => {
+  const source = await SimCluster.start({ nodes: 1 })
+  await source.create('state', { configs: { ...COMPACTED, 'delete.retention.ms': '5000' } })
+  const world = await BackedUpCluster.of(source)
+  const producer = new Producer(world.client(), { lingerMs: 0 })
+  const createAndDelete = async (name: string): Promise<void> => {
+    const key = Buffer.from(name.padEnd(100_000))
+    for (const value of [Buffer.from('v'), null]) await source.settle(producer.send({ ...STATE, key, value }))
+  }
+  for (let i = 0; i < 40; i++) await createAndDelete(`old${i}`)
+  await backUp(world)
+  await source.pass(6000)
+  for (const name of ['recent', 'last']) await createAndDelete(name)
+  const [store, target] = [await backUp(world), await smallCluster(1)]
+  assert.equal((await planned(await SimCluster.start({ nodes: 1, seed: 3 }), store)).plan.space.compactions.size, 0)
+  await restore(target, store)
+  const { records } = await target.settle(dumpLog(newClient(target), STATE))
+  assert.deepEqual(
+    records.map(({ key, value }) => `${key}=${value}`),
+    ['recent=null', 'last=v', 'last=null'],
+  )
+})
+
+test('a compacted restore resumes from a backup that has grown, but not from an earlier time or with other rules', async () => {
+  const source = await SimCluster.start({ nodes: 1 })
+  await source.create('state', { configs: COMPACTED })
+  const world = await BackedUpCluster.of(source)
+  const stores: MemoryStore[] = []
+  for (const batches of [
+    ['a1', 'b1'],
+    ['a2', 'c1'],
+    ['a3', 'a4'],
+  ]) {
+    for (const value of batches) await source.settle(writeBatch(world.client(), STATE, [value]))
+    stores.push(await backUp(world))
+  }
+  const target = await SimCluster.start({ nodes: 1, seed: 2 })
+  const compaction = { tailBytes: 0, expiresTombstones: false }
+  const first = await planned(target, stores[1]!, {
+    compaction,
+    memoryBytes: 1,
+    cluster: clientFailingWrite(target, 1),
+  })
+  // The mark is stored in the cluster, so a later version must compute the same one.
+  assert.match(first.plan.missing[0]!.configs['chronik.restored.from']!, / compacted=[\w-]+,\d+,0,false,1145065837$/)
+  await assert.rejects(first.run(), /INVALID_REQUEST/)
+  await assert.rejects(restore(target, stores[0]!), /left out superseded records .*--copy \S+ --at /)
+  for (const topicConfigs of [{ 'cleanup.policy': 'delete' }, { 'min.compaction.lag.ms': '3600000' }]) {
+    await assert.rejects(restore(target, stores[1]!, { topicConfigs }), /left out superseded records/)
+  }
+  await restore(target, stores[2]!)
+  const { records } = await target.settle(dumpLog(newClient(target), STATE))
+  assert.deepEqual(
+    records.map(({ value }) => value),
+    ['b1', 'a2', 'c1', 'a3', 'a4'],
+  )
+})
+
+test('a tombstone whose delete horizon has passed stays for delete.retention.ms after the restore', async () => {
+  const config = { 'log.cleaner.backoff.ms': '500' }
+  const source = await SimCluster.start({ nodes: 1, config })
+  const configs = {
+    ...COMPACTED,
+    'segment.ms': '500',
+    'delete.retention.ms': '20000',
+    'min.cleanable.dirty.ratio': '0',
+  }
+  await source.create('state', { configs })
+  const tombstoneAfter = async (cluster: SimCluster, seconds: number) => {
+    const client = newClient(cluster)
+    for (let i = 0; i < seconds; i++) {
+      await cluster.settle(writeBatch(client, STATE, ['tick']))
+      await cluster.pass(1000)
+    }
+    return (await cluster.settle(dumpLog(client, STATE))).records.find(({ value }) => value === null)?.offset
+  }
+  await source.settle(new Producer(newClient(source), {}).send({ ...STATE, key: Buffer.from('k'), value: null }))
+  const tombstone = (await tombstoneAfter(source, 4)) ?? assert.fail()
+  const store = await backUp(await BackedUpCluster.of(source))
+  const target = await SimCluster.start({ nodes: 1, seed: 2, config })
+  await target.pass(60_000)
+  await restore(target, store)
+  assert.deepEqual(await tombstoneAfter(target, 18), tombstone)
+  assert.equal(await tombstoneAfter(target, 8), undefined)
+})
+
+test('schema ids that mean something else stop a restore before it changes anything', async () => {
+  const withSchemas = async (seed: number, ...names: string[]): Promise<SimCluster> => {
+    const cluster = await SimCluster.start({ nodes: 1, seed })
+    for (const name of names)
+      await new RegistryClient(cluster).register(`${name}-value`, avroRecordSchemaRequestBody('R', name))
+    return cluster
+  }
+  const source = await withSchemas(1, 'ordered', 'refunded', 'same')
+  const producer = new Producer(newClient(source), { lingerMs: 0 })
+  const framed = (id: number) => frameWithSchemaId(id, Uint8Array.of(10))
+  const parts = {
+    ordered: { value: framed(1) },
+    keyed: { key: framed(2) },
+    headed: { headers: [{ key: Buffer.from('__value_schema_id'), value: framed(2) }] },
+    same: { value: framed(3) },
+    plain: {},
+  }
+  for (const [topic, part] of Object.entries(parts)) {
+    await source.create(topic)
+    await source.settle(producer.send({ topic, key: null, value: Buffer.from('text'), ...part }))
+  }
+  const store = await backUp(await BackedUpCluster.of(source))
+  const target = await withSchemas(2, 'refunded', 'ordered', 'same')
+  await assert.rejects(planned(target, store), /topic ordered: .* id 1, which is another .*version 1 of refunded-value/)
+  for (const topic of ['ordered', 'keyed', 'headed']) {
+    await assert.rejects(
+      planned(target, store, { topics: [topic], renames: new Map([[topic, 'x']]) }),
+      /topic x: .*another schema/,
+    )
+  }
+  const denied = newClient(target)
+  rewriteResponses(denied, fetch, (response) => {
+    Object.assign(response.responses[0]!.partitions[0]!, { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED })
+    return response
+  })
+  await assert.rejects(planned(target, store, { topics: ['same'], cluster: denied }), /id 3, which can't be checked/)
+  await planned(target, store, { topics: ['plain'], cluster: denied })
+  assert.deepEqual(await topicsOf(target), [])
+  assert.equal((await restore(target, store, { topics: ['same', 'plain'] })).topics, 2)
+  assert.equal((await restore(target, store, { topics: ['ordered'], skipsSchemaCheck: true })).topics, 1)
+
+  const empty = await withSchemas(3)
+  const { plan } = await planned(empty, store, { topics: ['ordered', 'plain'] })
+  assert.deepEqual(plan.warnings, [{ topic: 'ordered', kind: 'missing-schemas' }])
+  const overtaken = await planned(empty, store)
+  await new RegistryClient(empty).register('late', avroRecordSchemaRequestBody('Late'))
+  await assert.rejects(overtaken.run(), /topic ordered: its records have schema id 1/)
+})
+
+test('a skipped topic or group shows in the JSON output, and fails a strict restore', async () => {
+  const source = await SimCluster.start({ nodes: 1 })
+  for (const topic of ['state', 'taken']) await source.create(topic)
+  await source.settle(commitGroupOffset(newClient(source), 'busy', STATE, 0))
+  const store = await backUp(await BackedUpCluster.of(source))
+  const target = await SimCluster.start({ nodes: 1, seed: 2 })
+  await target.create('taken')
+  await assert.rejects(planned(target, store, { isStrict: true }), /topic taken already exists/)
+  const cluster = newClient(target)
+  rewriteResponses(cluster, offsetCommit, (response) => {
+    Object.assign(response.topics[0]!.partitions[0]!, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID })
+    return response
+  })
+  const topics = ['state']
+  await assert.rejects(restore(target, store, { cluster, topics, isStrict: true }), /group busy has active members/)
+  const reportOf = async (options: Options) => {
+    const { plan, run } = await planned(target, store, options)
+    const report = JSON.parse(restoreJson(await run(), plan, { leftOut: [], failures: [] })) as Record<string, unknown>
+    return ['ok', 'isComplete', 'skipped', 'skippedGroups'].map((name) => report[name])
+  }
+  assert.deepEqual(await reportOf({ cluster, topics }), [true, false, [], ['busy']])
+  assert.deepEqual(await reportOf({ renames: new Map([['state', 'a']]) }), [true, false, ['taken'], []])
+  assert.deepEqual(await reportOf({ topics, renames: new Map([['state', 'b']]), isStrict: true }), [true, true, [], []])
+})
