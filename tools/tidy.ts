@@ -127,6 +127,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/base/features/schedule-terms.ts',
   'src/base/features/survival-text.ts',
   'src/base/two-replicas.ts',
+  'src/base/features/rollback-terms.ts',
   'src/admin/api-path.ts',
   'src/query/search.ts',
   'src/query/sql-text.ts',

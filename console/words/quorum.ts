@@ -1,8 +1,9 @@
 // Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
+import { describeRollback } from '../../src/base/features/rollback-terms.ts'
 import { TWO_REPLICAS_RISK } from '../../src/base/two-replicas.ts'
 import type { ClusterStatus, NodeStatus } from '../api/types.ts'
-import { count, pluralize } from './format.ts'
+import { count, formatDateTime, pluralize } from './format.ts'
 
 export type HealthLevel = 'good' | 'warn' | 'bad'
 
@@ -112,6 +113,9 @@ function damageProblems({ nodeId, damage }: NodeStatus): string[] {
   return problems
 }
 
+const rollbackProblems = ({ nodeId, rollback }: NodeStatus): string[] =>
+  rollback === undefined ? [] : [`Node ${nodeId} ${describeRollback(rollback, formatDateTime)}.`]
+
 function bucketProblems({ nodeId, bucket }: NodeStatus): string[] {
   if (bucket === undefined || bucket.damagedPartitions === 0) return []
   const partitions = pluralize(bucket.damagedPartitions, 'partition')
@@ -129,7 +133,11 @@ export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): 
         `Node ${nodeId} is ${health?.isDemoted === true ? 'demoted' : 'degraded'} (${cause}): ${detail}.`,
     ),
   )
-  troubles.unshift(...nodes.flatMap(damageProblems), ...nodes.flatMap(bucketProblems))
+  troubles.unshift(
+    ...nodes.flatMap(rollbackProblems),
+    ...nodes.flatMap(damageProblems),
+    ...nodes.flatMap(bucketProblems),
+  )
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'

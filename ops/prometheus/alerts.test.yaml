@@ -40,6 +40,22 @@ tests:
               description: Only 1 of the nodes respond, which is not a majority. Partitions without a majority of their replicas accept no records.
               runbook: docs/operations/alerts.md#chronikquorumlost
 
+  - name: rollbacks
+    interval: 15s
+    input_series:
+      - { series: 'chronik_rolled_back{job="chronik", instance="a"}', values: 0x12 }
+      - { series: 'chronik_rolled_back{job="chronik", instance="b-ill"}', values: 1x12 }
+      - { series: 'chronik_rollback_shortened_partitions{job="chronik", instance="a"}', values: 0x12 }
+      - { series: 'chronik_rollback_shortened_partitions{job="chronik", instance="b-ill"}', values: 0x12 }
+      - { series: 'chronik_diverged_peers{job="chronik", instance="a"}', values: 0x7 1 0x3 }
+      - { series: 'chronik_diverged_peers{job="chronik", instance="b-ill"}', values: 1x12 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{alertname="ChronikRolledBack", instance="b-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikNodesDiverged", instance="b-ill"}', value: 1 }
+
   - name: two replicas
     interval: 1m
     input_series:

@@ -256,9 +256,29 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value }} replicas are suspect and cannot vote"
           description: >-
-            After damage to its journal, the node has had {{ $value }} replicas for ten minutes that have not yet
+            After damage to its journal or a rollback, the node has had {{ $value }} replicas for ten minutes that have not yet
             recovered from the other replicas.
           runbook: docs/operations/alerts.md#chroniksuspectreplicas
+
+      - alert: ChronikRolledBack
+        expr: sum without (shard) (chronik_rollback_shortened_partitions and chronik_rolled_back == 1)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} was rolled back to an older copy of its data directory"
+          description: >-
+            {{ $value }} single-replica partitions have lost any records that were written after the snapshot.
+            "chronik cluster status" names them.
+          runbook: docs/operations/alerts.md#chronikrolledback
+
+      - alert: ChronikNodesDiverged
+        expr: max without (shard) (chronik_diverged_peers) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses to replicate with {{ $value }} nodes because of a rollback"
+          description: >-
+            The nodes may hold different acknowledged records. They keep them until an operator chooses a side.
+          runbook: docs/operations/alerts.md#chroniknodesdiverged
 
   - name: chronik-bucket
     rules:

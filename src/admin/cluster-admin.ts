@@ -4,6 +4,7 @@ import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { HealthVerdict } from '../health/verdict.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
+import type { NodeRollback } from '../base/features/rollback-terms.ts'
 
 /** The cluster as this node sees it. Queries are served from memory. */
 export interface ClusterAdmin {
@@ -121,6 +122,8 @@ export interface NodeView {
   readonly health?: HealthVerdict
   /** Absent if the node reports no damaged replica. */
   readonly damage?: NodeDamage
+  /** Absent unless the node reports a recent rollback of its data directory. */
+  readonly rollback?: NodeRollback
   /** Absent if the node's check of tiered storage has nothing to report. */
   readonly bucket?: BucketFindings
   /** `host:port`, as advertised; by listener name. */

@@ -55,6 +55,7 @@ export type PeerNodeStatus = Pick<
   | 'trouble'
   | 'health'
   | 'damage'
+  | 'rollback'
   | 'bucket'
   | 'raft'
   | 'http'

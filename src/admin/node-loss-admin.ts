@@ -42,6 +42,11 @@ export interface DataLossAdminOptions {
   readonly checkOrphans: () => void
 }
 
+export interface NodeDataLossAdmin extends DataLossAdmin {
+  /** With the cause `rollback`, the node acts on its own and has reported the loss (law R16). */
+  acceptLoss(request: AcceptDataLossRequest, cause?: 'rollback'): Promise<AcceptDataLossResult | undefined>
+}
+
 interface Leaderless extends PartitionName {
   readonly voters: VotersKnownToMetadata
 }
@@ -53,7 +58,7 @@ const METADATA_FIRST = `${METADATA_TOPIC}-0 has no leader and must be recovered 
 export function createDataLossAdmin({
   losses,
   ...options
-}: Omit<DataLossAdminOptions, 'losses'> & Partial<DataLossAdminOptions>): DataLossAdmin {
+}: Omit<DataLossAdminOptions, 'losses'> & Partial<DataLossAdminOptions>): NodeDataLossAdmin {
   return losses === undefined ? NO_LOSSES : new NodeLossAdmin({ ...options, losses })
 }
 
@@ -68,7 +73,7 @@ const NO_LOSSES: DataLossAdmin = {
     }),
 }
 
-class NodeLossAdmin implements DataLossAdmin {
+class NodeLossAdmin implements NodeDataLossAdmin {
   readonly #options: DataLossAdminOptions
 
   constructor(options: DataLossAdminOptions) {
@@ -87,7 +92,10 @@ class NodeLossAdmin implements DataLossAdmin {
     return { newDisks, partitions }
   }
 
-  async acceptLoss({ newDisks, partitions }: AcceptDataLossRequest): Promise<AcceptDataLossResult | undefined> {
+  async acceptLoss(
+    { newDisks, partitions }: AcceptDataLossRequest,
+    cause?: 'rollback',
+  ): Promise<AcceptDataLossResult | undefined> {
     const { losses, log } = this.#options
     const leaderless = await this.#leaderless()
     if (leaderless === undefined) return undefined
@@ -119,7 +127,11 @@ class NodeLossAdmin implements DataLossAdmin {
     }
     if (done.length > 0) {
       this.#options.checkOrphans()
-      log.warn('an operator accepted data loss in partitions that lost a majority of their replicas', {
+      const message =
+        cause === 'rollback'
+          ? 'partitions with fewer than three replicas resume after the rollback of this node'
+          : 'an operator accepted data loss in partitions that lost a majority of their replicas'
+      log.warn(message, {
         event: 'damage',
         count: done.length,
         partitions: done.slice(0, NAMED_MAX).map(nameOf).join(', '),

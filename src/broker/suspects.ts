@@ -29,6 +29,8 @@ export interface SuspectReplicaMonitorOptions {
   readonly broker: Pick<Broker, 'partitions'>
   readonly node: Pick<MultiRaft, 'leaderOf' | 'cluster'>
   readonly nodeId: NodeId
+  /** Whether the node itself resumes the groups that have too few voters to heal a suspect, as after a rollback. */
+  readonly resumesSmallGroups: () => boolean
 }
 
 export class SuspectReplicaMonitor {
@@ -69,7 +71,10 @@ export class SuspectReplicaMonitor {
     return { replicas: suspects.length, stuck: suspects.filter(this.#isStuck).length }
   }
 
-  readonly #isStuck = (log: StoredLog): boolean => hasTooFewVotersToRecover(log) || this.#lost.has(log.id)
+  readonly #isStuck = (log: StoredLog): boolean => this.#lacksVoters(log) || this.#lost.has(log.id)
+
+  readonly #lacksVoters = (log: StoredLog): boolean =>
+    hasTooFewVotersToRecover(log) && !this.#options.resumesSmallGroups()
 
   #checkNow(): void {
     const { host } = this.#options.env
@@ -82,7 +87,7 @@ export class SuspectReplicaMonitor {
     if (++this.#checks % CHECKS_PER_PEER_QUERY === 0) await this.#findLostGroups()
     if (this.#closed) return
     const suspects = listSuspectReplicas(store)
-    this.#logStatus(suspects.length, suspects.filter(hasTooFewVotersToRecover))
+    this.#logStatus(suspects.length, suspects.filter(this.#lacksVoters))
     if (suspects.length === 0 && !store.suspect) return
     this.#timer = env.timers.after(CHECK_MS, () => this.#checkNow())
   }

@@ -23,7 +23,7 @@ export class QuietLog {
   }
 
   /** `cause` must come from a small fixed set. Client-controlled values belong in `fields`. */
-  write(level: 'info' | 'warn', cause: string, message: string, fields: LogFields): void {
+  write(level: 'info' | 'warn' | 'error', cause: string, message: string, fields: LogFields): void {
     const { clock, log, intervalMs } = this.#options
     const nowMs = clock.monotonicMs()
     const known = this.#causes.get(cause)

@@ -21,6 +21,7 @@ import { ReadProbe } from './read-probe.ts'
 import { SignalMeter } from './signal-meter.ts'
 import { describeCauses, type HealthVerdict, isSick, keepsUp, type NodeHealthView, type Staleness } from './verdict.ts'
 import type { DiskWatch } from './watched-disk.ts'
+import type { NodeRollback } from '../base/features/rollback-terms.ts'
 
 /** An older report no longer describes its node. */
 const REPORT_AGE_MS_MAX = 15_000
@@ -53,6 +54,7 @@ export interface HealthMonitorOptions {
   readonly onDistances: (distancesMs: ReadonlyMap<NodeId, number>) => void
   readonly damage: () => NodeDamage | undefined
   readonly bucket: () => BucketFindings | undefined
+  readonly rollback: () => NodeRollback | undefined
 }
 
 export class HealthMonitor implements NodeHealthView {
@@ -124,6 +126,10 @@ export class HealthMonitor implements NodeHealthView {
 
   bucketFindingsOf(node: NodeId): BucketFindings | undefined {
     return node === this.#options.cluster.nodeId ? this.#bucket : this.#reportOf(node)?.bucket
+  }
+
+  rollbackOf(node: NodeId): NodeRollback | undefined {
+    return node === this.#options.cluster.nodeId ? this.#options.rollback() : this.#reportOf(node)?.rollback
   }
 
   /** See `LoopWatch.frozenMs`. */
@@ -203,6 +209,7 @@ export class HealthMonitor implements NodeHealthView {
       ...this.#capacity.report,
       damage: this.#damage,
       bucket: this.#bucket,
+      rollback: this.#options.rollback(),
       caller: { backlogMs: this.#meter.backlogBlamedOn(caller, this.#links), outages, backOffMs, isCatchingUp },
     }
   }

@@ -8,6 +8,8 @@ import { emptyBody, jsonBody, opaqueBody } from '../peers/rpc-bodies.ts'
 import { json } from '../protocol/json.ts'
 import type { HealthSignals } from './judge.ts'
 import type { HealthVerdict } from './verdict.ts'
+import type { NodeRollback } from '../base/features/rollback-terms.ts'
+import { NODE_ROLLBACK_JSON } from '../peers/history/history-file.ts'
 
 export interface HealthReport {
   readonly signals: HealthSignals
@@ -32,6 +34,7 @@ export interface HealthReport {
   readonly testedBytesPerSecond?: number | undefined
   readonly damage?: NodeDamage | undefined
   readonly bucket?: BucketFindings | undefined
+  readonly rollback?: NodeRollback | undefined
   /** What the node has observed of the caller. */
   readonly caller: {
     /** The queueing delay on the link to the caller, or 0 if the node's other links have one too. */
@@ -94,6 +97,7 @@ export const HEALTH_REPORT_RPC = defineRpc({
           uncheckedPartitions: json.integer,
         }),
       ),
+      rollback: json.optional(NODE_ROLLBACK_JSON),
       caller: json.object({
         backlogMs: json.number,
         outages: json.integer,

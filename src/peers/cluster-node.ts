@@ -3,92 +3,31 @@
 
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
-import { originalDirectoryId } from '../base/directory-id.ts'
-import type { FeatureLevelRange } from '../base/format-level.ts'
+import { directoryGeneration, originalDirectoryId } from '../base/directory-id.ts'
 import { VERSION } from '../base/version.ts'
-import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
-import type { Store } from '../storage/store.ts'
-import { type RpcOptions, Rpc } from './rpc.ts'
+import { Rpc } from './rpc.ts'
 import { DiskHealth, type DiskStalls } from './disk-health.ts'
 import type { ClusterFormation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
-import type { LivenessHandlers } from './liveness/liveness-options.ts'
 import { type NodeBuildInfo, PeerBuildTracker } from './peer-build-tracker.ts'
 import { PeerDoubts } from './peer-doubts.ts'
-import type { PeerEncryptionMode } from './transport/encryption.ts'
 import { ShutdownSequencer } from './stop-order.ts'
 import type { FrameSendOptions } from './transport/frames.ts'
 import type { FrameEntryQueue } from './transport/send-queue.ts'
 import { type Lane, type NodeIdentity, type PeerAddress, type PeerState, Transport } from './transport/transport.ts'
-
-export interface ClusterTiming {
-  readonly heartbeatMs: number
-  /** A node is considered down after it has been silent this long. */
-  readonly electionTimeoutMs: number
-}
-
-export interface ClusterNodeOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'> & Partial<Pick<Env, 'log'>> & Pick<RpcOptions, 'host'>
-  readonly nodeId: NodeId
-  readonly store: Pick<
-    Store,
-    'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'probe' | 'stats'
-  >
-  /** The other nodes. Empty on a standalone node, which has no listener. */
-  readonly peers: readonly NodeId[]
-  /** The feature levels that this node supports. */
-  readonly levels: FeatureLevelRange
-  /** See `NodeBuildInfo`. */
-  readonly replicasMax?: number | undefined
-  readonly founders?: number | undefined
-}
-
-export interface ClusterJoinOptions {
-  readonly env: Env
-  readonly timing: ClusterTiming
-  readonly listen: { readonly host: string; readonly port: number }
-  /** The other nodes. */
-  readonly peers: readonly PeerAddress[]
-  readonly secret?: Uint8Array
-  /** See TransportOptions. */
-  readonly encryption?: PeerEncryptionMode
-  readonly memory?: MemoryBudget
-  readonly frameBytesMax: number
-  readonly handlers: ClusterHandlers
-}
-
-/** Callbacks for the replication layer. They are called synchronously, in event order. */
-export interface ClusterHandlers extends Pick<
-  LivenessHandlers,
-  'onClaim' | 'onClaimGone' | 'onHigherEpoch' | 'epochOf'
-> {
-  onPeerUp(peer: NodeId): void
-  onPeerDown(peer: NodeId): void
-  /** The send backlog for the peer has drained. */
-  onDrain(peer: NodeId): void
-  /** Handles a frame of a kind that `ClusterNode` does not handle. `reader` is past the kind byte. Returns false if the kind is unknown. */
-  onFrame(from: NodeIdentity, kind: number, reader: Reader): boolean
-  /** Called when this node becomes able or unable to start elections (law R8). */
-  onFit(fit: boolean): void
-  /** Called repeatedly while this node should transfer its leaderships to other nodes (law R8). */
-  onHandOver(): void
-  /** Whether this node has told the others where the peer, which is up, lags. */
-  hasReportedOn(peer: NodeId): boolean
-  /** How many replicas this node holds. */
-  replicaCount(): number
-}
-
-/** The part of the health monitor that leadership depends on. */
-export interface HealthPolicy {
-  /** Whether the node, which may be this one, should lead only where no other node can. */
-  isDemoted(node: NodeId): boolean
-  onPeerDown(peer: NodeId): void
-}
+import type {
+  ClusterHandlers,
+  ClusterJoinOptions,
+  ClusterNodeOptions,
+  ClusterTiming,
+  HealthPolicy,
+} from './cluster-node-options.ts'
+import { RollbackGuard } from './history/rollback-guard.ts'
 
 /** RPC requests and responses are refused while more than this is queued on the control lane. Raft messages are not. */
 const CALL_PENDING_BYTES_MAX = 4 << 20
@@ -120,6 +59,7 @@ export class ClusterNode {
   #health: HealthPolicy | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
+  #rollbacks: RollbackGuard | undefined
   #formation: ClusterFormation | undefined
   #onClient: ((from: NodeId, connection: Connection) => void) | undefined
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
@@ -156,6 +96,15 @@ export class ClusterNode {
     const liveness = this.#watchPeers(env, timing, handlers)
     this.#liveness = liveness
     this.#handlers = handlers
+    this.#rollbacks =
+      options.rollbacks &&
+      new RollbackGuard({
+        ...options.rollbacks,
+        env,
+        cluster: this,
+        onAdmitted: (peer) => liveness.transportUp(peer),
+        onRefused: (peer) => liveness.transportDown(peer),
+      })
     this.#transport = await Transport.open({
       env,
       self: { nodeId: this.nodeId, directoryId: this.store.presentId, bootId: this.bootId },
@@ -168,16 +117,11 @@ export class ClusterNode {
       clusterId: () => this.#formation?.clusterId,
       handlers: {
         onFrame: (from, lane, frame) => this.#onFrame(from, lane, frame, handlers),
-        onPeerUp: (peer) => {
-          if (!this.#isCurrentDirectory(peer)) return this.#formation?.turnAway(peer.nodeId)
-          this.#levels.peerUp(peer.nodeId)
-          this.stopOrder.peerUp(peer.nodeId)
-          liveness.transportUp(peer)
-          this.#formation?.announceMembers([peer.nodeId])
-        },
+        onPeerUp: (peer) => this.#onConnected(peer, env),
         onPeerDown: (peer) => {
           this.#formation?.peerDown(peer.nodeId)
           this.#levels.peerDown(peer.nodeId)
+          this.#rollbacks?.peerDisconnected(peer.nodeId)
           this.calls.sessionEnded(peer.nodeId)
           liveness.transportDown(peer.nodeId)
         },
@@ -188,7 +132,7 @@ export class ClusterNode {
           this.#onMemberRequest(from, connection)
         },
         onClient: (from, connection) => {
-          if (this.#onClient === undefined || !this.#isCurrentDirectory(from)) return connection.destroy()
+          if (this.#onClient === undefined || !this.isCurrentDirectory(from.directoryId)) return connection.destroy()
           this.#onClient(from.nodeId, connection)
         },
       },
@@ -196,6 +140,37 @@ export class ClusterNode {
     this.#diskHealth = this.#watchDisk(env, handlers)
     liveness.start()
     this.doubts.peersChanged()
+  }
+
+  #onConnected(peer: NodeIdentity, env: Env): void {
+    if (!this.isCurrentDirectory(peer.directoryId)) {
+      this.#formation?.turnAway(peer.nodeId)
+      return this.#relearnReplacement(peer, env)
+    }
+    this.#levels.peerUp(peer.nodeId)
+    this.stopOrder.peerUp(peer.nodeId)
+    if (this.#rollbacks === undefined) this.#liveness?.transportUp(peer)
+    else this.#rollbacks.peerConnected(peer)
+    this.#formation?.announceMembers([peer.nodeId])
+  }
+
+  /**
+   * A directory announces itself as a replacement only after every member has recorded that (law R6). So a member that does not know
+   * of it has lost the record to a rollback.
+   */
+  #relearnReplacement(peer: NodeIdentity, env: Env): void {
+    const { nodeId, directoryId } = peer
+    const { replacedDirectories } = this.store
+    const known = replacedDirectories.current(originalDirectoryId(directoryId))
+    if (this.#formation?.clusterId === undefined || directoryGeneration(directoryId) <= directoryGeneration(known))
+      return
+    replacedDirectories.accept([directoryId]).then(
+      () => {
+        if (this.#transport?.identityOf(nodeId) === peer) this.#onConnected(peer, env)
+      },
+      (error: unknown) =>
+        env.log.warn('the replacement disk of a node could not be recorded', { node: nodeId, error: String(error) }),
+    )
   }
 
   #watchPeers(env: Env, timing: ClusterTiming, handlers: ClusterHandlers): Liveness {
@@ -207,6 +182,7 @@ export class ClusterNode {
       electionTimeoutMs: timing.electionTimeoutMs,
       graceMsOf: (peer) =>
         graceMsFor(Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))),
+      onInterval: () => this.#rollbacks?.tick(),
       send: (to, frame) => this.send(to, 'control', [LIVENESS_HEAD, ...frame]),
       handlers: {
         onPeerUp: (peer) => {
@@ -218,6 +194,7 @@ export class ClusterNode {
           this.doubts.peerDown(peer, claims)
           this.calls.peerDown(peer)
           this.#diskHealth?.peerDown(peer)
+          this.#rollbacks?.peerDown()
           this.#health?.onPeerDown(peer)
           handlers.onPeerDown(peer)
         },
@@ -275,6 +252,11 @@ export class ClusterNode {
     return this.#liveness
   }
 
+  /** Undefined on a standalone node, and before `join`. */
+  get rollbacks(): RollbackGuard | undefined {
+    return this.#rollbacks
+  }
+
   isUp(node: NodeId): boolean {
     return this.#liveness?.isUp(node) ?? false
   }
@@ -297,7 +279,7 @@ export class ClusterNode {
 
   /** A human-readable reason why the peer is unreachable. Undefined if it is reachable or the reason is not known yet. */
   connectionProblemOf(peer: NodeId): string | undefined {
-    return this.#transport?.peerState(peer)?.trouble
+    return this.#rollbacks?.refusalOf(peer) ?? this.#transport?.peerState(peer)?.trouble
   }
 
   /** True if nothing listens on the peer's port, which shows that its process has ended. */
@@ -455,8 +437,11 @@ export class ClusterNode {
   #onFrame(from: NodeIdentity, lane: Lane, frame: Uint8Array, handlers: ClusterHandlers): void {
     const reader = new Reader(frame)
     const kind = reader.uint8()
-    if (kind !== FrameKind.FORMATION && !this.#isCurrentDirectory(from)) return
+    if (kind !== FrameKind.FORMATION && !this.isCurrentDirectory(from.directoryId)) return
+    if (this.#rollbacks?.admits(from.nodeId) === false && !KINDS_BEFORE_ADMISSION.has(kind)) return
     switch (kind) {
+      case FrameKind.PROGRESS:
+        return this.#rollbacks?.onProgress(from.nodeId, reader)
       case FrameKind.LIVENESS:
         return this.#liveness?.receive(from, reader.rest())
       case FrameKind.CALL:
@@ -474,12 +459,13 @@ export class ClusterNode {
    * Returns false if the peer runs on a data directory that has been replaced, or on a replacement that this node has not accepted
    * yet (law R6).
    */
-  #isCurrentDirectory({ directoryId }: NodeIdentity): boolean {
+  isCurrentDirectory(directoryId: string): boolean {
     return this.store.replacedDirectories.current(originalDirectoryId(directoryId)) === directoryId
   }
 
   async close(): Promise<void> {
     this.#diskHealth?.close()
+    this.#rollbacks?.close()
     this.doubts.close()
     this.#levels.close()
     this.calls.close()
@@ -488,5 +474,7 @@ export class ClusterNode {
   }
 }
 
+/** No vote, acknowledgement or heartbeat is among these (law R16). */
+const KINDS_BEFORE_ADMISSION: ReadonlySet<number> = new Set([FrameKind.CALL, FrameKind.ANSWER, FrameKind.FORMATION])
 const LIVENESS_HEAD = Uint8Array.of(FrameKind.LIVENESS)
 const FORMATION_HEAD = Uint8Array.of(FrameKind.FORMATION)

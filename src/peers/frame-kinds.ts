@@ -16,4 +16,6 @@ export const FrameKind = {
   LAGGING: 7,
   /** From `FeatureLevel.BATCHED_FRAMES`: appends and acknowledgements of many groups (`batched/entry-codec.ts`). */
   GROUP_BATCH: 8,
+  /** From `FeatureLevel.ROLLBACKS`: how far the sender's journal has got (`history/history-messages.ts`). */
+  PROGRESS: 9,
 } as const

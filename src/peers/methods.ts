@@ -36,6 +36,7 @@ export const RpcMethodId = {
   PEER_CLAIMS: 32,
   SHARE_QUEUES: 33,
   SCHEDULE_COPY_ONCE: 34,
+  HISTORY: 35,
 } as const
 
 /** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */

@@ -71,7 +71,7 @@ export class Follower<B extends BatchOffsetRange> {
 
   /**
    * Appends the entries that the log lacks, truncating only conflicting ones. Returns the end of the prefix that the message
-   * verifies, or undefined if the log was discarded instead.
+   * verifies, or undefined if the log could not be truncated.
    */
   #appendEntries({ prev, starts, batches }: AppendRequest<B>): Position | undefined {
     const { log } = this.#replica
@@ -98,10 +98,11 @@ export class Follower<B extends BatchOffsetRange> {
     return { epoch: at.epoch, offset: last.nextOffset }
   }
 
-  /** Truncates the log. Returns false if the whole log had to be discarded instead. */
+  /** Truncates the log. Returns false if the whole log had to be discarded instead, or if it must be kept (law R16). */
   #truncate(to: Position): boolean {
-    if (this.#commitPredatesLoss && comparePositions(to, this.#replica.commit) < 0) {
-      this.discardLog()
+    if (comparePositions(to, this.#replica.commit) < 0) {
+      if (this.#commitPredatesLoss) this.discardLog()
+      else this.#replica.out.conflict(this.#leader!)
       return false
     }
     assert(
@@ -134,7 +135,7 @@ export class Follower<B extends BatchOffsetRange> {
         this.#mismatch(from, at)
         return
       }
-      assert(keep.offset >= commit.offset || this.#commitPredatesLoss, 'an install in place of what is committed')
+      if (keep.offset < commit.offset && !this.#commitPredatesLoss) return this.#replica.out.conflict(from)
       // The reset discards entries below `keep`, which may include voter changes, so refuse to vote for logs that end before `keep`
       // (law R7).
       if (comparePositions(keep, at) > 0) this.#replica.raiseFloor(keep)

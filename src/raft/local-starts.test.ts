@@ -98,7 +98,8 @@ test('R5: records below the local start are never truncated, only discarded by a
   const starts = [{ epoch: outlived.term, start: asOffset(2) }]
   const whole = new SingleReplicaHarness({ localStart: 4 })
   assert.deepEqual(whole.raft.commit, at(1, 4))
-  assert.throws(() => whole.receive(3, { ...outlived, starts }), /below the commit \(1, 4\)/)
+  const { conflictWith, log } = whole.receive(3, { ...outlived, starts })
+  assert.deepEqual([conflictWith, log], [3, []])
   const suspect = new SingleReplicaHarness({ localStart: 4, suspect: true })
   assert.deepEqual(sentMessageKinds(suspect.receive(3, { ...outlived, starts })), ['mismatch to 3'])
   assert.deepEqual([suspect.raft.logStart, suspect.raft.end], [0, at(1, 0)])

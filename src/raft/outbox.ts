@@ -14,6 +14,7 @@ export class Outbox<B extends BatchOffsetRange> {
   #committed: Position | undefined
   #roleChanged = false
   #votersChanged = false
+  #conflictWith: NodeId | undefined
   #replicate = false
 
   send(to: NodeId, message: SendImmediatelyMessage<B> | PersistedRaftMessage): void {
@@ -38,6 +39,10 @@ export class Outbox<B extends BatchOffsetRange> {
     this.#votersChanged = true
   }
 
+  conflict(leader: NodeId): void {
+    this.#conflictWith = leader
+  }
+
   replicate(): void {
     this.#replicate = true
   }
@@ -49,6 +54,7 @@ export class Outbox<B extends BatchOffsetRange> {
       this.#committed === undefined &&
       !this.#roleChanged &&
       this.#send === undefined &&
+      this.#conflictWith === undefined &&
       log.length === 0
     this.#replicate = false
     if (nothingElse) return replicate ? ONLY_REPLICATE : NO_EFFECTS
@@ -59,8 +65,10 @@ export class Outbox<B extends BatchOffsetRange> {
       committed: this.#committed,
       roleChanged: this.#roleChanged,
       votersChanged: this.#votersChanged,
+      conflictWith: this.#conflictWith,
       replicate,
     }
+    this.#conflictWith = undefined
     this.#hardState = undefined
     this.#send = undefined
     this.#committed = undefined
@@ -77,6 +85,7 @@ const NO_EFFECTS: RaftEffects<never> = {
   committed: undefined,
   roleChanged: false,
   votersChanged: false,
+  conflictWith: undefined,
   replicate: false,
 }
 

@@ -8,7 +8,7 @@ import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import { EMPTY_LOG_POSITION } from './durability.ts'
-import type { AppendAck } from './messages.ts'
+import type { AppendAck, AppendMismatch } from './messages.ts'
 
 /**
  * The replication state of a follower:
@@ -148,6 +148,11 @@ export class Progress {
     this.begunBelow = asOffset(0)
     // Forget a learner's match position too, because the learner may have been deleted and recreated within this epoch.
     if (!this.isVoter) this.match = EMPTY_LOG_POSITION
+  }
+
+  /** Whether the follower has answered the probe after a reconnect with a log that ends below what it had acknowledged. */
+  mayHaveRolledBack({ end }: AppendMismatch): boolean {
+    return !this.answered && comparePositions(end, this.suspicion?.match ?? this.match) < 0
   }
 
   /** Records the durable position and log start offset that a healthy follower acknowledged. */

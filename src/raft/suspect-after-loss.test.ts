@@ -35,9 +35,11 @@ test("a suspect that holds more than survived the loss discards its log and conv
 })
 
 test('committed entries are never discarded by a healthy replica, or by a suspect without accepted loss', () => {
-  const refused = /truncation to \(1, 4\), below the commit \(1, 6\)/
-  const whole = committedUpTo6({ suspect: false })
-  assert.throws(() => whole.receive(3, shorter(1_000_001)), refused)
-  const suspect = committedUpTo6({ suspect: true })
-  assert.throws(() => suspect.receive(3, shorter(2)), refused)
+  for (const [suspect, epoch] of [
+    [false, 1_000_001],
+    [true, 2],
+  ] as const) {
+    const { conflictWith, log, send } = committedUpTo6({ suspect }).receive(3, shorter(epoch))
+    assert.deepEqual([conflictWith, log, send], [3, [], []])
+  }
 })

@@ -7,7 +7,8 @@ import type { Env } from '../env/env.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import type { Store } from '../storage/store.ts'
 import type { GroupObserver } from './observer.ts'
-import type { ClusterTiming } from '../peers/cluster-node.ts'
+import type { ClusterTiming } from '../peers/cluster-node-options.ts'
+import type { RollbackGuardSetup } from '../peers/history/rollback-guard.ts'
 import type { PeerEncryptionMode } from '../peers/transport/encryption.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
 
@@ -34,6 +35,7 @@ export interface MultiRaftOptions extends StandaloneRaftOptions {
     /** See TransportOptions. */
     readonly encryption?: PeerEncryptionMode
     readonly memory?: MemoryBudget
+    readonly rollbacks?: RollbackGuardSetup
   }
 }
 

@@ -1,6 +1,7 @@
 // Implements `RaftGroupServices`, the services that all Raft groups of a node share: scheduling, catch-up limits, replica repair and access
 // to the peers.
 
+import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import type { RepairState } from '../base/features/scrub-terms.ts'
 import { isLevelInRange, FeatureLevel } from '../base/format-level.ts'
@@ -283,7 +284,16 @@ export class ReplicaServices implements RaftGroupServices {
     return this.#healing.damaged()
   }
 
+  keepCommitted({ id, raft }: RaftGroup, leader: NodeId): void {
+    const { rollbacks } = this.cluster
+    assert(rollbacks !== undefined, () => `${id}: node ${leader} truncates below the commit`)
+    rollbacks.keepCommitted({ log: id, leader, commitOffset: raft.commit.offset })
+  }
+
   roleChanged(group: RaftGroup): void {
+    const { hardState, durableHardState } = group.stored
+    const isVoting = hardState.votedFor !== undefined && hardState.term > durableHardState.term
+    if (isVoting || group.raft.leader !== undefined) this.cluster.rollbacks?.activate()
     if (group.raft.role === 'leader') this.led.add(group)
     else this.led.delete(group)
     if (group.raft.leader !== undefined) this.#outdatedVoters.delete(group)

@@ -52,7 +52,7 @@ import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMover } from '../admin/leader-moves.ts'
 import { type InternalConnector, openInternalConnector } from './internal-connector.ts'
 import { dropOrphanedReplicas } from '../controller/orphans.ts'
-import { SuspectReplicaMonitor } from '../broker/suspects.ts'
+import { openRecovery } from './open-recovery.ts'
 import { logClusterEvents } from '../admin/watch/cluster-event-logger.ts'
 import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
 import { StartupCatchUpTracker } from './initial-sync-watch.ts'
@@ -395,8 +395,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   await makeFirstUser({ env, controller, closing }, options)
   await createInitialTopics(env, controller, options.initialTopics)
   dropOrphanedReplicas({ env, store, host, controller })
-  const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
-  closing.add('suspects', () => suspects.close())
+  const suspects = openRecovery({ ...member, controller, log, broker, losses, closing })
   await node.cluster.doubts.settled()
   broker.serve()
   health.start()

@@ -62,6 +62,7 @@ function factsOf(
   const trouble = node.cluster.connectionProblemOf(of)
   const founders = node.cluster.buildOf(of)?.founders ?? 0
   const health = here.health.verdictOf(of)
+  const rollback = here.health.rollbackOf(of)
   const damage = here.health.damageOf(of)
   const bucket = here.health.bucketFindingsOf(of)
   return {
@@ -75,6 +76,7 @@ function factsOf(
     ...(health === undefined ? {} : { health }),
     ...(damage === undefined ? {} : { damage }),
     ...(bucket === undefined ? {} : { bucket }),
+    ...(rollback === undefined ? {} : { rollback }),
     raft: registered?.raft ?? null,
     http: registered?.http ?? null,
   }

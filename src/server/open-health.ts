@@ -16,6 +16,8 @@ import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { IDENTITY_FILE } from '../storage/directory/identity.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import { describeDamage } from './node-damage.ts'
+import type { NodeReplication } from './replication.ts'
+import { recentRollback } from './rollbacks/rollback-report.ts'
 
 export function openHealth(parts: {
   readonly env: Env
@@ -23,6 +25,7 @@ export function openHealth(parts: {
   readonly config: BrokerConfigs
   readonly diskWatch: DiskWatch
   readonly node: MultiRaft
+  readonly replication: Pick<NodeReplication, 'histories'>
   readonly controller: MetadataView
   /** The metadata log. */
   readonly log: ReplicatedLog
@@ -50,6 +53,7 @@ export function openHealth(parts: {
     takeGains: () => node.services.gains.take(),
     bucket: parts.bucket,
     onDistances: (distancesMs) => node.services.distances.update(distancesMs),
+    rollback: () => recentRollback(parts.replication.histories, env.clock),
     damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })
   declareHealthMetrics(parts.metrics, health, node.nodeId)

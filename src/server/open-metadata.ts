@@ -26,6 +26,7 @@ import type { CleanupStack } from './cleanup-stack.ts'
 import { OptionsError } from './options.ts'
 import { retryControllerCommand } from './registration.ts'
 import { METADATA_LOG_CONFIG, type NodeReplication, describeControllerQuorumWait } from './replication.ts'
+import { declareRollbackMetrics } from './rollbacks/rollback-report.ts'
 
 /** References that are filled in during startup, for components that are created before their dependencies. */
 export interface LateBoundComponents {
@@ -52,6 +53,8 @@ export async function openMetadata(
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster, unlessRemoved } = parts
   http.waitsForNodes(() => describeControllerQuorumWait(node.cluster))
+  // A node that has diverged never gets past the wait for a controller.
+  declareRollbackMetrics(metrics, env.clock, parts.histories, node.cluster)
   const host = new RaftLogHost({ node, host: env.host, metrics })
   closing.add('logs', () => host.close())
   const log = await host.open({

@@ -16,7 +16,7 @@ import { LossAcceptance } from '../replication/loss/loss-acceptance.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
 import type { GroupObserver } from '../replication/observer.ts'
-import { isStoreIntact } from '../replication/loss/suspect-replicas.ts'
+import { isStoreIntact, votersOf } from '../replication/loss/suspect-replicas.ts'
 import type { Store } from '../storage/store.ts'
 import { MemberListExchange } from '../peers/membership/list-exchange.ts'
 import type { MemberFile } from '../peers/membership/member-file.ts'
@@ -33,6 +33,9 @@ import { NodeRemovedError } from './members/node-identity.ts'
 import { createAbortOnRemoval, type AbortOnRemoval } from './members/abort-on-removal.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import { OptionsError } from './options.ts'
+import type { HistoryStore } from '../peers/history/history-store.ts'
+import type { RollbackGuardSetup } from '../peers/history/rollback-guard.ts'
+import { openHistories } from './rollbacks/open-histories.ts'
 
 export interface NodeReplication {
   readonly node: MultiRaft
@@ -41,6 +44,7 @@ export interface NodeReplication {
   /** Assigned when the cluster was formed. Undefined on a standalone node's first start. */
   readonly clusterId: string | undefined
   readonly isCluster: boolean
+  readonly histories: HistoryStore
   /** Absent on a standalone node. */
   readonly losses?: LossAcceptance
   /** Absent on a standalone node. */
@@ -85,14 +89,18 @@ export const METADATA_LOG_CONFIG = {
 
 /** Resolves once the node belongs to a cluster. Fails with OptionsError, FormationError or NetError. */
 export async function openReplication(options: ReplicationOptions): Promise<NodeReplication> {
-  const { cluster, founding } = options
-  return {
-    ...(cluster === undefined ? openAlone(options) : await openMember(options, cluster)),
-    markFounded: founding.mark,
-  }
+  const { cluster, founding, file, store } = options
+  const metadata = store.get(METADATA_LOG_ID)
+  const members = file?.list.members ?? (metadata && votersOf(metadata)?.members) ?? []
+  const rollbacks = await openHistories(options, { isAlone: members.length <= 1 && !store.suspect })
+  const opened = cluster === undefined ? openAlone(options) : await openMember(options, cluster, rollbacks)
+  const guard = opened.node.cluster.rollbacks
+  // A sole voter would lead as soon as its log is open.
+  if (guard && metadata && votersOf(metadata)?.nodes.length === 1) await opened.unlessRemoved(guard.awaitWitnesses())
+  return { ...opened, histories: rollbacks.histories, markFounded: founding.mark }
 }
 
-type OpenedReplication = Omit<NodeReplication, 'markFounded'>
+type OpenedReplication = Omit<NodeReplication, 'markFounded' | 'histories'>
 
 function openAlone(options: ReplicationOptions): OpenedReplication {
   const { env, nodeId, store, dataDir, file, closing } = options
@@ -133,7 +141,11 @@ function openAlone(options: ReplicationOptions): OpenedReplication {
   }
 }
 
-async function openMember(options: ReplicationOptions, cluster: ClusterOptions): Promise<OpenedReplication> {
+async function openMember(
+  options: ReplicationOptions,
+  cluster: ClusterOptions,
+  rollbacks: RollbackGuardSetup,
+): Promise<OpenedReplication> {
   const { env, nodeId, store, dataDir, file, closing } = options
   const self = { nodeId, ...raftAddressOf(nodeId, cluster) }
   const peers = initialPeerAddresses(cluster)
@@ -153,6 +165,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
       encryption: options.encryption,
       memory: options.memory,
       peers: membership.peers,
+      rollbacks,
       ...(cluster.secret === undefined ? {} : { secret: new TextEncoder().encode(cluster.secret) }),
     },
   })
@@ -179,18 +192,12 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     node.cluster.setPeers(membership.peers)
     if (addressesChanged) formation.announceMembers(node.cluster.peers)
   })
-  const losses = new LossAcceptance({
-    nodeId,
-    random: env.random,
-    calls: node.cluster.calls,
-    formation,
-    get nodes() {
-      return [nodeId, ...node.cluster.peers].toSorted((a, b) => a - b)
-    },
-    groupOf: (id) => node.get(id),
-    flush: () => store.flush(),
-  })
-  const unlessRemoved = createAbortOnRemoval(membership, () => new NodeRemovedError(nodeId))
+  const losses = newLossAcceptance(options, node, formation)
+  const unlessRemoved = createAbortOnRemoval(
+    membership,
+    node.cluster.rollbacks!.rolledBack,
+    () => new NodeRemovedError(nodeId),
+  )
   // Law R6: contact the `--join` addresses before forming a cluster. If all founders have lost their disks, only nodes that joined
   // later know that the cluster exists.
   if (stored === undefined && file === undefined && cluster.join !== undefined) {
@@ -219,6 +226,24 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   }
   const { removed } = membership
   return { node, voters, clusterId, isCluster: true, losses, membership, removed, unlessRemoved, followMetadata }
+}
+
+function newLossAcceptance(
+  { env, nodeId, store }: ReplicationOptions,
+  node: MultiRaft,
+  formation: ClusterFormation,
+): LossAcceptance {
+  return new LossAcceptance({
+    nodeId,
+    random: env.random,
+    calls: node.cluster.calls,
+    formation,
+    get nodes() {
+      return [nodeId, ...node.cluster.peers].toSorted((a, b) => a - b)
+    },
+    groupOf: (id) => node.get(id),
+    flush: () => store.flush(),
+  })
 }
 
 const otherSeeds = ({ join = [] }: ClusterOptions, self: RaftAddress): RaftAddress[] =>
@@ -279,7 +304,10 @@ function waitsForFormation(
 export function describeControllerQuorumWait(cluster: ClusterNode): string {
   const missing = cluster.peers.filter((peer) => cluster.connectionProblemOf(peer) !== undefined)
   const which = missing.length === 0 ? '' : `; it cannot reach ${cluster.describeNodes(missing)}`
-  return `it is waiting for a controller, which requires a majority of the nodes${which}`
+  const suspect = cluster.store.suspect
+    ? '; this node may have lost data and does not vote. If all nodes are up, see "chronik cluster accept-loss"'
+    : ''
+  return `it is waiting for a controller, which requires a majority of the nodes${which}${suspect}`
 }
 
 const observing = ({ observer }: ReplicationOptions) => (observer === undefined ? {} : { observer })

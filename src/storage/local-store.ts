@@ -24,7 +24,7 @@ import { JournaledLogState } from './journal/log-state.ts'
 import { JournalMaintenance } from './journal/maintenance.ts'
 import { ReadAheadCache } from './cache/read-ahead.ts'
 import type { JournaledNodeState } from './journal/node-state.ts'
-import type { StoreEnv, StoreOptions } from './options.ts'
+import { CLOSE_WRITEBACK_MS_MAX, type StoreEnv, type StoreOptions } from './options.ts'
 import type { OpenedDirectory } from './recovery/recovery.ts'
 import type { ReconciledFiles } from './recovery/match-files.ts'
 import { SegmentRepairs } from './recovery/repair.ts'
@@ -54,18 +54,13 @@ import { TailCache } from './cache/tail-cache.ts'
 import { mergeReplicaTombstones } from './journal/tombstone.ts'
 import { WritebackScheduler } from './cache/writebacks.ts'
 
-/**
- * The time limit for writing tails back at shutdown, because each writeback costs an fsync. Tails that miss the limit stay in the
- * journal.
- */
-const CLOSE_WRITEBACK_MS_MAX = 400
-
 export class LocalStore implements Store {
   readonly directoryId: string
   readonly presentId: string
   readonly replacedDirectories: ReplacedDirectories
   readonly levelAge: LatestLevelSupportTimer
   readonly generation: number
+  readonly recoveredLsn: number
   #suspect: boolean
   readonly #identity: IdentityFile
   readonly #env: StoreEnv
@@ -112,6 +107,7 @@ export class LocalStore implements Store {
     this.replacedDirectories = opened.replacedDirectories
     this.levelAge = opened.levelAge
     this.generation = recovered.generation.number
+    this.recoveredLsn = recovered.nextLsn - 1
     this.#suspect = opened.suspect
     this.#directory = options.directory
     this.#lock = opened.lock
@@ -247,6 +243,15 @@ export class LocalStore implements Store {
       rewriteJournalHeader: (slot) => this.#writer.rewriteHeader(slot),
       checkedFiles: [this.#identity.checked, this.replacedDirectories.checked],
     }
+  }
+
+  get durableLsn(): number {
+    return this.#writer.durableLsn
+  }
+
+  async distrust(): Promise<void> {
+    await writeDataLossMarker(this.#env, this.#directory)
+    this.#suspect = true
   }
 
   async trust(): Promise<void> {

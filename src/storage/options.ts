@@ -96,3 +96,9 @@ export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   rollDelayMsMin: 1000,
   levels: SUPPORTED_FEATURE_LEVELS,
 }
+
+/**
+ * The time limit for writing tails back at shutdown, because each writeback costs an fsync. Tails that miss the limit stay in the
+ * journal.
+ */
+export const CLOSE_WRITEBACK_MS_MAX = 400

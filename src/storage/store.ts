@@ -35,11 +35,17 @@ export interface Store {
   readonly levelAge: Pick<LatestLevelSupportTimer, 'ms' | 'persistIfDue'>
   /** This run's journal generation, which increases with every startup. */
   readonly generation: number
+  /** The log sequence number of the journal's last durable frame. Only a rollback or a reset after journal damage lowers it. */
+  readonly durableLsn: number
+  /** `durableLsn` when the store was opened. 0 if the journal has never had a frame. */
+  readonly recoveredLsn: number
   /**
-   * True if the store was reset after journal damage. A replica created here may then have existed before, and have lost its votes
+   * True after journal damage or a rollback. A replica created here may then have existed before, and have lost its votes
    * and acknowledged writes (law R5). Persists across restarts until `trust` is called.
    */
   readonly suspect: boolean
+  /** Sets the `suspect` flag. Durable when it resolves. */
+  distrust(): Promise<void>
   /** Clears the `suspect` flag. Call it once every replica that this directory held before the reset has been durably recreated. */
   trust(): Promise<void>
   logs(): Iterable<StoredLog>

@@ -68,6 +68,8 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/security/access.test.ts',
   'test/integration/security/http-security.test.ts',
   'test/integration/security/users.test.ts',
+  'test/integration/storage/reissued-ids.test.ts',
+  'test/integration/storage/rollback.test.ts',
   'test/integration/storage/accepted-loss-api.test.ts',
   'test/integration/storage/accepted-loss.test.ts',
   'test/integration/storage/full-disks.test.ts',

@@ -121,6 +121,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(15, sim('--mode scrub --bugs')), slot(15, node('--test verify/storage/scrub-processes.ts'))],
   },
   {
+    name: 'rollback',
+    what: 'a node that returns from a snapshot of its disk in the simulation, and the same faults without that',
+    seeds: { gate: 30, soak: 500 },
+    budgetSeconds: 15,
+    fixed: [slot(10, sim('--mode rollback --bugs')), slot(5, sim('--mode no-rollback --seeds 10'))],
+  },
+  {
     name: 'compaction',
     what: 'compaction with little memory, expiring producers, repairs and power cuts in the simulation',
     seeds: { gate: 6, soak: 300 },

@@ -17,6 +17,7 @@ import { racks } from './features/racks/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
 import { responses } from './features/responses/feature.ts'
+import { rollback } from './features/rollback/feature.ts'
 import { scale } from './features/scale/feature.ts'
 import { schedules } from './features/schedules/feature.ts'
 import { scrub } from './features/scrub/feature.ts'
@@ -51,6 +52,7 @@ export const FEATURES: readonly Feature[] = [
   tiering,
   shards,
   scrub,
+  rollback,
   compaction,
   expiry,
   sick,
@@ -138,6 +140,13 @@ export const PROFILES = {
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },
   scrub: { faults: 'own', features: [scrub] },
+  rollback: { faults: 'own', features: [rollback] },
+  'no-rollback': {
+    faults: 'own',
+    features: [rollback],
+    unreached: rollback.counters!,
+    needs: () => ({ rollback: { reverts: false } }),
+  },
   compaction: { faults: 'own', features: [compaction] },
   expiry: { faults: 'own', features: [expiry] },
   iceberg: { faults: 'own', features: [iceberg] },

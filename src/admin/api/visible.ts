@@ -61,6 +61,12 @@ export function visibleStatus(status: ClusterStatus, may: IsAuthorized): Cluster
     ...node,
     ...(node.damage && { damage: { ...node.damage, ranges: node.damage.ranges.map(visible) } }),
     ...(node.bucket && { bucket: { ...node.bucket, damaged: node.bucket.damaged.map(visible) } }),
+    ...(node.rollback?.shortened && {
+      rollback: {
+        ...node.rollback,
+        shortened: { ...node.rollback.shortened, partitions: node.rollback.shortened.partitions.map(visible) },
+      },
+    }),
   }))
   const { survival } = status
   if (survival === undefined) return { ...status, nodes }

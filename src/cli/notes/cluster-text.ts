@@ -5,6 +5,8 @@ import { nodeSurvivalSentence, rackSurvivalSentences } from '../../base/features
 import { plural } from '../terminal/amounts.ts'
 import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 import { clusterReplicationWarnings } from './replication-warnings.ts'
+import { describeRollback } from '../../base/features/rollback-terms.ts'
+import { formatLocalTime } from '../../env/node/dates.ts'
 
 export function clusterText(status: ClusterStatus): string {
   const { leader, epoch } = status.controller
@@ -18,6 +20,7 @@ export function clusterText(status: ClusterStatus): string {
     ...encryptionRow(status.nodes),
     ...troubleRows(status.nodes),
     ...healthRows(status.nodes),
+    ...rollbackRows(status.nodes),
     ...damageRows(status.nodes),
     ...bucketRows(status.nodes),
     ...foundingRow(status.nodes),
@@ -121,6 +124,11 @@ const healthRows = (nodes: readonly NodeStatus[]): [string, string][] =>
       health?.isDemoted === true ? 'demoted' : 'degraded',
       `node ${nodeId}, ${cause}: ${detail}`,
     ]),
+  )
+
+const rollbackRows = (nodes: readonly NodeStatus[]): [string, string][] =>
+  nodes.flatMap(({ nodeId, rollback }) =>
+    rollback ? [['rollback', `node ${nodeId} ${describeRollback(rollback, formatLocalTime)}`]] : [],
   )
 
 /** One row for each damaged range. */

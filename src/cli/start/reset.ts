@@ -9,8 +9,8 @@ import { quoteShellWord } from '../terminal/shell-words.ts'
 const NODE_DATA_ENTRY =
   /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
-/** The marks by which a node notices that its directory was copied. */
-const LEASE_MARK = /^(bucket|warehouse)-lease\.json(\.tmp)?$/
+/** The marks by which a node notices that its directory was copied or rolled back. */
+const COPY_MARK = /^((bucket-lease|warehouse-lease|history)\.json(\.tmp)?|history\.progress|rolled-back)$/
 
 /** The data directory of a shard, inside that of shard 0. */
 export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/
@@ -67,7 +67,7 @@ export interface DirectoryToReset {
 
 /** Whether `name` is one of the entries that a node creates at the top of its data directory. */
 export function isNodeDataEntry(name: string): boolean {
-  return NODE_DATA_ENTRY.test(name) || LEASE_MARK.test(name) || name.startsWith(WRONG_CLUSTER_FILE)
+  return NODE_DATA_ENTRY.test(name) || COPY_MARK.test(name) || name.startsWith(WRONG_CLUSTER_FILE)
 }
 
 export async function resetData(directory: string, disk: Disk, world: ResetPrompt): Promise<void> {

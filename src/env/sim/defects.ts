@@ -4,6 +4,8 @@ import type { LogFields } from '../env.ts'
 
 /** The wording with which handlers that catch everything log what they did not expect. */
 const DEFECT_MESSAGE = /failed unexpectedly|please report/
+/** The wording of a detected rollback (law R16). Unless a test has caused one, it is a false alarm or a fault of consensus. */
+export const ROLLBACK_MESSAGE = /this node was rolled back|because of a rollback|to drop committed records/
 /** The start of a logged stack that no operating error has. */
 const DEFECT_STACK = /^(Assertion|Type|Reference)Error\b/
 
@@ -31,7 +33,12 @@ export class Defects {
 
   checkLogLine(host: string, message: string, fields: LogFields): void {
     const values = Object.values(fields).map(String)
-    if (!DEFECT_MESSAGE.test(message) && !values.some((value) => DEFECT_STACK.test(value))) return
+    if (
+      !DEFECT_MESSAGE.test(message) &&
+      !ROLLBACK_MESSAGE.test(message) &&
+      !values.some((value) => DEFECT_STACK.test(value))
+    )
+      return
     this.report(new Error(`${host} logged: ${message}: ${values.join(' ')}`))
   }
 }

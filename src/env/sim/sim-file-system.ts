@@ -62,6 +62,12 @@ export class SimFileSystem {
     return removed
   }
 
+  /** Copies the disk as processes see it, with its inode numbers. `putBack` restores the copy, once. */
+  snapshot(): RemovedDisk {
+    const { entries, durable } = copyDirectory(this.#root)
+    return { entries, durable, changes: [], usedBytes: this.usedBytes }
+  }
+
   putBack({ entries, durable, changes, usedBytes }: RemovedDisk): void {
     this.clear()
     for (const [name, node] of entries) this.#root.entries.set(name, node)
@@ -287,4 +293,23 @@ function split(path: string, operation: string): string[] {
     throw new DiskError('ENAMETOOLONG', operation, path)
   }
   return names
+}
+
+function copyDirectory(directory: SimDirectory): SimDirectory {
+  const copy = new SimDirectory(directory.id)
+  for (const [name, node] of directory.entries) {
+    const child = node.kind === 'file' ? copyFile(node) : copyDirectory(node)
+    copy.entries.set(name, child)
+    copy.durable.set(name, child)
+  }
+  return copy
+}
+
+function copyFile(file: SimInode): SimInode {
+  const copy = new SimInode(file.id)
+  const bytes = new Uint8Array(file.bytes)
+  file.read(bytes, 0)
+  copy.sync(copy.write(bytes, 0))
+  copy.modifiedMs = file.modifiedMs
+  return copy
 }

@@ -48,6 +48,8 @@ export interface LivenessOptions {
   readonly electionTimeoutMs?: number
   /** Added to the election timeout of a peer. Default 0. */
   readonly graceMsOf?: (peer: NodeId) => number
+  /** Called in each interval, just before the heartbeats are sent. */
+  readonly onInterval?: () => void
   /** The timeout of `confirm`. Default twice the election timeout. */
   readonly confirmTimeoutMs?: number
   /** Sends in order on the peer's current connection. Returns false if the frame was refused and is lost. */

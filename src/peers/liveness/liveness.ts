@@ -346,6 +346,7 @@ export class Liveness {
   #onTick(): void {
     this.#schedule(this.#intervalMs)
     this.#ticks += 1
+    this.#options.onInterval?.()
     const skipsIdle = this.#peers.size > FULL_RATE_PEERS_MAX && this.#ticks % 2 === 0
     for (const peer of this.#peers.values()) {
       if (peer.up && this.#isSilent(peer)) {

@@ -10,3 +10,6 @@ export type GroupAppendResult =
   | { readonly kind: 'rejected'; readonly reason: Reason }
 
 export const rejectedGroupAppend = (reason: Reason): GroupAppendResult => ({ kind: 'rejected', reason })
+
+/** A leader's batches were already validated or built locally, so storage need not check them again. */
+export const JUST_CHECKED = { checked: true }

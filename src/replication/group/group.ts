@@ -15,7 +15,7 @@ import { type SegmentRange, type StoredLog, StoreError } from '../../storage/sto
 import type { LearnerProgress } from '../catch-up/learner-progress.ts'
 import { createReplicator } from '../leader/create-replicator.ts'
 import { FollowerTracker } from '../leader/followers.ts'
-import { type GroupAppendResult, rejectedGroupAppend } from './group-append.ts'
+import { type GroupAppendResult, JUST_CHECKED, rejectedGroupAppend } from './group-append.ts'
 import type { GroupMessage, WireBatch } from './group-codec.ts'
 import { GroupInstalls } from './group-installs.ts'
 import { LeadershipAnnouncer } from './group-claims.ts'
@@ -32,9 +32,6 @@ import type { ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
 import type { Replicator } from '../leader/replicator.ts'
 import { hasQuorumWithout } from '../loss/spare.ts'
 import { canStoreFromLeader } from './storage-admission.ts'
-
-/** A leader's batches were already validated or built locally, so storage need not check them again. */
-const JUST_CHECKED = { checked: true }
 
 export class RaftGroup {
   readonly id: LogId
@@ -408,12 +405,13 @@ export class RaftGroup {
     try {
       const before = this.#raft.deadlineMs
       const effects = this.#raft.step(event)
-      const { votersChanged, roleChanged } = effects
+      const { votersChanged, roleChanged, conflictWith } = effects
       this.#applyEffects(effects)
       if (this.#raft.deadlineMs !== before) this.#node.deadlineMoved(this)
       this.#node.observer?.stepped(this)
       if (votersChanged) this.#votersChanged()
       if (roleChanged && this.#raft.role !== 'leader') this.peers.leadershipEnded()
+      if (conflictWith !== undefined) this.#node.keepCommitted(this, conflictWith)
     } catch (error) {
       if (!isDefect(error)) throw error
       this.#node.failed(`a step of ${this.id}`, error)

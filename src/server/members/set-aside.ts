@@ -5,7 +5,8 @@ import type { Env } from '../../env/env.ts'
 
 const LOCK_FILE = 'lock'
 /** Matches Chronik's own entries. Only these are moved, because the directory may be the root of a volume. */
-const NODE_DATA = /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
+const NODE_DATA =
+  /^((chronik|replaced|suspect|history)\.json|history\.progress|rolled-back|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
 
 /** Moves the data aside and updates the member file last, so that the next start redoes an interrupted move. Fails with DiskError. */
 export async function setAsideNodeData(

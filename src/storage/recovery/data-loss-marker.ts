@@ -31,7 +31,7 @@ export async function resetDamagedDirectory(env: StoreEnv, directory: string, da
   await setAside(env, directory, damage)
 }
 
-/** Marks a new directory that replaces a lost one, because its replicas may lack acknowledged data. Durable when it resolves. */
+/** Marks a directory that replaces a lost one or was rolled back, so that it may lack acknowledged data. Durable when it resolves. */
 export function writeDataLossMarker(env: StoreEnv, directory: string): Promise<void> {
   return writeStage(env, directory, 'begun')
 }

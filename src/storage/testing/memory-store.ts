@@ -50,12 +50,18 @@ export class MemoryStore implements Store {
   #flushes: (() => void)[] = []
   #syncs = 0
 
+  readonly durableLsn = 0
+  readonly recoveredLsn = 0
   readonly suspect = false
   level = 1
 
   raiseLevel(level: number): Promise<void> {
     this.level = level
     return Promise.resolve()
+  }
+
+  distrust(): Promise<void> {
+    return Promise.reject(new Error('a store in memory is never suspect'))
   }
 
   trust(): Promise<void> {

@@ -50,6 +50,7 @@ import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
 import { runRpcConversation } from '../talk.ts'
 import { encodeAndCheckRoundTrip, type WireMessageSample } from './sample.ts'
+import { HISTORY_RPC } from '../../../src/peers/history/history-messages.ts'
 
 type MethodName = keyof typeof RpcMethodId
 
@@ -249,6 +250,15 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   ],
   exchange(DATA_LANE_PING_RPC, null, null),
   exchange(LINK_TEST_RPC, new Uint8Array(4), null),
+  exchange(
+    HISTORY_RPC,
+    {
+      histories: [{ node: four, directory: 'd', runs: [{ number: 2, id: 7, recoveries: 1, lsn: 90 }] }],
+      isActive: true,
+      refusal: null,
+    },
+    { histories: [], isActive: false, refusal: 'diverged' },
+  ),
   exchange(LIVE_PEERS_RPC, null, [asNodeId(2), asNodeId(3)]),
   exchange(PEER_CLAIMS_RPC, { peer: four, version: null }, { version: 'boot 7', claims: [[log, leader.epoch]] }),
   exchange(SHUTDOWN_ORDER_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),

@@ -17,6 +17,7 @@ import type { ForcedSickChoices } from '../features/sick/plan.ts'
 import type { ForcedTransferChoices } from '../features/transfers/pipeline.ts'
 import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
+import type { ForcedRollbackChoices } from '../features/rollback/plan.ts'
 
 /** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
 export type SeedConstraints = ForcedPlanChoices &
@@ -27,6 +28,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedMembershipChoices &
   ForcedOperatorChoices &
   ForcedProducerChoices &
+  ForcedRollbackChoices &
   ForcedScheduleChoices &
   ForcedSickChoices &
   ForcedIcebergChoices &

@@ -20,6 +20,8 @@ export const problemMeanings = {
   'released-too-much': 'A replica deleted local records that are not in the bucket.',
   'bucket-incomplete': 'An object that the metadata refers to is missing or has other content.',
   'bucket-untidy': 'Orphaned objects stayed in the bucket after the faults had ended.',
+  'rollback-unreported': 'A peer had seen a rolled-back node in a later state, yet the status did not report it.',
+  'needless-divergence': 'Nodes diverged although a reachable peer knew of the rollback.',
   'decay-remains': 'A corrupt segment was still in place after two scrub intervals.',
   'second-suspect': 'Repairs left two replicas of one partition as suspects.',
   'record-lost': 'An acknowledged record was missing or changed before retention or a trim could delete it.',

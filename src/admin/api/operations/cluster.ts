@@ -76,6 +76,35 @@ const health = z.strictObject({
   ),
 })
 
+const rollback = z.strictObject({
+  detectedAtMs: withDescription("When it was detected, by the node's clock.", integerField()),
+  detectedBy: withDescription(
+    'The node that had seen a later state; null if an operator declared the rollback.',
+    z.nullable(z.int()),
+  ),
+  shortened: withDescription(
+    "The node's single-replica partitions, which have lost any records written after the snapshot; null until they are known.",
+    z.nullable(
+      z.strictObject({
+        count: integerField(),
+        partitions: withDescription(
+          'The first 20.',
+          z.array(
+            z.strictObject({
+              topic: withDescription('Null if the caller may not describe the topic.', z.nullable(z.string())),
+              partition: nodeIdOrPartitionField(),
+              endOffset: withDescription(
+                'The log end offset in the snapshot; null if it is unknown.',
+                z.nullable(integerField()),
+              ),
+            }),
+          ),
+        ),
+      }),
+    ),
+  ),
+})
+
 const damage = z.strictObject({
   replicas: withDescription('The number of damaged replicas.', integerField()),
   ranges: withDescription(
@@ -144,6 +173,10 @@ const node = namedSchema(
     damage: withDescription(
       'Corrupt or unreadable records on the node that are not repaired yet; absent if it reports none.',
       z.optional(damage),
+    ),
+    rollback: withDescription(
+      "A rollback of the node's data directory to an older copy; absent once it is handled and 24 hours old.",
+      z.optional(rollback),
     ),
     bucket: withDescription(
       "The findings of the node's automatic check of tiered storage; absent if there are none.",

@@ -1,0 +1,111 @@
+// The rules by which a node extends its own history, and judges what a peer knows (law R16). They do no I/O.
+
+import { assert } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import type { CommitConflict, Separation } from './history-file.ts'
+import type { HistoryStore } from './history-store.ts'
+import { compareHistories, historiesAgree, type Run, type RunHistory, withNewRun } from './run-history.ts'
+
+type Directory = Pick<RunHistory, 'node' | 'directory'>
+
+export interface HistoryCheckOptions {
+  readonly self: Directory
+  readonly store: HistoryStore
+  /** True if every replica was a suspect when this process started. Such a node relies on nothing that it has forgotten. */
+  readonly isRecovering: boolean
+  /** Whether this is the current directory of another member. */
+  readonly isPeer: (directory: Directory) => boolean
+}
+
+export type HistoryVerdict =
+  /** `advanced` names the nodes of which the peer knew more. */
+  | { readonly kind: 'agrees'; readonly advanced: readonly NodeId[] }
+  /** The peer has seen this node in a later state. */
+  | { readonly kind: 'rolled-back' }
+  | { readonly kind: 'forked'; readonly separation: Separation; readonly isNew: boolean }
+
+export class HistoryCheck {
+  readonly #options: HistoryCheckOptions
+
+  constructor(options: HistoryCheckOptions) {
+    this.#options = options
+  }
+
+  /** This process's run, once it is durable. No peer may hear of it earlier, or a power cut would look like a rollback. */
+  get run(): Run | undefined {
+    const { store, self } = this.#options
+    const last = store.runsOf(self.directory).at(-1)
+    return store.state.isRunOpen && store.runsOf(self.directory, store.durable).at(-1)?.id === last?.id
+      ? last
+      : undefined
+  }
+
+  /** What this node tells its peers. */
+  get histories(): readonly RunHistory[] {
+    const { store, self } = this.#options
+    const { histories, isRunOpen } = store.state
+    if (!isRunOpen || this.run !== undefined) return histories
+    return histories.map((one) => (one.node === self.node ? { ...one, runs: one.runs.slice(0, -1) } : one))
+  }
+
+  /** The separations from directories that are still in the cluster. */
+  get separations(): readonly Separation[] {
+    return this.#options.store.state.separations.filter(this.#options.isPeer)
+  }
+
+  beginRun(run: Pick<Run, 'id' | 'lsn'>): void {
+    const { store, self, isRecovering, isPeer } = this.#options
+    assert(!store.state.isRunOpen, 'a process has one run (law R16)')
+    const runs = withNewRun(store.runsOf(self.directory), { ...run, isRecovery: isRecovering })
+    store.update({ isRunOpen: true, histories: store.state.histories.filter(isPeer), separations: this.separations })
+    store.setHistory({ ...self, runs })
+  }
+
+  /** Compares the peer's histories with this node's, and adopts the later ones if all agree. */
+  judge(peer: Directory, theirs: readonly RunHistory[]): HistoryVerdict {
+    const { store, self, isRecovering, isPeer } = this.#options
+    const known = store.state.separations.find(({ directory }) => directory === peer.directory)
+    if (known !== undefined && !this.#lift(known, theirs)) return { kind: 'forked', separation: known, isNew: false }
+    const orders = Map.groupBy(theirs, ({ directory, runs }) => compareHistories(store.runsOf(directory), runs))
+    const [forked] = orders.get('forked') ?? []
+    if (forked !== undefined) {
+      const separation = { ...peer, forked: { node: forked.node, directory: forked.directory } }
+      store.update({ separations: [...store.state.separations, separation] })
+      return { kind: 'forked', separation, isNew: true }
+    }
+    const later = orders.get('behind') ?? []
+    const own = later.find(({ directory }) => directory === self.directory)
+    if (own !== undefined) {
+      if (!isRecovering || store.state.isRunOpen) return { kind: 'rolled-back' }
+      store.setHistory(own)
+    }
+    const advanced = later.filter(isPeer)
+    for (const history of advanced) {
+      if (!store.advance({ node: history.node, ...history.runs.at(-1)! })) store.setHistory(history)
+    }
+    return { kind: 'agrees', advanced: advanced.map(({ node }) => node) }
+  }
+
+  /**
+   * A separation outlasts its evidence, which is gone once the forked directory is replaced. It ends only on proof that both nodes are
+   * on one branch again, as when one of them has got its proper disk back.
+   */
+  #lift(separation: Separation, theirs: readonly RunHistory[]): boolean {
+    const { store } = this.#options
+    const { directory } = separation.forked
+    const runs = theirs.find((history) => history.directory === directory)?.runs ?? []
+    if (!historiesAgree(store.runsOf(directory), runs)) return false
+    store.update({ separations: store.state.separations.filter((other) => other !== separation) })
+    return true
+  }
+}
+
+const SEE_DIVERGED = 'see "When nodes have diverged" in docs/operations/snapshots.md'
+
+export const describeSeparation = (self: NodeId, { node, forked }: Separation): string =>
+  `nodes ${Math.min(self, node)} and ${Math.max(self, node)} have diverged, because node ${forked.node} was rolled back and served ` +
+  `before that was detected. Each keeps its records, and they do not replicate to each other; ${SEE_DIVERGED}`
+
+export const describeConflict = (self: NodeId, { leader }: CommitConflict): string =>
+  `node ${self} has diverged: node ${leader} told it to drop committed records, so a disk was rolled back or has lost writes. ` +
+  `It keeps its records, and replicates with no node; ${SEE_DIVERGED}`

@@ -1,0 +1,147 @@
+// Owns what a node knows of its own history and of its peers', and keeps it on disk (law R16). All writes are in the background, so no
+// request waits for them. A write that fails is logged and repeated.
+
+import { DiskError } from '../../env/disk.ts'
+import type { Env } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { readHistoryFile, type StoredHistories, writeHistoryFile } from './history-file.ts'
+import { ProgressFile, type PeerProgress } from './progress-file.ts'
+import { type Run, type RunHistory, withLsn } from './run-history.ts'
+
+/** The peers' progress is fsynced this often, and whenever a peer goes down. */
+export const PROGRESS_SYNC_MS = 5_000
+const LOG_INTERVAL_MS = 60_000
+
+type HistoryEnv = Pick<Env, 'disk' | 'clock' | 'log' | 'host'>
+
+export class HistoryStore {
+  readonly #env: HistoryEnv
+  readonly #dataDir: string
+  readonly #progressFile: ProgressFile
+  readonly #quietLog: QuietLog
+  #state: StoredHistories
+  #durable: StoredHistories
+  /** Counts the changes of the state, apart from progress. */
+  readonly #changes = { made: 0, saved: 0 }
+  readonly #progress = { made: 0, written: 0, synced: 0 }
+  #syncDueMs = 0
+  #writing: Promise<void> = Promise.resolve()
+  #isWriteQueued = false
+  #closed = false
+
+  private constructor(env: HistoryEnv, dataDir: string, state: StoredHistories) {
+    this.#env = env
+    this.#dataDir = dataDir
+    this.#progressFile = new ProgressFile(env.disk, dataDir)
+    this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
+    this.#state = state
+    this.#durable = state
+  }
+
+  /** The caller must hold the directory's lock. Fails with DiskError or StoreError. */
+  static async open(env: HistoryEnv, dataDir: string): Promise<HistoryStore> {
+    const store = new HistoryStore(env, dataDir, await readHistoryFile(env, dataDir))
+    if (store.state.histories.length === 0) return store
+    for (const entry of await store.#progressFile.read()) store.advance(entry)
+    return store
+  }
+
+  get state(): StoredHistories {
+    return this.#state
+  }
+
+  /** The state that the history file is known to hold. */
+  get durable(): StoredHistories {
+    return this.#durable
+  }
+
+  runsOf(directory: string, { histories }: StoredHistories = this.#state): readonly Run[] {
+    return histories.find((history) => history.directory === directory)?.runs ?? []
+  }
+
+  /** The next `save` writes the change. */
+  update(change: Partial<StoredHistories>): void {
+    this.#state = { ...this.#state, ...change }
+    this.#changes.made++
+  }
+
+  /** Replaces the node's history, whichever directory that was of. */
+  setHistory(history: RunHistory): void {
+    const others = this.#state.histories.filter(({ node }) => node !== history.node)
+    this.update({ histories: [...others, history].sort((a, b) => a.node - b.node) })
+  }
+
+  /** Records progress in a node's last run. Returns false if that is another run. */
+  advance({ node, number, id, lsn }: PeerProgress): boolean {
+    const { histories } = this.#state
+    const index = histories.findIndex((history) => history.node === node)
+    const history = histories[index]
+    const last = history?.runs.at(-1)
+    if (history === undefined || last?.number !== number || last.id !== id) return false
+    if (lsn <= last.lsn) return true
+    this.#state = { ...this.#state, histories: histories.with(index, { ...history, runs: withLsn(history.runs, lsn) }) }
+    this.#progress.made++
+    return true
+  }
+
+  /** Makes the next `save` fsync the progress. */
+  expediteSync(): void {
+    this.#syncDueMs = 0
+  }
+
+  /** Writes what is due. Resolves to whether all earlier calls of `update` and `setHistory` are durable. */
+  async save(): Promise<boolean> {
+    const { made, saved } = this.#changes
+    if (!this.#isWriteQueued && !this.#closed && (made > saved || this.#isProgressDue)) {
+      this.#isWriteQueued = true
+      this.#writing = this.#writing.then(() => this.#write())
+    }
+    await this.#writing
+    return this.#changes.saved >= made
+  }
+
+  /** Like `save`, for periodic callers, who must not pile up behind a stalled disk. */
+  saveInBackground(): void {
+    if (!this.#isWriteQueued && (this.#changes.made > this.#changes.saved || this.#isProgressDue)) void this.save()
+  }
+
+  get #isProgressDue(): boolean {
+    const { made, written, synced } = this.#progress
+    return made > written || (made > synced && this.#env.clock.monotonicMs() >= this.#syncDueMs)
+  }
+
+  async #write(): Promise<void> {
+    this.#isWriteQueued = false
+    try {
+      if (this.#isProgressDue) await this.#writeProgress()
+      const [state, { made, saved }] = [this.#state, this.#changes]
+      if (made === saved) return
+      await writeHistoryFile(this.#env.disk, this.#dataDir, state)
+      this.#durable = state
+      this.#changes.saved = made
+    } catch (error) {
+      if (!(error instanceof DiskError)) return this.#env.host.fatal('the history could not be saved', error)
+      const message = 'the history of the nodes could not be saved, so this node may miss a rollback; retrying'
+      this.#quietLog.write('warn', 'history', message, { event: 'disk', error: error.message })
+    }
+  }
+
+  async #writeProgress(): Promise<void> {
+    const { made } = this.#progress
+    const nowMs = this.#env.clock.monotonicMs()
+    const isDurable = nowMs >= this.#syncDueMs
+    if (isDurable) this.#syncDueMs = nowMs + PROGRESS_SYNC_MS
+    const entries = this.#state.histories.flatMap(({ node, runs }) => runs.slice(-1).map((run) => ({ node, ...run })))
+    await this.#progressFile.write(entries, { isDurable })
+    this.#progress.written = made
+    if (isDurable) this.#progress.synced = made
+  }
+
+  async close(): Promise<void> {
+    this.expediteSync()
+    const saved = this.save()
+    this.#closed = true
+    await saved
+    await this.#progressFile.close()
+  }
+}

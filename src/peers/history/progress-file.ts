@@ -1,0 +1,76 @@
+// The file that holds how far each peer has got in its current run (law R16). It changes with every heartbeat of a busy peer, so it is
+// overwritten in place. Each entry has its own checksum and lies within one sector, so a torn write leaves older entries, which are
+// still true.
+//
+// entry, 32 bytes, big-endian: version u32 | node id u32 | run number u32 | run id u32 | lsn f64 | 0 u32 | CRC-32C u32
+
+import { crc32c } from '../../base/crc32c.ts'
+import type { Disk, DiskFile } from '../../env/disk.ts'
+import { isDiskError, readFileIfExists } from '../../storage/files.ts'
+import type { Run } from './run-history.ts'
+
+export const PROGRESS_FILE = 'history.progress'
+const VERSION = 1
+const ENTRY_BYTES = 32
+const CRC_AT = 28
+
+export interface PeerProgress extends Pick<Run, 'number' | 'id' | 'lsn'> {
+  readonly node: number
+}
+
+/** Its methods must not overlap. They fail with DiskError. */
+export class ProgressFile {
+  readonly #disk: Disk
+  readonly #dataDir: string
+  readonly #path: string
+  #file: DiskFile | undefined
+  #isNameDurable = false
+
+  constructor(disk: Disk, dataDir: string) {
+    this.#disk = disk
+    this.#dataDir = dataDir
+    this.#path = `${dataDir}/${PROGRESS_FILE}`
+  }
+
+  async read(): Promise<readonly PeerProgress[]> {
+    const bytes = Buffer.from((await readFileIfExists(this.#disk, this.#path)) ?? [])
+    const entries: PeerProgress[] = []
+    for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
+      const field = (offset: number): number => bytes.readUInt32BE(at + offset)
+      if (field(0) !== VERSION || field(CRC_AT) !== crc32c(bytes.subarray(at, at + CRC_AT))) continue
+      entries.push({ node: field(4), number: field(8), id: field(12), lsn: bytes.readDoubleBE(at + 16) })
+    }
+    return entries
+  }
+
+  /** Without `isDurable`, the entries survive a kill, but perhaps no power cut. */
+  async write(entries: readonly PeerProgress[], { isDurable }: { readonly isDurable: boolean }): Promise<void> {
+    this.#file ??= await this.#open()
+    await this.#file.write([Buffer.concat(entries.map(encodeEntry))], 0)
+    if (!isDurable) return
+    await this.#file.sync()
+    if (!this.#isNameDurable) await this.#disk.syncDirectory(this.#dataDir)
+    this.#isNameDurable = true
+  }
+
+  async #open(): Promise<DiskFile> {
+    try {
+      return await this.#disk.open(this.#path, 'write')
+    } catch (error) {
+      if (!isDiskError(error, 'ENOENT')) throw error
+      return this.#disk.open(this.#path, 'create')
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close()
+  }
+}
+
+function encodeEntry({ node, number, id, lsn }: PeerProgress): Uint8Array {
+  const entry = Buffer.alloc(ENTRY_BYTES)
+  for (const [index, value] of [VERSION, node, number, id].entries()) entry.writeUInt32BE(value, 4 * index)
+  entry.writeDoubleBE(lsn, 16)
+  entry.writeUInt32BE(crc32c(entry.subarray(0, CRC_AT)), CRC_AT)
+  return entry
+}

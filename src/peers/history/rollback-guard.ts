@@ -1,0 +1,360 @@
+// Keeps a node whose data directory has gone back in time from voting and acknowledging (law R16). Two nodes compare their histories
+// when they connect. Until the peer has confirmed that they agree, it is not admitted: its heartbeats and Raft messages are dropped.
+//
+// Only a node itself decides that it was rolled back. A peer can't, because what the node has told it may be older than what it has
+// heard from a third node meanwhile.
+
+import type { NodeId } from '../../base/brand.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
+import type { Env } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import type { Reader } from '../../protocol/reader.ts'
+import type { Store } from '../../storage/store.ts'
+import { CallError, isUnsupportedRpcError, type RpcTransport } from '../rpc.ts'
+import type { NodeIdentity } from '../transport/transport.ts'
+import { describeConflict, describeSeparation, HistoryCheck, type HistoryCheckOptions } from './history-check.ts'
+import type { CommitConflict, StoredRollback } from './history-file.ts'
+import { decodeProgress, encodeProgress, HISTORY_RPC, type HistoryMessage } from './history-messages.ts'
+import type { HistoryStore } from './history-store.ts'
+
+/** How long a starting node waits for its other peers after the first has responded, because any of them may know of a rollback. */
+export const WITNESS_WAIT_MS = 3_000
+const RPC_TIMEOUT_MS = 5_000
+const LOG_INTERVAL_MS = 60_000
+
+/** What the server provides. */
+export interface RollbackGuardSetup extends Pick<HistoryCheckOptions, 'isRecovering'> {
+  readonly histories: HistoryStore
+  readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn'>
+}
+
+export interface RollbackGuardOptions extends RollbackGuardSetup {
+  readonly env: Pick<Env, 'clock' | 'random' | 'log' | 'host'>
+  readonly cluster: {
+    readonly nodeId: NodeId
+    readonly peers: readonly NodeId[]
+    readonly calls: RpcTransport
+    isUp(peer: NodeId): boolean
+    isCurrentDirectory(directoryId: string): boolean
+    refusesConnections(peer: NodeId): boolean
+    send(to: NodeId, lane: 'control', frame: readonly Uint8Array[]): boolean
+  }
+  readonly onAdmitted: (peer: NodeIdentity) => void
+  /** Called when a peer that was admitted is refused after all. */
+  readonly onRefused: (peer: NodeId) => void
+}
+
+interface Session {
+  readonly identity: NodeIdentity
+  /** `checking` → `agreed` → `admitted`. Each may lead to `refused`, which lasts as long as the session. */
+  state: 'checking' | 'agreed' | 'admitted' | 'refused'
+  refusal: string | undefined
+  /** Whether the peer must be sent this node's histories. */
+  isDue: boolean
+  isCalling: boolean
+  /** Whether the peer has said that it takes part in Raft groups. Undefined until it has shown that it supports histories. */
+  isActive: boolean | undefined
+  /** The progress that the peer was last sent. */
+  sentLsn: number
+}
+
+export class RollbackGuard {
+  readonly #options: RollbackGuardOptions
+  readonly #check: HistoryCheck
+  readonly #sessions = new Map<NodeId, Session>()
+  readonly #quietLog: QuietLog
+  readonly #rolledBack = Promise.withResolvers<void>()
+  readonly #checked = Promise.withResolvers<void>()
+  /** `waiting` for witnesses → `open` to peers → `active` in Raft groups. Each may lead to `rolled-back` and to `closed`. */
+  #phase: 'waiting' | 'open' | 'active' | 'rolled-back' | 'closed' = 'waiting'
+  #waitUntilMs = Infinity
+  #isRunAnnounced = false
+  /** Limits the writes of the peers' progress to two in a heartbeat interval. */
+  #hasSavedSinceTick = false
+
+  constructor(options: RollbackGuardOptions) {
+    const { env, cluster, store, histories, isRecovering } = options
+    this.#options = options
+    this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
+    this.#check = new HistoryCheck({
+      self: { node: cluster.nodeId, directory: store.presentId },
+      store: histories,
+      isRecovering,
+      isPeer: ({ node, directory }) => cluster.peers.includes(node) && cluster.isCurrentDirectory(directory),
+    })
+    HISTORY_RPC.serve(cluster.calls, (request, from) => {
+      const session = this.#sessions.get(from)
+      if (session === undefined) throw new CallError(`node ${from} is not connected`)
+      this.#receive(session, request)
+      return this.#messageFor(session)
+    })
+    if (isRecovering || store.level < FeatureLevel.ROLLBACKS) this.#open()
+  }
+
+  /** Resolves when a rollback is durably recorded before the node has taken part in any group. Its startup must then begin again. */
+  get rolledBack(): Promise<void> {
+    return this.#rolledBack.promise
+  }
+
+  /** Resolves when the peers have had their time to report a rollback. It is for a node that could lead without any of them. */
+  awaitWitnesses(): Promise<void> {
+    this.#startWait()
+    this.#admitAgreed()
+    return this.#checked.promise
+  }
+
+  admits(peer: NodeId): boolean {
+    return this.#sessions.get(peer)?.state === 'admitted'
+  }
+
+  /** Why this node and the peer do not replicate to each other until an operator acts. */
+  refusalOf(peer: NodeId): string | undefined {
+    const separation = this.#check.separations.find(({ node }) => node === peer)
+    const stored = separation && describeSeparation(this.#options.cluster.nodeId, separation)
+    return this.#conflict ?? stored ?? this.#sessions.get(peer)?.refusal
+  }
+
+  get #conflict(): string | undefined {
+    const { conflict } = this.#options.histories.state
+    return conflict === null ? undefined : describeConflict(this.#options.cluster.nodeId, conflict)
+  }
+
+  peerConnected(identity: NodeIdentity): void {
+    const { store, histories } = this.#options
+    // Either of these shows that the cluster is at the feature level.
+    const isDue = store.level >= FeatureLevel.ROLLBACKS || histories.state.histories.length > 0
+    const state = isDue ? 'checking' : 'agreed'
+    const session: Session = {
+      identity,
+      state,
+      refusal: undefined,
+      isDue,
+      isCalling: false,
+      isActive: undefined,
+      sentLsn: 0,
+    }
+    this.#sessions.set(identity.nodeId, session)
+    if (this.#conflict !== undefined) this.#refuse(session, this.#conflict)
+    this.#callIfDue(session)
+    this.#admitAgreed()
+  }
+
+  peerDisconnected(peer: NodeId): void {
+    this.#sessions.delete(peer)
+  }
+
+  /** The peer's last progress is what its return will be checked against. */
+  peerDown(): void {
+    this.#options.histories.expediteSync()
+    this.#options.histories.saveInBackground()
+  }
+
+  /** Called when a replica votes or learns of a leader. From then on, a rollback of this directory may have done harm. */
+  activate(): void {
+    if (this.#phase !== 'open' && this.#phase !== 'waiting') return
+    this.#open()
+    this.#phase = 'active'
+    this.#beginRun()
+  }
+
+  /** Takes this node out of its cluster, so that no leader truncates its logs after a restart has erased its commit positions. */
+  keepCommitted(conflict: CommitConflict): void {
+    const { env, histories, cluster, store } = this.#options
+    if (histories.state.conflict !== null) return
+    histories.update({ conflict })
+    histories.saveInBackground()
+    const reason = describeConflict(cluster.nodeId, conflict)
+    env.log.error('a leader told this node to drop committed records; it keeps them', {
+      event: 'damage',
+      ...conflict,
+      reason,
+    })
+    for (const session of this.#sessions.values()) {
+      this.#refuse(session, reason)
+      session.isDue = store.level >= FeatureLevel.ROLLBACKS
+    }
+  }
+
+  /** Called just before each round of heartbeats, so that the progress shares their socket writes. */
+  tick(): void {
+    const { cluster, histories, store } = this.#options
+    this.#beginRun()
+    this.#announceRun()
+    const { run } = this.#check
+    for (const [peer, session] of this.#sessions) {
+      this.#callIfDue(session)
+      const lsn = store.durableLsn
+      if (run === undefined || session.isActive === undefined || session.sentLsn === lsn || !cluster.isUp(peer))
+        continue
+      // The own history advances only with what is sent. So a process that resumes from a snapshot of its memory can't hide that by
+      // writing on its own.
+      histories.advance({ ...run, node: cluster.nodeId, lsn })
+      if (cluster.send(peer, 'control', encodeProgress({ ...run, lsn }))) session.sentLsn = lsn
+    }
+    this.#admitAgreed()
+    this.#hasSavedSinceTick = false
+    histories.saveInBackground()
+  }
+
+  /** Handles a PROGRESS frame of an admitted peer. Throws ProtocolError. */
+  onProgress(node: NodeId, reader: Reader): void {
+    const { histories } = this.#options
+    if (!histories.advance({ node, ...decodeProgress(reader) })) this.#sessions.get(node)!.isDue = true
+    if (!this.#hasSavedSinceTick) histories.saveInBackground()
+    this.#hasSavedSinceTick = true
+  }
+
+  close(): void {
+    this.#phase = 'closed'
+    this.#sessions.clear()
+  }
+
+  #beginRun(): void {
+    const { env, histories, store } = this.#options
+    if (this.#phase !== 'active' || histories.state.isRunOpen || store.level < FeatureLevel.ROLLBACKS) return
+    this.#check.beginRun({ id: env.random.below(2 ** 32), lsn: store.durableLsn })
+    void histories.save().then(() => this.#announceRun())
+  }
+
+  #announceRun(): void {
+    if (this.#isRunAnnounced || this.#check.run === undefined) return
+    this.#isRunAnnounced = true
+    for (const session of this.#sessions.values()) {
+      session.isDue = true
+      this.#callIfDue(session)
+    }
+  }
+
+  #callIfDue(session: Session): void {
+    if (!session.isDue || session.isCalling) return
+    session.isDue = false
+    session.isCalling = true
+    this.#call(session).catch((error: unknown) =>
+      this.#options.env.host.fatal('histories could not be compared', error),
+    )
+  }
+
+  async #call(session: Session): Promise<void> {
+    const { cluster, histories } = this.#options
+    const { nodeId, directoryId } = session.identity
+    const response = await HISTORY_RPC.call(cluster.calls, nodeId, this.#messageFor(session), RPC_TIMEOUT_MS).catch(
+      (error: unknown) => {
+        if (error instanceof CallError) return error
+        throw error
+      },
+    )
+    session.isCalling = false
+    if (this.#sessions.get(nodeId) !== session) return
+    if (!(response instanceof CallError)) {
+      this.#receive(session, response)
+    } else if (!isUnsupportedRpcError(response, HISTORY_RPC.id)) {
+      session.isDue = true
+      return
+    } else if (histories.runsOf(directoryId).length > 0) {
+      // That build could not have opened the directory as this node knows it.
+      this.#refuse(session, `node ${nodeId} was rolled back to before its upgrade; start it with the current version`)
+    }
+    if (session.state === 'checking' && !session.isDue) session.state = 'agreed'
+    this.#startWait()
+    this.#admitAgreed()
+    this.#callIfDue(session)
+  }
+
+  #messageFor({ refusal }: Session): HistoryMessage {
+    return { histories: this.#check.histories, isActive: this.#phase === 'active', refusal: refusal ?? null }
+  }
+
+  #receive(session: Session, message: HistoryMessage): void {
+    const { cluster, histories } = this.#options
+    const { nodeId: node, directoryId: directory } = session.identity
+    if (this.#phase === 'rolled-back') return this.#refuse(session, describeRestart(cluster.nodeId))
+    if (session.state === 'refused') return
+    session.isActive = message.isActive
+    const verdict = this.#check.judge({ node, directory }, message.histories)
+    if (verdict.kind === 'rolled-back') return this.#onRolledBack(node)
+    if (verdict.kind === 'forked') {
+      if (verdict.isNew && verdict.separation.forked.node === cluster.nodeId) this.#recordRollback('late', node)
+      this.#refuse(session, describeSeparation(cluster.nodeId, verdict.separation))
+      session.isDue = true
+    } else if (message.refusal !== null) {
+      this.#refuse(session, message.refusal)
+    } else {
+      // A node that is still starting may not reach the peer that knew more of it.
+      for (const other of verdict.advanced.map((id) => this.#sessions.get(id))) {
+        if (other === undefined || other === session || other.isActive === true) continue
+        other.isDue = true
+        this.#callIfDue(other)
+      }
+    }
+    histories.saveInBackground()
+  }
+
+  #refuse(session: Session, reason: string): void {
+    if (session.state === 'refused') return
+    const wasAdmitted = session.state === 'admitted'
+    const node = session.identity.nodeId
+    session.state = 'refused'
+    session.refusal = reason
+    if (wasAdmitted) this.#options.onRefused(node)
+    if (this.#phase === 'rolled-back') return
+    this.#quietLog.write('error', reason, 'replication with a node is refused because of a rollback', {
+      event: 'damage',
+      node,
+      reason,
+    })
+  }
+
+  #onRolledBack(witness: NodeId): void {
+    const { env, cluster, histories } = this.#options
+    const wasActive = this.#phase === 'active'
+    this.#phase = 'rolled-back'
+    for (const session of this.#sessions.values()) this.#refuse(session, describeRestart(cluster.nodeId))
+    this.#recordRollback('detected', witness)
+    void histories.save().then((isSaved) => {
+      const what = `this node was rolled back: node ${witness} has seen it in a later state`
+      if (!isSaved) env.host.fatal(`${what}. That could not be recorded; check the disk, and start the node again`)
+      else if (wasActive) env.host.fatal(`${what}. Start it again, and it recovers from the other nodes`)
+      else this.#rolledBack.resolve()
+    })
+  }
+
+  #recordRollback(stage: StoredRollback['stage'], detectedBy: NodeId): void {
+    const { env, histories } = this.#options
+    histories.update({
+      rollback: { stage, report: { detectedAtMs: Math.floor(env.clock.nowMs()), detectedBy, shortened: null } },
+    })
+  }
+
+  #startWait(): void {
+    this.#waitUntilMs = Math.min(this.#waitUntilMs, this.#options.env.clock.monotonicMs() + WITNESS_WAIT_MS)
+  }
+
+  #open(): void {
+    this.#phase = 'open'
+    this.#checked.resolve()
+  }
+
+  /** Whether the wait for witnesses is over. A peer without a process is waited for only while all nodes are starting. */
+  hasHeardWitnesses(): boolean {
+    const { env, cluster } = this.#options
+    if (env.clock.monotonicMs() >= this.#waitUntilMs) return true
+    const isClusterRunning = [...this.#sessions.values()].some(({ isActive }) => isActive === true)
+    return cluster.peers.every((peer) => {
+      const state = this.#sessions.get(peer)?.state
+      return state === undefined ? isClusterRunning && cluster.refusesConnections(peer) : state !== 'checking'
+    })
+  }
+
+  #admitAgreed(): void {
+    if (this.#phase === 'waiting' && this.hasHeardWitnesses()) this.#open()
+    if (this.#phase !== 'open' && this.#phase !== 'active') return
+    for (const session of this.#sessions.values()) {
+      if (session.state !== 'agreed') continue
+      session.state = 'admitted'
+      this.#options.onAdmitted(session.identity)
+    }
+  }
+}
+
+const describeRestart = (node: NodeId): string =>
+  `node ${node} was rolled back to an older copy of its data directory, and starts again as a suspect`

@@ -1,0 +1,92 @@
+// Opens a node's histories at startup, before any replica. If a peer has detected a rollback or an operator has declared one, it makes
+// every replica a suspect (law R16).
+
+import { assert } from '../../base/assert.ts'
+import { asLeaderEpoch, type NodeId } from '../../base/brand.ts'
+import { firstEpochOfNextEra } from '../../base/era.ts'
+import type { Env } from '../../env/env.ts'
+import { HISTORY_FILE } from '../../peers/history/history-file.ts'
+import { HistoryStore } from '../../peers/history/history-store.ts'
+import type { RollbackGuardSetup } from '../../peers/history/rollback-guard.ts'
+import { withLsn } from '../../peers/history/run-history.ts'
+import type { Store } from '../../storage/store.ts'
+import type { CleanupStack } from '../cleanup-stack.ts'
+import { OptionsError } from '../options.ts'
+
+/** An operator creates this file in a data directory that was restored from a snapshot. The next start removes it. */
+export const ROLLED_BACK_FILE = 'rolled-back'
+
+export interface OpenHistoriesOptions {
+  readonly env: Env
+  readonly nodeId: NodeId
+  readonly store: Store
+  readonly dataDir: string
+  readonly closing: CleanupStack
+}
+
+/** `isAlone` says that the cluster has no other member. Fails with OptionsError, DiskError or StoreError. */
+export async function openHistories(
+  options: OpenHistoriesOptions,
+  { isAlone }: { readonly isAlone: boolean },
+): Promise<RollbackGuardSetup> {
+  const { env, nodeId, store, dataDir, closing } = options
+  const histories = await HistoryStore.open(env, dataDir)
+  closing.add('histories', () => histories.close())
+  if (histories.state.isRunOpen) {
+    // After journal damage the journal knows nothing of that run.
+    const runs = histories.runsOf(store.presentId)
+    histories.setHistory({
+      node: nodeId,
+      directory: store.presentId,
+      runs: store.recoveredLsn === 0 ? runs : withLsn(runs, store.recoveredLsn),
+    })
+    histories.update({ isRunOpen: false })
+  }
+  const signal = `${dataDir}/${ROLLED_BACK_FILE}`
+  const isDeclared = (await env.disk.stat(signal)) !== undefined
+  if (isDeclared && !store.suspect && [...store.logs()].length === 0) {
+    throw new OptionsError(
+      `${signal} declares a restored snapshot, but the directory has no data. Restore the snapshot there, or delete that file`,
+    )
+  }
+  if (isDeclared || histories.state.rollback?.stage === 'detected') await beginRecovery(options, histories, isAlone)
+  if (isDeclared) {
+    await env.disk.unlink(signal)
+    await env.disk.syncDirectory(dataDir)
+  }
+  return { histories, store, isRecovering: isAllSuspect(store) }
+}
+
+/** In a suspect store, a replica in term 0 becomes a suspect when it is opened. */
+const isAllSuspect = (store: Store): boolean =>
+  store.suspect && [...store.logs()].every(({ durableHardState: { suspect, term } }) => suspect || term === 0)
+
+/** A start that is interrupted here repeats all of it. */
+async function beginRecovery(
+  { env, store, dataDir }: OpenHistoriesOptions,
+  histories: HistoryStore,
+  isAlone: boolean,
+): Promise<void> {
+  const { rollback } = histories.state
+  const declared = { detectedAtMs: Math.floor(env.clock.nowMs()), detectedBy: null, shortened: null }
+  const report = rollback?.stage === 'detected' ? rollback.report : declared
+  if (!isAlone) await store.distrust()
+  for (const log of store.logs()) {
+    const { hardState } = log
+    // A node alone has nobody to recover from. As after an accepted loss, it skips the epochs that it may have used.
+    const skipped = { term: firstEpochOfNextEra(asLeaderEpoch(hardState.term)), votedFor: undefined }
+    log.saveHardState({ ...hardState, ...(isAlone ? skipped : { suspect: true }) })
+  }
+  await store.flush()
+  assert(isAlone || isAllSuspect(store), 'a rolled-back node has only suspect replicas (law R16)')
+  histories.update({ rollback: { stage: 'recovering', report } })
+  if (!(await histories.save()))
+    throw new OptionsError(`${dataDir}/${HISTORY_FILE} could not be written; check the disk`)
+  const next = isAlone
+    ? 'it continues from that copy'
+    : 'its replicas do not vote until they have recovered from the other nodes'
+  env.log.error(
+    `this node was rolled back to an older copy of its data directory; ${next}. See docs/operations/snapshots.md`,
+    { event: 'damage', detectedBy: report.detectedBy ?? 'an operator' },
+  )
+}
