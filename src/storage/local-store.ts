@@ -1,7 +1,6 @@
 // The store: wires together the journal, segments, caches and maintenance, and provides access to the logs.
 
 import { assert } from '../base/assert.ts'
-import { FeatureLevel } from '../base/format-level.ts'
 import { InternPool } from '../base/collections/intern-pool.ts'
 import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
@@ -51,7 +50,7 @@ import { journalMetrics } from './storage-metrics.ts'
 import { writeDataLossMarker, clearDataLossMarker } from './recovery/data-loss-marker.ts'
 import { LogTail } from './cache/log-tail.ts'
 import { TailCache } from './cache/tail-cache.ts'
-import { mergeReplicaTombstones } from './journal/tombstone.ts'
+import { assertTombstoneLevel, mergeReplicaTombstones } from './journal/tombstone.ts'
 import { WritebackScheduler } from './cache/writebacks.ts'
 
 export class LocalStore implements Store {
@@ -272,7 +271,7 @@ export class LocalStore implements Store {
     this.#checkOpen()
     const descriptor = (options.descriptor ?? EMPTY_LOG_DESCRIPTOR).slice()
     assert(descriptor.length <= LOG_DESCRIPTOR_BYTES_MAX, () => `descriptor of ${descriptor.length} bytes`)
-    this.#checkTombstone(id, options.tombstone)
+    assertTombstoneLevel(id, this.level, options.tombstone)
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
     const directory = fitLogFolderName(`${options.directory}.${incarnation}`)
@@ -293,7 +292,7 @@ export class LocalStore implements Store {
 
   drop(id: LogId, tombstone?: StoredHardState): void {
     this.#checkOpen()
-    this.#checkTombstone(id, tombstone)
+    assertTombstoneLevel(id, this.level, tombstone)
     const log = this.#logs.get(id)
     assert(log !== undefined, () => `no log ${id} to drop`)
     this.#logs.delete(id)
@@ -317,11 +316,8 @@ export class LocalStore implements Store {
     for (const log of this.#dropping) if (log.id === id) log.queue.cancelTombstone()
   }
 
-  #checkTombstone(id: LogId, tombstone: StoredHardState | undefined): void {
-    assert(
-      tombstone === undefined || this.level >= FeatureLevel.MEMBERSHIP,
-      () => `a tombstone of ${id} below the feature level`,
-    )
+  writeBackTails(): void {
+    for (const log of this.#logs.values()) this.#writebacks.request(log)
   }
 
   flush(): Promise<void> {

@@ -67,6 +67,8 @@ export interface Store {
   removeTombstone(id: LogId): void
   /** Resolves when everything accepted before the call, on every log, is durable. Calls in one event loop turn share the work. */
   flush(): Promise<void>
+  /** Starts copying the batches that are only in the journal to their segments, where tools can read them. */
+  writeBackTails(): void
   /** A `flush` that tests the disk's response time. It does not wait for a log that may be blocked by a single bad sector. */
   probe(): Promise<void>
   /** True while produce requests are rejected because the disk is full. Clears automatically when space is freed. */

@@ -25,7 +25,7 @@ const LOG_INTERVAL_MS = 60_000
 /** What the server provides. */
 export interface RollbackGuardSetup extends Pick<HistoryCheckOptions, 'isRecovering'> {
   readonly histories: HistoryStore
-  readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn'>
+  readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn' | 'writeBackTails'>
 }
 
 export interface RollbackGuardOptions extends RollbackGuardSetup {
@@ -297,6 +297,8 @@ export class RollbackGuard {
     session.refusal = reason
     if (wasAdmitted) this.#options.onRefused(node)
     if (this.#phase === 'rolled-back') return
+    // An operator may need `chronik dump` to salvage the records of this side.
+    this.#options.store.writeBackTails()
     this.#quietLog.write('error', reason, 'replication with a node is refused because of a rollback', {
       event: 'damage',
       node,

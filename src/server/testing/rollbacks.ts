@@ -20,7 +20,7 @@ export function declareRollback(cluster: SimCluster, id: number): void {
   cluster.host(id).files.createFile(`/data/${ROLLED_BACK_FILE}`, 'touch')
 }
 
-/** The node's segments as text. Stop it cleanly first, so that they hold all records. */
+/** The node's segments as text. They lack the records that are only in the journal. */
 export function segmentTextOf(cluster: SimCluster, id: number): string {
   const segments = cluster
     .host(id)

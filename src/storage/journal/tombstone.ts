@@ -1,5 +1,8 @@
 // A replica tombstone (law R7) is the hard state that a removed replica starts from if it is created in this directory again.
 
+import { assert } from '../../base/assert.ts'
+import type { LogId } from '../../base/brand.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { StoredHardState } from '../store.ts'
 
@@ -22,4 +25,11 @@ export function mergeReplicaTombstones(
 function higher(a: Position | undefined, b: Position | undefined): Position | undefined {
   if (a === undefined || b === undefined) return a ?? b
   return comparePositions(a, b) >= 0 ? a : b
+}
+
+export function assertTombstoneLevel(id: LogId, level: number, tombstone: StoredHardState | undefined): void {
+  assert(
+    tombstone === undefined || level >= FeatureLevel.MEMBERSHIP,
+    () => `a tombstone of ${id} below the feature level`,
+  )
 }

@@ -60,6 +60,8 @@ export class MemoryStore implements Store {
     return Promise.resolve()
   }
 
+  writeBackTails(): void {}
+
   distrust(): Promise<void> {
     return Promise.reject(new Error('a store in memory is never suspect'))
   }
