@@ -91,5 +91,8 @@ test('a consumer that keeps fetching from a follower gets the leader as its pref
     const [answer] = responses[0]?.partitions ?? []
     assert.equal(answer?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     assert.equal(answer?.preferredReadReplica, preferred, `after ${afterMs} ms`)
+    // Version 10 has no such field.
+    const old = await client.send(APIS.Fetch, 10, fetchRequest('moved', 0))
+    assert.equal(old.responses[0]?.partitions[0]?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 })

@@ -20,6 +20,7 @@ type PartitionData = FetchResponse['responses'][number]['partitions'][number]
 const STORAGE_ERROR_SINCE = 6
 /** KIP-110. */
 const ZSTD_SINCE = 10
+const PREFERRED_REPLICA_SINCE = 11
 const DIVERGING_EPOCH_SINCE = 12
 /** KIP-951. */
 const CURRENT_LEADER_SINCE = 16
@@ -106,7 +107,7 @@ export class FetchResponseBuilder {
     const leaders = (this.#leaders ??= new LeaderHints(this.#cluster, context))
     const isRedirect = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (context.version < CURRENT_LEADER_SINCE) {
-      if (!isRedirect || !context.isMisrouted()) return data
+      if (!isRedirect || !context.isMisrouted() || context.version < PREFERRED_REPLICA_SINCE) return data
       // Name the leader as the preferred read replica. After leader changes, librdkafka may take this follower for its preferred
       // replica, and would keep fetching from it for five minutes unless given another.
       return { ...data, preferredReadReplica: leaders.findOther(entry).leaderId }
