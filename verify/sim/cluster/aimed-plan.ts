@@ -9,6 +9,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_3_RC,
   RELEASE_0_4,
+  RELEASE_0_5,
 } from '../../../harness/released/releases.ts'
 import { planTiering, SLOW_TIERING_INTERVALS } from './bucket.ts'
 import type { Build, BuildMix } from './builds.ts'
@@ -94,7 +95,7 @@ export function upgradePhaseFor(release: Release | undefined): Plan['upgrade'] {
 export function chooseReleasedVersion(chance: Prng, builds: BuildMix | undefined): Release {
   const wanted = findRelease(builds ?? '')
   if (wanted === FIRST_RELEASE) throw new Error(`this mode runs beside ${RELEASE_0_2.version} or later`)
-  return wanted ?? chance.split('release').pick([RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4])
+  return wanted ?? chance.split('release').pick([RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])
 }
 
 function planBuilds(chance: Prng, nodes: number, wanted: BuildMix | undefined): Build[] | undefined {
