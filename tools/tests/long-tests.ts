@@ -34,6 +34,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/cluster/leader-moves.test.ts',
   'test/integration/cluster/levels.test.ts',
   'test/integration/cluster/moving-replicas.test.ts',
+  'test/integration/cluster/racks.test.ts',
   'test/integration/groups/http-queues.test.ts',
   'test/integration/groups/redrive.test.ts',
   'test/integration/groups/share-delivery.test.ts',
