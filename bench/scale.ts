@@ -126,7 +126,8 @@ async function measureWhatIf(): Promise<void> {
     assert.ok(response.ok, await response.text())
     return performance.now() - sinceMs
   }
-  await timed('/livez')
+  // The first request loads the API's code.
+  await timed('/api/v1/cluster')
   const prediction = timed('/api/v1/cluster/what-if?nodes=2,3')
   let longestMs = 0
   do longestMs = Math.max(longestMs, await timed('/livez'))

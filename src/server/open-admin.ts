@@ -41,7 +41,7 @@ export function createClusterAdmin(parts: {
     suspects: () => suspects.view(),
     buildOf: (peer) => node.cluster.buildOf(peer),
   })
-  declareSurvivalMetrics(parts.metrics, admin, env.timers)
+  declareSurvivalMetrics(parts.metrics, admin, env)
   return admin
 }
 

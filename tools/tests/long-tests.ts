@@ -7,6 +7,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/cli/cluster-file/apply.test.ts',
   'src/cli/commands/backup-drill.test.ts',
   'src/cli/commands/backup.test.ts',
+  'src/cli/commands/cluster-what-if.test.ts',
   'src/cli/commands/cluster.test.ts',
   'src/cli/commands/decode.test.ts',
   'src/cli/commands/dev.test.ts',

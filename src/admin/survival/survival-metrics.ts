@@ -1,18 +1,32 @@
 // Exports what the cluster survives. Only the controller computes it, because that takes a pass over all partitions.
 
 import type { Metrics } from '../../base/metrics/registry.ts'
-import type { Timers } from '../../env/env.ts'
+import type { Env } from '../../env/env.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import { visitPartitions } from './loss-model.ts'
 import { SurvivalTally } from './survival-tally.ts'
 
-export function declareSurvivalMetrics(metrics: Metrics, admin: ClusterAdmin, timers: Timers): void {
+/** How long a result is reused, which keeps the passes below about 1% of a core however often the node is scraped. */
+const REUSE_MS_PER_PARTITION = 1
+
+export function declareSurvivalMetrics(
+  metrics: Metrics,
+  admin: ClusterAdmin,
+  { clock, timers }: Pick<Env, 'clock' | 'timers'>,
+): void {
   let latest: ReturnType<SurvivalTally['result']> | undefined
+  let reuseUntilMs = 0
   const compute = async (): Promise<typeof latest> => {
     const { nodeId, controller } = admin.view()
     if (controller.leader !== nodeId) return undefined
+    if (latest !== undefined && clock.monotonicMs() < reuseUntilMs) return latest
     const tally = new SurvivalTally(admin)
-    await visitPartitions(admin, timers, (topic, partition) => tally.add(topic, partition))
+    let count = 0
+    await visitPartitions(admin, timers, (topic, partition) => {
+      tally.add(topic, partition)
+      count++
+    })
+    reuseUntilMs = clock.monotonicMs() + count * REUSE_MS_PER_PARTITION
     return tally.result()
   }
   metrics.beforeReading(async () => void (latest = await compute()))
