@@ -50,6 +50,7 @@ export function planTiering(chance: Prng): TieringPlan {
         garbage: chance.pick([8, 40, 2_000]),
       },
       partBytes: chance.pick([4, 16, 64]) * KIB,
+      checkMs: 2_000,
     },
     cacheBytes: chance.pick([0, 64, 1024]) * KIB,
     lasts: chance.chance(0.8),

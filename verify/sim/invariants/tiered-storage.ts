@@ -54,6 +54,12 @@ export class TieringInvariantChecker {
     return [...this.#inForce.values()].reduce((sum, { segments }) => sum + segments.length, 0)
   }
 
+  /** The bucket keys of the objects of each partition's newest segment, which expires last. */
+  newestKeys(): string[] {
+    const newest = [...this.#inForce].flatMap(([log, { segments }]) => (this.#exists(log) ? segments.slice(-1) : []))
+    return newest.flatMap(({ records, extras }) => [records, extras]).map((name) => `${this.#image?.clusterId}/${name}`)
+  }
+
   /** Starts tracking a node's metadata. Called each time the node starts. */
   follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
     for (const key of this.#store.server.objects.keys()) {

@@ -19,6 +19,8 @@ export const problemMeanings = {
   'node-with-amnesia': 'A node serves clients although its data directory was wiped.',
   'released-too-much': 'A replica deleted local records that are not in the bucket.',
   'bucket-incomplete': 'An object that the metadata refers to is missing or has other content.',
+  'bucket-loss-unnoticed': 'An object vanished from the bucket, and no node reported it or uploaded it again.',
+  'bucket-false-alarm': 'A node reported missing objects although the bucket had all that it needed.',
   'bucket-untidy': 'Orphaned objects stayed in the bucket after the faults had ended.',
   'rollback-unreported': 'A peer had seen a rolled-back node in a later state, yet the status did not report it.',
   'needless-divergence': 'Nodes diverged although a reachable peer knew of the rollback.',
