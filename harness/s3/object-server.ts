@@ -44,6 +44,12 @@ export class ObjectServer {
     await this.#program.until('a connection', () => listens(port), { timeoutMs: 120_000, pollMs: 50 })
   }
 
+  /** Kills the server, and starts it again. */
+  async interrupt(): Promise<void> {
+    await this.stop()
+    await this.start()
+  }
+
   async stop(): Promise<void> {
     await this.#program?.kill()
   }

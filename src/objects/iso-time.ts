@@ -1,9 +1,12 @@
-// Converts between S3's timestamp formats and milliseconds since the Unix epoch.
+// Converts between the object stores' timestamp formats and milliseconds since the Unix epoch.
 
 import { parsePointInTime } from '../base/text/point-in-time.ts'
 
 const DAY_MS = 86_400_000
 const DAYS_OF_400_YEARS = 146_097
+/** From 1 January 1970 on. */
+const WEEKDAYS = ['Thu', 'Fri', 'Sat', 'Sun', 'Mon', 'Tue', 'Wed']
+const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
 
 /** Formats a timestamp as `2013-05-24T00:00:00.000Z`. */
 export function isoTimeOf(timeMs: number): string {
@@ -16,6 +19,12 @@ export function isoTimeOf(timeMs: number): string {
     `${padded(year, 4)}-${padded(month)}-${padded(day)}` +
     `T${time.map((value) => padded(value)).join(':')}.${padded(inDayMs % 1000, 3)}Z`
   )
+}
+
+/** Formats a timestamp as `Fri, 24 May 2013 00:00:00 GMT`. */
+export function httpDateOf(timeMs: number): string {
+  const [year, month, day, time] = isoTimeOf(timeMs).split(/[-T.]/)
+  return `${WEEKDAYS.at(Math.floor(timeMs / DAY_MS) % 7)}, ${day} ${MONTHS[Number(month) - 1]} ${year} ${time} GMT`
 }
 
 /** Parses an ISO timestamp or an HTTP date (`Tue, 27 Mar 2007 19:36:42 GMT`). Returns undefined if the text is invalid. */

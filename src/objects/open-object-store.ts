@@ -1,14 +1,19 @@
-// Creates the object store that a node's configs specify. The S3 modules are loaded only on nodes that use a bucket.
+// Creates the object store that a node's configs specify. The modules of S3 and Azure are loaded only where they are used.
 
 import { type ObjectStoreConfigs, parseObjectStoreUrl } from '../base/config/object-store-configs.ts'
-import { DiskError } from '../env/disk.ts'
 import type { Env } from '../env/env.ts'
-import { readSmallFile } from '../env/small-file.ts'
 import { SelfTestingObjectStore } from './self-testing-store.ts'
 import { DirectoryStore } from './directory-store.ts'
-import { ObjectStoreError, LIST_PAGE_OBJECTS_MAX } from './object-store.ts'
-import type { S3CredentialsProvider } from './s3-keys.ts'
+import { LIST_PAGE_OBJECTS_MAX } from './object-store.ts'
+import {
+  type CredentialsProvider,
+  readCaCertificates,
+  RefreshingCredentialsProvider,
+  staticCredentialsProvider,
+} from './credentials.ts'
+import type { S3Keys } from './s3-signature.ts'
 import { S3_MULTIPART_PART_BYTES, type S3Options } from './s3-options.ts'
+import type { StoreClient } from './store-client.ts'
 
 const IGNORED_RANGE =
   'the store, or a proxy in front of it, ignores the Range header: every read downloads its object from the start, which is very slow'
@@ -29,7 +34,20 @@ export async function openObjectStore(
   if (address.kind === 'directory') {
     return new SelfTestingObjectStore({ store: new DirectoryStore(address.path, env), env, probePrefix })
   }
-  const authorities = await readCaCertificates(configs, env)
+  if (address.kind === 'azure') {
+    const [{ openAzureClient }, { AzureStore }] = await Promise.all([
+      import('./azure/open-azure.ts'),
+      import('./azure/azure-store.ts'),
+    ])
+    const client = await openAzureClient(configs, address, env)
+    return new SelfTestingObjectStore({
+      store: new AzureStore(client),
+      env,
+      probePrefix,
+      warnings: () => warningsOf(client),
+    })
+  }
+  const authorities = await readCaCertificates(configs, 'chronik.s3.truststore.location', env)
   const [{ S3Client }, { S3Store }, { abortAbandonedUploads }, keys] = await Promise.all([
     import('./s3-client.ts'),
     import('./s3-store.ts'),
@@ -41,10 +59,12 @@ export async function openObjectStore(
     store: new S3Store(client),
     env,
     probePrefix,
-    warnings: () => (client.hasIgnoredRange ? [IGNORED_RANGE] : []),
+    warnings: () => warningsOf(client),
     abortAbandonedUploads: (folder) => abortAbandonedUploads(client, folder),
   })
 }
+
+const warningsOf = ({ hasIgnoredRange }: StoreClient): string[] => (hasIgnoredRange ? [IGNORED_RANGE] : [])
 
 export function s3OptionsOf(
   configs: ObjectStoreConfigs,
@@ -86,11 +106,10 @@ async function keySourceOf(
   configs: ObjectStoreConfigs,
   authorities: Uint8Array | undefined,
   env: ObjectStoreEnv,
-): Promise<S3CredentialsProvider> {
-  const { staticS3CredentialsProvider, RefreshingS3CredentialsProvider } = await import('./s3-keys.ts')
+): Promise<CredentialsProvider<S3Keys>> {
   const accessKeyId = configs['chronik.s3.access.key.id']
   const secretAccessKey = configs['chronik.s3.secret.access.key']
-  if (accessKeyId !== '') return staticS3CredentialsProvider({ accessKeyId, secretAccessKey })
+  if (accessKeyId !== '') return staticCredentialsProvider({ accessKeyId, secretAccessKey })
   const roleArn = configs['chronik.s3.role.arn']
   if (roleArn !== '') {
     const { assumeRoleWithWebIdentity } = await import('./s3-web-identity.ts')
@@ -101,25 +120,11 @@ async function keySourceOf(
       endpoint: configs['chronik.s3.sts.endpoint'] || awsEndpoint('sts', regionOf(configs)),
       tokenFile: configs['chronik.s3.web.identity.token.file'],
     }
-    return new RefreshingS3CredentialsProvider(() => assumeRoleWithWebIdentity(identity, env), env.clock)
+    return new RefreshingCredentialsProvider(() => assumeRoleWithWebIdentity(identity, env), env.clock)
   }
   const { fetchS3KeysFromUrl, loadS3KeysFromFile } = await import('./s3-key-sources.ts')
   const file = configs['chronik.s3.credentials.file']
   const from = { url: configs['chronik.s3.credentials.url'], tokenFile: configs['chronik.s3.credentials.token.file'] }
   const read = () => (file === '' ? fetchS3KeysFromUrl(from, env) : loadS3KeysFromFile(file, env))
-  return new RefreshingS3CredentialsProvider(read, env.clock)
-}
-
-async function readCaCertificates(
-  configs: ObjectStoreConfigs,
-  { disk }: ObjectStoreEnv,
-): Promise<Uint8Array | undefined> {
-  const path = configs['chronik.s3.truststore.location']
-  if (path === '') return undefined
-  try {
-    return await readSmallFile(path, disk)
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error
-    throw new ObjectStoreError('refused', `chronik.s3.truststore.location: ${error.message}`)
-  }
+  return new RefreshingCredentialsProvider(read, env.clock)
 }

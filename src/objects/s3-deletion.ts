@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import type { S3Client } from './s3-client.ts'
-import { BAD_RESPONSE } from './s3-errors.ts'
+import { BAD_RESPONSE } from './store-failure.ts'
 import { deleteObjectsXml, xmlElementText, xmlElements } from './s3-xml.ts'
 
 /** S3's limit on keys per DeleteObjects request. */

@@ -7,7 +7,8 @@ import { Simulation } from '../env/sim/simulation.ts'
 import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { ObjectStoreError, type ObjectStoreErrorCode } from './object-store.ts'
-import { s3FailureOfResponse, type S3Failure } from './s3-errors.ts'
+import { s3FailureOfResponse } from './s3-errors.ts'
+import type { StoreFailure } from './store-failure.ts'
 import { xmlElements } from './s3-xml.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 
@@ -24,7 +25,7 @@ const error = (code: string, more = ''): string =>
   `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code><Message>it &amp; that</Message>${more}</Error>`
 
 test('error responses are classified', () => {
-  const meanings: readonly [number, string, ObjectStoreErrorCode, S3Failure['retry']][] = [
+  const meanings: readonly [number, string, ObjectStoreErrorCode, StoreFailure['retry']][] = [
     [404, error('NoSuchKey'), 'not-found', 'never'],
     [404, '', 'unavailable', 'soon'],
     [404, '<html>no such page</html>', 'refused', 'never'],

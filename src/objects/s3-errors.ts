@@ -1,34 +1,17 @@
 // What an error from S3 means: whether a retry may help, and what an operator can do about it.
 
-import type { NetError } from '../env/network.ts'
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
 import { parseS3Time } from './iso-time.ts'
 import { type ObjectStoreErrorCode, ObjectStoreError } from './object-store.ts'
 import type { S3Options } from './s3-options.ts'
 import { xmlElementText } from './s3-xml.ts'
-
-export interface S3Failure {
-  /** S3's error code, a network error code, or `BAD_RESPONSE`. */
-  readonly reason: string
-  readonly error: ObjectStoreError
-  /** When to retry. `at-once`: the client has a fix, such as a clock correction. `slowly`: the store is throttling requests. */
-  readonly retry: 'never' | 'at-once' | 'soon' | 'slowly'
-  /** From Retry-After. */
-  readonly afterMs?: number | undefined
-  /** The store's time, if it refused the request for clock skew. */
-  readonly storeTimeMs?: number | undefined
-  /** True if a retry with renewed credentials may succeed. */
-  readonly isAboutKeys?: boolean
-}
-
-/** The failure reason for a response that has a success status but invalid content. */
-export const BAD_RESPONSE = 'BadResponse'
+import { sanitizeServerText, type StoreFailure } from './store-failure.ts'
 
 type BucketLocation = Pick<S3Options, 'bucket' | 'endpoint' | 'region'>
 
 interface Meaning {
   readonly code: ObjectStoreErrorCode
-  readonly retry?: S3Failure['retry']
+  readonly retry?: StoreFailure['retry']
   readonly isAboutKeys?: boolean
   /** Advice for the operator, appended to the store's own error message. */
   readonly advice?: (place: BucketLocation, xml: string, bucketRegion?: string) => string
@@ -98,7 +81,7 @@ export function s3FailureOfResponse(
   answer: OutgoingAnswer,
   { doing, method }: { readonly doing: string; readonly method: string },
   place: BucketLocation,
-): S3Failure {
+): StoreFailure {
   const { status, headers } = answer
   const xml = new TextDecoder().decode(answer.body)
   const reason = xmlElementText(xml, 'Code') ?? reasonOf(status, method, xml)
@@ -121,13 +104,6 @@ export function s3FailureOfResponse(
   }
 }
 
-const FOREIGN_TEXT_MAX = 1000
-
-/** A server's text, made safe for a log line or a terminal. */
-export function sanitizeServerText(text: string): string {
-  return text.slice(0, FOREIGN_TEXT_MAX).replaceAll(/\p{C}+/gu, ' ')
-}
-
 /** Derives an error code for a response that has none, such as every response to HEAD. */
 function reasonOf(status: number, method: string, text: string): string {
   // A bare 404 means a missing object only for HEAD and DELETE. For a GET it may come from a load balancer without a backend.
@@ -143,32 +119,4 @@ function meaningOf(status: number, text: string): Meaning {
   const isTransient =
     status < 300 || status === 408 || (status === 404 && text === '') || (status >= 500 && status !== 501)
   return isTransient ? { code: 'unavailable', retry: 'soon' } : { code: 'refused' }
-}
-
-/** Builds the failure for a success response that is truncated or malformed. */
-export function s3FailureOfBadResponse(status: number, defect: string, doing: string): S3Failure {
-  const text = `${doing}: the store's response has status ${status}, but ${sanitizeServerText(defect)}`
-  return { reason: BAD_RESPONSE, error: new ObjectStoreError('unavailable', text), retry: 'soon' }
-}
-
-/** Classifies the network error of a request that got no response. */
-export function s3FailureOfNetError(error: NetError, doing: string, { endpoint }: BucketLocation): S3Failure {
-  const { code, message } = error
-  if (/CERT|UNABLE_TO/.test(code)) {
-    const advice = 'set chronik.s3.truststore.location to the certificate of its CA'
-    const said = `the TLS certificate of ${endpoint} is not trusted (${message}): ${advice}`
-    return refused('refused', 'never', said)
-  }
-  if (code === 'EINVAL' || code === 'EPROTO') {
-    const said = `${message}; check chronik.s3.endpoint (${endpoint}) and the credentials`
-    return refused('refused', 'never', said)
-  }
-  if (code === 'EMSGSIZE') {
-    return refused('refused', 'never', `${endpoint} sent more than was requested (${message})`)
-  }
-  return refused('unavailable', 'soon', `${endpoint} can not be reached (${message})`)
-
-  function refused(kind: ObjectStoreErrorCode, retry: S3Failure['retry'], said: string): S3Failure {
-    return { reason: code, error: new ObjectStoreError(kind, `${doing}: ${said}`), retry }
-  }
 }

@@ -1,14 +1,13 @@
 // Reads S3 credentials from an AWS-style credentials file, or from a cloud's credentials endpoint.
 
-import { DiskError } from '../env/disk.ts'
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingRequest } from '../env/outgoing-http.ts'
-import { readSmallFile } from '../env/small-file.ts'
 import { parseS3Time } from './iso-time.ts'
 import { ObjectStoreError } from './object-store.ts'
-import { sanitizeServerText } from './s3-errors.ts'
-import type { ExpiringS3Keys } from './s3-keys.ts'
+import { sanitizeServerText } from './store-failure.ts'
+import { type ExpiringKeys, readConfiguredFile } from './credentials.ts'
+import type { S3Keys } from './s3-signature.ts'
 
 const ANSWER_MS_MAX = 5_000
 const ANSWER_BYTES_MAX = 64 * 1024
@@ -17,7 +16,7 @@ const INSTANCE = /^(https?:\/\/[^/]+\/latest)\/meta-data\//
 const INSTANCE_TOKEN_SECONDS = 300
 
 /** Parses an AWS credentials file (`aws_access_key_id = …`). Uses the `default` profile, or else the first one. */
-export function parseAwsCredentialsFile(text: string): ExpiringS3Keys | undefined {
+export function parseAwsCredentialsFile(text: string): ExpiringKeys<S3Keys> | undefined {
   const profiles = text.split(/^(?=\s*\[)/m).filter((part) => part.includes('aws_access_key_id'))
   const profile = profiles.find((part) => /^\s*\[\s*default\s*\]/.test(part)) ?? profiles[0] ?? ''
   const value = (name: string): string | undefined =>
@@ -29,7 +28,7 @@ export function parseAwsCredentialsFile(text: string): ExpiringS3Keys | undefine
 }
 
 /** Fails with ObjectStoreError. */
-export async function loadS3KeysFromFile(path: string, env: Pick<Env, 'disk'>): Promise<ExpiringS3Keys> {
+export async function loadS3KeysFromFile(path: string, env: Pick<Env, 'disk'>): Promise<ExpiringKeys<S3Keys>> {
   const read = parseAwsCredentialsFile(await readConfiguredFile(path, 'chronik.s3.credentials.file', env))
   if (read !== undefined) return read
   throw new ObjectStoreError(
@@ -42,7 +41,7 @@ export async function loadS3KeysFromFile(path: string, env: Pick<Env, 'disk'>): 
 export async function fetchS3KeysFromUrl(
   { url, tokenFile }: { readonly url: string; readonly tokenFile: string },
   env: Pick<Env, 'disk' | 'outgoingHttp'>,
-): Promise<ExpiringS3Keys> {
+): Promise<ExpiringKeys<S3Keys>> {
   const setting = 'chronik.s3.credentials.url'
   const ask = async (at: string, more: Partial<OutgoingRequest> = {}): Promise<string> => {
     const bounds = { timeoutMs: ANSWER_MS_MAX, bytesMax: ANSWER_BYTES_MAX }
@@ -82,7 +81,7 @@ function withoutTokens(text: string, headers: OutgoingRequest['headers'] = {}): 
   return tokens.reduce<string>((left, token) => (token ? left.replaceAll(token, '[token]') : left), text)
 }
 
-function parseCredentialsResponse(text: string): ExpiringS3Keys | undefined {
+function parseCredentialsResponse(text: string): ExpiringKeys<S3Keys> | undefined {
   try {
     const told = JSON.parse(text) as Readonly<Record<string, unknown>>
     const { AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey, Token: token } = told
@@ -98,15 +97,5 @@ function parseCredentialsResponse(text: string): ExpiringS3Keys | undefined {
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof TypeError) return undefined
     throw error
-  }
-}
-
-/** Reads the text of a file that a config refers to. Fails with ObjectStoreError. */
-export async function readConfiguredFile(path: string, setting: string, { disk }: Pick<Env, 'disk'>): Promise<string> {
-  try {
-    return new TextDecoder().decode(await readSmallFile(path, disk))
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error
-    throw new ObjectStoreError('refused', `${setting}: ${error.message}`)
   }
 }

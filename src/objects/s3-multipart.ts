@@ -4,7 +4,7 @@ import type { OutgoingAnswer } from '../env/outgoing-http.ts'
 import type { ObjectBody } from './object-store.ts'
 import { checksumOf, chunksOf } from './s3-checksum.ts'
 import type { S3Client } from './s3-client.ts'
-import { headObject } from './s3-reading.ts'
+import { headObject } from './store-reading.ts'
 import { completeMultipartUploadXml, xmlElementText, isCompleteXmlDocument, type S3Part } from './s3-xml.ts'
 
 /** Base timeout for completing an upload. Some stores copy all parts before they respond. */

@@ -14,8 +14,9 @@ import type { TlsIdentity } from '../env/tls.ts'
 import { CONTRACT_PAGE_OBJECTS, assertObjectStoreError, objectStoreContract } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { type ObjectStore, ObjectStoreError, BODY_READ_BYTES_MAX } from './object-store.ts'
-import { S3Client, type S3Env } from './s3-client.ts'
-import { staticS3CredentialsProvider } from './s3-keys.ts'
+import { S3Client } from './s3-client.ts'
+import type { StoreClientEnv } from './store-client.ts'
+import { staticCredentialsProvider } from './credentials.ts'
 import type { S3Options } from './s3-options.ts'
 import { S3Store } from './s3-store.ts'
 import { SimS3 } from './testing/sim-s3.ts'
@@ -37,7 +38,7 @@ objectStoreContract('S3 over HTTP', (body) => overHttp((store) => body(store)))
 
 /** The real client over real sockets. */
 async function overHttp(
-  body: (store: ObjectStore, options: S3Options, env: S3Env) => Promise<void>,
+  body: (store: ObjectStore, options: S3Options, env: StoreClientEnv) => Promise<void>,
   tls?: TlsIdentity,
 ): Promise<void> {
   const clock = new NodeClock()
@@ -78,7 +79,7 @@ async function overHttp(
   const outgoingHttp = new NodeOutgoingHttp()
   const env = { clock, timers: new NodeTimers(), random: new NodeRandom(), outgoingHttp }
   try {
-    await body(new S3Store(new S3Client(options, staticS3CredentialsProvider(KEYS), env)), options, env)
+    await body(new S3Store(new S3Client(options, staticCredentialsProvider(KEYS), env)), options, env)
   } finally {
     server.closeAllConnections()
     server.close()
@@ -90,7 +91,7 @@ test('the TLS certificate of the store is verified against the configuration', a
   await overHttp(async (stranger, options, env) => {
     await assert.rejects(stranger.list(''), /is not trusted .* chronik\.s3\.truststore/)
     const known = { ...options, authorities: authority.certificate }
-    const store = new S3Store(new S3Client(known, staticS3CredentialsProvider(KEYS), env))
+    const store = new S3Store(new S3Client(known, staticCredentialsProvider(KEYS), env))
     await store.put('a', objectBody(testBytes(3 * BODY_READ_BYTES_MAX)))
     assert.equal((await store.get('a')).length, 3 * BODY_READ_BYTES_MAX)
   }, authority.identity('server'))

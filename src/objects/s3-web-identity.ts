@@ -6,9 +6,9 @@ import { NetError } from '../env/network.ts'
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
 import { parseS3Time } from './iso-time.ts'
 import { ObjectStoreError } from './object-store.ts'
-import { sanitizeServerText } from './s3-errors.ts'
-import { readConfiguredFile } from './s3-key-sources.ts'
-import type { ExpiringS3Keys } from './s3-keys.ts'
+import { sanitizeServerText } from './store-failure.ts'
+import { type ExpiringKeys, readConfiguredFile } from './credentials.ts'
+import type { S3Keys } from './s3-signature.ts'
 import { xmlElementText, isCompleteXmlDocument } from './s3-xml.ts'
 
 export interface WebIdentity {
@@ -29,7 +29,7 @@ const TRANSIENT: ReadonlySet<string> = new Set(['IDPCommunicationError', 'Thrott
 export async function assumeRoleWithWebIdentity(
   { endpoint, roleArn, tokenFile, authorities, usesProxy }: WebIdentity,
   env: Pick<Env, 'disk' | 'outgoingHttp'>,
-): Promise<ExpiringS3Keys> {
+): Promise<ExpiringKeys<S3Keys>> {
   const doing = `assume role ${roleArn} at ${endpoint}`
   // The file is read for every request, since Kubernetes rotates the token.
   const setting = 'chronik.s3.web.identity.token.file'
@@ -62,7 +62,7 @@ export async function assumeRoleWithWebIdentity(
   }
 }
 
-function credentialsOf({ status, body }: OutgoingAnswer): ExpiringS3Keys | undefined {
+function credentialsOf({ status, body }: OutgoingAnswer): ExpiringKeys<S3Keys> | undefined {
   const xml = new TextDecoder().decode(body)
   if (status !== 200 || !isCompleteXmlDocument(xml, 'AssumeRoleWithWebIdentityResponse')) return undefined
   const value = (name: string): string => xmlElementText(xml, name)?.trim() ?? ''

@@ -69,7 +69,7 @@ export class SelfTestingObjectStore implements ObjectStore {
     }
   }
 
-  /** See s3-abandoned-uploads.ts. Returns 0 for a directory store, which has no multipart uploads. */
+  /** See s3-abandoned-uploads.ts. Returns 0 for other stores than S3. */
   async abortAbandonedUploads(folder: string): Promise<number> {
     return (await this.#options.abortAbandonedUploads?.(folder)) ?? 0
   }

@@ -260,6 +260,18 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
       assert.equal(config['chronik.s3.credentials.file'], '/etc/chronik/object-store/credentials')
     },
   },
+  {
+    name: 'a backup in Azure, whose configs the nodes do not get',
+    values: {
+      backup: { run: 'backup', store: 'azure://backups', keySecret: 'backup-key' },
+      config: { 'chronik.azure.account.name': 'acme' },
+      objectStoreSecret: 'keys',
+    },
+    check: (rendered) => {
+      assert.equal(rendered.startOf(0).config['chronik.azure.account.name'], undefined)
+      assert.match(JSON.stringify(rendered.one('Deployment').template), /CHRONIK_AZURE_CREDENTIALS_FILE/)
+    },
+  },
   ...(['backup', 'restore'] as const).map((run) => ({
     name: `a pod for ${run}, which logs in as the administrator`,
     values: {

@@ -78,6 +78,7 @@ const CLIENT_SUITES = [
   'transactions consumer-protocol share-consumers redrive',
   'registry sql sql-kafka',
   'objects tiering store-versitygw store-seaweedfs store-rclone',
+  'store-azurite',
   'console iceberg-dev',
   'prometheus quickstart manual',
 ].map(compat)

@@ -89,6 +89,7 @@ spread:
 racks: []
 
 # A Secret whose key `credentials` is an AWS credentials file for the object store. For IAM roles, see docs/operations/object-stores.md.
+# With chronik.azure.account.name and no workload identity, it holds an account key or a SAS token instead.
 objectStoreSecret: ""
 
 # The ids of data directories that are lost for good, as the nodes print them (docs/operations/kubernetes.md). Changing it restarts no node.
@@ -113,7 +114,7 @@ apply:
 backup:
   # backup: a pod backs up continuously. restore: a job restores into this cluster. none: neither.
   run: none
-  # s3://bucket/prefix, reached with the chronik.s3.* configs. Empty: chronik.object.store.
+  # s3://bucket/prefix or azure://container/prefix, reached with the configs of that store. Empty: chronik.object.store.
   store: ""
   # Each cluster needs its own name in a store, including a cluster that was restored.
   name: cluster

@@ -55,7 +55,9 @@ export const icebergBrokerConfigs = {
     refuse: (text) =>
       text === '' || warehouseUrlOf(text) !== undefined
         ? undefined
-        : 'give s3://bucket/prefix, or an absolute path without . and .. segments and without % ? #',
+        : /^(azure|abfss?|wasbs?):/.test(text)
+          ? 'Iceberg tables cannot be stored in Azure: give s3://bucket/prefix, or the path of a shared directory'
+          : 'give s3://bucket/prefix, or an absolute path without . and .. segments and without % ? #',
   }),
 }
 
@@ -64,6 +66,7 @@ export function warehouseUrlOf(text: string): string | undefined {
   const url = (text.startsWith('/') ? `file://${text}` : text).replace(/\/$/, '')
   const address = parseObjectStoreUrl(url)
   if (address === undefined || url.length > WAREHOUSE_LENGTH_MAX || url.endsWith('/')) return undefined
+  if (address.kind === 'azure') return undefined
   return address.kind === 'directory' && /\/\.{0,2}(\/|$)|\p{Cc}/u.test(address.path) ? undefined : url
 }
 

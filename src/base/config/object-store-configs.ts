@@ -2,48 +2,44 @@
 // its plugins.
 
 import { isObjectName } from '../object-name.ts'
+import { azureConfigs, azureProblem } from './azure-configs.ts'
 import { booleanConfig, type ConfigValues, enumConfig, passwordConfig, stringConfig } from './definition.ts'
-
-const absolutePath = (path: string): string | undefined =>
-  path === '' || path.startsWith('/') ? undefined : 'give an absolute path'
+import { absolutePathProblem, endpointProblem, webAddressProblem } from './location-problems.ts'
 
 export type ObjectStoreAddress =
   | { readonly kind: 'directory'; readonly path: string }
   | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string }
+  | { readonly kind: 'azure'; readonly container: string; readonly prefix: string }
 
 /** Returns undefined for an invalid object store URL. The returned `prefix` is empty or ends with a slash. */
 export function parseObjectStoreUrl(address: string): ObjectStoreAddress | undefined {
   const path = /^file:\/\/(\/[^%?#]*[^/%?#])\/?$/.exec(address)?.[1]
   if (path !== undefined) return { kind: 'directory', path }
-  const [, bucket, prefix = ''] = /^s3:\/\/([\w.-]{3,255})(?:\/(.*?)\/?)?$/.exec(address) ?? []
+  const [, kind, bucket, prefix = ''] = /^(s3|azure):\/\/([\w.-]{3,255})(?:\/(.*?)\/?)?$/.exec(address) ?? []
   if (bucket === undefined || (prefix !== '' && !isObjectName(prefix))) return undefined
-  return { kind: 's3', bucket, prefix: prefix === '' ? '' : `${prefix}/` }
+  const folder = prefix === '' ? '' : `${prefix}/`
+  if (kind === 's3') return { kind, bucket, prefix: folder }
+  const isValid = bucket.length <= 63 && /^[a-z0-9]+(-[a-z0-9]+)*$/.test(bucket) && !folder.includes('./')
+  return isValid ? { kind: 'azure', container: bucket, prefix: folder } : undefined
 }
-
-function webAddressProblem(text: string, example: string): string | undefined {
-  if (text === '') return undefined
-  const url = URL.canParse(text) ? new URL(text) : undefined
-  const isWeb = url?.protocol === 'https:' || url?.protocol === 'http:'
-  return isWeb && `${url.username}${url.password}${url.search}` === '' ? undefined : `give ${example}`
-}
-
-const endpointProblem = (address: string): string | undefined =>
-  webAddressProblem(address, 'https://host') ??
-  (/^[^/]*\/\/[^/]*\/.+$/.test(address) ? 'leave out the path' : undefined)
 
 export const objectStoreConfigs = {
   'chronik.object.store': stringConfig({
     default: '',
     importance: 'high',
     documentation:
-      'The object store for tiered storage and backups, the same on all nodes: `s3://bucket`, `s3://bucket/prefix`, or ' +
-      '`file:///path` for a directory that all nodes share. The bucket or directory must exist. For a shared file system, ' +
+      'The object store for tiered storage and backups, the same on all nodes: `s3://bucket`, `s3://bucket/prefix`, ' +
+      '`azure://container/prefix`, or `file:///path` for a directory that all nodes share. ' +
+      'The bucket, container or directory must exist. For a shared file system, ' +
       'name a directory below the mount point, so that nothing is written while the file system is not mounted. An empty ' +
       'value means that the cluster has no object store.',
     refuse: (address) =>
       address === '' || parseObjectStoreUrl(address) !== undefined
         ? undefined
-        : 'give s3://bucket/prefix or file:///path; a prefix may contain letters, digits and _ = - .',
+        : address.startsWith('azure:')
+          ? 'give azure://container/prefix, with a container of 3 to 63 lowercase letters, digits and single hyphens; ' +
+            'a prefix may contain letters, digits and _ = - ., and no part of it may end with a dot'
+          : 'give azure://container/prefix, s3://bucket/prefix or file:///path; a prefix may contain letters, digits and _ = - .',
   }),
   'chronik.s3.endpoint': stringConfig({
     default: '',
@@ -71,7 +67,7 @@ export const objectStoreConfigs = {
     documentation:
       'A credentials file in the format of the AWS CLI (`aws_access_key_id = …`), instead of static credentials. The ' +
       'credentials file is reloaded every minute.',
-    refuse: absolutePath,
+    refuse: absolutePathProblem,
   }),
   'chronik.s3.credentials.url': stringConfig({
     default: '',
@@ -87,7 +83,7 @@ export const objectStoreConfigs = {
     documentation:
       'A file whose content is sent to `chronik.s3.credentials.url` as the Authorization header. EKS Pod Identity requires ' +
       'this token file.',
-    refuse: absolutePath,
+    refuse: absolutePathProblem,
   }),
   'chronik.s3.role.arn': stringConfig({
     default: '',
@@ -102,7 +98,7 @@ export const objectStoreConfigs = {
     documentation:
       'The file with the web identity token for `chronik.s3.role.arn`. The token file is read whenever the credentials are ' +
       'renewed. The default is the path at which EKS mounts the token.',
-    refuse: (path) => (path === '' ? 'give an absolute path' : absolutePath(path)),
+    refuse: (path) => (path === '' ? 'give an absolute path' : absolutePathProblem(path)),
   }),
   'chronik.s3.sts.endpoint': stringConfig({
     default: '',
@@ -159,8 +155,9 @@ export const objectStoreConfigs = {
     documentation:
       'A PEM file with the CA certificates to trust for S3 and STS. If no CA file is set, the well-known public CAs are ' +
       'trusted. The CA file is read at startup.',
-    refuse: absolutePath,
+    refuse: absolutePathProblem,
   }),
+  ...azureConfigs,
 }
 
 export type ObjectStoreConfigs = ConfigValues<typeof objectStoreConfigs>
@@ -173,6 +170,13 @@ export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): s
     const text = texts.get(name)?.trim() ?? ''
     return text !== '' && text !== objectStoreConfigs[name].defaultText
   }
+  const usesAzure = parseObjectStoreUrl(texts.get('chronik.object.store')?.trim() ?? '')?.kind === 'azure'
+  return (
+    azureProblem(usesAzure, (name) => (isSet(name) ? texts.get(name)!.trim() : undefined)) ?? s3Problem(texts, isSet)
+  )
+}
+
+function s3Problem(texts: ReadonlyMap<string, string | null>, isSet: (name: Name) => boolean): string | undefined {
   const names = Object.keys(objectStoreConfigs) as Name[]
   const user = ['chronik.object.store', 'chronik.iceberg.warehouse'].find(
     (name) => parseObjectStoreUrl(texts.get(name)?.trim() ?? '')?.kind === 's3',

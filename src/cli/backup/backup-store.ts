@@ -30,7 +30,7 @@ export interface ObjectStoreCliContext {
 }
 
 export function addStoreOptions(command: Command): Command {
-  const about = `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`
+  const about = `s3://bucket/prefix, azure://container/prefix, or a directory (default: ${STORE} from --config)`
   return addStoreConfigOptions(command.option('--store <address>', about))
 }
 
@@ -76,7 +76,7 @@ export async function objectStoreOpener(
   given: Omit<BackupStoreOptions, 'store'>,
   what: string,
 ): Promise<(address: string) => Promise<SelfTestingObjectStore>> {
-  const configured = await storeConfigTexts(world, given)
+  const configured = without('chronik.azure.', await storeConfigTexts(world, given), given)
   return async (address) => {
     const isS3 = parseObjectStoreUrl(address)?.kind === 's3'
     const texts = new Map([...(isS3 ? configured : []), [STORE, address]])
@@ -93,12 +93,19 @@ async function configsOf(world: ObjectStoreCliContext, given: BackupStoreOptions
   // A node's bucket configs do not apply when --store names a directory.
   const isDirectory = address !== undefined && parseObjectStoreUrl(address)?.kind === 'directory'
   const set = [...(given.set ?? []), ...(address === undefined ? [] : [`${STORE}=${address}`])]
-  const texts = await (isDirectory
+  const all = await (isDirectory
     ? storeConfigTexts({ ...world, environment: {} }, { set })
     : storeConfigTexts(world, { ...given, set }))
+  const isAzure = parseObjectStoreUrl(all.get(STORE)?.trim() ?? '')?.kind === 'azure'
+  const texts = without(isAzure ? 'chronik.s3.' : 'chronik.azure.', all, given)
   const problem = objectStoreProblem(texts)
   if (problem !== undefined) throw usageError(problem)
   return resolveBrokerConfigs({ staticBroker: texts })
+}
+
+/** Drops a node's configs for another kind of store. Those of `--set` stay, so that they are refused. */
+function without(prefix: string, texts: Map<string, string>, { set = [] }: BackupStoreOptions): Map<string, string> {
+  return new Map([...texts].filter(([name]) => !name.startsWith(prefix) || set.some((one) => one.startsWith(name))))
 }
 
 async function storeConfigTexts(world: ObjectStoreCliContext, given: BackupStoreOptions): Promise<Map<string, string>> {

@@ -64,6 +64,11 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
   writeFileSync(config, 'chronik.object.store = "s3://bucket"\nchronik.s3.region = "here"\n')
   assert.equal((await run(`backup list --store STORE --config ${config}`)).code, 0)
 
+  const azure = `backup list --store azure://box --config ${config} --set chronik.azure.account.name=acme`
+  const keyless = `${azure} --set chronik.azure.endpoint=http://127.0.0.1 --set chronik.azure.credentials.file=${config}`
+  assert.match((await run(keyless)).said, /must contain an account key or a SAS token/)
+  assert.match((await run(`${keyless} --set chronik.s3.encryption=AES256`)).said, /encryption has no effect/)
+
   writeFileSync(join(directory.path, 'key'), 'another key\n')
   const shut = await run('backup verify --store STORE --key-file KEY')
   assert.deepEqual([shut.code, /encrypted with a different one/.test(shut.out)], [1, true])

@@ -7,7 +7,7 @@ import type { Simulation } from '../../env/sim/simulation.ts'
 import type { AnswerOutgoing, ArrivedRequest, SimAnswer } from '../../env/sim/sim-outgoing-http.ts'
 import type { ObjectStore } from '../object-store.ts'
 import { S3Client } from '../s3-client.ts'
-import { staticS3CredentialsProvider, type S3CredentialsProvider } from '../s3-keys.ts'
+import { staticCredentialsProvider, type CredentialsProvider } from '../credentials.ts'
 import type { S3Keys } from '../s3-signature.ts'
 import { S3_MULTIPART_PART_BYTES, type S3Options } from '../s3-options.ts'
 import { S3Store } from '../s3-store.ts'
@@ -82,7 +82,7 @@ export class SimS3 {
   storeOf(
     env: Env,
     options: Partial<S3Options> = {},
-    keysFrom: (keys: S3Keys) => S3CredentialsProvider = staticS3CredentialsProvider,
+    keysFrom: (keys: S3Keys) => CredentialsProvider<S3Keys> = staticCredentialsProvider,
   ): ObjectStore {
     const client = new S3Client(
       {

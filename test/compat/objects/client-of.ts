@@ -1,8 +1,11 @@
-// Creates Chronik's S3 client for a test server.
+// Creates Chronik's clients for the test servers.
 
+import { resolveBrokerConfigs } from '../../../src/base/config/resolve.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import type { AzureClient } from '../../../src/objects/azure/azure-client.ts'
+import { openAzureClient } from '../../../src/objects/azure/open-azure.ts'
 import { S3Client } from '../../../src/objects/s3-client.ts'
-import { staticS3CredentialsProvider } from '../../../src/objects/s3-keys.ts'
+import { staticCredentialsProvider } from '../../../src/objects/credentials.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { ACCESS_KEY, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 
@@ -21,6 +24,21 @@ export function createTestS3Client(own: Pick<S3Options, 'endpoint' | 'bucket'> &
     pageObjects: 1000,
     ...own,
   }
-  const keys = staticS3CredentialsProvider({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
+  const keys = staticCredentialsProvider({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
   return new S3Client(options, keys, nodeEnv())
+}
+
+export function createTestAzureClient(
+  configs: Readonly<Record<string, string>>,
+  place: Parameters<typeof openAzureClient>[1],
+): Promise<AzureClient> {
+  return openAzureClient(resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configs)) }), place, nodeEnv())
+}
+
+export async function createAzureContainer(
+  configs: Readonly<Record<string, string>>,
+  container: string,
+): Promise<void> {
+  const client = await createTestAzureClient(configs, { container, prefix: '' })
+  await client.send({ doing: 'create the container', method: 'PUT', query: { restype: 'container' }, body: '' })
 }

@@ -18,7 +18,7 @@ import { objectBody } from '../../../src/objects/object-body.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../src/objects/object-store.ts'
 import { openObjectStore } from '../../../src/objects/open-object-store.ts'
 import { S3Client } from '../../../src/objects/s3-client.ts'
-import { staticS3CredentialsProvider } from '../../../src/objects/s3-keys.ts'
+import { staticCredentialsProvider } from '../../../src/objects/credentials.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
 import { parseProgramArguments } from '../../../harness/command-line.ts'
@@ -60,7 +60,7 @@ function storeWith(own: Partial<S3Options> = {}, keys: Partial<typeof KEYS> = {}
     pageObjects: CONTRACT_PAGE_OBJECTS,
     ...own,
   }
-  const source = staticS3CredentialsProvider({ ...KEYS, sessionToken: undefined, ...keys })
+  const source = staticCredentialsProvider({ ...KEYS, sessionToken: undefined, ...keys })
   return new S3Store(new S3Client(options, source, env))
 }
 

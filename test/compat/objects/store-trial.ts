@@ -1,4 +1,4 @@
-// Tests tiered storage and backup of a three-node cluster against one S3 server, while killing nodes, the server and commands.
+// Tests tiered storage and backup of a three-node cluster against one object store, while killing nodes, the server and commands.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync } from 'node:fs'
@@ -11,11 +11,9 @@ import { runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
-import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../../harness/s3/object-server.ts'
-import { createTestS3Client } from './client-of.ts'
-import { S3_SERVER_PORT_COUNT, type ServerKind } from '../../../harness/s3/server-commands.ts'
+import { S3_SERVER_PORT_COUNT } from '../../../harness/s3/server-commands.ts'
+import { type TrialStore, type TrialStoreKind, trialStoreOf } from './trial-stores.ts'
 
-export const BUCKET = 'trial'
 export const FIXTURE_PORT_COUNT = PORTS_PER_CLUSTER + S3_SERVER_PORT_COUNT
 
 const TOPIC = 'orders'
@@ -38,33 +36,29 @@ function recordOf(partition: number, offset: number): string {
 }
 
 export class ObjectStoreFixture {
-  readonly endpoint: string
+  readonly objects: TrialStore
   readonly #directory: string
   readonly #portBase: number
-  readonly #server: ObjectServer
   #cluster: ClusterProcesses
   #command: BackgroundCliProcess | undefined
   /** The records read from the original cluster, by partition, for comparison with the restored cluster. */
   #original: readonly (readonly string[])[] = []
 
-  constructor(kind: ServerKind, directory: string, portBase: number) {
+  constructor(kind: TrialStoreKind, directory: string, portBase: number) {
     mkdirSync(directory, { recursive: true })
-    const port = portBase + PORTS_PER_CLUSTER
-    this.endpoint = `http://127.0.0.1:${port}`
     this.#directory = directory
     this.#portBase = portBase
-    this.#server = new ObjectServer({ kind, directory: path.join(directory, 'server'), port })
+    this.objects = trialStoreOf(kind, path.join(directory, 'server'), portBase + PORTS_PER_CLUSTER)
     this.#cluster = this.#newCluster('original')
   }
 
   async startServer(): Promise<void> {
-    await this.#server.start()
-    const client = createTestS3Client({ endpoint: this.endpoint, bucket: BUCKET })
-    await client.send({ doing: 'create the bucket', method: 'PUT' })
+    await this.objects.server.start()
+    await this.objects.createBucket()
   }
 
   /**
-   * Produces in rounds, killing either the S3 server or a node and the backup process in each. Then reads all records, mostly from
+   * Produces in rounds, killing either the object store or a node and the backup process in each. Then reads all records, mostly from
    * tiered storage.
    */
   async tier(): Promise<void> {
@@ -80,7 +74,7 @@ export class ObjectStoreFixture {
     await this.#untilTiered()
     // Restart the nodes too, so that nothing is served from their caches.
     await Promise.all(cluster.ids.map((id) => cluster.kill(id)))
-    await this.#restartServer()
+    await this.objects.server.interrupt()
     await cluster.open()
     this.#original = await this.#readAll()
   }
@@ -93,7 +87,7 @@ export class ObjectStoreFixture {
     await this.#run(['backup', 'verify'], this.#store)
   }
 
-  /** Restores the backup into a new cluster. The first restore attempt is killed midway, and the S3 server is killed during the second. */
+  /** Restores the backup into a new cluster. The first restore attempt is killed midway, and the store during the second. */
   async restore(): Promise<void> {
     check(this.#original.length > 0, 'the tiering test must pass first')
     await this.#killCommand()
@@ -110,7 +104,7 @@ export class ObjectStoreFixture {
     await this.#killCommand()
     await Promise.all([
       this.#run(['restore'], [...this.#bootstrap, ...this.#store]),
-      sleep(1000).then(() => this.#restartServer()),
+      sleep(1000).then(() => this.objects.server.interrupt()),
     ])
     await this.#untilTiered()
     const restored = await this.#readAll()
@@ -123,22 +117,17 @@ export class ObjectStoreFixture {
   async close(): Promise<void> {
     await this.#command?.kill()
     await this.#cluster.close()
-    await this.#server.stop()
+    await this.objects.server.stop()
   }
 
   async #kill(round: number): Promise<void> {
     await sleep(200 * round)
-    if (round % 2 === 1) return this.#restartServer()
+    if (round % 2 === 1) return this.objects.server.interrupt()
     const node = 1 + round / 2
     await this.#cluster.kill(node)
     await this.#cluster.start(node)
     await this.#killCommand()
     this.#begin('backup')
-  }
-
-  async #restartServer(): Promise<void> {
-    await this.#server.stop()
-    await this.#server.start()
   }
 
   async #produce(partition: number, round: number): Promise<void> {
@@ -178,12 +167,12 @@ export class ObjectStoreFixture {
   }
 
   #newCluster(name: string): ClusterProcesses {
-    const own = [`chronik.object.store=s3://${BUCKET}/tiers`, 'log.retention.check.interval.ms=1000']
+    const own = [`chronik.object.store=${this.objects.url}/tiers`, 'log.retention.check.interval.ms=1000']
     return new ClusterProcesses({
       directory: path.join(this.#directory, name),
       nodes: 3,
       portBase: this.#portBase,
-      settings: [...this.#s3, ...own.flatMap((setting) => ['--set', setting])],
+      settings: [...this.#configs, ...own.flatMap((setting) => ['--set', setting])],
     })
   }
 
@@ -223,15 +212,11 @@ export class ObjectStoreFixture {
     return [...this.#bootstrap, ...this.#http]
   }
 
-  get #s3(): readonly string[] {
-    return [
-      `chronik.s3.endpoint=${this.endpoint}`,
-      `chronik.s3.access.key.id=${ACCESS_KEY}`,
-      `chronik.s3.secret.access.key=${SECRET_KEY}`,
-    ].flatMap((setting) => ['--set', setting])
+  get #configs(): readonly string[] {
+    return Object.entries(this.objects.configs).flatMap(([name, value]) => ['--set', `${name}=${value}`])
   }
 
   get #store(): readonly string[] {
-    return ['--store', `s3://${BUCKET}/safe`, ...this.#s3]
+    return ['--store', `${this.objects.url}/safe`, ...this.#configs]
   }
 }

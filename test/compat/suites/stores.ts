@@ -1,14 +1,13 @@
-// Tiered storage, backup and restore against three real S3 servers, with kills. Every record is compared.
+// Tiered storage, backup and restore against three real S3 servers and Azure's emulator, with kills. Every record is compared.
 
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
 import { SERVER_KINDS, type ServerKind } from '../../../harness/s3/server-commands.ts'
-import { BUCKET, ObjectStoreFixture, FIXTURE_PORT_COUNT } from '../objects/store-trial.ts'
+import { ObjectStoreFixture, FIXTURE_PORT_COUNT } from '../objects/store-trial.ts'
 import type { Suite } from '../suite.ts'
 import { type SuiteDependency } from '../needs.ts'
 
-const CONTRACT = path.resolve(import.meta.dirname, '../objects/endpoint-contract.ts')
 const TEST_MS_MAX = 600_000
 const NEEDS: Readonly<Record<ServerKind, SuiteDependency>> = {
   versitygw: 's3-server',
@@ -16,10 +15,10 @@ const NEEDS: Readonly<Record<ServerKind, SuiteDependency>> = {
   rclone: 'rclone',
 }
 
-/** One suite per S3 server. A suite's tests depend on each other and must run in order. */
-export const objectStoreSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
+/** One suite per server. A suite's tests depend on each other and must run in order. */
+export const objectStoreSuites: readonly Suite[] = [...SERVER_KINDS, 'Azurite' as const].map((kind) => ({
   name: `store-${kind.toLowerCase()}`,
-  needs: [NEEDS[kind], 'kcat'],
+  needs: kind === 'Azurite' ? ['kcat'] : [NEEDS[kind], 'kcat'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
     const directory = path.join(context.directory, kind)
@@ -27,7 +26,7 @@ export const objectStoreSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
     context.afterSuite(() => trial.close())
     await trial.startServer()
     return [
-      { name: 'it does what the S3 client relies on', run: () => contract(trial) },
+      { name: 'it does what the client relies on', run: () => contract(trial) },
       { name: 'tiered records survive kills of nodes and of the server', run: () => trial.tier() },
       { name: 'a backup that was killed is completed and verified', run: () => trial.backUp() },
       { name: 'a restore that was killed brings back every record', run: () => trial.restore() },
@@ -35,9 +34,8 @@ export const objectStoreSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
   },
 }))
 
-async function contract({ endpoint }: ObjectStoreFixture): Promise<void> {
-  const where = ['--endpoint', endpoint, '--bucket', BUCKET]
-  const done = await run(process.execPath, [CONTRACT, ...where], { timeoutMs: TEST_MS_MAX })
+async function contract({ objects }: ObjectStoreFixture): Promise<void> {
+  const done = await run(process.execPath, objects.contract, { timeoutMs: TEST_MS_MAX })
   const said = done.stdout.toString()
   check(done.code === 0, `${said.slice(said.indexOf('failing tests')).slice(0, 5_000)}${done.stderr}`)
   check(/^ℹ pass [1-9]/m.test(said), `no test has run:\n${said}`)

@@ -13,6 +13,9 @@ The template of a pod that runs one `chronik` command as the cluster's administr
 {{- $folder := .secretFolder | default .name -}}
 metadata:
   labels: {{- include "chronik.clientSelector" (list .root .name) | nindent 4 }}
+    {{- if and (has .name (list "backup" "restore")) (hasKey ($values.config | default dict) "chronik.azure.client.id") }}
+    azure.workload.identity/use: "true"
+    {{- end }}
 spec:
   serviceAccountName: {{ $values.serviceAccount.name | default .root.Release.Name }}
   automountServiceAccountToken: false

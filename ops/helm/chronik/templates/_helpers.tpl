@@ -95,7 +95,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $_ := set $settings "chronik.cluster.encryption" "required" -}}
 {{- end -}}
 {{- if .Values.objectStoreSecret -}}
-{{- $_ := set $settings "chronik.s3.credentials.file" "/etc/chronik/object-store/credentials" -}}
+{{- $own := .Values.config | default dict -}}
+{{- $isAzure := and (hasKey $own "chronik.azure.account.name") (not (hasKey $own "chronik.azure.client.id")) -}}
+{{- $_ := set $settings (ternary "chronik.azure.credentials.file" "chronik.s3.credentials.file" $isAzure) "/etc/chronik/object-store/credentials" -}}
 {{- end -}}
 {{- $config := .Values.config | default dict -}}
 {{- $settings = mergeOverwrite $settings $config -}}
@@ -161,12 +163,17 @@ ignores all soft ones on a machine that lacks the label of one of them, as machi
 {{- end }}
 {{- end }}
 
-{{/* A node refuses S3 settings unless its own store or warehouse is S3. If only the backup goes to S3, only the backup's pod gets them. */}}
+{{/* A node refuses the settings of a kind of store that it does not use. If only the backup uses that kind, only the backup's pod gets them. */}}
 {{- define "chronik.nodeStoreVariables" -}}
 {{- $settings := include "chronik.settings" . | fromJson -}}
-{{- $usesS3 := or (hasPrefix "s3://" (get $settings "chronik.object.store")) (hasPrefix "s3://" (get $settings "chronik.iceberg.warehouse")) -}}
-{{- if and (hasPrefix "s3://" (.Values.backup.store | default "")) (not $usesS3) -}}
-{{- $settings = pick $settings "chronik.object.store" -}}
+{{- range $kind := list "s3" "azure" -}}
+{{- $scheme := printf "%s://" $kind -}}
+{{- $isUsed := or (hasPrefix $scheme (get $settings "chronik.object.store")) (hasPrefix $scheme (get $settings "chronik.iceberg.warehouse")) -}}
+{{- if and (hasPrefix $scheme ($.Values.backup.store | default "")) (not $isUsed) -}}
+{{- range $name := keys $settings -}}
+{{- if hasPrefix (printf "chronik.%s." $kind) $name }}{{ $_ := unset $settings $name }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{ include "chronik.storeVariables" $settings }}
 {{- end }}
@@ -183,7 +190,7 @@ ignores all soft ones on a machine that lacks the label of one of them, as machi
 
 {{/* Whether a setting is one of the object store, which "chronik backup" must know, too. */}}
 {{- define "chronik.isOfStore" -}}
-{{ if or (hasPrefix "chronik.s3." .) (eq . "chronik.object.store") }}yes{{ end }}
+{{ if or (hasPrefix "chronik.s3." .) (hasPrefix "chronik.azure." .) (eq . "chronik.object.store") }}yes{{ end }}
 {{- end }}
 
 {{- define "chronik.image" -}}

@@ -5,7 +5,7 @@ import { Pruner } from '../../../../src/backup/pruner.ts'
 import { minProducerIdOfCluster, RESTORED_PRODUCER_ID_MIN } from '../../../../src/base/producer-id-leap.ts'
 import { COMMANDS } from '../../../../src/controller/command-table.ts'
 import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
-import { S3Client } from '../../../../src/objects/s3-client.ts'
+import { StoreClient } from '../../../../src/objects/store-client.ts'
 import { S3Store } from '../../../../src/objects/s3-store.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
 import * as header from '../../../../src/records/batch-header.ts'
@@ -58,7 +58,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     needs: { step: 'failedCompletion' },
     plant: () =>
       all(
-        replaceMethod(S3Client.prototype, 'trySend', (_self, original, [request]) => {
+        replaceMethod(StoreClient.prototype, 'trySend', (_self, original, [request]) => {
           const { result, ...unchecked } = request
           return original(result === 'CompleteMultipartUploadResult' ? unchecked : request)
         }),

@@ -1,7 +1,8 @@
 // Backup, restore, clones and trims as operators use them, against an object store that misbehaves. The primary cluster is the main
 // cluster if there is one, and the backup then holds the other features' topics too.
 
-import { S3Client } from '../../../../src/objects/s3-client.ts'
+import type { S3Client } from '../../../../src/objects/s3-client.ts'
+import { StoreClient } from '../../../../src/objects/store-client.ts'
 import { clearStoreFaults } from '../../faults/store-faults.ts'
 import type { Feature } from '../../world/feature.ts'
 import { replaceMethod } from '../../world/replace.ts'
@@ -89,7 +90,7 @@ export const operators: Feature = {
  * alone. Returns an undo function.
  */
 function shrinkUploadParts(partBytes: number): () => void {
-  return replaceMethod(S3Client.prototype, 'trySend', (self, original, args) => {
+  return replaceMethod(StoreClient.prototype as S3Client, 'trySend', (self, original, args) => {
     if (self.options.prefix === '') Object.assign(self.options, { partBytes })
     return original(...args)
   })

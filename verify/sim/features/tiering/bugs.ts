@@ -3,10 +3,11 @@
 import { asOffset } from '../../../../src/base/brand.ts'
 import type { ConditionalTierChange } from '../../../../src/controller/change-tiers.ts'
 import { COMMANDS } from '../../../../src/controller/command-table.ts'
-import type { ObjectBody } from '../../../../src/objects/object-store.ts'
-import { S3Client } from '../../../../src/objects/s3-client.ts'
+import { type ObjectBody, ObjectStoreError } from '../../../../src/objects/object-store.ts'
+import { StoreClient } from '../../../../src/objects/store-client.ts'
 import { S3Store } from '../../../../src/objects/s3-store.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
+import { BucketMonitor } from '../../../../src/tiering/bucket-monitor.ts'
 import { FencedObjectStore } from '../../../../src/tiering/fenced-object-store.ts'
 import { decodeManifest } from '../../../../src/tiering/manifest-codec.ts'
 import { TOPICS_FOLDER } from '../../../../src/tiering/object-names.ts'
@@ -107,7 +108,24 @@ export const TIER_BUGS: readonly Bug[] = [
     provoke: ({ cluster }) => {
       for (const { host } of cluster.nodes) host.skewMs = -HOUR_MS
     },
-    plant: () => replaceMethod(S3Client.prototype, 'clockSkewMsOf', () => 0),
+    plant: () => replaceMethod(StoreClient.prototype, 'clockSkewMsOf', () => 0),
+  },
+  {
+    name: 'bucket-never-checked',
+    what: 'no node looks for objects that the bucket has lost',
+    nodes: 3,
+    needs: { tiers: true },
+    plant: () => replaceMethod(BucketMonitor.prototype, 'start', () => {}),
+  },
+  {
+    name: 'outage-taken-for-loss',
+    what: 'an object that the store fails to return counts as missing',
+    nodes: 3,
+    needs: { tiers: true, storeFaults: ['store-forbidden'] },
+    plant: () =>
+      replaceMethod(FencedObjectStore.prototype, 'get', (_self, original, [name, range]) =>
+        original(name, range).catch(() => Promise.reject(new ObjectStoreError('not-found', name))),
+      ),
   },
 ]
 

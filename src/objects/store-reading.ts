@@ -3,9 +3,10 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
+import { checkObjectName } from './checked-name.ts'
 import { type ByteRange, GET_BYTES_MAX, ObjectStoreError } from './object-store.ts'
-import { CRC_HEADER, crc32cText } from './s3-checksum.ts'
-import { isWholeObjectResponse, type S3Client } from './s3-client.ts'
+import { crc32cText } from './s3-checksum.ts'
+import { isWholeObjectResponse, type StoreClient } from './store-client.ts'
 
 export interface ObjectHead {
   readonly bytes: number
@@ -13,20 +14,42 @@ export interface ObjectHead {
   readonly crc32c: string | undefined
 }
 
-/** HeadObject. Undefined if there is no such object. */
-export async function headObject(client: S3Client, name: string, doing: string): Promise<ObjectHead | undefined> {
+/** Implements `ObjectStore.get`. */
+export async function getObject(client: StoreClient, name: string, range?: ByteRange): Promise<Uint8Array> {
+  checkObjectName(name)
+  if (range === undefined) return getWhole(client, name)
+  return range.to <= range.from ? new Uint8Array() : getRange(client, name, range)
+}
+
+/** Checks that the store holds the object as written, because callers then delete their local data. Returns the mismatch, if any. */
+export async function defectOfStored(
+  client: StoreClient,
+  name: string,
+  written: { readonly bytes: number; readonly crc32c?: string },
+): Promise<string | undefined> {
+  const head = await headObject(client, name, `confirm the write of ${name}`)
+  if (head === undefined) return 'the object does not exist afterwards'
+  if (head.bytes !== written.bytes) {
+    return `the stored object has ${head.bytes} bytes instead of ${written.bytes}`
+  }
+  const isOther = head.crc32c !== undefined && head.crc32c !== written.crc32c
+  return isOther ? 'the stored object has another checksum' : undefined
+}
+
+/** Undefined if there is no such object. */
+export async function headObject(client: StoreClient, name: string, doing: string): Promise<ObjectHead | undefined> {
   const outcome = await client.trySend({
     doing,
     method: 'HEAD',
     name,
     defectOf: (answer) => (lengthOf(answer) === undefined ? 'it has no Content-Length' : undefined),
   })
-  if ('status' in outcome) return { bytes: lengthOf(outcome)!, crc32c: outcome.headers[CRC_HEADER] }
-  if (outcome.reason === 'NoSuchKey') return undefined
+  if ('status' in outcome) return { bytes: lengthOf(outcome)!, crc32c: outcome.headers[client.crcHeader] }
+  if (outcome.error.code === 'not-found') return undefined
   throw outcome.error
 }
 
-export async function getObject(client: S3Client, name: string): Promise<Uint8Array> {
+async function getWhole(client: StoreClient, name: string): Promise<Uint8Array> {
   const doing = `read ${name}`
   const { body } = await client.send({
     doing,
@@ -35,13 +58,13 @@ export async function getObject(client: S3Client, name: string): Promise<Uint8Ar
     bytesMax: GET_BYTES_MAX,
     defectOf: async (answer) => {
       const actual = crc32cText(crc32c(answer.body))
-      if (answer.headers[CRC_HEADER] === actual) return undefined
+      if (answer.headers[client.crcHeader] === actual) return undefined
       // The checksum is missing or wrong. Compare sizes to tell a truncated response, which is retried, from a damaged object.
       const head = await existingHead(client, name, doing)
       if (head.bytes !== answer.body.length) {
         return `it has ${answer.body.length} of the object's ${head.bytes} bytes`
       }
-      if ((answer.headers[CRC_HEADER] ?? head.crc32c ?? actual) === actual) return undefined
+      if ((answer.headers[client.crcHeader] ?? head.crc32c ?? actual) === actual) return undefined
       throw new ObjectStoreError('corrupt', `${doing}: the object does not match its checksum`)
     },
   })
@@ -49,7 +72,7 @@ export async function getObject(client: S3Client, name: string): Promise<Uint8Ar
 }
 
 /** Reads a byte range of an object. `range` must not be empty. */
-export async function getObjectRange(client: S3Client, name: string, range: ByteRange): Promise<Uint8Array> {
+async function getRange(client: StoreClient, name: string, range: ByteRange): Promise<Uint8Array> {
   const doing = `read ${name}`
   const outcome = await client.trySend({
     doing,
@@ -87,10 +110,10 @@ function defectOfWhole(answer: OutgoingAnswer, { from, to }: ByteRange, { bytes 
   return `bytes ${from}-${to - 1} were requested, and it has neither a Content-Range nor the whole object`
 }
 
-async function existingHead(client: S3Client, name: string, doing: string): Promise<ObjectHead> {
+async function existingHead(client: StoreClient, name: string, doing: string): Promise<ObjectHead> {
   const head = await headObject(client, name, doing)
   if (head !== undefined) return head
-  // The object may just have been deleted. Report a retriable error; the next attempt then gets NoSuchKey.
+  // The object may just have been deleted. Report a retriable error; the next attempt then finds it missing.
   throw new ObjectStoreError('unavailable', `${doing}: GET finds the object, but HEAD does not`)
 }
 
