@@ -41,7 +41,7 @@ export type WantedLog = BackedUpLog & Pick<PartitionSummary, 'logStart'>
 
 interface ViewOptions {
   readonly usesLatestOffsets?: boolean
-  readonly cut?: BackupCut
+  readonly cut?: BackupCut | undefined
   /** All views of one chain share its summary. */
   readonly shared?: { summary?: BaseSummary }
 }
@@ -109,7 +109,10 @@ export class PointInTimeBackupView {
     for await (const { object } of this.chunks()) {
       // Otherwise the chunk is from a concurrent writer whose chain was abandoned.
       if (object === tail.head.object)
-        return new PointInTimeBackupView(this.#store, tail, this.cut && { cut: this.cut })
+        return new PointInTimeBackupView(this.#store, tail, {
+          usesLatestOffsets: this.usesLatestOffsets,
+          cut: this.cut,
+        })
     }
     return undefined
   }

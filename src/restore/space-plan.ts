@@ -8,7 +8,6 @@ import type { BackupScanOptions } from './backup-scan.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import {
   BackupCompactor,
-  type CompactionChoice,
   type CompactionOutcomes,
   hasIcebergTable,
   type TopicCompaction,
@@ -23,6 +22,7 @@ import {
 import type { EffectiveConfigs } from './effective-configs.ts'
 import { namesOf } from './plan-warnings.ts'
 import type { RestoreFailure } from './restore-failures.ts'
+import type { CompactionChoice } from './restored-from.ts'
 
 /** While disk space is ample, a smaller topic is not worth reading twice. */
 const TOPIC_BYTES_MIN = 64 * 1024 * 1024
@@ -32,7 +32,8 @@ const TOPIC_BYTES_MIN = 64 * 1024 * 1024
  */
 const STEPS = [
   { above: 1 / 4, tails: 1 / 8, expiresTombstones: false },
-  { above: 1 / 2, tails: 1 / 64, expiresTombstones: true },
+  { above: 1 / 2, tails: 1 / 64, expiresTombstones: 'read' },
+  { above: 3 / 4, tails: 1 / 64, expiresTombstones: true },
 ] as const
 /** If other topics fill the disk, compacting small ones would not help. */
 const SPARE_SHARE_MIN = 1 / 64

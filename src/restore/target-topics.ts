@@ -11,7 +11,7 @@ import { createTopics } from '../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
 import { type TopicToRestore, RESTORED_FROM_CONFIG_NAME, RESTORING_CONFIG_NAME, withConfigs } from './chosen-topics.ts'
-import { COMPACTION_MARK } from './compaction/topic-compaction.ts'
+import { formatRestoredFrom, parseRestoredFrom, type RestoredFrom } from './restored-from.ts'
 
 const AT_ONCE = 100
 /** Bounds one CreateTopics request, because the controller applies a single timeout to all of it. */
@@ -20,19 +20,13 @@ const TOPIC = 2
 const DELETE = 1
 
 /** A topic's restore state, as recorded in its configs. */
-export interface TopicRestoreState {
-  /** The topic's id in the backup, or '' if the topic was not created by a restore. */
-  readonly formerId: string
-  /** The id of the cut at which the topic is restored, or '' for none. */
-  readonly cutId: string
+export interface TopicRestoreState extends RestoredFrom {
   readonly isRestoring: boolean
 }
 
-const CUT_SEPARATOR = ' cut='
-
 /** Records the cut in the topic's configs, so that a resumed restore uses the same one. */
 export const withCutId = (topic: TopicToRestore, cutId: string): TopicToRestore =>
-  withConfigs(topic, { [RESTORED_FROM_CONFIG_NAME]: `${topic.formerId}${CUT_SEPARATOR}${cutId}` })
+  withConfigs(topic, { [RESTORED_FROM_CONFIG_NAME]: formatRestoredFrom({ formerId: topic.formerId, cutId }) })
 
 /** Returns the restore state of the topics that exist, by name. Throws KafkaError or RequestError, like every function in this file. */
 export async function describeRestoreStates(
@@ -58,10 +52,7 @@ export async function describeRestoreStates(
     for (const { resourceName, configs } of results) {
       const valueOf = (key: string): string => configs.find(({ name }) => name === key)?.value ?? ''
       const isRestoring = valueOf(RESTORING_CONFIG_NAME) === 'true'
-      const [formerId = '', cutId = ''] = valueOf(RESTORED_FROM_CONFIG_NAME)
-        .replace(COMPACTION_MARK, '')
-        .split(CUT_SEPARATOR)
-      made.set(resourceName, { formerId, cutId, isRestoring })
+      made.set(resourceName, { ...parseRestoredFrom(valueOf(RESTORED_FROM_CONFIG_NAME)), isRestoring })
     }
   }
   return made

@@ -50,11 +50,21 @@ export function diskSpaceText({ space: { neededBytes, smallestDisk: disk } }: Pi
   return `disk space: a node needs about ${bytesText(neededBytes)}; ${available}`
 }
 
-function summarizeCompactions({ begun, missing, space }: RestorePlan) {
+function summarizeCompactions({ begun, missing, space }: Pick<RestorePlan, 'begun' | 'missing' | 'space'>) {
   return [...begun, ...missing].flatMap(({ name: topic, formerId }) => {
     const results = [...(space.compactions.get(formerId)?.partitions.values() ?? [])]
-    const sumOf = (field: 'records' | 'tombstones'): number => results.reduce((sum, one) => sum + one[field], 0)
-    return results.length === 0 ? [] : [{ topic, records: sumOf('records'), tombstones: sumOf('tombstones') }]
+    const sumOf = (field: 'records' | 'tombstones' | 'unreadTombstones'): number =>
+      results.reduce((sum, one) => sum + one[field], 0)
+    return results.length === 0
+      ? []
+      : [
+          {
+            topic,
+            records: sumOf('records'),
+            tombstones: sumOf('tombstones'),
+            unreadTombstones: sumOf('unreadTombstones'),
+          },
+        ]
   })
 }
 
@@ -221,6 +231,8 @@ function warningLines({
   holdsOffsetsBack,
   groupsAhead,
   space,
+  begun,
+  missing,
 }: RestorePlan): string[] {
   const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
@@ -231,6 +243,13 @@ function warningLines({
       (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
     ),
     ...(mayFillDisk ? [`the restore may have to wait for ${diskSpaceText({ space })}`] : []),
+    ...summarizeCompactions({ begun, missing, space })
+      .filter(({ unreadTombstones }) => unreadTombstones > 0)
+      .map(
+        ({ topic, unreadTombstones }) =>
+          `lagging groups of ${topic} miss up to ${plural(unreadTombstones, 'deletion')} for lack of disk space: ` +
+          'rebuild their state, or restore onto larger disks',
+      ),
     ...(schemaless.length === 0
       ? []
       : [

@@ -77,6 +77,13 @@ test('an expired tombstone goes only with every earlier record of its key', () =
   assert.equal(compacted('ab A B z', all, { keysMax: 1 }), 'a. A . z')
 })
 
+test('an expired tombstone stays for a group that has not read it', () => {
+  assert.equal(
+    compacted('ab A B z', { tombstonesFromMs: Infinity, unreadFrom: BASE + 3, keepsUnread: true }),
+    '.. . B z',
+  )
+})
+
 test('a schedule stays if its copy is missing', () => {
   assert.equal(compacted('ab A B b z', { copiedEndOf: () => 2, tombstonesFromMs: Infinity }), '.b . B b z')
 })

@@ -27,8 +27,13 @@ export interface ScanRules {
   readonly youngAfterMs: number
   /** For a schedule topic. The tail has every receipt of a missing copy, which preserves the schedule before it (law R14). */
   readonly copiedEndOf?: CopiedEndOf | undefined
+  /** For the input of a cut. The tail has all that was backed up from this time on, because compaction would void the cut (law R13). */
+  readonly replayedFromMs?: number
   /** Tombstones that were backed up before this time are left out. */
   readonly tombstonesFromMs: number
+  /** The lowest offset of a restored group, and whether all tombstones from there on stay. */
+  readonly unreadFrom?: number | undefined
+  readonly keepsUnread?: boolean
   readonly cut?: Cut | undefined
 }
 
@@ -39,6 +44,8 @@ export interface CompactedPartition {
   /** How many records are left out, and how many of those are the last tombstone of their key. */
   readonly records: number
   readonly tombstones: number
+  /** How many of those tombstones a restored group has not read. */
+  readonly unreadTombstones: number
 }
 
 interface Marker {
@@ -60,6 +67,7 @@ interface Head {
   bytes: number
   records: number
   tombstones: number
+  unreadTombstones: number
 }
 
 export class PartitionScan {
@@ -97,9 +105,10 @@ export class PartitionScan {
       const marker = { offset: base, bytes: batch.length, committed: this.commits(batch), writtenMs, isKept: false }
       this.#markers.set(restoredProducerId(batch), marker)
     }
+    const { tailBytes, replayedFromMs = Infinity } = this.#rules
+    const isRecent = !this.#hasRecords || later.bytes < tailBytes || writtenMs >= replayedFromMs
     try {
-      if (overlaps || !this.#hasRecords || later.bytes < this.#rules.tailBytes || this.isProtected(batch))
-        this.#extendTail()
+      if (overlaps || isRecent || this.isProtected(batch)) this.#extendTail()
       else if (!isMarker) this.#addRecords(batch, writtenMs)
     } catch (error) {
       if (!(error instanceof BadBatchError)) throw error
@@ -109,9 +118,9 @@ export class PartitionScan {
   }
 
   finish(): CompactedPartition {
-    const { offsets = new OffsetSet(), bytes = 0, records = 0, tombstones = 0 } = this.#head ?? {}
+    const { offsets = new OffsetSet(), bytes = 0, records = 0, tombstones = 0, unreadTombstones = 0 } = this.#head ?? {}
     const kept = new KeptRecords(this.#hasRecords ? this.#tail.from : 0, offsets)
-    return { kept, bytes: this.#tail.bytes + bytes, records, tombstones }
+    return { kept, bytes: this.#tail.bytes + bytes, records, tombstones, unreadTombstones }
   }
 
   /** Whether the marker is a commit in the restored log. */
@@ -132,7 +141,7 @@ export class PartitionScan {
     return false
   }
 
-  keeps({ key, value }: ScannedRecord, outcome: Outcome, writtenMs: number): boolean {
+  keeps({ key, value, offset }: ScannedRecord, outcome: Outcome, writtenMs: number): boolean {
     const head = this.#head!
     if (outcome === 'aborted') return false
     if (key === null) return true
@@ -141,6 +150,10 @@ export class PartitionScan {
     const known = head.keys.add(key)
     if (known !== 'added') return known === 'full'
     if (value !== null || writtenMs >= this.#rules.tombstonesFromMs) return true
+    if (offset >= (this.#rules.unreadFrom ?? Infinity)) {
+      if (this.#rules.keepsUnread === true) return true
+      head.unreadTombstones++
+    }
     assert(head.keys.has(key), 'law R10: a tombstone is left out only with all earlier records of its key')
     head.tombstones++
     return false
@@ -168,6 +181,7 @@ export class PartitionScan {
       bytes: 0,
       records: 0,
       tombstones: 0,
+      unreadTombstones: 0,
     })
     const isTransactional = header.isTransactionalAt(batch, 0)
     const marker = isTransactional ? this.#markers.get(restoredProducerId(batch)) : undefined

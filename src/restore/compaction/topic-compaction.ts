@@ -6,38 +6,32 @@ import type { PartitionSummary } from '../../backup/partition-history.ts'
 import { parseCleanupPolicies } from '../../backup/topic-defaults.ts'
 import { ICEBERG_MODE_CONFIG } from '../../base/config/iceberg-configs.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { BackupScanOptions } from '../backup-scan.ts'
 import { RESTORED_FROM_CONFIG_NAME, type TopicToRestore, withConfigs } from '../chosen-topics.ts'
 import type { EffectiveConfigs } from '../effective-configs.ts'
+import { readBackedUpGroupOffsets } from '../group-offsets.ts'
 import { TopicNotRestored } from '../restore-failures.ts'
+import { type CompactionChoice, type CompactionMark, formatRestoredFrom, parseRestoredFrom } from '../restored-from.ts'
 import { copiedEndsOfTarget } from '../restored-schedules.ts'
 import type { CompactedPartition, ScanRules } from './partition-scan.ts'
 import { scanPartitions } from './scan-partitions.ts'
 
-export interface CompactionChoice {
-  /** See `ScanRules`. */
-  readonly tailBytes: number
-  /** Whether tombstones are left out that the old cluster had served for `delete.retention.ms`. */
-  readonly expiresTombstones: boolean
-}
-
 export interface TopicCompaction {
   /** By partition. */
   readonly partitions: ReadonlyMap<number, CompactedPartition>
-  /** The end of the topic's `chronik.restored.from`. */
-  readonly mark: string
+  readonly mark: CompactionMark
 }
 
 /** By the topic's id in the backup. A topic that can't be restored has an error, and one that loses no record is absent. */
 export type CompactionOutcomes = Map<string, TopicCompaction | Error>
 
-/** The copy, the time of its last chunk, the `CompactionChoice`, and a checksum of the kept offsets. */
-export const COMPACTION_MARK = / compacted=([^,]+),([^,]+),(\d+),(true|false),\d+$/
+const restoredFromOf = ({ configs }: TopicToRestore) => parseRestoredFrom(configs[RESTORED_FROM_CONFIG_NAME])
 
 export const withCompactionMark = (topic: TopicToRestore, { mark }: TopicCompaction): TopicToRestore =>
-  withConfigs(topic, { [RESTORED_FROM_CONFIG_NAME]: `${topic.configs[RESTORED_FROM_CONFIG_NAME]}${mark}` })
+  withConfigs(topic, { [RESTORED_FROM_CONFIG_NAME]: formatRestoredFrom({ ...restoredFromOf(topic), mark }) })
 
 export const hasIcebergTable = ({ configs }: TopicToRestore): boolean =>
   (configs[ICEBERG_MODE_CONFIG] ?? 'off').trim() !== 'off'
@@ -70,11 +64,18 @@ export class BackupCompactor {
     if (choices.size === 0) return outcomes
     const metadata = await backup.metadata()
     const logs = await logsByTopic(backup, [...choices.keys()])
+    const expiring = [...choices.keys()].filter((topic) => choices.get(topic)!.expiresTombstones !== false)
+    const unreadFrom = await lowestGroupOffsets(backup, expiring)
     const rules = new Map<PartitionSummary, ScanRules>()
     for (const [topic, choice] of choices) {
       const copiedEndOf = await copiedEndsOfTarget(backup, metadata, topic.formerId)
       const own = { ...this.#rulesOf(backup, topic, choice), copiedEndOf }
-      for (const log of logs.get(topic.formerId) ?? []) rules.set(log, own)
+      for (const log of logs.get(topic.formerId) ?? []) {
+        rules.set(log, {
+          ...own,
+          unreadFrom: unreadFrom.get(clientPartitionKey({ topic: topic.name, partition: log.partition })),
+        })
+      }
     }
     const results = await scanPartitions(this.#options, backup, rules)
     for (const [{ formerId }, { tailBytes, expiresTombstones }] of choices) {
@@ -86,14 +87,11 @@ export class BackupCompactor {
       }
       if (outcomes.has(formerId) || partitions.size === 0) continue
       const checksums = Array.from(partitions, ([partition, { kept }]) => `${partition}:${kept.checksum}`)
-      const fields = [
-        backup.copy,
-        backup.atMs,
-        tailBytes,
-        expiresTombstones,
-        crc32c(Buffer.from(checksums.sort().join())),
-      ]
-      outcomes.set(formerId, { partitions, mark: ` compacted=${fields.join()}` })
+      const checksum = crc32c(Buffer.from(checksums.sort().join()))
+      outcomes.set(formerId, {
+        partitions,
+        mark: { copy: backup.copy, atMs: backup.atMs, tailBytes, expiresTombstones, checksum },
+      })
     }
     return outcomes
   }
@@ -101,14 +99,12 @@ export class BackupCompactor {
   /** Repeats the compaction with which earlier runs began these topics, which must have the configs that they have in the cluster. */
   async resume(backup: PointInTimeBackupView, begun: readonly TopicToRestore[]): Promise<CompactionOutcomes> {
     const marked = begun.flatMap((topic) => {
-      const [mark, copy, atMs, tailBytes, expires] =
-        COMPACTION_MARK.exec(topic.configs[RESTORED_FROM_CONFIG_NAME] ?? '') ?? []
-      const choice = { tailBytes: Number(tailBytes), expiresTombstones: expires === 'true' }
-      return mark === undefined ? [] : [{ topic, mark, copy: copy!, atMs: Number(atMs), choice }]
+      const { mark } = restoredFromOf(topic)
+      return mark === undefined ? [] : [{ topic, mark }]
     })
     const outcomes: CompactionOutcomes = new Map()
-    for (const [atMs, some] of Map.groupBy(marked, (one) => one.atMs)) {
-      for (const { topic, copy } of some) outcomes.set(topic.formerId, unresumable(copy, atMs))
+    for (const [atMs, some] of Map.groupBy(marked, ({ mark }) => mark.atMs)) {
+      for (const { topic, mark } of some) outcomes.set(topic.formerId, unresumable(mark.copy, atMs))
       const earlier = await backup.earlier(atMs)
       if (earlier === undefined) continue
       const replaced = await this.topicsReplacedSince(
@@ -116,11 +112,13 @@ export class BackupCompactor {
         backup,
         some.map(({ topic }) => topic),
       )
-      const usable = some.filter(({ topic }) => this.mayCompact(topic) && !replaced.has(topic.formerId))
-      const repeated = await this.compact(earlier, new Map(usable.map(({ topic, choice }) => [topic, choice])))
+      const usable = some.filter(
+        ({ topic, mark }) => mark.copy === backup.copy && this.mayCompact(topic) && !replaced.has(topic.formerId),
+      )
+      const repeated = await this.compact(earlier, new Map(usable.map(({ topic, mark }) => [topic, mark])))
       for (const { topic, mark } of usable) {
         const outcome = repeated.get(topic.formerId)
-        if (outcome instanceof Error || outcome?.mark === mark) outcomes.set(topic.formerId, outcome)
+        if (outcome instanceof Error || outcome?.mark.checksum === mark.checksum) outcomes.set(topic.formerId, outcome)
       }
     }
     return outcomes
@@ -138,14 +136,19 @@ export class BackupCompactor {
     return new Set([...now.keys()].filter((id) => replacements(before.get(id)) !== replacements(now.get(id))))
   }
 
-  /** Ages count up to the end of the backup, because no consumer could read during the outage. */
-  #rulesOf({ atMs, cut }: PointInTimeBackupView, topic: TopicToRestore, choice: CompactionChoice): ScanRules {
+  /** Ages count up to the end of the backup, because no consumer could read during the outage, or for a cut's input up to the cut. */
+  #rulesOf(backup: PointInTimeBackupView, topic: TopicToRestore, choice: CompactionChoice): ScanRules {
+    const { cut } = backup
+    const replayedFromMs = cut?.inputTopics.has(topic.formerId) === true ? cut.atMs : Infinity
+    const atMs = Math.min(backup.atMs, replayedFromMs)
     const lagMs = this.#effective.durationOf(topic, 'min.compaction.lag.ms')
     const retentionMs = this.#effective.durationOf(topic, 'delete.retention.ms')
     return {
       tailBytes: choice.tailBytes,
       youngAfterMs: lagMs === 0 ? Infinity : atMs - lagMs,
-      tombstonesFromMs: choice.expiresTombstones ? atMs - lagMs - retentionMs : -Infinity,
+      tombstonesFromMs: choice.expiresTombstones === false ? -Infinity : atMs - lagMs - retentionMs,
+      keepsUnread: choice.expiresTombstones === 'read',
+      replayedFromMs,
       cut: cut?.cut,
     }
   }
@@ -154,6 +157,19 @@ export class BackupCompactor {
 async function logsByTopic(backup: PointInTimeBackupView, topics: readonly TopicToRestore[]) {
   const logs = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
   return Map.groupBy(logs.values(), ({ topicId }) => topicId)
+}
+
+/** By `clientPartitionKey`. */
+async function lowestGroupOffsets(backup: PointInTimeBackupView, topics: readonly TopicToRestore[]) {
+  const lowest = new Map<string, number>()
+  if (topics.length === 0) return lowest
+  for await (const { topic, partitions } of readBackedUpGroupOffsets(backup, topics)) {
+    for (const { partition, offset } of partitions) {
+      const key = clientPartitionKey({ topic, partition })
+      if (offset >= 0) lowest.set(key, Math.min(offset, lowest.get(key) ?? Infinity))
+    }
+  }
+  return lowest
 }
 
 const unresumable = (copy: string, atMs: number): Error =>

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { BackupCut } from '../../../src/backup/cuts/find-cut.ts'
 import type { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
 import { restoreJson } from '../../../src/cli/backup/restore-report.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -92,6 +93,16 @@ test('tombstones that the old cluster served long enough are left out only if th
     records.map(({ key, value }) => `${key}=${value}`),
     ['recent=null', 'last=v', 'last=null'],
   )
+
+  // The recent tombstone expires too.
+  await source.pass(6000)
+  const withGroupAt = async (offset: number) => {
+    await source.settle(commitGroupOffset(world.client(), `at-${offset}`, STATE, offset))
+    const { plan } = await planned(await smallCluster(1), await backUp(world))
+    return restoreJson(undefined, plan, { leftOut: [], failures: [] })
+  }
+  assert.match(await withGroupAt(77), /"tombstones":38,"unreadTombstones":0/)
+  assert.match(await withGroupAt(1), /lagging groups of state miss up to 41 deletions/)
 })
 
 test('a compacted restore resumes from a backup that has grown, but not from an earlier time or with other rules', async () => {
@@ -127,6 +138,32 @@ test('a compacted restore resumes from a backup that has grown, but not from an 
     records.map(({ value }) => value),
     ['b1', 'a2', 'c1', 'a3', 'a4'],
   )
+})
+
+test('input that was backed up after the cut supersedes nothing', async () => {
+  const source = await SimCluster.start({ nodes: 1 })
+  await source.create('state', { configs: COMPACTED })
+  const world = await BackedUpCluster.of(source)
+  const target = await SimCluster.start({ nodes: 1, seed: 2 })
+  const compaction = { tailBytes: 0, expiresTombstones: false }
+  const planAfter = async (...values: string[]) => {
+    await source.pass(1000)
+    for (const value of values) await source.settle(writeBatch(world.client(), STATE, [value]))
+    const store = await backUp(world)
+    return { store, ...(await planned(target, store)).plan }
+  }
+  const atMs = (await planAfter('a1', 'a2')).backup.atMs + 1
+  const { store, backup, missing } = await planAfter('a3', 'a4', 'a5')
+  const { formerId } = missing[0]!
+  const firstOffsetWith = async (...inputs: string[]) => {
+    const cut = { atMs, inputTopics: new Set(inputs), since: new Map(), changes: [], hasLaterTransactions: true }
+    const view = Object.assign(backup.withCut(cut as unknown as BackupCut), {
+      committedOffsets: () => backup.committedOffsets(),
+    })
+    const { plan } = await planned(target, store, { backup: view, compaction })
+    return plan.space.compactions.get(formerId)!.partitions.get(0)!.kept.firstOffset
+  }
+  assert.deepEqual([await firstOffsetWith(), await firstOffsetWith(formerId)], [3, 1])
 })
 
 test('a tombstone whose delete horizon has passed stays for delete.retention.ms after the restore', async () => {
