@@ -135,7 +135,7 @@ export function chartSchemaText(): string {
         lostDirectories: texts,
         backup: exactly({
           run: oneOf('none', 'backup', 'restore'),
-          store: matching('^$|^(s3|file)://.'),
+          store: matching('^$|^(s3|azure|file)://.'),
           name: matching('.'),
           keySecret: text,
           keep: { ...whole, minimum: 1 },

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { ROLLBACK_MESSAGE } from '../../../src/env/sim/defects.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
 
@@ -24,6 +25,7 @@ class Drill {
   constructor(nodes: number) {
     this.cluster = this.world.cluster('node', nodes, { 'chronik.object.check.interval.ms': '2000' })
     this.sim = this.cluster.sim
+    this.world.simulation.defects.expect(ROLLBACK_MESSAGE)
   }
 
   async begin(): Promise<this> {
