@@ -13,10 +13,13 @@ import { decodeManifest } from '../../../../src/tiering/manifest-codec.ts'
 import { TOPICS_FOLDER } from '../../../../src/tiering/object-names.ts'
 import { SegmentUpload } from '../../../../src/tiering/copy/segment-upload.ts'
 import { TierReader } from '../../../../src/tiering/read/tier-reader.ts'
+import { injectStoreFaults } from '../../faults/store-faults.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
 const HOUR_MS = 3_600_000
+/** Longer than the interval of the check for lost objects. */
+const OUTAGE_MS = 5_000
 
 export const TIER_BUGS: readonly Bug[] = [
   {
@@ -121,7 +124,13 @@ export const TIER_BUGS: readonly Bug[] = [
     name: 'outage-taken-for-loss',
     what: 'an object that the store fails to return counts as missing',
     nodes: 3,
-    needs: { tiers: true, storeFaults: ['store-forbidden'] },
+    needs: { tiers: true },
+    provoke: async (world) => {
+      const untilMs = world.nowMs + OUTAGE_MS
+      await world.until(() => world.cluster.tiers!.segments > 0 || world.nowMs > untilMs)
+      injectStoreFaults(world.simulation, world.store, { isForbidden: true }, OUTAGE_MS)
+      await world.sleep(OUTAGE_MS)
+    },
     plant: () =>
       replaceMethod(FencedObjectStore.prototype, 'get', (_self, original, [name, range]) =>
         original(name, range).catch(() => Promise.reject(new ObjectStoreError('not-found', name))),
