@@ -9,6 +9,7 @@ import { cutVariants } from './model/cut/variants.ts'
 import { idleVariants } from './model/idle/variants.ts'
 import { membershipVariants } from './model/membership/variants.ts'
 import { variants } from './model/replication/variants.ts'
+import { rollbackVariants } from './model/rollback/variants.ts'
 import { transactionVariants } from './model/transactions/variants.ts'
 import { LISTED_DIFFERENCES } from './parity/answers/listed.ts'
 import { INVARIANTS } from './parity/faults/invariants.ts'
@@ -27,6 +28,12 @@ const brokenRules = (variants: readonly (readonly [name: string, breaks: string]
     variants.map(([name, breaks]) => [`\`${name}\``, breaks]),
   )
 
+const violations = (rows: readonly Readonly<Record<'name' | 'breaks' | 'violates', string>>[]): string =>
+  markdownTable(
+    ['variant', 'what is done instead of the rule', 'violates'],
+    rows.map(({ name, breaks, violates }) => [`\`${name}\``, breaks, `\`${violates}\``]),
+  )
+
 const tables: Readonly<Record<string, () => string>> = {
   anomalies: () => meanings(anomalyMeanings),
   cut: () => brokenRules(Object.entries(cutVariants)),
@@ -37,12 +44,9 @@ const tables: Readonly<Record<string, () => string>> = {
     ),
   idle: () => brokenRules(Object.entries(idleVariants)),
   invariants: () => meanings(INVARIANTS),
-  membership: () =>
-    markdownTable(
-      ['variant', 'what is done instead of the rule', 'violates'],
-      membershipVariants.map(({ name, breaks, violates }) => [`\`${name}\``, breaks, `\`${violates}\``]),
-    ),
+  membership: () => violations(membershipVariants),
   problems: () => meanings(problemMeanings),
+  rollback: () => violations(rollbackVariants),
   scenarios: () =>
     markdownTable(
       ['scenario', 'what is done', 'what must hold'],

@@ -1,8 +1,8 @@
-// Checks the TLA+ specifications of replication, voter changes, idle groups, transactions and cuts with TLC. Under the sound rules no
-// behaviour within the bounds may violate an invariant. With one rule broken at a time, TLC must find a violation.
+// Checks the TLA+ specifications of replication, voter changes, idle groups, transactions, cuts and rollbacks with TLC. Under the sound
+// rules no behaviour within the bounds may violate an invariant. With one rule broken at a time, TLC must find a violation.
 //
-//   node verify/model/run.ts [--model replication|membership|idle|transactions|cut] [--large] [--only sound|variants] [--variant NAME]
-//                            [--rotate N]
+//   node verify/model/run.ts [--model replication|membership|idle|transactions|cut|rollback] [--large] [--only sound|variants]
+//                            [--variant NAME] [--rotate N]
 //
 // --large takes larger bounds for the sound rules (hours). --variant runs one broken rule and prints the behaviour found.
 // --rotate runs every broken rule, the cheap bounds, and one of the expensive bounds, which N selects. It lists the others.

@@ -82,7 +82,7 @@ export function sourceParts(seed: number): Part[] {
     },
     {
       name: 'model',
-      what: 'replication, voter changes, idle groups, transactions and cuts as TLA+ models, and their broken variants',
+      what: 'replication, voter changes, idle groups, transactions, cuts and rollbacks as TLA+ models, and their broken variants',
       gate: [slot(250, task('model', `--rotate ${seed}`))],
       soak: [task('model')],
       sample: [],

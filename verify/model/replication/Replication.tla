@@ -1,6 +1,6 @@
 ------------------------------ MODULE Replication ------------------------------
 (* One replication group: Raft over byte offsets, as src/raft has it. R1, R2, R5,
-   R9 and R10 are the laws of docs/laws.md.
+   R9, R10 and R16 are the laws of docs/laws.md.
 
    A log is the sequence of the positions that it holds. A position is
    <<epoch, offset>>. The first position of an epoch is its start M(epoch, offset),
@@ -44,6 +44,7 @@ CONSTANTS
   MaxOffset,    \* bound: records in a log
   MaxUnsynced,  \* bound: journal records of a node that wait for a sync
   MaxDamages,   \* bound: how often a replica is damaged
+  Rollbacks,    \* whether each damage is a rollback
   SlowFollowers,\* whether a follower's writes wait for a Sync too
   Compacted,    \* whether replicas begin anew where the leader removed tombstones
   Variant,      \* "sound", or the rule that is broken
@@ -346,15 +347,12 @@ Crash(i) ==
   /\ rounds' = RoundsWithout(i)
   /\ UNCHANGED <<led, elections, committed, damages, late>>
 
-(* The journal of a replica is damaged, and its process ends: term and vote are forgotten,
-   the log is a prefix. It is suspect, durably. A majority beside it is not suspect. *)
-Damage(i, n) ==
+\* The process of a replica ends, and the next finds this state. A majority beside it is not suspect.
+ReturnWith(i, state) ==
   LET s == Durable(i) IN
-  /\ damages < MaxDamages /\ s.term > 0 /\ n <= Len(s.log)
+  /\ damages < MaxDamages /\ s.term > 0
   /\ Majority({k \in Nodes \ {i} : ~Durable(k).suspect})
-  /\ disk' = [disk EXCEPT ![i] =
-       <<IF Broken("suspect-votes") THEN [s EXCEPT !.log = Prefix(s.log, n)]
-         ELSE [term |-> 0, vote |-> None, log |-> Prefix(s.log, n), suspect |-> TRUE]>>]
+  /\ disk' = [disk EXCEPT ![i] = <<state>>]
   /\ role' = [role EXCEPT ![i] = "follower"]
   /\ votes' = [votes EXCEPT ![i] = {}]
   /\ acked' = AcksWithout(i)
@@ -363,6 +361,23 @@ Damage(i, n) ==
              THEN [late EXCEPT ![i] = <<s.term, End(s.log)>>] ELSE late
   /\ damages' = damages + 1
   /\ UNCHANGED <<led, elections, committed>>
+
+\* The journal is damaged: term and vote are forgotten, the log is a prefix. The replica is suspect, durably.
+Damage(i, n) ==
+  LET s == Durable(i) IN
+  /\ ~Rollbacks /\ n <= Len(s.log)
+  /\ ReturnWith(i, IF Broken("suspect-votes") THEN [s EXCEPT !.log = Prefix(s.log, n)]
+                   ELSE [term |-> 0, vote |-> None, log |-> Prefix(s.log, n), suspect |-> TRUE])
+
+(* A detected rollback (R16.3): the replica returns as a suspect in term t, with n entries of
+   the log of epoch e. That covers every earlier state, including entries that it has since
+   truncated, without a variable for the snapshot. No step reads a suspect's vote and Heal
+   overwrites it, so None stands for every older vote. *)
+RollBack(i, t, e, n) ==
+  /\ t <= Durable(i).term
+  /\ IF n = 0 THEN e = 1 ELSE e <= t /\ n <= Len(led[e]) /\ led[e][n][1] = e
+  /\ ReturnWith(i, [term |-> t, vote |-> None, log |-> Prefix(led[e], n),
+                    suspect |-> ~Broken("rolled-back-votes")])
 
 --------------------------------------------------------------------------------
 (* The return of a suspect (R5) *)
@@ -443,6 +458,8 @@ Next ==
     \/ MaxDamages > 0 /\
        \/ \E n \in Sizes : Commit(i, n) /\ Step(<<"Commit", i, n>>)
        \/ \E n \in {0} \cup Sizes : Damage(i, n) /\ Step(<<"Damage", i, n>>)
+       \/ Rollbacks /\ damages < MaxDamages /\ \E t \in 0..MaxEpoch, e \in Epochs, n \in {0} \cup Sizes :
+            RollBack(i, t, e, n) /\ Step(<<"RollBack", i, t, e, n>>)
        \/ \E j \in Nodes : Meet(i, j) /\ Step(<<"Meet", i, j>>)
        \/ \E j, k \in Nodes : Answer(i, j, k) /\ Step(<<"Answer", i, j, k>>)
        \/ \E j \in Nodes, n \in Sizes : Heal(i, j, n) /\ Step(<<"Heal", i, j, n>>)

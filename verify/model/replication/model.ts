@@ -40,7 +40,7 @@ function describeBounds(bounds: Bounds): string {
   ]
   if (bounds.slowFollowers) parts.push('separate follower fsyncs')
   if (bounds.compacted === true) parts.push('log resets')
-  if (bounds.damages > 0) parts.push(count(bounds.damages, 'damage'))
+  if (bounds.damages > 0) parts.push(count(bounds.damages, bounds.rollbacks === true ? 'rollback' : 'damage'))
   return parts.join(', ')
 }
 
@@ -76,6 +76,7 @@ CONSTANTS
   MaxOffset = ${bounds.records}
   MaxUnsynced = ${bounds.unsynced}
   MaxDamages = ${bounds.damages}
+  Rollbacks = ${bounds.rollbacks === true ? 'TRUE' : 'FALSE'}
   SlowFollowers = ${bounds.slowFollowers ? 'TRUE' : 'FALSE'}
   Compacted = ${bounds.compacted === true ? 'TRUE' : 'FALSE'}
   Variant = "${rules}"

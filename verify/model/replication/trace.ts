@@ -19,7 +19,7 @@ export function describeTrace(states: readonly string[]): string[] {
 }
 
 function inWords(action: string, args: readonly string[]): string {
-  const [i = '', x = '', y = ''] = args
+  const [i = '', x = '', y = '', z = ''] = args
   switch (action) {
     case 'Vote':
       return `${i} votes for ${x} in term ${y}`
@@ -41,6 +41,8 @@ function inWords(action: string, args: readonly string[]): string {
       return `${i}, leader, commits up to entry ${x}`
     case 'Damage':
       return `${i} is damaged: ${x} entries of its log remain, term and vote are forgotten`
+    case 'RollBack':
+      return `${i} is rolled back to term ${x}, with ${z} entries of the log of epoch ${y}`
     case 'Meet':
       return `${i}, leader, learns that ${x} is suspect`
     case 'Answer':

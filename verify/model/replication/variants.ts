@@ -12,6 +12,8 @@ export interface Bounds {
   /** The maximum number of unsynced journal records per node. */
   readonly unsynced: number
   readonly damages: number
+  /** Whether each damage is a rollback to an earlier term and log. */
+  readonly rollbacks?: boolean
   /** Whether a follower's writes are synced in a separate step. */
   readonly slowFollowers: boolean
   /** Whether replicas are reset when the leader has compacted tombstones away. */
@@ -46,6 +48,7 @@ export const defaultSearchScopes: readonly SearchScope[] = [
   { bounds: { ...small, epochs: 3 } },
   { bounds: { ...small, slowFollowers: true } },
   { bounds: { ...small, unsynced: 1, damages: 1 } },
+  { bounds: { ...small, records: 0, unsynced: 1, damages: 1, rollbacks: true } },
   { bounds: { ...small, unsynced: 1, compacted: true }, isCheap: true },
   { bounds: { ...small, slowFollowers: true, unsynced: 1, compacted: true } },
   { bounds: { ...small, voters: 5, epochs: 3, records: 2, damages: 2 }, random: 500 },
@@ -59,6 +62,7 @@ export const largeSearchScopes: readonly SearchScope[] = [
   { bounds: { ...small, epochs: 3, unsynced: 1, damages: 1 } },
   { bounds: { ...small, epochs: 3, unsynced: 1, compacted: true } },
   { bounds: { ...small, unsynced: 1, damages: 1, compacted: true } },
+  { bounds: { ...small, unsynced: 1, damages: 1, rollbacks: true } },
   { bounds: { ...small, voters: 5, unsynced: 1 } },
   { bounds: { ...small, voters: 5, epochs: 4, records: 2, damages: 3 }, random: 100_000 },
 ]
@@ -254,6 +258,13 @@ export const variants: readonly Variant[] = [
     law: 'R10',
     breaks: 'a replica discards its log when the leader asks, even if it has not missed any compacted tombstones',
     bounds: { ...small, compacted: true },
+    script: [],
+  },
+  {
+    name: 'rolled-back-votes',
+    law: 'R16',
+    breaks: 'a replica that returns with an older term, vote and log is not a suspect',
+    bounds: { ...small, damages: 1, rollbacks: true },
     script: [],
   },
 ]
