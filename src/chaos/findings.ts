@@ -102,6 +102,7 @@ export function buildChaosFindings(found: RunObservations): ChaosFindings {
       reported(anomaly, options.command),
     ),
     ...(found.pipeline === undefined ? {} : { pipeline: found.pipeline.figures }),
+    ...(journal.confirmed.size === 0 ? {} : { confirmed: [...journal.confirmed] }),
     ...(journal.sicknesses.length === 0 ? {} : { sicknesses: journal.sicknesses }),
     readBack: reading?.readBack ?? [],
     timeline: timelineOf(deliveries, startedMs, durationMs),

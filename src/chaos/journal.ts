@@ -32,6 +32,7 @@ export class RunJournal {
   readonly totalOutages: Pick<PhaseSpan, 'fromMs' | 'toMs'>[] = []
   /** Violations that belong to no phase, as sentences. */
   readonly problems: string[] = []
+  readonly confirmed = new Set<string>()
   readonly sicknesses: SicknessResult[] = []
   /** A scenario's own timings, in addition to the failover times of every run. */
   readonly timings: { readonly name: string; readonly ms: number }[] = []

@@ -1,6 +1,7 @@
 // A cluster of real processes that the run starts itself. Faults are real signals, cut links, full disks and corrupted files.
 
 import { rmSync } from 'node:fs'
+import { cp, rename, rm } from 'node:fs/promises'
 import type { NetAddress } from '../env/network.ts'
 import { Failure } from '../base/failure.ts'
 import { Prng } from '../env/sim/prng.ts'
@@ -69,6 +70,15 @@ export class LocalChaosCluster implements ChaosCluster {
     }
   }
 
+  /** Copies the data directory of a node that is paused or down, for one later `roll-back`. */
+  takeSnapshot(node: number): Promise<void> {
+    return cp(this.processes.dataOf(node), this.#snapshotOf(node), { recursive: true })
+  }
+
+  #snapshotOf(node: number): string {
+    return `${this.processes.dataOf(node)}-snapshot`
+  }
+
   async break(node: number, how: NodeFaultName): Promise<number> {
     const struckMs = nowMs()
     await this.#break(node, how)
@@ -104,6 +114,10 @@ export class LocalChaosCluster implements ChaosCluster {
       case 'rot':
         await corruptDataFiles(this.processes.dataOf(node), this.#chance, true)
         return
+      case 'roll-back':
+        await this.processes.kill(node)
+        await rm(this.processes.dataOf(node), { recursive: true })
+        return rename(this.#snapshotOf(node), this.processes.dataOf(node))
       case 'destroy':
         await this.processes.kill(node)
         rmSync(this.processes.dataOf(node), { recursive: true })

@@ -37,6 +37,8 @@ const table = {
   'corrupt-journal': { kind: 'corruption', text: 'killed, journal corrupted', mend: 'restart', down: 'killed' },
   /** Corrupts bytes of the node's files while it runs. */
   rot: { kind: 'corruption', text: 'has corrupted files', mend: null, down: null },
+  /** SIGKILL, then replaces the node's data directory with its snapshot (`LocalChaosCluster.takeSnapshot`). */
+  'roll-back': { kind: 'rollback', text: 'killed, disk rolled back', mend: 'restart', down: 'killed' },
   /** SIGKILL, then deletes the node's files permanently. */
   destroy: { kind: 'destruction', text: 'destroyed', mend: null, down: 'killed' },
   // The sicknesses of `env/sickness.ts`, which only a cluster that the run starts itself can have.

@@ -16,6 +16,13 @@ test('--minutes sets the duration of a round of the mixed scenario', async () =>
   assert.equal(scenario.roundMs, 30_000)
 })
 
+test('a scenario has its own default size, which the reproduction command follows', async () => {
+  const unsized = { ...usual, nodes: undefined }
+  assert.partialDeepStrictEqual(await parseChaosOptions('cascade', unsized), { nodes: 3, replicas: 3 })
+  assert.partialDeepStrictEqual(await parseChaosOptions('zone-loss', unsized), { nodes: 6, replicas: 3 })
+  assert.match((await parseChaosOptions('zone-loss', usual)).command, /zone-loss --nodes 3 --seed/)
+})
+
 const refused: readonly (readonly [string | undefined, Partial<ChaosArguments>, RegExp])[] = [
   ['leder-kill', {}, /there is no scenario "leder-kill"; did you mean leader-kill\?/],
   ['cascade', { nodes: '4' }, /--nodes: 4 is not 3, 5 or 7/],
@@ -36,6 +43,11 @@ const refused: readonly (readonly [string | undefined, Partial<ChaosArguments>, 
   ['sick-node', { replicas: '2' }, /needs a majority without the sick node/],
   ['sick-node', { client: 'kcat' }, /too few records/],
   ['sick-node', { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /omit --bootstrap/],
+  ['rollback', { nodes: '5', replicas: '3' }, /needs a replica on every node/],
+  ['rollback', { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /omit --bootstrap/],
+  ['zone-loss', { nodes: '10' }, /--nodes: 10 is not 3, 4, 5, 6, 7, 8 or 9/],
+  ['zone-loss', { nodes: '6', replicas: '4' }, /give 3, or at least 5/],
+  ['zone-loss', { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /omit --bootstrap/],
   ['grow', { nodes: '7' }, /a run has at most 7; give 3 or 5/],
   ['reassign', { replicas: '2' }, /give at least 3/],
   ['shrink', { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /omit --bootstrap/],

@@ -6,16 +6,17 @@ import { nearestName } from '../base/text/nearest.ts'
 import { thisProgram } from '../env/node/processes/this-program.ts'
 import { SICKNESSES } from '../env/sickness.ts'
 import { loadClientNames, loadClients, type NamedLoadClient } from './clients/load-clients.ts'
-import { NODES_MAX, PORTS_PER_CLUSTER } from './processes/nodes.ts'
+import { PORTS_PER_CLUSTER } from './processes/nodes.ts'
 import type { ChaosOptions } from './options.ts'
-import { SCALING_EXTRA_NODES_MAX, type Scenario } from './scenario.ts'
+import { SCALING_EXTRA_NODES_MAX, type ClusterSizes, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { loadOnlyScenario } from './scenarios/load.ts'
 import { sickNodeScenario } from './scenarios/sick-node.ts'
 
 /** The raw option values from commander. */
 export interface ChaosArguments {
-  readonly nodes: string
+  /** Undefined for the scenario's default. */
+  readonly nodes: string | undefined
   readonly partitions: string
   readonly replicas?: string
   readonly acks: string
@@ -32,7 +33,8 @@ export interface ChaosArguments {
   readonly faultCommand?: string
 }
 
-const NODES = [3, 5, 7]
+const USUAL_SIZES: ClusterSizes = { nodes: [3, 5, 7], defaultNodes: 3 }
+const SCALED_NODES_MAX = 7
 /** The highest base port whose range still ends at or below 65535. */
 const PORT_HIGHEST = 65_536 - PORTS_PER_CLUSTER
 
@@ -41,9 +43,13 @@ export type ParsedChaosOptions = Omit<ChaosOptions, 'directory'>
 
 export async function parseChaosOptions(name: string | undefined, given: ChaosArguments): Promise<ParsedChaosOptions> {
   const scenario = withSicknesses(timed(scenarioOf(name, given), given), given)
-  const nodes = parseWholeNumber(given.nodes, '--nodes')
-  if (!NODES.includes(nodes)) throw usageError(`--nodes: ${nodes} is not 3, 5 or 7`)
-  const replicas = given.replicas === undefined ? nodes : parseWholeNumber(given.replicas, '--replicas', 1)
+  const { sizes = USUAL_SIZES } = scenario
+  const nodes = given.nodes === undefined ? sizes.defaultNodes : parseWholeNumber(given.nodes, '--nodes')
+  if (!sizes.nodes.includes(nodes)) {
+    throw usageError(`--nodes: ${nodes} is not ${sizes.nodes.slice(0, -1).join(', ')} or ${sizes.nodes.at(-1)}`)
+  }
+  const replicas =
+    given.replicas === undefined ? (sizes.defaultReplicas ?? nodes) : parseWholeNumber(given.replicas, '--replicas', 1)
   if (replicas > nodes && given.bootstrap === undefined) {
     throw usageError(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
   }
@@ -55,6 +61,9 @@ export async function parseChaosOptions(name: string | undefined, given: ChaosAr
   const { program, args, text } = thisProgram()
   const { bootstrap, faultCommand } = given
   if (bootstrap !== undefined) parseAddresses(bootstrap, '--bootstrap')
+  const external = bootstrap === undefined ? undefined : { bootstrap, faultCommand }
+  const refusal = scenario.refuses?.({ nodes, replicas, given: external })
+  if (refusal !== undefined) throw usageError(refusal)
   return {
     scenario,
     nodes,
@@ -65,8 +74,8 @@ export async function parseChaosOptions(name: string | undefined, given: ChaosAr
     clients: [client],
     repeat: parseWholeNumber(given.repeat, '--repeat', 1),
     seed,
-    command: commandLine(text, name, { ...given, seed: String(seed) }),
-    given: bootstrap === undefined ? undefined : { bootstrap, faultCommand },
+    command: commandLine(text, name, { ...given, seed: String(seed) }, sizes),
+    given: external,
     program: [program, ...args],
     portBase: bootstrap === undefined && given.port !== undefined ? portBaseOf(given.port) : undefined,
   }
@@ -98,9 +107,9 @@ function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
 }
 
 function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<ParsedChaosOptions, 'nodes' | 'replicas'>): void {
-  if (nodes + SCALING_EXTRA_NODES_MAX > NODES_MAX) {
+  if (nodes + SCALING_EXTRA_NODES_MAX > SCALED_NODES_MAX) {
     throw usageError(
-      `--nodes: ${name} uses ${SCALING_EXTRA_NODES_MAX} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`,
+      `--nodes: ${name} uses ${SCALING_EXTRA_NODES_MAX} more nodes, and a run has at most ${SCALED_NODES_MAX}; give 3 or 5`,
     )
   }
   if (replicas < 3) {
@@ -146,10 +155,10 @@ async function clientOf(name: string): Promise<NamedLoadClient> {
 }
 
 /** The command line that reproduces this run. It lists only options that differ from the defaults. */
-function commandLine(program: string, name: string | undefined, given: ChaosArguments): string {
+function commandLine(program: string, name: string | undefined, given: ChaosArguments, sizes: ClusterSizes): string {
   const words = [program, 'chaos', ...(name === undefined ? [] : [name])]
   const plain = [
-    ['--nodes', given.nodes, '3'],
+    ['--nodes', given.nodes, String(sizes.defaultNodes)],
     ['--partitions', given.partitions, '6'],
     ['--replicas', given.replicas],
     ['--acks', given.acks, 'all'],

@@ -38,6 +38,8 @@ export interface ChaosReport {
   readonly errors?: readonly string[]
   /** Violations that belong to no phase, such as a node that crashed, as sentences. Absent if there are none. */
   readonly problems?: readonly string[]
+  /** What the scenario's own checks have confirmed, as sentences. Absent if it has none. */
+  readonly confirmed?: readonly string[]
   readonly verdict: ChaosVerdict
   readonly totals: ChaosRecordTotals
   /** In order of first occurrence. */
@@ -53,7 +55,7 @@ export interface ChaosReport {
   readonly leaders: readonly NodeLeaderCountSpan[]
   readonly nodesDown: readonly NodeDowntime[]
   readonly metrics: readonly MetricSample[]
-  /** Present only for the `exactly-once` scenario. */
+  /** Present only for the scenarios `exactly-once` and `zone-loss`. */
   readonly pipeline?: PipelineStats
   /** Present only for the `sick-node` scenario, in chronological order. */
   readonly sicknesses?: readonly SicknessResult[]
@@ -191,6 +193,8 @@ export type FaultKind =
   | 'sickness'
   /** Bytes on disk were changed. */
   | 'corruption'
+  /** The node was killed, and restarted from an older copy of its data directory. */
+  | 'rollback'
   /** The node was killed and its disk was lost. */
   | 'destruction'
   /** A fault injected by `--fault-command`. */

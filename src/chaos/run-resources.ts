@@ -137,6 +137,7 @@ export class RunResources {
     const monitor = new MetadataMonitor(this.#run.env, {
       topic: this.#options.topic,
       nodes: subject.kafka,
+      pollMs: this.#options.scenario.metadataPollMs,
       isRunning: (id) => subject.running.includes(id),
       onFailure: this.#run.errors.add,
     })

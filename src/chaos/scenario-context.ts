@@ -112,7 +112,7 @@ export class ScenarioContext {
   }
 
   /** The processes and disks of a cluster that the run started itself. */
-  get local(): Pick<LocalChaosCluster, 'processes' | 'disks'> {
+  get local(): Pick<LocalChaosCluster, 'processes' | 'disks' | 'takeSnapshot'> {
     const { subject } = this.#parts
     if (!(subject instanceof LocalChaosCluster)) throw new Error('internal error: this run uses an existing cluster')
     return subject
@@ -146,6 +146,11 @@ export class ScenarioContext {
   /** Records a violation, which fails the run without stopping it. */
   problem(text: string): void {
     this.#parts.journal.problems.push(asSentence(text))
+  }
+
+  /** Adds the result of a passed check to the verdict, which states equal results once. */
+  confirm(text: string): void {
+    this.#parts.journal.confirmed.add(asSentence(text))
   }
 
   measure(name: string, ms: number): void {

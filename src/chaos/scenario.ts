@@ -8,6 +8,12 @@ import type { ScenarioContext } from './scenario-context.ts'
 /** A scenario that scales its cluster uses up to this many nodes more than `--nodes`. */
 export const SCALING_EXTRA_NODES_MAX = 2
 
+export interface ClusterSizes {
+  readonly nodes: readonly number[]
+  readonly defaultNodes: number
+  readonly defaultReplicas?: number
+}
+
 export interface Scenario {
   readonly name: string
   /** A one-sentence description. */
@@ -16,6 +22,10 @@ export interface Scenario {
   readonly run: (stage: ScenarioContext, roundMs: number) => Promise<void>
   /** True if `run` is called only once, and runs its rounds with `stage.repeat`. It can then act before and after them. */
   readonly ownRounds?: boolean
+  /** The values of `--nodes` that the scenario accepts, and its defaults. Default: 3, 5 or 7 nodes, each with a replica. */
+  readonly sizes?: ClusterSizes
+  /** Returns the usage error for options with which the scenario can't run, or undefined. */
+  readonly refuses?: (options: Pick<ChaosOptions, 'nodes' | 'replicas' | 'given'>) => string | undefined
   /** Chooses the nodes' programs and flags before they first start. */
   readonly prepare?: (processes: ClusterProcesses, options: ChaosOptions) => Promise<void> | void
   /** Creates proxies through which all clients reach the nodes. */
@@ -44,6 +54,8 @@ export interface Scenario {
   readonly deliveryMs?: number
   /** The producer's `linger.ms`, for librdkafka and Java. Default: the client's own. */
   readonly lingerMs?: number
+  /** How often each node is asked for its leaders. A longer interval saves CPU time, and blurs failover times. Default: 15. */
+  readonly metadataPollMs?: number
   /** The approximate duration of a round, or the value of `--minutes` if that applies. */
   readonly roundMs: number
 }

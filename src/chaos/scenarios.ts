@@ -13,10 +13,12 @@ import { leaderIsolationScenario } from './scenarios/partition.ts'
 import { pauseScenario } from './scenarios/pause.ts'
 import { reassignScenario } from './scenarios/reassign.ts'
 import { restartStormScenario } from './scenarios/restart-storm.ts'
+import { rollbackScenario } from './scenarios/rollback.ts'
 import { rollingScenario } from './scenarios/rolling.ts'
 import { shrinkScenario } from './scenarios/shrink.ts'
 import { sickNodeScenario } from './scenarios/sick-node.ts'
 import { simultaneousKillScenario } from './scenarios/simultaneous.ts'
+import { zoneLossScenario } from './scenarios/zone-loss.ts'
 
 export const scenarios: readonly Scenario[] = [
   leaderKillScenario,
@@ -28,7 +30,9 @@ export const scenarios: readonly Scenario[] = [
   diskFullScenario,
   sickNodeScenario(),
   corruptionScenario,
+  rollbackScenario,
   restartStormScenario,
+  zoneLossScenario,
   disasterScenario,
   exactlyOnceScenario,
   growScenario,

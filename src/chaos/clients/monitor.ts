@@ -34,6 +34,7 @@ export class MetadataMonitor {
   readonly #nodes: ReadonlyMap<number, NetAddress>
   readonly #isRunning: (node: number) => boolean
   readonly #onFailure: (error: unknown) => void
+  readonly #pollMs: number
   readonly #log: LeaderObservation[] = []
   /** The latest observation, keyed by `<node> <partition>`. */
   readonly #latest = new Map<string, LeaderObservation>()
@@ -45,6 +46,7 @@ export class MetadataMonitor {
     options: {
       readonly topic: string
       readonly nodes: ReadonlyMap<number, NetAddress>
+      readonly pollMs?: number | undefined
       /** Nodes for which this returns false are not polled. */
       readonly isRunning: (node: number) => boolean
       /** Called if an unexpected error ends the polling of a node. */
@@ -54,6 +56,7 @@ export class MetadataMonitor {
     this.#env = env
     this.topic = options.topic
     this.#onFailure = options.onFailure
+    this.#pollMs = options.pollMs ?? ASK_EVERY_MS
     this.#nodes = options.nodes
     this.#isRunning = options.isRunning
     for (const node of options.nodes.keys()) this.watch(node)
@@ -144,7 +147,7 @@ export class MetadataMonitor {
         connection?.close()
         connection = undefined
         this.#forget(node)
-        await sleep(ASK_EVERY_MS)
+        await sleep(this.#pollMs)
         continue
       }
       try {
@@ -154,13 +157,13 @@ export class MetadataMonitor {
           requestTimeoutMs: ANSWER_MS_MAX,
         })
         await this.#ask(node, connection)
-        await sleep(ASK_EVERY_MS)
+        await sleep(this.#pollMs)
       } catch (error) {
         connection?.close()
         connection = undefined
         this.#forget(node)
         if (!(error instanceof RequestError) || error.fault === 'malformed') throw error
-        await sleep(ASK_EVERY_MS)
+        await sleep(this.#pollMs)
       }
     }
     connection?.close()

@@ -49,7 +49,9 @@ const HTTP_AT = 20
 const REGISTRY_AT = 30
 const LINKS_AT = 40
 const TAPS_AT = 100
-export const NODES_MAX = 7
+const NODES_MAX = 9
+/** Each pair of proxied nodes needs two ports between `LINKS_AT` and `TAPS_AT`. */
+const PROXIED_NODES_MAX = 7
 
 export class ClusterProcesses {
   #ids: readonly number[] = []
@@ -75,9 +77,10 @@ export class ClusterProcesses {
     mkdirSync(options.directory, { recursive: true })
     process.once('exit', this.#killAll)
     if (options.proxied !== undefined && options.proxied !== false) {
+      if (options.nodes > PROXIED_NODES_MAX) throw new Error(`there are ports for ${PROXIED_NODES_MAX} proxied nodes`)
       this.links = new RaftLinkProxies(this.ids, {
         raftPort: (id) => this.raftPort(id),
-        linkPort: (from, to) => options.portBase + LINKS_AT + (from - 1) * NODES_MAX + to,
+        linkPort: (from, to) => options.portBase + LINKS_AT + (from - 1) * PROXIED_NODES_MAX + to,
       })
     }
     this.taps = options.taps?.(this)

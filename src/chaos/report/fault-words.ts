@@ -12,6 +12,7 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
   partition: { one: 'was isolated', many: 'were isolated' },
   'disk-full': { one: 'had a full disk', many: 'had a full disk' },
   sickness: { one: 'was sick', many: 'were sick' },
+  rollback: { one: 'was rolled back', many: 'were rolled back' },
   destruction: { one: 'was destroyed', many: 'were destroyed' },
   corruption: { one: 'had its files corrupted', many: 'had their files corrupted' },
 }

@@ -100,16 +100,25 @@ export function isConclusive({ totals, readBack }: ChaosFindings): boolean {
 
 function whatIsKnown(findings: ChaosFindings): string[] {
   const noise = describeNoise(findings.sicknesses ?? [])
-  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings), ...noise]
+  return [
+    ofAcknowledged(findings),
+    ...ofOthers(findings),
+    ...ofReaders(findings),
+    ...ofPipeline(findings),
+    ...(findings.confirmed ?? []),
+    ...noise,
+  ]
 }
 
 function ofPipeline({ pipeline, anomalies }: ChaosFindings): string[] {
   if (pipeline === undefined) return []
   const { committed, aborted, workersKilled, zombies, checked } = pipeline
+  const faults =
+    `, while ${formatCountWithNoun(workersKilled, 'worker')} ${be(workersKilled)} killed ` +
+    `and ${formatCountWithNoun(zombies, 'zombie')} ${be(zombies)} resumed`
   const work =
-    `The pipeline committed ${formatCountWithNoun(committed, 'transaction')} and aborted ${formatThousands(aborted)}, while ` +
-    `${formatCountWithNoun(workersKilled, 'worker')} ${be(workersKilled)} killed ` +
-    `and ${formatCountWithNoun(zombies, 'zombie')} ${be(zombies)} resumed.`
+    `The pipeline committed ${formatCountWithNoun(committed, 'transaction')} and aborted ${formatThousands(aborted)}` +
+    `${workersKilled + zombies === 0 ? '' : faults}.`
   if (checked === null) return [work]
   const exactly = anomalies.length === 0 ? ', exactly one for each' : ''
   return [

@@ -1,6 +1,7 @@
 // Reads the nodes' health verdicts over HTTP, as an operator or a load balancer would.
 
 import { API_PATH } from '../../admin/api-path.ts'
+import type { ClusterStatus } from '../../admin/cluster-status.ts'
 import { type NetAddress, NetError } from '../../env/network.ts'
 import { callHttp, type HttpAnswer } from '../../env/node/http/http-client.ts'
 
@@ -18,8 +19,12 @@ export interface NodeHealthStatus {
 
 /** Every node's status as the node at `address` reports it, or undefined if that node does not respond with one. */
 export async function fetchNodeStatuses(address: NetAddress): Promise<readonly NodeHealthStatus[] | undefined> {
+  return (await fetchClusterStatus(address))?.nodes
+}
+
+export async function fetchClusterStatus(address: NetAddress): Promise<ClusterStatus | undefined> {
   const response = await get(address, `${API_PATH}/cluster`)
-  return response?.status === 200 ? (JSON.parse(response.body) as { nodes: NodeHealthStatus[] }).nodes : undefined
+  return response?.status === 200 ? (JSON.parse(response.body) as ClusterStatus) : undefined
 }
 
 /** The HTTP status of `/readyz`, or undefined if the node does not respond. */

@@ -21,6 +21,7 @@ More:
   chronik chaos cascade --report chaos-reports  (writes an HTML report; the console of "chronik dev" also shows it)
   chronik chaos exactly-once --repeat 3
   chronik chaos sick-node --sickness hung-reads,slow-links
+  chronik chaos zone-loss --nodes 9
   chronik chaos mixed --minutes 5 --nodes 5 --seed 7
   chronik chaos leader-kill --client java --repeat 20
   chronik chaos --bootstrap 127.0.0.1:9092      (writes and verifies, injects no faults)
@@ -37,9 +38,13 @@ export function command(): Command {
       'Starts a local cluster, injects faults while writing to it, reads everything back, and reports whether anything was lost.',
     )
     .argument('[scenario]', 'the faults to inject; see the list below')
-    .option('--nodes <count>', '3, 5 or 7; grow, shrink and reassign use up to two more', '3')
+    .option(
+      '--nodes <count>',
+      '3, 5 or 7; grow, shrink and reassign use up to two more; zone-loss takes 3 to 9, and uses 6 unless given',
+      '3',
+    )
     .option('--partitions <count>', 'number of partitions of the test topic', '6')
-    .option('--replicas <count>', 'replication factor (default: --nodes)')
+    .option('--replicas <count>', 'replication factor (default: --nodes; for zone-loss 3)')
     .option('--acks <acks>', 'all or 1', 'all')
     .option('--client <name>', 'the producer: chronik, kcat, librdkafka or java', 'chronik')
     .option('--repeat <count>', 'run the scenario this many times on the same cluster', '1')
@@ -59,6 +64,7 @@ export function command(): Command {
       if (name === undefined && given.bootstrap === undefined) return self.help()
       const [, extra] = self.args
       if (extra !== undefined) throw usageError(`unexpected argument "${extra}"; give one scenario at a time`)
-      await runChaosCommand(await parseChaosOptions(name, given), given)
+      const nodes = self.getOptionValueSource('nodes') === 'default' ? undefined : given.nodes
+      await runChaosCommand(await parseChaosOptions(name, { ...given, nodes }), given)
     })
 }

@@ -4,6 +4,7 @@
 import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
 import { REPLICATION_BUGS } from '../../sim/features/replication/bugs/all.ts'
+import { ROLLBACK_BUGS } from '../../sim/features/rollback/bugs.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { replaceMethod, replaceGetter } from '../../sim/world/replace.ts'
 import { zeroJournalTail } from './lost-tail.ts'
@@ -55,11 +56,17 @@ export const plantedBugs: readonly PlantedBug[] = [
     scenario: 'exactly-once',
     plant: abortSomeCommits,
   },
+  {
+    name: 'rollback-ignored',
+    what: 'a node ignores that a peer has seen it in a later state',
+    scenario: 'rollback',
+    plant: () => asInSimulator('rollback-ignored'),
+  },
   { name: 'vote-not-kept', what: 'a vote is forgotten in a restart' },
 ]
 
 function asInSimulator(name: string): void {
-  const bug = REPLICATION_BUGS.find((known) => known.name === name)
+  const bug = [...REPLICATION_BUGS, ...ROLLBACK_BUGS].find((known) => known.name === name)
   if (bug?.plant === undefined) throw new Error(`the simulator plants no ${name}`)
   bug.plant(new Prng(name))
 }
