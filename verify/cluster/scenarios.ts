@@ -20,6 +20,7 @@ import {
   upgradeFromRelease03,
   upgradeFromRelease03Rc,
 } from './scenarios/upgrade.ts'
+import { upgradeInZones } from './scenarios/upgrade-in-zones.ts'
 
 export const scenarios: readonly FailureScenario[] = [
   leaderKill,
@@ -42,6 +43,7 @@ export const scenarios: readonly FailureScenario[] = [
   upgradeFromRelease02,
   upgradeFromRelease01,
   enableSecurityScenario,
+  upgradeInZones,
 ]
 
 /** One run of a scenario on a cluster of its own. */

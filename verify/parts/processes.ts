@@ -146,7 +146,14 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 )
 /** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
-const UPGRADES = ['upgrade', 'upgrade-from-0.3', 'upgrade-from-0.3-rc', 'upgrade-from-0.2', 'upgrade-from-0.1']
+const UPGRADES = [
+  'upgrade',
+  'upgrade-from-0.3',
+  'upgrade-from-0.3-rc',
+  'upgrade-from-0.2',
+  'upgrade-from-0.1',
+  'upgrade-in-zones',
+]
 const LOADED_UPGRADE = node('verify/released/loaded/upgrade.ts')
 
 function failuresPart(seed: number): Part {
@@ -189,12 +196,13 @@ function chaosPart(seed: number): Part {
     name: 'chaos',
     what: '`chronik chaos` finds no loss, and finds every planted bug',
     gate: [
-      slot(115, ...['mixed --minutes 1', 'disk-full', 'disaster'].map(seeded), ...sickNode),
+      slot(115, ...['mixed --minutes 1', 'disk-full', 'disaster', 'rollback', 'zone-loss'].map(seeded), ...sickNode),
       slot(30, seeded('exactly-once')),
       slot(400, task('chaos-bugs')),
     ],
     soak: [
       ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10', 'sick-node'].map(seeded),
+      ...['rollback --repeat 3', 'rollback --nodes 5', 'zone-loss --nodes 9'].map(seeded),
       node('verify/cluster/healthy-load.ts --minutes 10'),
       task('chaos-bugs'),
     ],

@@ -83,7 +83,7 @@ export const upgradeFromRelease01 = upgradeFrom('upgrade-from-0.1', FIRST_RELEAS
 
 const ROUNDS_EACH = [1, 2, 3]
 
-const executableOf = (release: Release): string => path.join(buildRelease(release), 'bin/chronik')
+export const executableOf = (release: Release): string => path.join(buildRelease(release), 'bin/chronik')
 
 function startGroup(stage: ScenarioContext): Group {
   const { topic, partitions, clients } = stage.options
