@@ -5,6 +5,7 @@ import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { NetAddress } from '../../env/network.ts'
+import { INITIAL_PEERS_MAX } from '../../server/cluster-options.ts'
 import { nodeJsLoadDriverCommand } from '../clients/load-clients.ts'
 import { ChronikServer, type ServerOptions } from './server.ts'
 import { waitUntilSettled } from './settled.ts'
@@ -73,7 +74,7 @@ export class ClusterProcesses {
   constructor(options: ClusterProcessesOptions) {
     if (options.nodes < 1) throw new Error('a cluster needs a node')
     this.#options = options
-    this.#founders = Array.from({ length: options.nodes }, () => this.#add())
+    this.#founders = Array.from({ length: options.nodes }, () => this.#add()).slice(0, INITIAL_PEERS_MAX)
     mkdirSync(options.directory, { recursive: true })
     process.once('exit', this.#killAll)
     if (options.proxied !== undefined && options.proxied !== false) {
@@ -196,7 +197,8 @@ export class ClusterProcesses {
       await Promise.all(this.ids.map((id) => this.stop(id)))
     }
     await this.links?.open()
-    await Promise.all(this.ids.map((id) => this.start(id)))
+    await Promise.all(this.#founders.map((id) => this.start(id)))
+    for (const id of this.ids.slice(INITIAL_PEERS_MAX)) await this.start(id)
   }
 
   /** Sets the program that the node runs from its next start. */
