@@ -92,8 +92,6 @@ export const FeatureLevel = {
   GLOBAL_ID_RESERVATIONS: 22,
   /** Nodes detect a data directory that has gone back in time, and issue ids that a rollback cannot repeat (law R16). */
   ROLLBACKS: 23,
-  /** A topic may be compacted while it is being restored. */
-  COMPACTED_RESTORES: 23,
   /** Placement keeps a majority out of each rack, and topics may name the racks that should lead them. */
   RACKS: 23,
 } as const

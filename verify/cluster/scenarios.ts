@@ -17,6 +17,7 @@ import {
   upgrade,
   upgradeFromRelease01,
   upgradeFromRelease02,
+  upgradeFromRelease04,
   upgradeFromRelease03,
   upgradeFromRelease03Rc,
 } from './scenarios/upgrade.ts'
@@ -38,6 +39,7 @@ export const scenarios: readonly FailureScenario[] = [
   fullDisks,
   idempotence,
   upgrade,
+  upgradeFromRelease04,
   upgradeFromRelease03,
   upgradeFromRelease03Rc,
   upgradeFromRelease02,

@@ -13,6 +13,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_3_RC,
   RELEASE_0_4,
+  RELEASE_0_5,
   type Release,
   RELEASE_0_2,
 } from '../../../harness/released/releases.ts'
@@ -75,7 +76,8 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
   },
 })
 
-export const upgrade = upgradeFrom('upgrade', RELEASE_0_4)
+export const upgrade = upgradeFrom('upgrade', RELEASE_0_5)
+export const upgradeFromRelease04 = upgradeFrom('upgrade-from-0.4', RELEASE_0_4)
 export const upgradeFromRelease03 = upgradeFrom('upgrade-from-0.3', RELEASE_0_3)
 export const upgradeFromRelease03Rc = upgradeFrom('upgrade-from-0.3-rc', RELEASE_0_3_RC)
 export const upgradeFromRelease02 = upgradeFrom('upgrade-from-0.2', RELEASE_0_2)
