@@ -101,7 +101,7 @@ export interface RaftEffects<B extends BatchOffsetRange> {
   readonly roleChanged: boolean
   /** The log's latest configuration changed in this step. */
   readonly votersChanged: boolean
-  /** The leader whose message was ignored, because it would have removed entries that this replica knows as committed (law R16). */
+  /** The leader whose message was ignored, because it would have removed committed entries, or its epoch has another leader (law R16). */
   readonly conflictWith: NodeId | undefined
   /** The leader may have something to send, so the driver should call `nextFor` for each follower. */
   readonly replicate: boolean

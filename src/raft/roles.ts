@@ -337,11 +337,13 @@ export class RaftRoleTransitions<B extends BatchOffsetRange> {
       this.#replica.out.send(leader, { kind: 'higher-term', term: this.#term })
       return
     }
-    assert(
-      epoch > this.#term || this.#role !== 'leader',
-      () => `${leader} claims to lead epoch ${epoch}, which this node leads`,
-    )
+    if (this.#hasOtherLeader(epoch, leader)) return this.#replica.out.conflict(leader)
     this.#becomeFollower(epoch, leader, nowMs, true)
+  }
+
+  /** Only a forgotten vote can give an epoch two leaders. Their records then differ under equal positions (law R16). */
+  #hasOtherLeader(epoch: LeaderEpoch, leader: NodeId): boolean {
+    return epoch === this.#term && (this.#role === 'leader' || (this.#follower.leader ?? leader) !== leader)
   }
 
   loseLeader(nowMs: number): void {
@@ -433,10 +435,7 @@ export class RaftRoleTransitions<B extends BatchOffsetRange> {
       this.#replica.out.send(from, { kind: 'higher-term', term: this.#term })
       return
     }
-    assert(
-      message.term > this.#term || this.#role !== 'leader',
-      () => `two leaders in epoch ${message.term}: ${from} and this node`,
-    )
+    if (this.#hasOtherLeader(message.term, from)) return this.#replica.out.conflict(from)
     if (message.term > this.#term || this.#leader !== from) {
       this.#becomeFollower(message.term, from, nowMs)
     }

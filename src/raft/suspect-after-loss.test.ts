@@ -43,3 +43,8 @@ test('committed entries are never discarded by a healthy replica, or by a suspec
     assert.deepEqual([conflictWith, log, send], [3, [], []])
   }
 })
+
+test('R16: a second leader of one epoch is reported, and not followed', () => {
+  const { conflictWith, log, send } = committedUpTo6({ suspect: false }).receive(3, { ...shorter(1), starts: [] })
+  assert.deepEqual([conflictWith, log, send], [3, [], []])
+})

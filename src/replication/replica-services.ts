@@ -129,6 +129,7 @@ export class ReplicaServices implements RaftGroupServices {
       calls,
       groupOf,
       handOver,
+      mayHaveDiverged: (peer) => cluster.rollbacks?.admits(peer) === false,
       buildOf: (peer) => cluster.buildOf(peer),
       failed: (what, error) => this.failed(what, error),
     })
@@ -282,6 +283,10 @@ export class ReplicaServices implements RaftGroupServices {
 
   damagedReplicas(): Iterable<DamagedReplica> {
     return this.#healing.damaged()
+  }
+
+  mayVoteWith(peer: NodeId): boolean {
+    return this.cluster.rollbacks?.mayVoteWith(peer) ?? true
   }
 
   keepCommitted({ id, raft }: RaftGroup, leader: NodeId): void {

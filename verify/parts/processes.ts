@@ -148,7 +148,8 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = [
   'upgrade',
-  'upgrade-from-0.4', 'upgrade-from-0.3',
+  'upgrade-from-0.4',
+  'upgrade-from-0.3',
   'upgrade-from-0.3-rc',
   'upgrade-from-0.2',
   'upgrade-from-0.1',

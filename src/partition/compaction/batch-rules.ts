@@ -54,7 +54,9 @@ function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options
   }
   // A consumer that reads a deleted value must have all of delete.retention.ms to reach its tombstone.
   const newHorizonMs =
-    options.deleteHorizons === true && !hasSkipped ? horizonOf(options.now, options.deleteRetentionMs) : undefined
+    options.deleteHorizons === true && !hasSkipped && options.followsSkip !== true
+      ? horizonOf(options.now, options.deleteRetentionMs)
+      : undefined
   const { batch, kept, tombstones } = filterBatch(chunk, at, keep, newHorizonMs)
   const horizonMs = batch && deleteHorizonAt(batch, 0)
   // Only a new record frees the last tombstone, so an idle log must not be compacted again and again for it.

@@ -131,6 +131,7 @@ export class Compactor {
       deleteHorizons: this.#formatLevel() >= FeatureLevel.DELETE_HORIZONS,
       segmentBytes: this.#skipped === undefined ? config['segment.bytes'] : 0,
       dirtyFrom,
+      followsSkip: dirtyFrom > this.#cleanedTo,
       // The keys of removable tombstones could need scratch space too.
       tombstonesUpTo: this.#isDiskShort ? asOffset(0) : this.#tombstonesUpTo(),
       lastOffset: asOffset(Math.max(0, this.#log.highWatermark - 1)),

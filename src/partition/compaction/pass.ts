@@ -25,6 +25,8 @@ export interface CompactionOptions {
   readonly segmentBytes: number
   /** No key is believed to occur twice below this offset. A wrong value leaves superseded records, but loses nothing. Defaults to 0. */
   readonly dirtyFrom?: Offset
+  /** True if an earlier pass has left a segment below `dirtyFrom` as it was, so that it may hold deleted values. */
+  readonly followsSkip?: boolean
   /** Tombstones at or above this offset are retained. Defaults to no such limit. */
   readonly tombstonesUpTo?: Offset
   /** The log's last committed offset. A tombstone there is retained, or consumers could never reach the log end. */

@@ -53,6 +53,11 @@ export class HistoryCheck {
     return this.#options.store.state.separations.filter(this.#options.isPeer)
   }
 
+  get conflict(): CommitConflict | undefined {
+    const { conflict } = this.#options.store.state
+    return conflict?.peers.some(this.#options.isPeer) === true ? conflict : undefined
+  }
+
   beginRun(run: Pick<Run, 'id' | 'lsn'>): void {
     const { store, self, isRecovering, isPeer } = this.#options
     assert(!store.state.isRunOpen, 'a process has one run (law R16)')
@@ -106,6 +111,6 @@ export const describeSeparation = (self: NodeId, { node, forked }: Separation): 
   `nodes ${Math.min(self, node)} and ${Math.max(self, node)} have diverged, because node ${forked.node} was rolled back and served ` +
   `before that was detected. Each keeps its records, and they do not replicate to each other; ${SEE_DIVERGED}`
 
-export const describeConflict = (self: NodeId, { leader }: CommitConflict): string =>
+export const describeConflict = (self: NodeId, { leader }: Pick<CommitConflict, 'leader'>): string =>
   `node ${self} has diverged: node ${leader} told it to drop committed records, so a disk was rolled back or has lost writes. ` +
   `It keeps its records, and replicates with no node; ${SEE_DIVERGED}`

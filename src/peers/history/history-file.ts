@@ -23,11 +23,13 @@ export interface Separation extends Directory {
   readonly forked: Directory
 }
 
-/** A leader has told a replica of this node to drop entries that the replica knew to be committed. */
+/** A leader has told a replica of this node to drop entries that the replica knew to be committed, or leads another's epoch. */
 export interface CommitConflict {
   readonly log: LogId
   readonly leader: NodeId
   readonly commitOffset: number
+  /** The peers at that time. The conflict ends once none of these directories is left. */
+  readonly peers: readonly Directory[]
 }
 
 /**
@@ -81,7 +83,14 @@ const FILE_JSON = json.object({
     histories: json.array(RUN_HISTORY_JSON),
     isRunOpen: json.boolean,
     separations: json.array(json.object({ ...directory, forked: json.object(directory) })),
-    conflict: json.nullable(json.object({ log: json.logId, leader: json.nodeId, commitOffset: json.number })),
+    conflict: json.nullable(
+      json.object({
+        log: json.logId,
+        leader: json.nodeId,
+        commitOffset: json.number,
+        peers: json.array(json.object(directory)),
+      }),
+    ),
     rollback: json.nullable(json.object({ stage: json.oneOf(...STAGES), report: NODE_ROLLBACK_JSON })),
   }),
   crc: json.number,

@@ -16,6 +16,8 @@ const message = json.object({
   histories: json.array(RUN_HISTORY_JSON),
   /** Whether the sender's process takes part in Raft groups yet. */
   isActive: json.boolean,
+  /** Nodes that the sender has not heard, with which the receiver should compare histories in its place. */
+  unheard: json.array(json.nodeId),
   /** Why the sender does not replicate with the receiver. */
   refusal: json.nullable(json.string),
 })

@@ -18,7 +18,7 @@ const STATE: StoredHistories = {
   histories: [{ ...two, runs: [run] }],
   isRunOpen: false,
   separations: [{ node: asNodeId(3), directory: 'three', forked: two }],
-  conflict: { log: 'log' as LogId, leader: two.node, commitOffset: 5 },
+  conflict: { log: 'log' as LogId, leader: two.node, commitOffset: 5, peers: [two] },
   rollback: { stage: 'handled', report: { detectedAtMs: 1_800_000_000_000, detectedBy: 2, shortened } },
 }
 const LSN = 2 ** 40
@@ -72,4 +72,14 @@ test('a run is told to no peer before it is durable, and a full disk only delays
   assert.deepEqual([await simulation.settle(store.save()), ...told()], [false, undefined, 1])
   host.files.capacityBytes = 1e6
   assert.deepEqual([await simulation.settle(store.save()), ...told()], [true, 9, 2])
+})
+
+test('a bad sector in the progress file stops neither the history file nor a start', async () => {
+  const { simulation, host, store, reopen } = await saved()
+  for (const operation of ['read', 'write'] as const)
+    host.faults.add({ operation, path: /progress/, code: 'EIO', times: Infinity })
+  store.advance({ ...two, ...run, lsn: LSN + 1 })
+  store.expediteSync()
+  await simulation.settle(store.save())
+  assert.equal((await reopen()).runsOf('two')[0]?.lsn, LSN + 1)
 })

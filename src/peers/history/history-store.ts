@@ -42,7 +42,7 @@ export class HistoryStore {
   static async open(env: HistoryEnv, dataDir: string): Promise<HistoryStore> {
     const store = new HistoryStore(env, dataDir, await readHistoryFile(env, dataDir))
     if (store.state.histories.length === 0) return store
-    for (const entry of await store.#progressFile.read()) store.advance(entry)
+    await store.#attempt(store.#progressFile.read().then((entries) => entries.forEach((entry) => store.advance(entry))))
     return store
   }
 
@@ -112,17 +112,25 @@ export class HistoryStore {
 
   async #write(): Promise<void> {
     this.#isWriteQueued = false
+    if (this.#isProgressDue) await this.#writeProgress()
+    const [state, { made, saved }] = [this.#state, this.#changes]
+    if (made === saved || !(await this.#attempt(writeHistoryFile(this.#env.disk, this.#dataDir, state)))) return
+    this.#durable = state
+    this.#changes.saved = made
+  }
+
+  /** Resolves to whether the work has succeeded. */
+  async #attempt(work: Promise<void>): Promise<boolean> {
     try {
-      if (this.#isProgressDue) await this.#writeProgress()
-      const [state, { made, saved }] = [this.#state, this.#changes]
-      if (made === saved) return
-      await writeHistoryFile(this.#env.disk, this.#dataDir, state)
-      this.#durable = state
-      this.#changes.saved = made
+      await work
+      return true
     } catch (error) {
       if (!(error instanceof DiskError)) return this.#env.host.fatal('the history could not be saved', error)
-      const message = 'the history of the nodes could not be saved, so this node may miss a rollback; retrying'
-      this.#quietLog.write('warn', 'history', message, { event: 'disk', error: error.message })
+      this.#quietLog.warn(
+        'a history file could not be read or written, so this node may miss a rollback, or withhold its vote',
+        { event: 'disk', error: error.message },
+      )
+      return false
     }
   }
 
@@ -132,7 +140,9 @@ export class HistoryStore {
     const isDurable = nowMs >= this.#syncDueMs
     if (isDurable) this.#syncDueMs = nowMs + PROGRESS_SYNC_MS
     const entries = this.#state.histories.flatMap(({ node, runs }) => runs.slice(-1).map((run) => ({ node, ...run })))
-    await this.#progressFile.write(entries, { isDurable })
+    const isWritten = await this.#attempt(this.#progressFile.write(entries, { isDurable }))
+    // The history file holds the progress too, and takes new sectors each time.
+    if (isDurable && !isWritten) this.#changes.made++
     this.#progress.written = made
     if (isDurable) this.#progress.synced = made
   }

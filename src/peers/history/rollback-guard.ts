@@ -19,6 +19,8 @@ import type { HistoryStore } from './history-store.ts'
 
 /** How long a starting node waits for its other peers after the first has responded, because any of them may know of a rollback. */
 export const WITNESS_WAIT_MS = 3_000
+/** After this part of that wait, it asks the peers that it reaches to question the others. */
+const RELAY_AFTER_MS = 1_000
 const RPC_TIMEOUT_MS = 5_000
 const LOG_INTERVAL_MS = 60_000
 
@@ -51,7 +53,11 @@ interface Session {
   refusal: string | undefined
   /** Whether the peer must be sent this node's histories. */
   isDue: boolean
+  /** Whether that request must ask the peer to compare with the nodes that this one has not heard. */
+  isRelayDue: boolean
   isCalling: boolean
+  /** Whether the peer has responded to a request that had this process's run. */
+  knowsRun: boolean
   /** Whether the peer has said that it takes part in Raft groups. Undefined until it has shown that it supports histories. */
   isActive: boolean | undefined
   /** The progress that the peer was last sent. */
@@ -68,6 +74,7 @@ export class RollbackGuard {
   /** `waiting` for witnesses → `open` to peers → `active` in Raft groups. Each may lead to `rolled-back` and to `closed`. */
   #phase: 'waiting' | 'open' | 'active' | 'rolled-back' | 'closed' = 'waiting'
   #waitUntilMs = Infinity
+  #hasAskedForRelay = false
   #isRunAnnounced = false
   /** Limits the writes of the peers' progress to two in a heartbeat interval. */
   #hasSavedSinceTick = false
@@ -107,6 +114,23 @@ export class RollbackGuard {
     return this.#sessions.get(peer)?.state === 'admitted'
   }
 
+  /**
+   * Whether a vote or a vote request may be sent to the peer. If a node that has not been heard may know of a rollback, the election
+   * could fork the history, so the peer must first hold the evidence of that.
+   */
+  mayVoteWith(peer: NodeId): boolean {
+    const { store, isRecovering } = this.#options
+    this.activate()
+    if (this.#sessions.get(peer)?.knowsRun === true) return true
+    return store.level < FeatureLevel.ROLLBACKS || isRecovering || this.#unheard.length === 0
+  }
+
+  get #unheard(): NodeId[] {
+    const isHeard = (session: Session | undefined): boolean =>
+      session?.state === 'agreed' || session?.state === 'admitted'
+    return this.#options.cluster.peers.filter((peer) => !isHeard(this.#sessions.get(peer)))
+  }
+
   /** Why this node and the peer do not replicate to each other until an operator acts. */
   refusalOf(peer: NodeId): string | undefined {
     const separation = this.#check.separations.find(({ node }) => node === peer)
@@ -115,8 +139,8 @@ export class RollbackGuard {
   }
 
   get #conflict(): string | undefined {
-    const { conflict } = this.#options.histories.state
-    return conflict === null ? undefined : describeConflict(this.#options.cluster.nodeId, conflict)
+    const { conflict } = this.#check
+    return conflict && describeConflict(this.#options.cluster.nodeId, conflict)
   }
 
   peerConnected(identity: NodeIdentity): void {
@@ -129,7 +153,9 @@ export class RollbackGuard {
       state,
       refusal: undefined,
       isDue,
+      isRelayDue: false,
       isCalling: false,
+      knowsRun: false,
       isActive: undefined,
       sentLsn: 0,
     }
@@ -158,10 +184,11 @@ export class RollbackGuard {
   }
 
   /** Takes this node out of its cluster, so that no leader truncates its logs after a restart has erased its commit positions. */
-  keepCommitted(conflict: CommitConflict): void {
+  keepCommitted(conflict: Omit<CommitConflict, 'peers'>): void {
     const { env, histories, cluster, store } = this.#options
-    if (histories.state.conflict !== null) return
-    histories.update({ conflict })
+    if (this.#conflict !== undefined) return
+    const peers = Array.from(this.#sessions, ([node, { identity }]) => ({ node, directory: identity.directoryId }))
+    histories.update({ conflict: { ...conflict, peers } })
     histories.saveInBackground()
     const reason = describeConflict(cluster.nodeId, conflict)
     env.log.error('a leader told this node to drop committed records; it keeps them', {
@@ -180,6 +207,11 @@ export class RollbackGuard {
     const { cluster, histories, store } = this.#options
     this.#beginRun()
     this.#announceRun()
+    const waitedMs = WITNESS_WAIT_MS - (this.#waitUntilMs - this.#options.env.clock.monotonicMs())
+    if (this.#phase === 'waiting' && !this.#hasAskedForRelay && waitedMs >= RELAY_AFTER_MS) {
+      this.#hasAskedForRelay = true
+      this.#callAllAndRelay()
+    }
     const { run } = this.#check
     for (const [peer, session] of this.#sessions) {
       this.#callIfDue(session)
@@ -219,8 +251,13 @@ export class RollbackGuard {
   #announceRun(): void {
     if (this.#isRunAnnounced || this.#check.run === undefined) return
     this.#isRunAnnounced = true
+    this.#callAllAndRelay()
+  }
+
+  #callAllAndRelay(): void {
     for (const session of this.#sessions.values()) {
       session.isDue = true
+      session.isRelayDue = true
       this.#callIfDue(session)
     }
   }
@@ -237,31 +274,34 @@ export class RollbackGuard {
   async #call(session: Session): Promise<void> {
     const { cluster, histories } = this.#options
     const { nodeId, directoryId } = session.identity
-    const response = await HISTORY_RPC.call(cluster.calls, nodeId, this.#messageFor(session), RPC_TIMEOUT_MS).catch(
-      (error: unknown) => {
-        if (error instanceof CallError) return error
-        throw error
-      },
-    )
+    const hasRun = this.#check.run !== undefined
+    const request = this.#messageFor(session, session.isRelayDue ? this.#unheard : [])
+    session.isRelayDue = false
+    const response = await HISTORY_RPC.call(cluster.calls, nodeId, request, RPC_TIMEOUT_MS).catch((error: unknown) => {
+      if (error instanceof CallError) return error
+      throw error
+    })
     session.isCalling = false
     if (this.#sessions.get(nodeId) !== session) return
     if (!(response instanceof CallError)) {
       this.#receive(session, response)
     } else if (!isUnsupportedRpcError(response, HISTORY_RPC.id)) {
       session.isDue = true
+      session.isRelayDue ||= request.unheard.length > 0
       return
     } else if (histories.runsOf(directoryId).length > 0) {
       // That build could not have opened the directory as this node knows it.
       this.#refuse(session, `node ${nodeId} was rolled back to before its upgrade; start it with the current version`)
     }
+    session.knowsRun = hasRun
     if (session.state === 'checking' && !session.isDue) session.state = 'agreed'
     this.#startWait()
     this.#admitAgreed()
     this.#callIfDue(session)
   }
 
-  #messageFor({ refusal }: Session): HistoryMessage {
-    return { histories: this.#check.histories, isActive: this.#phase === 'active', refusal: refusal ?? null }
+  #messageFor({ refusal }: Session, unheard: NodeId[] = []): HistoryMessage {
+    return { histories: this.#check.histories, isActive: this.#phase === 'active', unheard, refusal: refusal ?? null }
   }
 
   #receive(session: Session, message: HistoryMessage): void {
@@ -275,13 +315,15 @@ export class RollbackGuard {
     if (verdict.kind === 'forked') {
       if (verdict.isNew && verdict.separation.forked.node === cluster.nodeId) this.#recordRollback('late', node)
       this.#refuse(session, describeSeparation(cluster.nodeId, verdict.separation))
-      session.isDue = true
+      // Any other peer may be on that branch too.
+      for (const other of verdict.isNew ? this.#sessions.values() : [session]) other.isDue = true
     } else if (message.refusal !== null) {
       this.#refuse(session, message.refusal)
     } else {
       // A node that is still starting may not reach the peer that knew more of it.
-      for (const other of verdict.advanced.map((id) => this.#sessions.get(id))) {
-        if (other === undefined || other === session || other.isActive === true) continue
+      const starting = verdict.advanced.filter((id) => this.#sessions.get(id)?.isActive !== true)
+      for (const other of [...starting, ...message.unheard].map((id) => this.#sessions.get(id))) {
+        if (other === undefined || other === session) continue
         other.isDue = true
         this.#callIfDue(other)
       }

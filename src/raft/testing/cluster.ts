@@ -306,7 +306,10 @@ export class Cluster {
     }
     for (const op of effects.log) this.#accept(node, op)
     for (const { to, message } of effects.send) this.post(node, to, message)
-    assert(effects.conflictWith === undefined, `${node.id} is told to truncate below the commit`)
+    assert(
+      effects.conflictWith === undefined,
+      `${node.id} is told to truncate below the commit, or sees two nodes lead epoch ${core.term}`,
+    )
     if (effects.committed !== undefined) {
       this.note(`${node.id} commits (${effects.committed.epoch}, ${effects.committed.offset})`)
       this.invariants.commitKnown(node, effects.committed, core.role === 'leader')

@@ -25,6 +25,8 @@ export class GroupSender {
       const space = this.#node.addEntry(to, 'control', entry.ackEntrySize(this.key))
       if (space !== undefined) return entry.putAck(space, this.key, message)
     }
+    // The election is retried.
+    if ((message.kind === 'vote' || message.kind === 'vote-grant') && !this.#node.mayVoteWith(to)) return
     const frame = encodeGroupFrame(this.#group, message)
     this.#node.send(to, 'control', frame)
   }

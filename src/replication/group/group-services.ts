@@ -77,6 +77,8 @@ export interface RaftGroupServices {
   confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean>
   /** Called within a Raft step, after the listener's `onRole`. */
   roleChanged(group: RaftGroup): void
+  /** See `RollbackGuard.mayVoteWith`. */
+  mayVoteWith(peer: NodeId): boolean
   /** Called when the replica has refused to drop committed entries for this leader (law R16). */
   keepCommitted(group: RaftGroup, leader: NodeId): void
   /** Schedules the repair of a damaged replica (law R5). */

@@ -52,6 +52,8 @@ export interface ReplicaRepairerOptions {
   readonly env: Pick<Env, 'timers'> & { readonly log?: Logger }
   readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
+  /** Such a peer may hold other records under the same epochs and offsets (law R16). */
+  readonly mayHaveDiverged?: (peer: NodeId) => boolean
   readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   /** Transfers the leadership to an eligible follower that is `allowed`, if there is one. */
   readonly handOver: (group: RaftGroup, allowed?: (node: NodeId) => boolean) => void
@@ -289,7 +291,7 @@ export class ReplicaRepairer {
         (error: unknown) => (source === raft.leader ? this.#warnNotYet(group, error) : undefined),
       )
       if (!this.#isUnderRepair(group) || stored.damage === undefined) return undefined
-      if (answer === undefined) {
+      if (answer === undefined || this.#options.mayHaveDiverged?.(source) === true) {
         sources.delete(source)
         continue
       }

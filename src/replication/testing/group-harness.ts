@@ -267,6 +267,7 @@ export class RaftGroupHarness {
         tell(`confirm ${epoch} with ${voters.nodes.join(' ')}`)
         return this.confirms()
       },
+      mayVoteWith: () => true,
       keepCommitted: () => tell('keep committed'),
       heal: () => tell('heal'),
       toleratesDamage: () => false,

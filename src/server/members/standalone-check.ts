@@ -11,12 +11,24 @@ import { sleepFor } from '../../env/retry.ts'
 
 const LISTEN_MS = 700
 
-/** Listens briefly and rejects all connections. Fails with FormationError if a member of an existing cluster tried to connect. */
-export async function checkNoClusterPeerConnects(
+interface Self {
+  readonly nodeId: NodeId
+  readonly directoryId: string
+}
+
+/** Fails with FormationError if a member of an existing cluster tries to connect. */
+export async function checkNoClusterPeerConnects(env: Env, self: Self, listen: NetAddress): Promise<void> {
+  const caller = await listenForClusterPeers(env, self, listen)
+  if (caller !== undefined) throw new FormationError(`the data directory is empty, but ${caller}`)
+}
+
+/** Listens briefly and rejects all connections. Describes the member of an existing cluster that tried to connect, if any did. */
+export async function listenForClusterPeers(
   env: Env,
-  self: { readonly nodeId: NodeId; readonly directoryId: string },
+  self: Self,
   listen: NetAddress,
-): Promise<void> {
+  secret?: string,
+): Promise<string | undefined> {
   const delay = new FoundingDelay(env.clock, 1)
   const ignore = (): void => {}
   let transport: Transport
@@ -26,6 +38,7 @@ export async function checkNoClusterPeerConnects(
       self: { ...self, bootId: self.directoryId },
       listen,
       peers: [],
+      ...(secret === undefined ? {} : { secret: new TextEncoder().encode(secret) }),
       frameBytesMax: 1,
       handlers: {
         onFrame: ignore,
@@ -37,11 +50,10 @@ export async function checkNoClusterPeerConnects(
     })
   } catch (error) {
     // Skip the check if the port cannot be bound. A standalone node does not need it, and members cannot be reaching this node there.
-    if (error instanceof NetError) return
+    if (error instanceof NetError) return undefined
     throw error
   }
   await sleepFor(env.timers, LISTEN_MS)
   await transport.close()
-  if (delay.waitsFor === undefined) return
-  throw new FormationError(`the data directory is empty, but ${delay.waitsFor}`)
+  return delay.waitsFor
 }

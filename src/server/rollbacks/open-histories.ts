@@ -12,6 +12,8 @@ import { withLsn } from '../../peers/history/run-history.ts'
 import type { Store } from '../../storage/store.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
 import { OptionsError } from '../options.ts'
+import type { ClusterOptions } from '../cluster-options.ts'
+import { listenForClusterPeers } from '../members/standalone-check.ts'
 
 /** An operator creates this file in a data directory that was restored from a snapshot. The next start removes it. */
 export const ROLLED_BACK_FILE = 'rolled-back'
@@ -21,6 +23,7 @@ export interface OpenHistoriesOptions {
   readonly nodeId: NodeId
   readonly store: Store
   readonly dataDir: string
+  readonly cluster: ClusterOptions | undefined
   readonly closing: CleanupStack
 }
 
@@ -49,12 +52,24 @@ export async function openHistories(
       `${signal} declares a restored snapshot, but the directory has no data. Restore the snapshot there, or delete that file`,
     )
   }
+  if (isDeclared && isAlone) await checkStillAlone(options)
   if (isDeclared || histories.state.rollback?.stage === 'detected') await beginRecovery(options, histories, isAlone)
   if (isDeclared) {
     await env.disk.unlink(signal)
     await env.disk.syncDirectory(dataDir)
   }
   return { histories, store, isRecovering: isAllSuspect(store) }
+}
+
+/** A snapshot from before the first join knows no peers, and would serve as a second cluster. */
+async function checkStillAlone({ env, nodeId, store, dataDir, cluster }: OpenHistoriesOptions): Promise<void> {
+  const self = { nodeId, directoryId: store.directoryId }
+  if (cluster === undefined || (await listenForClusterPeers(env, self, cluster.raft, cluster.secret)) === undefined)
+    return
+  throw new OptionsError(
+    `${dataDir} is a snapshot of a single node, but other nodes have joined since and are connecting to it. ` +
+      'Start this node on an empty directory instead; see "A lost disk" in docs/operations/lost-disks.md',
+  )
 }
 
 /** In a suspect store, a replica in term 0 becomes a suspect when it is opened. */

@@ -235,3 +235,43 @@ test('a single node that is told of its rollback reports it, and reuses no epoch
   assert.equal(cluster.partition(1, 'orders').leaderEpoch, 1_000_001)
   assert.equal(cluster.host(1).files.find('/data/rolled-back'), undefined)
 })
+
+test('a node that cannot record its run votes only once it has heard all peers', async () => {
+  const cluster = await withOrders()
+  for (const id of cluster.ids) {
+    cluster.kill(id)
+    cluster.host(id).faults.add({ operation: 'write', path: /history\.json/, code: 'ENOSPC', times: Infinity })
+  }
+  const started = cluster.begin(2, 3)
+  await cluster.pass(6_000)
+  assert.deepEqual(cluster.up, [])
+  await cluster.settle(Promise.all([started, cluster.begin(1)]))
+})
+
+test('a witness that only a third node reaches is heard in time', async () => {
+  const cluster = await withOrders()
+  const { network } = cluster.simulation
+  network.partition([['node-2'], ['node-3']])
+  await cluster.pass(7_000)
+  const revert = snapshotDisk(cluster, 2)
+  await cluster.create('pair', { assignments: [[1, 2]] })
+  await write(cluster, 'pair', 'forgotten')
+  revert()
+  network.heal()
+  network.partition([['node-2'], ['node-1']])
+  const started = cluster.begin(2)
+  await cluster.pass(6_000)
+  network.heal()
+  await cluster.settle(started, 30_000)
+  await recovered(cluster)
+  assert.equal(nodeSeenBy(cluster, 2, 2).rollback?.detectedBy, 3)
+})
+
+test('a declared snapshot from before the cluster grew is refused', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  const revert = snapshotDisk(cluster, 1)
+  await cluster.join(2, 3)
+  revert()
+  declareRollback(cluster, 1)
+  assert.match(await cluster.refusal(1), /other nodes have joined since/)
+})

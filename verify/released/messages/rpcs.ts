@@ -255,9 +255,10 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     {
       histories: [{ node: four, directory: 'd', runs: [{ number: 2, id: 7, recoveries: 1, lsn: 90 }] }],
       isActive: true,
+      unheard: [four],
       refusal: null,
     },
-    { histories: [], isActive: false, refusal: 'diverged' },
+    { histories: [], isActive: false, unheard: [], refusal: 'diverged' },
   ),
   exchange(LIVE_PEERS_RPC, null, [asNodeId(2), asNodeId(3)]),
   exchange(PEER_CLAIMS_RPC, { peer: four, version: null }, { version: 'boot 7', claims: [[log, leader.epoch]] }),
