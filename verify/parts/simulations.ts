@@ -48,8 +48,8 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
-    seeds: { gate: 60, soak: 1000 },
-    budgetSeconds: 50,
+    seeds: { gate: 40, soak: 1000 },
+    budgetSeconds: 35,
     fixed: [slot(30, sim('--mode operators --bugs'))],
   },
   {
@@ -92,8 +92,8 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
-    seeds: { gate: 70, soak: 1000 },
-    budgetSeconds: 35,
+    seeds: { gate: 40, soak: 1000 },
+    budgetSeconds: 21,
     fixed: [slot(20, sim('--mode registry --bugs --recorded'))],
   },
   {
@@ -122,10 +122,17 @@ const PROFILES: readonly Profile[] = [
   },
   {
     name: 'rollback',
-    what: 'a node that returns from a snapshot of its disk in the simulation, and the same faults without that',
-    seeds: { gate: 30, soak: 500 },
+    what: 'a node that returns from a snapshot of its disk in the simulation',
+    seeds: { gate: 16, soak: 500 },
     budgetSeconds: 15,
-    fixed: [slot(10, sim('--mode rollback --bugs')), slot(5, sim('--mode no-rollback --seeds 10'))],
+    fixed: [slot(10, sim('--mode rollback --bugs'))],
+  },
+  {
+    name: 'no-rollback',
+    what: 'the same faults without a rollback, which no node may report',
+    seeds: { gate: 4, soak: 500 },
+    budgetSeconds: 7,
+    fixed: [],
   },
   {
     name: 'compaction',

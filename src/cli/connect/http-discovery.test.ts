@@ -39,6 +39,7 @@ const HTTP_ONLY: Readonly<Record<string, readonly [string, RegExp]>> = {
   'schema import': ['--from REGISTRY --dry-run', /1 already here/],
   'schema delete': ['a-value --yes', /deleted/],
   'cluster status': ['--json', /"nodeId":1/],
+  'cluster what-if': ['--node 1', /offline/],
   'cluster wait': ['', /1 node up/],
   'cluster transfer-leader': ['missing 0', /missing/],
   'cluster drain': ['7', /node 7/],

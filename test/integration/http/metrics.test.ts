@@ -27,6 +27,7 @@ const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'partition',
   'place',
   'quota',
+  'rack',
   'reason',
   'request',
   'result',

@@ -29,6 +29,7 @@ test('unreadable groups and a taken topic name are reported, also by a failover 
   for (const group of ['bad', 'good']) await settle(commitGroupOffset(from, group, A, 2))
   const options = pair.process()
   let isListed = true
+  pair.source.simulation.defects.expect(/UNKNOWN_SERVER_ERROR/)
   rewriteResponses(options.source, offsetFetch, (response) => ({
     ...response,
     groups: response.groups.map((one) =>

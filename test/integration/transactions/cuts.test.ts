@@ -33,6 +33,8 @@ test('cuts begin with a rolling upgrade, divide the transactions, and name the p
   await write('commit')
   assert.equal((await take()).kind, 'unsupported')
 
+  // Let the commit complete. Otherwise the next coordinator rightly writes its marker again.
+  await cluster.pass(500)
   await cluster.stop(3)
   cluster.levels.delete(3)
   await cluster.boot(3)
