@@ -32,7 +32,7 @@ import type { LossJudgement, VotersKnownToMetadata } from '../replication/loss/l
 
 export interface DataLossAdminOptions {
   readonly log: Logger
-  readonly node: Pick<MultiRaft, 'leaderOf'>
+  readonly node: Pick<MultiRaft, 'leaderOf' | 'cluster'>
   /** Returns undefined until the metadata log first has a leader. */
   readonly metadata: () => Pick<MetadataView, 'image' | 'catchUp'> | undefined
   /** The initial voters of the metadata log. */
@@ -87,7 +87,11 @@ class NodeLossAdmin implements NodeDataLossAdmin {
     const { newDisks, groups } = await this.#options.losses.look(asked)
     const partitions = [...groups].flatMap(([id, states]) => {
       const judgement = lossJudgementOf(asked, id, states)
-      return judgement.verdict.kind === 'led' ? [] : [rowOf(leaderless.get(id)!, judgement)]
+      const row = rowOf(leaderless.get(id)!, judgement)
+      // A diverged node responds, and may know a leader, but is of no use to this side.
+      const refusal = this.#options.node.cluster.rollbacks?.refusalAmong([...states.keys()])
+      if (refusal !== undefined && row.why !== null) return [{ ...row, why: refusal }]
+      return judgement.verdict.kind === 'led' ? [] : [row]
     })
     return { newDisks, partitions }
   }

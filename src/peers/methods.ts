@@ -53,6 +53,7 @@ export const REPLICATION_RPC_IDS: ReadonlySet<number> = new Set([
   RpcMethodId.CATCH_UP_CREDIT,
   RpcMethodId.VERIFY_REMOTE,
   RpcMethodId.DISCARD_PERMIT,
+  RpcMethodId.HISTORY,
 ])
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

@@ -43,7 +43,7 @@ import { openHealth } from './open-health.ts'
 import { openScrub } from './open-scrub.ts'
 import { openReassignmentServices } from './open-scaling.ts'
 import { type LateBoundComponents, openMetadata } from './open-metadata.ts'
-import { openReplication } from './replication.ts'
+import { type NodeReplication, openReplication } from './replication.ts'
 import { SINGLE_NODE_LEADER_MOVER } from '../admin/node-cluster-admin.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import { declareDiskMetrics, declareProcessMetrics, monitorStalls } from '../admin/metrics/process-metrics.ts'
@@ -408,7 +408,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = StartupCatchUpTracker.watch(held)
-  http.serve(served, (when) => unlessLoading(readiness(controller, health, once, when), { groups, broker }))
+  http.serve(served, (when) => unlessLoading(readiness(held, health, once, when), { groups, broker }))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
   closing.add('readiness', () => http.leave())
@@ -449,14 +449,14 @@ function newBroker(
 
 /** Not ready while the node is sick, or knows no controller: it is then cut off from the majority, and its metadata may be stale. */
 function readiness(
-  { controllerId }: MetadataView,
+  { controller, node }: { readonly controller: MetadataView } & Pick<NodeReplication, 'node'>,
   health: HealthMonitor,
   once: StartupCatchUpTracker,
   when: ReadinessCriteria | undefined,
 ): Readiness {
   const reason =
-    controllerId === undefined
-      ? 'no controller is known: a majority of the nodes is down or unreachable'
+    controller.controllerId === undefined
+      ? `no controller is known: ${node.cluster.rollbacks?.refusalAmong() ?? 'a majority of the nodes is down or unreachable'}`
       : health.whyNotReady(when)
   if (reason !== undefined) return { ready: false, reason }
   return when?.inSync === true ? once.readiness() : { ready: true }

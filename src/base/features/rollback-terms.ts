@@ -1,5 +1,8 @@
 // What a node reports about a rollback of its data directory (law R16), for its peers, the status and the console.
 
+/** An operator creates this file in a data directory that was restored from a snapshot. The next start removes it. */
+export const ROLLED_BACK_FILE = 'rolled-back'
+
 /** How many single-replica partitions a report names. The node's log names all. */
 export const SHORTENED_PARTITIONS_MAX = 20
 

@@ -6,7 +6,14 @@ import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { isSecretRecord } from '../../controller/metadata/metadata-records.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { NodeDisk } from '../../env/node/disk/node-disk.ts'
-import { baseOffsetAt, batchPositionsIn, isControlAt, maxTimestampAt } from '../../records/batch-header.ts'
+import {
+  baseOffsetAt,
+  batchPositionsIn,
+  isControlAt,
+  isTransactionalAt,
+  maxTimestampAt,
+  producerIdAt,
+} from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'
 import { BadBatchError, recordsOf } from '../../records/read.ts'
 import { FormatError } from '../../storage/byte-io.ts'
@@ -149,7 +156,9 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
         const isMetadata = topic === METADATA_TOPIC || topic === ''
         const isHidden = isMetadata && isSecretRecord(record.value)
         const value = isHidden ? HIDDEN : record.value
-        yield jsonFromRecord({ ...record, value, topic, partition: Number(partition) })
+        const line = jsonFromRecord({ ...record, value, topic, partition: Number(partition) })
+        // The next marker with this id says whether the record was committed.
+        yield isTransactionalAt(bytes, at) ? `${line.slice(0, -1)},"producerId":${producerIdAt(bytes, at)}}` : line
       }
     }
   } catch (error) {

@@ -4,6 +4,8 @@ import { usageError } from '../../base/failure.ts'
 import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
 import type { Disk } from '../../env/disk.ts'
 import { directoryEntryNames, SHARD_DIRECTORY } from '../start/reset.ts'
+import { ROLLED_BACK_FILE } from '../../base/features/rollback-terms.ts'
+import { writeFileAtomically } from '../../storage/files.ts'
 
 export const shardDirectory = (dataDir: string, index: number): string =>
   index === 0 ? dataDir : `${dataDir}/shard-${index}`
@@ -58,4 +60,12 @@ export function checkCountCoversStoredShards(stored: StoredShards, count: number
     `${dataDir} holds ${needed} shards, and with ${count} some of its data would be offline; start with --shards ${needed}. ` +
       `To run fewer, first remove ${left.join(', ')} with "chronik cluster remove"`,
   )
+}
+
+/** A rollback that is declared for the data directory applies to the shards inside it. Throws DiskError. */
+export async function passRollbackToShards(disk: Disk, dataDir: string, { nodeIds }: StoredShards): Promise<void> {
+  const indexes = [...nodeIds.keys()].filter((index) => index > 0)
+  if (indexes.length === 0 || (await disk.stat(`${dataDir}/${ROLLED_BACK_FILE}`)) === undefined) return
+  for (const index of indexes)
+    await writeFileAtomically(disk, shardDirectory(dataDir, index), ROLLED_BACK_FILE, new Uint8Array())
 }

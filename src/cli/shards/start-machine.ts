@@ -6,7 +6,7 @@ import { availableResources, type Resources } from '../../env/node/host/resource
 import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import type { NodeOptions } from '../options/start.ts'
-import { checkCountCoversStoredShards, readStoredShards, shardsNeeded } from './directories.ts'
+import { checkCountCoversStoredShards, passRollbackToShards, readStoredShards, shardsNeeded } from './directories.ts'
 import { autoShardCount, toShardedMachineOptions } from './layout.ts'
 import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 
@@ -28,6 +28,7 @@ export async function planShardStartup(
     say(`warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`)
   }
   checkCountCoversStoredShards(stored, count, dataDir)
+  await passRollbackToShards(disk, dataDir, stored)
   if (count === 1) return undefined
   const secret = Buffer.from(random.bytes(SECRET_BYTES)).toString('base64')
   const options = toShardedMachineOptions(given, { count, stored, secret })

@@ -138,6 +138,10 @@ export class RollbackGuard {
     return this.#conflict ?? stored ?? this.#sessions.get(peer)?.refusal
   }
 
+  refusalAmong(nodes: readonly NodeId[] = this.#options.cluster.peers): string | undefined {
+    return nodes.map((node) => this.refusalOf(node)).find((refusal) => refusal !== undefined)
+  }
+
   get #conflict(): string | undefined {
     const { conflict } = this.#check
     return conflict && describeConflict(this.#options.cluster.nodeId, conflict)

@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, type NodeId } from '../../base/brand.ts'
 import { firstEpochOfNextEra } from '../../base/era.ts'
+import { ROLLED_BACK_FILE } from '../../base/features/rollback-terms.ts'
 import type { Env } from '../../env/env.ts'
 import { HISTORY_FILE } from '../../peers/history/history-file.ts'
 import { HistoryStore } from '../../peers/history/history-store.ts'
@@ -14,9 +15,6 @@ import type { CleanupStack } from '../cleanup-stack.ts'
 import { OptionsError } from '../options.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { listenForClusterPeers } from '../members/standalone-check.ts'
-
-/** An operator creates this file in a data directory that was restored from a snapshot. The next start removes it. */
-export const ROLLED_BACK_FILE = 'rolled-back'
 
 export interface OpenHistoriesOptions {
   readonly env: Env

@@ -1,7 +1,7 @@
 // Test support: puts a simulated node back to a snapshot of its disk.
 
 import { ROLLBACK_MESSAGE } from '../../env/sim/defects.ts'
-import { ROLLED_BACK_FILE } from '../rollbacks/open-histories.ts'
+import { ROLLED_BACK_FILE } from '../../base/features/rollback-terms.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** Returns a function that kills the node and restores the snapshot, once. From then on, nodes may report a rollback. */

@@ -185,6 +185,8 @@ test('if no history shows the rollback, a replica keeps what it knows as committ
   await cluster.pass(2_000)
   cluster.host(1).resume()
   await cluster.pass(5_000)
+  assert.match(JSON.stringify(cluster.node(1).readiness()), /has diverged/)
+  assert.match((await cluster.settle(cluster.node(1).losses.losses()))!.partitions[0]!.why!, /has diverged/)
   await cluster.stop(1)
   void cluster.begin(1)
   await cluster.pass(5_000)

@@ -95,7 +95,7 @@ Disk ==
                  [] run = "durable" -> WithLsn(history[r], lsn)]
 
 --------------------------------------------------------------------------------
-(* Three assumptions that the code does not enforce. The first two restrict only behaviours
+(* Three assumptions that the code enforces only in part. The first two restrict only behaviours
    in which r serves unaware of its rollback, so only NoRecordErased depends on them. *)
 
 \* A peer has heard of the run of r before it exchanges Raft messages with r.
