@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bytesOnFullestDisk, findDiskShortage } from './disk-space.ts'
+import { bytesForRecords, bytesOnFullestDisk, findDiskShortage } from './disk-space.ts'
 
 const logsOf = (replicas: number, ...sizes: number[]) => sizes.map((size) => ({ bytes: size * 1e6, replicas }))
 const disksOf = (...sizes: number[]) => sizes.map((size, i) => ({ nodeId: i + 1, availableBytes: size * 1e6 }))
@@ -16,4 +16,10 @@ test('the estimate spreads the replicas, but does not split one', () => {
   assert.equal(bytesOnFullestDisk(logsOf(4, 4, 4), 4), 8e6)
   assert.equal(bytesOnFullestDisk(logsOf(1, 4), 4), 4e6)
   assert.equal(bytesOnFullestDisk(logsOf(1, 4, 4, 4, 4), 4), 7e6)
+})
+
+test('the space that a new node keeps for its journal is not available', () => {
+  const MIB = 1 << 20
+  assert.equal(bytesForRecords({ totalBytes: 100 * MIB, usableBytes: 36 * MIB }), 0)
+  assert.equal(bytesForRecords({ totalBytes: 400 * MIB, usableBytes: 200 * MIB }), 100 * MIB)
 })

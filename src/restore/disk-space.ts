@@ -7,7 +7,7 @@ import type { Cluster } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { describeLogDirs } from '../protocol/messages/describe-log-dirs.ts'
 import { STORE_DEFAULTS } from '../storage/options.ts'
-import { RESERVE_SHARE_MAX } from '../storage/directory/space.ts'
+import { bytesSetAsideForJournal, RESERVE_SHARE_MAX } from '../storage/directory/space.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 
 export interface TargetDisk {
@@ -38,14 +38,30 @@ export async function describeTargetDisks(cluster: Cluster, begun: readonly Topi
       const { errorCode, results } = await connection.request(describeLogDirs, () => ({ topics }))
       throwIfError(errorCode, `disk space of node ${node.id}`)
       const { usableBytes = -1, totalBytes = -1, topics: stored = [] } = results[0] ?? {}
-      const reserveBytes = Math.min(STORE_DEFAULTS.freeBytesMin, Math.floor(totalBytes * RESERVE_SHARE_MAX))
-      const availableBytes = usableBytes < 0 ? Infinity : Math.max(0, usableBytes - reserveBytes)
+      const availableBytes = usableBytes < 0 ? Infinity : bytesForRecords({ usableBytes, totalBytes })
       const disk = getOrInsert(disks, machine?.name ?? node.id, () => ({ nodeId: node.id, availableBytes }))
       for (const { partitionSize } of stored.flatMap(({ partitions }) => partitions))
         disk.availableBytes += partitionSize
     }
     return [...disks.values()].sort((a, b) => a.availableBytes - b.availableBytes || a.nodeId - b.nodeId)
   })
+}
+
+/** The most that a node with default settings accepts. Its journal is no larger than all that is used on its disk. */
+export function bytesForRecords({
+  usableBytes,
+  totalBytes,
+}: {
+  readonly usableBytes: number
+  readonly totalBytes: number
+}): number {
+  const reserveBytes = Math.min(STORE_DEFAULTS.freeBytesMin, Math.floor(totalBytes * RESERVE_SHARE_MAX))
+  // A node on a disk that is smaller than a default journal file must have other settings.
+  const hasDefaultJournal = totalBytes > STORE_DEFAULTS.journalFileBytes
+  const journalBytes = hasDefaultJournal
+    ? bytesSetAsideForJournal(totalBytes - usableBytes, reserveBytes, STORE_DEFAULTS)
+    : 0
+  return Math.max(0, usableBytes - reserveBytes - journalBytes)
 }
 
 /** Estimates the bytes on the fullest of `disks` disks, if the replicas are spread evenly. */

@@ -79,6 +79,19 @@ export interface DiskSpaceManagerDeps {
   readonly onError: (error: unknown) => void
 }
 
+/**
+ * The space for the journal files that are yet to be created. The amount is capped so that a very small file system still has space for
+ * records, but always covers one file.
+ */
+export function bytesSetAsideForJournal(
+  journalBytes: number,
+  reserveBytes: number,
+  { journalFileBytes }: Pick<StoreOptions, 'journalFileBytes'>,
+): number {
+  const owedBytes = Math.max(0, JOURNAL_FILES_MIN * journalFileBytes - journalBytes)
+  return Math.min(owedBytes, Math.max(reserveBytes / 2, journalFileBytes))
+}
+
 export class DiskSpaceManager {
   readonly #deps: DiskSpaceManagerDeps
   #measured: FileSystemSpace
@@ -225,10 +238,8 @@ export class DiskSpaceManager {
   }
 
   get #availableBytes(): number {
-    // Set aside space for the journal files that are yet to be created. The amount is capped so that a very small file system still
-    // has space for records, but always covers one file.
-    const countedBytesMax = Math.max(this.#reserveBytes / 2, this.#deps.options.journalFileBytes)
-    const journalBytes = Math.min(this.#journalOwedBytes, countedBytesMax)
+    const { slots, options } = this.#deps
+    const journalBytes = bytesSetAsideForJournal(slots.bytes, this.#reserveBytes, options)
     return this.freeBytes - this.#deps.cache.heldBytes - journalBytes
   }
 
