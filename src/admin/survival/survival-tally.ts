@@ -1,12 +1,10 @@
 // Adds up, partition by partition, how many nodes and which racks the cluster can lose.
 
-import type { Survival } from '../../base/features/survival-text.ts'
+import { type Survival, TOPICS_NAMED_MAX } from '../../base/features/survival-text.ts'
 import { dependsOnOneRack, misplacementTest, racksAllow } from '../../base/rack-rule.ts'
 import { internalTopicSpec } from '../../controller/internal-topics.ts'
 import type { ClusterAdmin, PartitionView } from '../cluster-admin.ts'
 import { LossModel } from './loss-model.ts'
-
-export const TOPICS_NAMED_MAX = 5
 
 interface RackTally {
   readonly rack: string

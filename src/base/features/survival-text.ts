@@ -2,6 +2,8 @@
 
 import { FeatureLevel } from '../format-level.ts'
 
+export const TOPICS_NAMED_MAX = 5
+
 /** What the loss of one rack would do. */
 export interface RackSurvival {
   readonly rack: string

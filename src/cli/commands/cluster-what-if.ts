@@ -13,7 +13,7 @@ import {
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { plural } from '../terminal/amounts.ts'
 
-interface WhatIfGiven extends AdminConnectionOptions {
+interface WhatIfGiven extends Omit<AdminConnectionOptions, 'rack'> {
   readonly node?: readonly string[]
   readonly rack?: readonly string[]
   readonly machine?: boolean
@@ -37,7 +37,9 @@ export function clusterWhatIfCommand(world: () => AdminCliContext): Command {
       const racks = given.rack?.join()
       if (nodes === undefined && racks === undefined) throw usageError('give at least one --node or --rack')
       const here = world()
-      const client = await AdminClient.open(here, given)
+      // Here --rack names a loss, and not the client's own rack.
+      const { rack: _lost, ...connection } = given
+      const client = await AdminClient.open(here, connection)
       const report = await client.query('what-if', { nodes, racks, machine: given.machine })
       await here.output.write(`${given.json === true ? JSON.stringify(report) : linesOf(report).join('\n')}\n`)
       if (!report.staysOnline) throw new Failure(`the cluster does not survive the loss of ${nodesText(report.nodes)}`)

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { TOPICS_NAMED_MAX } from '../../survival/survival-tally.ts'
+import { TOPICS_NAMED_MAX } from '../../../base/features/survival-text.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
