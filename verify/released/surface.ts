@@ -10,12 +10,6 @@ import { buildRelease, whyReleasesMissing } from '../../harness/released/checkou
 import { RELEASE_0_5 } from '../../harness/released/releases.ts'
 import { type Surface, SURFACES } from './surfaces.ts'
 
-/** What the comparison reports, although no program of that release can notice it. */
-const HARMLESS: Readonly<Record<string, readonly string[]>> = {
-  // It is absent only for a request with neither `at` nor `delayMs`, which that release refused.
-  'HTTP routes': ['gone: POST /topics/{name}/schedules 201 application/json.dueMs, always'],
-}
-
 function breaksOf(released: Surface, current: Surface): string[] {
   const offers = new Set(current.offers)
   const demands = current.demands.filter(({ of, what }) => {
@@ -36,7 +30,7 @@ for (const [name, surfaceOf] of Object.entries(SURFACES)) {
     const released = await surfaceOf(buildRelease(RELEASE_0_5))
     assert.notEqual(released.offers.length, 0)
     t.diagnostic(`${released.offers.length} facts`)
-    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), HARMLESS[name] ?? [])
+    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), [])
   })
 }
 

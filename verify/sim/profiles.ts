@@ -70,7 +70,7 @@ export interface Profile {
   readonly features: readonly Feature[]
   /** If set, only this feature supplies fault triggers and coverage counters. The other features just add load and checks. */
   readonly focus?: Feature
-  /** The coverage counters of aimed faults that this profile's features can't reach. */
+  /** The coverage counters that this profile's features can't reach. */
   readonly unreached?: readonly string[]
   /** Selects the features for one seed. By default, all of the profile's features run. */
   choose?(seed: number, bug: Bug | undefined): readonly Feature[]

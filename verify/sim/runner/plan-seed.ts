@@ -50,8 +50,8 @@ export function planSeed(chance: Prng, options: SeedOptions): SeedPlan {
   const focus = isProfile && profile.focus !== undefined ? [profile.focus] : features
   const counters = [
     ...focus.flatMap((one) => one.counters ?? []),
-    ...(faults === 'aimed' ? TARGETED_FAULT_COUNTERS.filter((name) => profile.unreached?.includes(name) !== true) : []),
-  ]
+    ...(faults === 'aimed' ? TARGETED_FAULT_COUNTERS : []),
+  ].filter((name) => profile.unreached?.includes(name) !== true)
   if (faults === 'own') return { spec, features, counters, plan: withoutCluster(chance) }
 
   const wanted = features.reduce((all, one) => ({ ...all, ...one.wants?.(spec) }), { nodes, builds })
