@@ -101,6 +101,17 @@ test('writeback starts at three quarters of the limit, with the oldest of equal 
   for (const { path } of world.disk.calls.filter(isSegmentSync)) assert.match(path, /log-4[6-9]/)
 })
 
+test('a second writeback begins only when the first has fallen behind', async () => {
+  const { world, store, logs, writebacks } = await opened(100)
+  world.disk.holds = isSegmentSync
+  while (writebacks() < 2) {
+    appendTestBatch(logs.pop()!, 2000)
+    await world.pass(100)
+  }
+  const bytes = store.stats().tailCacheBytes
+  assert.ok(bytes > 0.78 * LIMIT && bytes < 0.8 * LIMIT, `${bytes} bytes`)
+})
+
 test('under memory pressure, a writeback takes more than an even share of the limit', async () => {
   const { world, store, logs, writebacks } = await opened(4)
   const appends = 800

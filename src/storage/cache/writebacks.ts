@@ -173,12 +173,13 @@ export class WritebackScheduler {
     this.start()
   }
 
-  /** A second writeback is begun only when memory or journal space is short. */
+  /** A second writeback is begun only when one at a time has fallen a round behind, or when journal space is short. */
   #mayBegin(): boolean {
     const { options, space } = this.#deps
     if (this.#stopped) return false
     if (this.#running === 0) return true
-    if (space.dirtyBytes <= this.#targetBytes && this.#awaited.size === 0) return false
+    const isBehind = space.dirtyBytes > space.dirtyBytesMax * (START_SHARE + ROUND_SHARE)
+    if (!isBehind && this.#awaited.size === 0) return false
     if (this.#running === 1) return true
     return this.#running < WRITEBACKS_AT_ONCE && this.#runningBytes < 2 * options.writebackBytes
   }
