@@ -325,10 +325,9 @@ export const brokerConfigs = {
     min: 0,
     max: 100,
     documentation:
-      'The longest time that a produce request of up to 32 KiB waits for the next ones of its connection, so that up to three ' +
-      'share their fsyncs and replication. It applies to producers that stream requests for two or more partitions each ' +
-      'without waiting for responses, and trades their latency for CPU time. When such a producer flushes or pauses, ' +
-      'its last request and the next few may wait for the whole time. For the lowest latency, set 0, which turns this off.',
+      'The longest time that a produce request of up to 32 KiB waits for the earlier ones of its connection, so that it can ' +
+      'share fsyncs and replication with the next ones. It applies to requests for two or more partitions, and only while ' +
+      'a busy CPU or disk makes the earlier ones late. 0 turns this off.',
   }),
   'chronik.inflight.bytes.max': intConfig({
     default: 256 * MIB,

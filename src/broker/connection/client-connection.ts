@@ -102,9 +102,8 @@ export class ClientConnection implements InputHolder {
       takesBorrowedChunks: true,
       onData: (chunk, isBorrowed) => {
         this.#receive(chunk, isBorrowed)
-        const inFlight = this.#responses.requests.length
         if (this.#hasCapacity && !this.#scheduled.isWaiting)
-          this.#coalescer.onData(chunk.length, this.#requests, inFlight)
+          this.#coalescer.onData(this.#requests.queued, this.#responses.requests)
         else this.#coalescer.release()
         this.#pump()
       },
@@ -278,7 +277,7 @@ export class ClientConnection implements InputHolder {
 
   #start(frame: Uint8Array, budget: RequestBudget): void {
     this.#coalescer.onRequestStarting()
-    const request = this.#responses.add(frame, budget)
+    const request = this.#responses.add(frame, budget, this.#options.clock.monotonicMs())
     const respond = (answer: ConnectionReply): void => this.#complete(request, answer)
     let started: DispatchResult
     try {
@@ -308,6 +307,7 @@ export class ClientConnection implements InputHolder {
     if (isMisrouted || answer.isLast === true) this.#intake = 'finishing'
     if (this.#responses.flush(nowMs) === 'close') return this.close()
     if (this.#intake === 'finishing' && this.#responses.isEmpty) return this.close()
+    if (request.isProduce) this.#coalescer.onAnswered(nowMs - request.startedMs, this.#responses.requests.length)
     this.#pump()
   }
 

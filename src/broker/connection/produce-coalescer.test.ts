@@ -5,103 +5,124 @@ import { test } from 'node:test'
 import { APIS } from '../../protocol/apis.ts'
 import { batchOf, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { eventually } from '../../env/node/testing/event-loop.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 
 const METADATA = Uint8Array.of(0, 3)
 
+/** A producer, and a node that answers each request after `answerMs`. */
 class Client {
   readonly time = new FakeClock()
   readonly queued: Uint8Array[] = []
+  readonly inFlight: { startedMs: number }[] = []
   /** How many requests started together. */
   readonly groups: number[] = []
+  heldCount = 0
   isKeyed = true
-  inFlight = 0
+  answerMs = 2
   readonly #coalescer: ProduceCoalescer
 
   constructor(holdMsMax = 15) {
     const { time } = this
-    const onTimeout = (): void => this.#start()
-    this.#coalescer = new ProduceCoalescer({ clock: time, timers: time, holdMsMax, onTimeout })
+    this.#coalescer = new ProduceCoalescer({ clock: time, timers: time, holdMsMax, onTimeout: () => this.#start() })
   }
 
-  send(frame = new Uint8Array(4_000)): void {
+  send(frame = new Uint8Array(4_000)) {
     this.queued.push(frame)
-    this.#coalescer.onData(frame.length, this, this.inFlight)
-    if (!this.#coalescer.isHolding) this.#start()
+    this.#coalescer.onData(this.queued, this.inFlight)
+    if (this.#coalescer.isHolding) this.heldCount++
+    this.#start()
   }
 
-  async stream(count: number, spacingMs: number, bytes = 4_000): Promise<void> {
+  async stream(count: number, { answerMs = 2, spacingMs = 6, bytes = 4_000 }) {
+    this.answerMs = answerMs
+    this.heldCount = 0
     for (let i = 0; i < count; i++) {
       this.send(new Uint8Array(bytes))
       await this.time.advance(spacingMs)
     }
   }
 
-  #start(): void {
+  #start() {
+    if (this.#coalescer.isHolding || this.queued.length === 0) return
     this.groups.push(this.queued.length)
     while (this.queued.shift() !== undefined) {
       this.#coalescer.onRequestStarting()
       if (this.isKeyed) this.#coalescer.onKeyedProduce()
+      this.inFlight.push({ startedMs: this.time.monotonicMs() })
+      this.time.after(this.answerMs, () => {
+        this.#coalescer.onAnswered(this.time.monotonicMs() - this.inFlight.shift()!.startedMs, this.inFlight.length)
+        this.#start()
+      })
     }
   }
 }
 
-const STREAMS = [
-  { what: 'every 6 ms', spacingMs: 6, together: 3 },
-  { what: 'every 9 ms', spacingMs: 9, together: 2 },
-  { what: 'every 20 ms', spacingMs: 20, together: 1 },
-  { what: 'back to back', spacingMs: 0, together: 1 },
-  { what: 'of 40 KB', bytes: 40_000, together: 1 },
-  { what: 'for one partition', isKeyed: false, together: 1 },
-  { what: 'with coalescing off', holdMsMax: 0, together: 1 },
+/** Returns a client whose requests have taken 2 ms. */
+async function servedPromptly(holdMsMax?: number) {
+  const client = new Client(holdMsMax)
+  await client.stream(5, { answerMs: 2 })
+  return client
+}
+
+for (const [what, answerMs] of Object.entries({ 'keeps up': 2, 'has distant replicas': 20 })) {
+  test(`a node that ${what} holds nothing`, async () => {
+    const client = new Client()
+    await client.stream(100, { answerMs })
+    assert.equal(client.heldCount, 0)
+  })
+}
+
+test('requests start together while earlier ones are late, and alone as soon as the node keeps up', async () => {
+  const client = await servedPromptly()
+  await client.stream(40, { answerMs: 12 })
+  assert.deepEqual(new Set(client.groups.slice(-10)), new Set([2]))
+  await client.stream(4, { answerMs: 2 })
+  await client.stream(10, { answerMs: 2 })
+  assert.deepEqual([client.heldCount, client.queued.length, client.time.timerCount], [0, 0, 0])
+})
+
+test('a lasting delay stops counting as lateness', async () => {
+  const client = await servedPromptly()
+  await client.stream(700, { answerMs: 12 })
+  await client.stream(50, { answerMs: 12 })
+  assert.equal(client.heldCount, 0)
+})
+
+const NEVER_HELD = [
+  { what: 'that wait for each response', spacingMs: 13 },
+  { what: 'of 40 KB', bytes: 40_000 },
+  { what: 'for one partition', isKeyed: false },
+  { what: 'with coalescing off', holdMsMax: 0 },
 ]
-for (const { what, spacingMs = 6, bytes, isKeyed = true, holdMsMax, together } of STREAMS) {
-  test(`requests ${what} start ${together} at a time`, async () => {
-    const client = new Client(holdMsMax)
+for (const { what, spacingMs = 6, bytes = 4_000, isKeyed = true, holdMsMax } of NEVER_HELD) {
+  test(`requests ${what} are not held by a slow node`, async () => {
+    const client = await servedPromptly(holdMsMax)
     client.isKeyed = isKeyed
-    await client.stream(62, spacingMs, bytes)
-    assert.deepEqual(new Set(client.groups.slice(-10)), new Set([together]))
-    assert.deepEqual([client.queued.length, client.time.timerCount], [0, 0])
+    await client.stream(40, { answerMs: 12, spacingMs, bytes })
+    assert.equal(client.heldCount, 0)
   })
 }
 
-for (const inFlight of [1, 2]) {
-  test(`a producer that waits for responses with ${inFlight} in flight is held ever more rarely, also after it streamed`, async () => {
-    const client = new Client()
-    await client.stream(332, 6)
-    const held: number[] = []
-    for (let i = 0; i < 20_000; i++) {
-      client.send()
-      if (client.queued.length < inFlight) continue
-      held.push(i)
-      await client.time.advance(15)
-      assert.equal(client.queued.length, 0)
-    }
-    assert.ok(held.length <= 35 && held.at(-1)! - held.at(-2)! > 4_000, held.join())
+const ENDS: Record<string, (client: Client) => unknown> = {
+  'the time limit': (client) => client.time.advance(9),
+  'another kind of request': (client) => client.send(METADATA),
+  'a large request': (client) => client.send(new Uint8Array(70_000)),
+  "the client's in-flight limit": (client) => client.stream(3, { answerMs: 1000, spacingMs: 0 }),
+}
+for (const [what, act] of Object.entries(ENDS)) {
+  test(`${what} ends the wait behind a stuck request`, async () => {
+    const client = await servedPromptly()
+    await client.stream(2, { answerMs: 1000 })
+    assert.equal(client.queued.length, 1)
+    await act(client)
+    assert.equal(client.queued.length, 0)
   })
 }
 
-test('nothing is held for a producer that has reached its in-flight limit', async () => {
-  const client = new Client()
-  await client.stream(35, 6)
-  for (const inFlight of [3, 4]) {
-    client.inFlight = inFlight
-    await client.stream(2, 6)
-  }
-  assert.deepEqual(client.groups.slice(-4), [3, 2, 1, 1])
-})
-
-test('another kind of request, or a large one, ends the wait', async () => {
-  for (const frame of [METADATA, new Uint8Array(70_000)]) {
-    const client = new Client()
-    await client.stream(33, 6)
-    client.send(frame)
-    assert.deepEqual([client.groups.at(-1), client.time.timerCount], [2, 0])
-  }
-})
-
-test('held requests get their responses in order, whether or not more follow', async (t) => {
-  const rig = await openBrokerRigForTest(t)
+test('a connection starts its held requests in order when the late one is answered', async (t) => {
+  const time = new FakeClock()
+  const rig = await openBrokerRigForTest(t, { time })
   const client = await rig.connect()
   for (const topic of ['a', 'b']) await rig.createTopic(topic)
   const send = async (): Promise<number | undefined> => {
@@ -110,8 +131,17 @@ test('held requests get their responses in order, whether or not more follow', a
     const { responses } = await client.send(APIS.Produce, 9, request)
     return responses[1]?.partitionResponses[0]?.baseOffset
   }
-  const holding = t.mock.getter(ProduceCoalescer.prototype, 'isHolding')
-  for (let offset = 0; offset < 96; offset++) assert.equal(await send(), offset)
-  assert.ok(holding.mock.calls.some(({ result }) => result === true))
-  assert.deepEqual(await Promise.all([send(), send(), send(), send()]), [96, 97, 98, 99])
+  assert.equal(await send(), 0)
+  const log = rig.host.get(rig.broker.partitions.get('b', 0)!.log.id)!
+  log.autoCommit = false
+  const late = send()
+  await eventually(() => log.logEnd.offset === 2)
+  await time.advance(1)
+  const onData = t.mock.method(ProduceCoalescer.prototype, 'onData')
+  const held = [send(), send()]
+  await eventually(() => onData.mock.calls.at(-1)?.arguments[0].length === 2)
+  assert.equal(log.logEnd.offset, 2)
+  log.autoCommit = true
+  log.commit()
+  assert.deepEqual(await Promise.all([late, ...held]), [1, 2, 3])
 })

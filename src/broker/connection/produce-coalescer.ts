@@ -1,27 +1,19 @@
-// Briefly holds a producer's requests, so that two or three start in one event loop turn. They then share fsyncs, replication
-// messages and consumer fetches, which cost far more than their few small batches.
+// Holds a producer's small requests while its earlier ones are late, so that they start in one event loop turn. They then share fsyncs,
+// replication messages and consumer fetches, which cost far more than their few small batches (decision 0175).
 //
-// This helps only a client that keeps sending without waiting for responses. The protocol does not reveal whether a client does, so
-// the connection tries holding requests, and backs off exponentially if no further request arrives.
+// A request is late if it takes much longer than the connection's fastest ones. That shows a wait for the CPU or the disk on any
+// replica, whichever process causes it. Distance does not make a request late, because it slows all of them alike.
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { isProduce } from './request-queue.ts'
 
 /** An idempotent producer has at most five requests in flight. Fewer are held, so that it can keep sending while they commit. */
 const CLIENT_WINDOW = 5
-const GROUP_REQUESTS_MAX = 3
-const GROUP_BYTES_MAX = 64 << 10
-/** Requests that arrive closer together than this are paced by responses, not by `linger.ms`, so holding them would cost throughput. */
-const SPACING_MS_MIN = 1
-/**
- * The cap on credit. Holding requests earns one credit when it helps and costs credit when it does not; below zero, coalescing backs
- * off.
- */
-const CREDIT_MAX = 24
-const LONE_REQUEST_COST = 3
-/** The minimum number of multi-partition produce requests to let through before trying to coalesce again. */
-const BACKOFF_MIN = 32
-const BACKOFF_MAX = 4096
+const REQUEST_BYTES_MAX = 32 << 10
+/** A request is late after this multiple of the time that the fastest ones take. */
+const LATE_FACTOR = 2
+/** Each slower request raises that time by this fraction of the difference, so that it follows a lasting change, such as a new replica. */
+const FASTEST_DRIFT = 1 / 1000
 
 export interface CoalescerOptions {
   readonly clock: Clock
@@ -34,14 +26,11 @@ export interface CoalescerOptions {
 export class ProduceCoalescer {
   readonly #options: CoalescerOptions
   #wasKeyed = false
-  #credit = 0
-  #backoff = BACKOFF_MIN
-  #requestsUntilAttempt = BACKOFF_MIN
+  /** Undefined until a request has been answered. */
+  #fastestMs: number | undefined
+  #lastMs = 0
   /** Runs while requests are held. */
   #timer: Timer | undefined
-  #heldSinceMs = 0
-  #heldRequests = 0
-  #heldBytes = 0
 
   constructor(options: CoalescerOptions) {
     this.#options = options
@@ -58,26 +47,26 @@ export class ProduceCoalescer {
   /** See `RequestContext.onKeyedProduce`. */
   readonly onKeyedProduce = (): void => {
     this.#wasKeyed = true
-    if (this.#requestsUntilAttempt > 0) this.#requestsUntilAttempt--
   }
 
-  /** Called when `bytes` have arrived. `queue` holds the complete requests that have not started; `inFlight` counts the started ones. */
-  onData(bytes: number, queue: { readonly queued: readonly Uint8Array[] }, inFlight: number): void {
+  /** Called when bytes have arrived. `queued` holds the complete requests that have not started, and `inFlight` the started ones. */
+  onData(queued: readonly Uint8Array[], inFlight: readonly { readonly startedMs: number }[]): void {
     const { clock, timers, holdMsMax } = this.#options
-    if (!this.#wasKeyed || this.#requestsUntilAttempt > 0 || holdMsMax === 0) return
-    const { queued } = queue
-    const isClientBlocked = inFlight + queued.length >= CLIENT_WINDOW
-    if (isClientBlocked || !queued.every(isProduce)) return this.release()
-    this.#heldRequests = queued.length
-    if (this.isHolding) {
-      this.#heldBytes += bytes
-      this.#releaseIfComplete(clock.monotonicMs() - this.#heldSinceMs)
-    } else if (queued.length === 1) {
-      this.#heldBytes = Math.max(bytes, queued[0]!.length)
-      if (2 * this.#heldBytes > GROUP_BYTES_MAX) return
-      this.#heldSinceMs = clock.monotonicMs()
-      this.#timer = timers.after(holdMsMax, this.#timeOut)
-    }
+    const oldest = inFlight[0]
+    if (!this.#wasKeyed || oldest === undefined || this.#fastestMs === undefined || holdMsMax === 0) return
+    const isClientBlocked = inFlight.length + queued.length >= CLIENT_WINDOW
+    if (isClientBlocked || !queued.every(isSmallProduce)) return this.release()
+    if (this.isHolding || queued.length === 0) return
+    const expectedMs = Math.max(this.#lastMs, clock.monotonicMs() - oldest.startedMs)
+    if (expectedMs > LATE_FACTOR * this.#fastestMs) this.#timer = timers.after(holdMsMax, this.#timeOut)
+  }
+
+  /** Called when a produce request has been answered after `tookMs`. `inFlight` counts the requests whose responses are still due. */
+  onAnswered(tookMs: number, inFlight: number): void {
+    const fastestMs = this.#fastestMs ?? tookMs
+    this.#fastestMs = Math.min(tookMs, fastestMs + FASTEST_DRIFT * (tookMs - fastestMs))
+    this.#lastMs = tookMs
+    if (inFlight === 0) this.release()
   }
 
   release(): void {
@@ -85,26 +74,10 @@ export class ProduceCoalescer {
     this.#timer = undefined
   }
 
-  #releaseIfComplete(heldMs: number): void {
-    const count = this.#heldRequests
-    const spacingMs = count > 1 ? heldMs / (count - 1) : 0
-    const isNextTooLate = heldMs + spacingMs > this.#options.holdMsMax
-    const isFull = count >= GROUP_REQUESTS_MAX || this.#heldBytes >= GROUP_BYTES_MAX
-    if (isFull || isNextTooLate) this.#endGroup(spacingMs >= SPACING_MS_MIN ? 1 : -1)
-  }
-
   readonly #timeOut = (): void => {
-    this.#endGroup(this.#heldRequests > 1 ? -1 : -LONE_REQUEST_COST)
+    this.release()
     this.#options.onTimeout()
   }
-
-  #endGroup(credit: number): void {
-    this.release()
-    this.#credit = Math.min(CREDIT_MAX, this.#credit + credit)
-    if (this.#credit === CREDIT_MAX) this.#backoff = BACKOFF_MIN
-    if (this.#credit >= 0) return
-    this.#credit = 0
-    this.#backoff = Math.min(BACKOFF_MAX, 2 * this.#backoff)
-    this.#requestsUntilAttempt = this.#backoff
-  }
 }
+
+const isSmallProduce = (frame: Uint8Array): boolean => frame.length <= REQUEST_BYTES_MAX && isProduce(frame)

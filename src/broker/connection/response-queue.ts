@@ -34,6 +34,8 @@ export interface ResponseQueueCallbacks {
 export interface QueuedResponse {
   readonly requestBytes: number
   readonly isProduce: boolean
+  /** Monotonic. */
+  readonly startedMs: number
   /** Holds `requestBytes` until the request completes. */
   readonly budget: RequestBudget
   /** Charged to the node's decoded requests until the request completes. */
@@ -125,10 +127,11 @@ export class ResponseQueue {
   }
 
   /** Tracks a request that is starting. The caller must already have charged the frame to `budget`. */
-  add(frame: Uint8Array, budget: RequestBudget): QueuedResponse {
+  add(frame: Uint8Array, budget: RequestBudget, startedMs: number): QueuedResponse {
     const request: QueuedResponse = {
       requestBytes: frame.length,
       isProduce: isProduce(frame),
+      startedMs,
       budget,
       decodedBytes: 0,
       answer: undefined,
