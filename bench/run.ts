@@ -124,6 +124,7 @@ async function runWorkload(workload: Workload, results: BenchResults, commit: st
   for (let round = 1; round <= rounds; round++) {
     const missing = chosenSystems()
       .filter((system) => !isSecured(system) || workload.secured === true)
+      .filter((system) => system !== 'kafka' || given.systems !== undefined || workload.isUnfairToKafka !== true)
       .filter((system) => !results.has(workload.name, round, system))
     if (missing.length === 0) continue
     const limits = await measureLimits()

@@ -29,7 +29,7 @@ test('the summary has medians and ranges, marks a loss, and names doubtful figur
   assert.match(table, /time limit in: produce, LZ4 \(default Kafka\)\./)
 })
 
-test('saving a workload replaces its rows, keeps the other workloads and the text, and keeps a flattering one out of the manual', (t) => {
+test('saving a workload replaces its rows, keeps the other workloads and the text, and publishes no flattering ratio', (t) => {
   const root = mkdtempSync(path.join(tmpdir(), 'pinned-'))
   t.after(() => rmSync(root, { recursive: true }))
   const page = 'docs/reference/benchmarks.md'
@@ -40,8 +40,8 @@ test('saving a workload replaces its rows, keeps the other workloads and the tex
   publishResults(root, { 'produce-lz4': result(333), 'replicated-produce-lz4': result(444) })
   const [before = '', saved = ''] = [ROOT, root].map((directory) => readFileSync(path.join(directory, page), 'utf8'))
   assert.deepEqual(saved.match(/\d+(?= \| 100 \| \d\.\d\d \|)/g), ['333', '222'])
-  assert.match(readFileSync(path.join(root, resultsPage), 'utf8'), /\| 444 \| 100 \|/)
-  const outsideMarkers = (text: string) => text.replace(/<!-- begin.*<!-- end -->/s, '')
+  assert.match(readFileSync(path.join(root, resultsPage), 'utf8'), /\| 444 \|  \|/)
+  const outsideMarkers = (text: string) => text.replace(/<!-- begin: written by `npm run bench .*?<!-- end -->/s, '')
   assert.equal(outsideMarkers(saved), outsideMarkers(before))
 })
 

@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { comparisonRow, comparisonTable, markdownTable } from '../comparison.ts'
 import { type BenchMetricName, isBenchMetricName, median } from '../figures.ts'
+import { replaceBetweenMarkers } from '../page-markers.ts'
 import { systems as systemDefinitions } from '../systems/systems.ts'
 import type { PassConditions } from './broker.ts'
 import { type SystemRounds, wasGeneratorLimiting } from './rounds.ts'
@@ -24,10 +25,9 @@ export type PinnedResults = Record<string, PinnedResult>
 const RESULTS_FILE = 'bench/results/pinned.json'
 const MANUAL_PAGE = 'docs/reference/benchmarks.md'
 const RESULTS_PAGE = 'bench/results/pinned.md'
-/** The workloads that the manual leaves out, because their ratios flatter Chronik. The results page says why. */
+/** The workloads whose ratios flatter Chronik. They are stored without Kafka, and not in the manual. The results page says why. */
 const FLATTERING = /^replicated-(produce-lz4$|beside-)/
-const BEGIN = '<!-- begin: written by `npm run bench -- --save` -->'
-const END = '<!-- end -->'
+const COMMAND = 'npm run bench -- --save'
 const LEGEND =
   'Cells give the median and range of the rounds. A ratio above 1 means that Chronik is better, and a **bold** one that it is worse.'
 
@@ -104,24 +104,21 @@ function provenance(results: PinnedResults): string {
   return [...runs].map(([run, names]) => `- Measured ${run}: \`${names.join('`, `')}\`.`).join('\n')
 }
 
-function replaceBetweenMarkers(file: string, paragraphs: readonly string[]): void {
-  const page = readFileSync(file, 'utf8')
-  const begin = page.indexOf(BEGIN)
-  const end = page.indexOf(END, begin)
-  if (begin < 0 || end < 0) throw new Error(`${file} needs the lines ${BEGIN} and ${END}`)
-  writeFileSync(file, [page.slice(0, begin + BEGIN.length), ...paragraphs, page.slice(end)].join('\n\n'))
+function withoutFlatteringRounds([name, result]: [string, PinnedResult]): [string, PinnedResult] {
+  if (!FLATTERING.test(name)) return [name, result]
+  return [name, { ...result, systems: result.systems.filter(({ system }) => !system.startsWith('kafka')) }]
 }
 
 /** Stores `added` in the checkout at `root`, in place of earlier results of the same workloads, and rewrites the tables. */
 export function publishResults(root: string, added: PinnedResults): void {
   const file = path.join(root, RESULTS_FILE)
   const stored = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PinnedResults) : {}
-  const results = { ...stored, ...added }
+  const results = Object.fromEntries(Object.entries({ ...stored, ...added }).map(withoutFlatteringRounds))
   if (Object.keys(results).length === 0) throw new Error('there are no stored results: run with --save first')
   writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
   const fair = Object.fromEntries(Object.entries(results).filter(([name]) => !FLATTERING.test(name)))
-  replaceBetweenMarkers(path.join(root, MANUAL_PAGE), [LEGEND, summaryTable(fair)])
-  replaceBetweenMarkers(path.join(root, RESULTS_PAGE), [
+  replaceBetweenMarkers(path.join(root, MANUAL_PAGE), COMMAND, [LEGEND, summaryTable(fair)])
+  replaceBetweenMarkers(path.join(root, RESULTS_PAGE), COMMAND, [
     LEGEND,
     fullTable(results),
     provenance(results),

@@ -12,6 +12,7 @@ export function endToEndLatencyWorkload(nodes: NodeCount): Workload {
     name: workloadName(nodes, 'w3-one'),
     what: '1 partition, 1 KB records, each sent after the previous one was consumed; end-to-end latency',
     nodes,
+    isUnfairToKafka: nodes === 3,
     headline: 'meanMs',
     run: async (stage) => {
       const { processes, options } = stage

@@ -14,6 +14,8 @@ export interface Workload {
   readonly headline: BenchMetricName
   /** Set if the workload's clients can authenticate, so that it also runs on the secured systems. */
   readonly secured?: true
+  /** Set if three cold JVMs on a small machine would decide Kafka's result. Kafka then runs only if it is named. */
+  readonly isUnfairToKafka?: boolean
   run(stage: BenchCluster): Promise<BenchMetricValues>
 }
 

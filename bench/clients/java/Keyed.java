@@ -5,6 +5,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
+import java.util.Scanner;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -17,13 +18,11 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * One producer and one consumer on their defaults exchange keyed records at steady rates. Latency runs from the time when a record was
  * due to be sent to its delivery.
  *
- * <p>Arguments: BOOTSTRAP TOPIC WARMUP_SECONDS SECONDS RECORDS_PER_SECOND... For each rate it prints "measuring" after the warm-up, and
- * a line of JSON when every record has been delivered.
+ * <p>Arguments: BOOTSTRAP TOPIC. Each line of input is a round: RECORDS_PER_SECOND WARMUP_SECONDS SECONDS, where a rate of 0 has no limit.
+ * A round prints "measuring" after its warm-up, and a line of JSON when every record has been delivered.
  */
 public final class Keyed {
     private static final int RECORD_BYTES = 1000;
-    /** The warm-up of every rate but the first. */
-    private static final double SETTLE_SECONDS = 2;
 
     private final String topic;
     private final KafkaProducer<byte[], byte[]> producer;
@@ -48,9 +47,8 @@ public final class Keyed {
         consumer.start();
         run.send(0);
         run.drain();
-        for (int i = 4; i < args.length; i++) {
-            double warmupSeconds = i == 4 ? Double.parseDouble(args[2]) : SETTLE_SECONDS;
-            run.measure(Integer.parseInt(args[i]), warmupSeconds, Double.parseDouble(args[3]));
+        for (var input = new Scanner(System.in).useLocale(Locale.ROOT); input.hasNext(); ) {
+            run.measure(input.nextInt(), input.nextDouble(), input.nextDouble());
         }
         run.producer.close();
     }
@@ -62,16 +60,18 @@ public final class Keyed {
         latencies = new Samples();
         long before = sent;
         System.out.println("measuring");
+        long started = System.nanoTime();
         sendSteadily(perSecond, seconds, true);
         drain();
         System.out.printf(
                 Locale.ROOT,
-                "{\"p50Ms\":%.2f,\"p99Ms\":%.2f,\"records\":%d}%n",
-                latencies.percentileMs(0.5), latencies.percentileMs(0.99), sent - before);
+                "{\"p50Ms\":%.2f,\"p99Ms\":%.2f,\"records\":%d,\"seconds\":%.3f}%n",
+                latencies.percentileMs(0.5), latencies.percentileMs(0.99), sent - before, (System.nanoTime() - started) / 1e9);
     }
 
     private void sendSteadily(int perSecond, double seconds, boolean isTimed) {
         long started = System.nanoTime();
+        while (perSecond == 0 && System.nanoTime() - started < seconds * 1e9) send(isTimed ? System.nanoTime() : 0);
         for (long i = 0; i < seconds * perSecond; i++) {
             long due = started + i * 1_000_000_000L / perSecond;
             LockSupport.parkNanos(due - System.nanoTime());
