@@ -1,6 +1,6 @@
 // `npm run verify [PART…]`: the checks that take too long for `npm test`, or need more than npm. Each installs what it needs.
 //
-//   npm run verify                      the gate: every part and every planted bug, within two hours on two cores
+//   npm run verify                      the gate: every part and every planted bug, within three hours on two cores
 //   npm run verify simulation clients   these parts
 //   --soak                              every client, scenario and model, and many more seeds; takes about 13 hours
 //   --sample                            what CI runs, always with the same seeds; it writes no report

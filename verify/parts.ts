@@ -1,5 +1,5 @@
 // The parts of `npm run verify`: every check that takes too long for `npm test`, or needs more than npm. `runner/parts.test.ts` checks
-// that the gate's budgets add up to two hours at most, and that no suite, scenario or planted bug is omitted.
+// that the gate's budgets add up to three hours at most, and that no suite, scenario or planted bug is omitted.
 
 import { processParts } from './parts/processes.ts'
 import { shippingParts } from './parts/shipping.ts'

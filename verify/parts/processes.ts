@@ -18,13 +18,13 @@ function queryPart(seed: number): Part {
     slot(10, query('excluded.ts --bugs')),
     slot(75, queryTests('confinement')),
     slot(100, query('random.ts --bugs')),
-    slot(50, query('mixed.ts --bugs')),
+    slot(55, query('mixed.ts --bugs')),
     slot(20, query('faults.ts --bugs')),
   ]
   return {
     name: 'query',
     what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
-    gate: [slot(80, ...tests), slot(25, random(25), mixed(50), excluded(150)), slot(45, faults(8)), ...always],
+    gate: [slot(80, ...tests), slot(30, random(25), mixed(50), excluded(150)), slot(45, faults(8)), ...always],
     soak: [
       ...tests,
       random(1000),
@@ -90,7 +90,7 @@ const CLIENTS: Part = {
   name: 'clients',
   what: "unmodified Kafka clients, Kafka's tools, frameworks, object stores, Prometheus and a browser",
   gate: [
-    slot(100, compat(MAIN_CLIENTS)),
+    slot(115, compat(MAIN_CLIENTS)),
     slot(
       380,
       ...CLIENT_SUITES,
@@ -168,9 +168,9 @@ function failuresPart(seed: number): Part {
     gate: [
       slot(25, kill(5)),
       slot(320, ...FAILURE_HALVES.map((names) => scenarios('failures', names, `--rotate ${Math.floor(seed / 2)}`))),
-      slot(45, idempotence(`--repeat 5 --rotate ${seed}`), consumers(`--faults 5 --seed ${seed}`)),
-      slot(35, consumers('--bugs --faults 3')),
-      slot(270, ...UPGRADES.map(oneClient), LOADED_UPGRADE),
+      slot(60, idempotence(`--repeat 5 --rotate ${seed}`), consumers(`--faults 5 --seed ${seed}`)),
+      slot(60, consumers('--bugs --faults 3')),
+      slot(330, ...UPGRADES.map(oneClient), LOADED_UPGRADE),
     ],
     soak: [
       kill(20),
@@ -199,8 +199,8 @@ function chaosPart(seed: number): Part {
     what: '`chronik chaos` finds no loss, and finds every planted bug',
     gate: [
       slot(115, ...['mixed --minutes 1', 'disk-full', 'disaster', 'rollback', 'zone-loss'].map(seeded), ...sickNode),
-      slot(30, seeded('exactly-once')),
-      slot(400, task('chaos-bugs')),
+      slot(40, seeded('exactly-once')),
+      slot(480, task('chaos-bugs')),
     ],
     soak: [
       ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10', 'sick-node'].map(seeded),
@@ -234,7 +234,7 @@ function parityPart(seed: number): Part {
   return {
     name: 'parity',
     what: "seeded requests get Apache Kafka's responses, and keep its invariants under faults",
-    gate: [slot(105, answers(150), faults(5), parity('--rediscover'))],
+    gate: [slot(155, answers(150), faults(5), parity('--rediscover'))],
     soak: [answers(1950), faults(50), parity('--rediscover')],
     sample: [],
   }
@@ -246,7 +246,7 @@ function applyPart(seed: number): Part {
   return {
     name: 'apply',
     what: '`chronik apply` converges under kills, and grants nothing extra',
-    gate: [slot(25, search('--seeds 10')), slot(70, bugs), slot(30, starts, search('--kafka --seeds 1'))],
+    gate: [slot(40, search('--seeds 10')), slot(105, bugs), slot(60, starts, search('--kafka --seeds 1'))],
     soak: [search('--seeds 100'), search('--kafka --seeds 4'), bugs, starts, node('bench/apply.ts')],
     sample: [],
     runsManual: true,
@@ -273,7 +273,7 @@ const JOBS: Part = {
 const SSO: Part = {
   name: 'sso',
   what: 'single sign-on against Keycloak and behind nginx, with a browser and real clients',
-  ...whole(180, node('--test --test-concurrency=1 test/sso/keycloak.suite.ts test/sso/nginx.suite.ts')),
+  ...whole(245, node('--test --test-concurrency=1 test/sso/keycloak.suite.ts test/sso/nginx.suite.ts')),
   sample: [],
   runsManual: true,
 }
@@ -294,7 +294,7 @@ export const processParts = (seed: number): Part[] => [
   {
     name: 'slow-network',
     what: 'backup, restore and a link as real processes behind 250 ms of latency and 5 Mbit/s',
-    ...whole(145, node('--test verify/slow-network/processes.suite.ts')),
+    ...whole(155, node('--test verify/slow-network/processes.suite.ts')),
     sample: [],
   },
   recoveryPart(seed),

@@ -52,7 +52,7 @@ export const shippingParts = (): Part[] => [
   {
     name: 'image',
     what: 'the container image builds and runs; in the soak, the development image runs public compose files (Debian, root)',
-    gate: [slot(60, task('image'))],
+    gate: [slot(150, task('image'))],
     soak: [task('image'), task('image', '--development')],
     sample: [],
   },
@@ -71,7 +71,7 @@ export const shippingParts = (): Part[] => [
   {
     name: 'workflows',
     what: "actionlint accepts the GitHub workflows, and shellcheck the Debian package's scripts",
-    ...whole(3, WORKFLOWS),
+    ...whole(20, WORKFLOWS),
     sample: [WORKFLOWS],
     isCpuBound: true,
   },

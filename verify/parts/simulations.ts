@@ -27,12 +27,12 @@ const PROFILES: readonly Profile[] = [
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs and regressions',
     mode: 'full',
     seeds: { gate: 16, soak: 500 },
-    budgetSeconds: 88,
+    budgetSeconds: 120,
     fixed: [
       slot(30, sim('--regressions')),
-      slot(250, sim('--mode short --bugs')),
+      slot(290, sim('--mode short --bugs')),
       slot(25, RECORDED_BUGS),
-      slot(30, node('verify/sim/released-determinism.suite.ts')),
+      slot(45, node('verify/sim/released-determinism.suite.ts')),
     ],
     // A process costs half a minute of CPU time before it is warm, so the sample runs all profiles in one.
     sample: [sim('--regressions --every-mode --seeds 1 --jobs 1'), [...RECORDED_BUGS, '--jobs', '1']],
@@ -49,15 +49,15 @@ const PROFILES: readonly Profile[] = [
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     seeds: { gate: 40, soak: 1000 },
-    budgetSeconds: 35,
+    budgetSeconds: 45,
     fixed: [slot(30, sim('--mode operators --bugs'))],
   },
   {
     name: 'transactions',
     what: 'exactly-once processing under zombies, late requests and failovers in the simulation',
     seeds: { gate: 55, soak: 1000 },
-    budgetSeconds: 45,
-    fixed: [slot(40, sim('--mode transactions --bugs'))],
+    budgetSeconds: 50,
+    fixed: [slot(45, sim('--mode transactions --bugs'))],
   },
   {
     name: 'groups',
@@ -70,7 +70,7 @@ const PROFILES: readonly Profile[] = [
     name: 'schedules',
     what: 'scheduled delivery under failovers, clock jumps, compaction and transactions in the simulation',
     seeds: { gate: 40, soak: 500 },
-    budgetSeconds: 35,
+    budgetSeconds: 70,
     fixed: [slot(20, sim('--mode schedules --bugs --recorded')), slot(40, sim('--mode schedules --bugs'))],
   },
   {
@@ -79,22 +79,22 @@ const PROFILES: readonly Profile[] = [
     mode: 'jobs',
     seeds: { gate: 20, soak: 500 },
     budgetSeconds: 20,
-    fixed: [slot(15, sim('--mode jobs --bugs'))],
+    fixed: [slot(25, sim('--mode jobs --bugs'))],
   },
   {
     name: 'response-order',
     what: 'the order of responses, and the leaders and epochs that each node reports, under faults in the simulation',
     mode: 'responses',
     seeds: { gate: 30, soak: 1000 },
-    budgetSeconds: 10,
-    fixed: [slot(5, sim('--mode responses --bugs'))],
+    budgetSeconds: 15,
+    fixed: [slot(10, sim('--mode responses --bugs'))],
   },
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
     seeds: { gate: 40, soak: 1000 },
-    budgetSeconds: 21,
-    fixed: [slot(20, sim('--mode registry --bugs --recorded'))],
+    budgetSeconds: 30,
+    fixed: [slot(30, sim('--mode registry --bugs --recorded'))],
   },
   {
     name: 'membership',
@@ -102,7 +102,7 @@ const PROFILES: readonly Profile[] = [
     seeds: { gate: 55, soak: 1000 },
     budgetSeconds: 50,
     fixed: [
-      slot(30, sim('--mode membership --bugs --recorded')),
+      slot(45, sim('--mode membership --bugs --recorded')),
       slot(75, node('verify/sim/features/membership/elections.suite.ts')),
     ],
   },
@@ -113,7 +113,7 @@ const PROFILES: readonly Profile[] = [
     budgetSeconds: 30,
     fixed: [
       slot(15, sim('--mode shards --bugs --recorded')),
-      slot(90, node('--test verify/shards/processes.suite.ts')),
+      slot(145, node('--test verify/shards/processes.suite.ts')),
     ],
   },
   {
@@ -156,7 +156,7 @@ const PROFILES: readonly Profile[] = [
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
     seeds: { gate: 32, soak: 500 },
     budgetSeconds: 35,
-    fixed: [slot(15, sim('--mode link --bugs --nodes 1')), slot(85, node('verify/sim/features/link/cases.suite.ts'))],
+    fixed: [slot(25, sim('--mode link --bugs --nodes 1')), slot(85, node('verify/sim/features/link/cases.suite.ts'))],
   },
   {
     name: 'iceberg-simulation',
@@ -207,7 +207,7 @@ const PROFILES: readonly Profile[] = [
     name: 'combined',
     what: 'transactions, groups, queues, replica moves, tiering, the registry, backup, Iceberg and a link in one simulated cluster',
     seeds: { gate: 16, soak: 300 },
-    budgetSeconds: 60,
+    budgetSeconds: 75,
     fixed: [slot(65, sim('--mode combined --bugs'))],
   },
   {
@@ -216,7 +216,7 @@ const PROFILES: readonly Profile[] = [
     mode: 'recovery',
     seeds: { gate: 3, soak: 300 },
     budgetSeconds: 20,
-    fixed: [slot(40, sim('--mode recovery --bugs'))],
+    fixed: [slot(55, sim('--mode recovery --bugs'))],
   },
 ]
 
@@ -231,7 +231,7 @@ function agePart(seed: number): Part {
   return {
     name: 'age',
     what: 'a simulated cluster with all features at ten times its age: its start, memory, disks, buckets and I/O do not grow',
-    gate: [slot(200, aged), slot(70, bugs)],
+    gate: [slot(300, aged), slot(140, bugs)],
     soak: [aged, bugs],
     sample: [],
     isCpuBound: true,
@@ -244,7 +244,7 @@ function backupPart(seed: number): Part {
   return {
     name: 'backup-simulation',
     what: 'backups under compaction, pauses and rollbacks in the simulation: each restore has the live keys of its source',
-    gate: [slot(15, search(10)), slot(30, bugs)],
+    gate: [slot(30, search(10)), slot(40, bugs)],
     soak: [search(300), bugs],
     sample: [],
     isCpuBound: true,

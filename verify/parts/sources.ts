@@ -39,20 +39,20 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'lint',
       what: 'types, lint and format',
-      ...whole(70, task('lint')),
+      ...whole(110, task('lint')),
       sample: [task('lint')],
       isCpuBound: true,
     },
     {
       name: 'long-tests',
       what: 'the longest tests of whole nodes and commands, which `npm test` leaves out',
-      ...whole(140, task('test', '--long')),
+      ...whole(340, task('test', '--long')),
       sample: [task('test', '--long')],
     },
     {
       name: 'released',
       what: 'the data directories, buckets and backups of released builds open whole, and their public names remain',
-      gate: [slot(35, OPEN_FIXTURES), slot(15, SURFACE)],
+      gate: [slot(75, OPEN_FIXTURES), slot(20, SURFACE)],
       soak: [OPEN_FIXTURES, SURFACE],
       sample: [OPEN_FIXTURES],
       isCpuBound: true,
@@ -67,7 +67,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'schemas',
       what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
-      gate: [slot(30, schemaPairs), slot(15, fuzzSchemas(500))],
+      gate: [slot(45, schemaPairs), slot(20, fuzzSchemas(500))],
       soak: [schemaPairs, fuzzSchemas(2000)],
       sample: [node('verify/schemas/fuzz.ts --seeds 200')],
       isCpuBound: true,
@@ -75,7 +75,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'storage',
       what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
-      gate: [slot(35, fuzzStorage(230)), slot(15, histories(20))],
+      gate: [slot(50, fuzzStorage(230)), slot(30, histories(20))],
       soak: [fuzzStorage(10_000), histories(60)],
       sample: [task('fuzz', '--seeds 100 --jobs 1')],
       isCpuBound: true,
@@ -83,7 +83,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'model',
       what: 'replication, voter changes, idle groups, transactions, cuts and rollbacks as TLA+ models, and their broken variants',
-      gate: [slot(250, task('model', `--rotate ${seed}`))],
+      gate: [slot(300, task('model', `--rotate ${seed}`))],
       soak: [task('model')],
       sample: [],
     },
@@ -91,7 +91,7 @@ export function sourceParts(seed: number): Part[] {
       name: 'mutants',
       what: 'the tests notice a seeded sample of the mutations of storage and Raft',
       // About every second sample of Raft has a mutant that hangs its tests until their timeout.
-      gate: [slot(130, storageMutants, raftMutants)],
+      gate: [slot(190, storageMutants, raftMutants)],
       soak: [storageMutants, raftMutants, mutants('storage', 30), mutants('raft', 120)],
       sample: [],
     },

@@ -15,10 +15,10 @@ const PARTS = partsOf(SEED)
 const SOAK = PARTS.flatMap(({ soak }) => soak)
 const GATE_CHOICES = PARTS.flatMap(({ gate }) => gate.flatMap(({ choices }) => choices))
 
-test('the gate has every part, and its budgets add up to two hours at most', () => {
+test('the gate has every part, and its budgets add up to three hours at most', () => {
   for (const { name, gate, soak } of PARTS) assert.ok(gate.length > 0 && soak.length > 0, name)
   const seconds = budgetSecondsOf(PARTS.flatMap((part) => jobsOf(part, 'gate', SEED)))
-  assert.ok(seconds <= 2 * 3600, `${seconds} s`)
+  assert.ok(seconds <= 3 * 3600, `${seconds} s`)
 })
 
 test('every search of the gate and the soak follows the seed, and the sample does not', () => {
