@@ -29,6 +29,7 @@ import { mayDeleteReplica } from '../raft/removal.ts'
 import { BATCH_HEADER_BYTES, baseSequenceAt, producerEpochAt, producerIdAt } from '../records/batch-header.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLogHost, LogSpec, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import { EarlyBatches, type RejectedBatch } from './produce/early-batches.ts'
 
 /** The delay before retrying a failed open, for example on a full disk. */
 const RETRY_MS = 1000
@@ -88,6 +89,7 @@ export class Partitions {
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()
   readonly #byName = new Map<string, LocalTopic>()
+  readonly #early = new EarlyBatches()
   readonly #owners = new Map<string, InternalTopicOwner>()
   /** Shared by all partitions. */
   readonly #lookups: Pick<PartitionOptions, 'formatLevel' | 'link' | 'table'> = {
@@ -172,23 +174,38 @@ export class Partitions {
   }
 
   /**
-   * Call when a producer's batch gets NOT_LEADER_OR_FOLLOWER because its partition is not open. If this node is to open it, the producer's
-   * later batches must not overtake the retry (law R12.8).
+   * Call when a producer's batch gets a retriable error because its partition is unknown or not open. If this node comes to open it, the
+   * producer's later batches must not overtake the retry (law R12.8).
    */
-  onRejectedBeforeOpen(asked: { topic: string; topicId: string; index: number }, batch: Uint8Array | null): void {
+  onRejectedBeforeOpen(
+    asked: { topic: string; topicId: string; index: number },
+    batch: Uint8Array | null,
+    mayWrite: RejectedBatch['mayWrite'],
+  ): void {
     if (batch === null || batch.length < BATCH_HEADER_BYTES || producerIdAt(batch, 0) < 0) return
-    const topic = asked.topicId === ZERO_UUID ? this.#byName.get(asked.topic) : this.#byId.get(asked.topicId)
-    if (topic?.image.partitions[asked.index] === undefined || !this.#isListed(topic.image, asked.index)) return
-    topic.missing ??= new Map()
-    const missing = topic.missing.get(asked.index) ?? new MissingBatchTracker(this.#producerMemory.missingBatchSlots)
-    topic.missing.set(asked.index, missing)
-    missing.add(producerIdAt(batch, 0), {
+    const rejected = {
+      index: asked.index,
+      producerId: producerIdAt(batch, 0),
       producerEpoch: producerEpochAt(batch, 0),
       sequence: baseSequenceAt(batch, 0),
-      error: ErrorCode.NOT_LEADER_OR_FOLLOWER,
       sinceMs: this.#env.clock.nowMs(),
-      ledEpoch: undefined,
-    })
+      mayWrite,
+    }
+    const name = asked.topicId === ZERO_UUID ? asked.topic : this.#early.nameOfDeleted(asked.topicId)
+    const topic = name === undefined ? this.#byId.get(asked.topicId) : this.#byName.get(name)
+    const successor = topic?.partitions[asked.index]
+    if (successor !== undefined) {
+      if (mayWrite(successor.topic)) successor.producers.sequences.onRejected(batch, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    } else if (topic?.image.partitions[asked.index] !== undefined) this.#awaitRetry(topic, rejected)
+    else if (asked.index >= 0) this.#early.add(asked, rejected)
+  }
+
+  #awaitRetry(topic: LocalTopic, { index, producerId, mayWrite, ...batch }: RejectedBatch): void {
+    if (!this.#isListed(topic.image, index) || !mayWrite(topic.image.name)) return
+    topic.missing ??= new Map()
+    const missing = topic.missing.get(index) ?? new MissingBatchTracker(this.#producerMemory.missingBatchSlots)
+    topic.missing.set(index, missing)
+    missing.add(producerId, { ...batch, error: ErrorCode.NOT_LEADER_OR_FOLLOWER, ledEpoch: undefined })
   }
 
   /** Closes the partitions but leaves their logs open. Call it before closing the log host. */
@@ -258,6 +275,7 @@ export class Partitions {
     const topic = this.#byId.get(image.id)
     if (topic === undefined) return
     topic.deleted = true
+    this.#early.onTopicDeleted(image)
     for (const missing of topic.missing?.values() ?? []) missing.expire(Infinity)
     this.#byId.delete(image.id)
     if (this.#byName.get(image.name) === topic) this.#byName.delete(image.name)
@@ -288,7 +306,9 @@ export class Partitions {
   #openMissing(topic: LocalTopic, from: number): void {
     const to = topic.image.partitions.length
     while (topic.partitions.length < to) topic.partitions.push(undefined)
-    if (from < to) this.#whileOpening(topic, this.#openEach(topic, from, to))
+    if (from >= to) return
+    for (const batch of this.#early.take(topic.image, to, this.#env.clock.nowMs())) this.#awaitRetry(topic, batch)
+    this.#whileOpening(topic, this.#openEach(topic, from, to))
   }
 
   /** Starts opening the first partitions at once, and the rest in later event loop turns. */

@@ -4,17 +4,20 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { eventually } from '../env/node/testing/event-loop.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
+import { AWAITED_MS } from '../partition/producers/missing-batches.ts'
 import { APIS } from '../protocol/apis.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { CONTROLLER_WAIT_MS_MAX } from './controller-waits.ts'
 import { CREATING_TOPICS_MAX, CREATING_TOPICS_WITHOUT_CONTROLLER_MAX } from './handlers/auto-topic-creation.ts'
 import { LOAD_WAIT_MS_MAX } from './load-waits.ts'
+import { RecordingAuthorizer } from './testing/access-rig.ts'
 import { batchOf, fetchValues, openBrokerRigForTest, produce } from './testing/requests.ts'
+import type { RigOptions } from './testing/rig.ts'
 
 /** The clock moves only when the test moves it, so a request that waits unexpectedly never gets its response. */
-async function start(t: TestContext) {
+async function start(t: TestContext, options: RigOptions = {}) {
   const time = new FakeClock()
-  const rig = await openBrokerRigForTest(t, { time })
+  const rig = await openBrokerRigForTest(t, { time, ...options })
   await rig.createTopic('healthy')
   const client = await rig.connect()
   const write = async (batches: Record<string, Uint8Array>) => {
@@ -90,6 +93,45 @@ test('a batch that is rejected while its partition opens is not overtaken', asyn
   assert.deepEqual(await send(6), ['NOT_LEADER_OR_FOLLOWER'])
   for (const sequence of [5, 6]) assert.deepEqual(await send(sequence), ['NONE'])
   assert.deepEqual(await fetchValues(client, 'slow', 0), ['0:s5', '1:s6'])
+})
+
+for (const by of ['name', 'id'] as const) {
+  test(`a batch that is rejected between a topic's deletion and its re-creation is not overtaken, by ${by}`, async (t) => {
+    const { time, rig, client } = await start(t)
+    let topicId = await rig.createTopic('again')
+    const send = async (baseSequence: number, producerId = 7) => {
+      const batch = batchOf([`s${baseSequence}`], { producer: { producerId, producerEpoch: 0, baseSequence } })
+      return errorName((await produce(client, 'again', batch, by === 'id' ? { version: 13, topicId } : {})).errorCode)
+    }
+    const unknown = by === 'id' ? 'UNKNOWN_TOPIC_ID' : 'UNKNOWN_TOPIC_OR_PARTITION'
+    await rig.controller.deleteTopics([{ name: 'again' }])
+    assert.equal(await send(1, 8), unknown)
+    await time.advance(AWAITED_MS + 1)
+    assert.equal(await send(5), unknown)
+    topicId = await rig.createTopic('again')
+    assert.deepEqual([await send(6), await send(5), await send(6)], ['NOT_LEADER_OR_FOLLOWER', 'NONE', 'NONE'])
+    assert.equal(await send(2, 8), 'NONE', 'a batch that is no longer retried holds up no other')
+    assert.deepEqual(await fetchValues(client, 'again', 0), ['0:s5', '1:s6', '2:s2'])
+  })
+}
+
+test("a batch with a deleted topic's id keeps its place in the successor, if its sender may write there", async (t) => {
+  const authorizer = new RecordingAuthorizer()
+  const { rig, client } = await start(t, { authorizer })
+  const send = async (topicId: string, producerId: number, baseSequence: number) => {
+    const batch = batchOf(['v'], { producer: { producerId, producerEpoch: 0, baseSequence } })
+    return errorName((await produce(client, '', batch, { version: 13, topicId })).errorCode)
+  }
+  const oldId = await rig.createTopic('again')
+  await rig.controller.deleteTopics([{ name: 'again' }])
+  authorizer.may = () => false
+  assert.equal(await send(oldId, 1, 5), 'UNKNOWN_TOPIC_ID')
+  const newId = await rig.createTopic('again')
+  assert.equal(await send(oldId, 2, 5), 'UNKNOWN_TOPIC_ID')
+  authorizer.may = () => true
+  assert.equal(await send(oldId, 3, 5), 'UNKNOWN_TOPIC_ID')
+  const later = [await send(newId, 1, 6), await send(newId, 2, 6), await send(newId, 3, 6)]
+  assert.deepEqual(later, ['NONE', 'NONE', 'NOT_LEADER_OR_FOLLOWER'])
 })
 
 test('a partition that loads its transactions does not keep ListOffsets from reporting the others', async (t) => {

@@ -12,8 +12,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
 import type { CommitOutcome } from '../../replicated-log/replicated-log.ts'
-import { allowsOnCluster } from '../../security/authorizer.ts'
-import { AclOperation } from '../../security/acl-operations.ts'
+import { allowsOnCluster, type Authorizer, type Requester, withoutDenialLogging } from '../../security/authorizer.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { PendingDeadline } from '../deadlines.ts'
 import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { LeaderHints } from '../handlers/leader-hints.ts'
@@ -51,6 +51,12 @@ const ZSTD_SINCE = 7
 const CURRENT_LEADER_SINCE = 10
 /** The default `request.timeout.ms` of Kafka's clients. */
 const TIMEOUT_MS_MAX = 30_000
+/** The lookup errors after which clients retry a batch. */
+const NOT_OPEN_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+])
 
 export class ProduceOperation {
   readonly context: RequestContext
@@ -107,8 +113,8 @@ export class ProduceOperation {
       if (isHeld && prepared === undefined) batch.ownRecords()
       const { records } = batch
       batch.records = null
-      if (target === ErrorCode.NOT_LEADER_OR_FOLLOWER && !batch.isRestore) {
-        services.partitions.onRejectedBeforeOpen(batch, records)
+      if (typeof target === 'number' && NOT_OPEN_ERRORS.has(target) && !batch.isRestore) {
+        services.partitions.onRejectedBeforeOpen(batch, records, writeCheckOf(services.authorizer, this.context))
       }
       if (typeof target === 'number') this.#reject(batch, target)
       else if (batch.isRestore) this.#restore(i, target, records)
@@ -260,6 +266,13 @@ export class ProduceOperation {
     }
     this.#shared.respondSoon(this)
   }
+}
+
+/** The result keeps no reference to the request or its connection. */
+function writeCheckOf(authorizer: Authorizer, { principal, clientHost, listener }: Requester) {
+  const requester = { principal, clientHost, listener }
+  return (topic: string): boolean =>
+    withoutDenialLogging(authorizer).allows(requester, AclOperation.write, AclResource.topic, topic)
 }
 
 const batchesOf = (topic: ProduceTopic): readonly ProduceEntry[] => topic.partitionResponses

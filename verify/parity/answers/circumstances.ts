@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import type { BatchPlan } from './aliases.ts'
 import type { Difference, Fields } from './compare.ts'
 import type { Round } from './side.ts'
-import type { SequenceState } from './state.ts'
+import { sequenceKey, type SequenceState } from './state.ts'
 
 export interface Observed extends Difference {
   readonly api: string
@@ -69,4 +69,11 @@ export function continuesSequence(d: Observed): boolean {
   const { transactional, producer } = batchOf(d)
   const { next } = d.state.transactional.sentTo(d.state.topicOf(d.inKafka)!, partitionOf(d))
   return transactional === true && d.version < 12 && producer!.baseSequence === next
+}
+
+/** Whether the batch's producer has sent a lower sequence to an unknown partition or a deleted topic's id. */
+export function followsUnknownPartition(d: Observed): boolean {
+  const batch = batchOf(d)
+  const from = d.state.unknownFrom.get(sequenceKey(batch, d.state.topicOf(d.inKafka)!, partitionOf(d)))
+  return from !== undefined && from < batch.producer!.baseSequence
 }

@@ -23,6 +23,7 @@ import {
   startsMidSequence,
   stopsInOldRecords,
   continuesSequence,
+  followsUnknownPartition,
 } from './circumstances.ts'
 import type { Fields } from './compare.ts'
 
@@ -127,6 +128,14 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: (d) => isRetry(d) && d.state.hasRestarted && Number(d.inChronik['baseOffset']) < midpointOf(d),
     what: "After a restart, a producer's last five batches are still recognized as duplicates. Kafka recognizes only the last.",
     why: 'A producer may have five batches in flight.',
+  },
+  {
+    apis: ['Produce'],
+    line: 'errorCode is (NOT_LEADER_OR_FOLLOWER|OUT_OF_ORDER_SEQUENCE_NUMBER), in Kafka (NONE|OUT_OF_ORDER_SEQUENCE_NUMBER)',
+    when: followsUnknownPartition,
+    what: "A batch waits for its producer's earlier one that was refused as being for an unknown topic or partition. Kafka accepts it.",
+    why: 'The retry of the earlier batch could no longer be appended.',
+    diverges: true,
   },
   {
     apis: ['Fetch'],

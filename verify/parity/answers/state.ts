@@ -55,6 +55,9 @@ export interface Sent {
   next: number
 }
 
+export const sequenceKey = ({ producer }: BatchPlan, topic: Topic, partition: number): string =>
+  [producer?.producerId, producer?.producerEpoch, topic.name, partition].join()
+
 export class Producer {
   producerId = -1
   producerEpoch = 0
@@ -79,6 +82,8 @@ export class SequenceState {
   readonly topics: readonly [Topic, Topic]
   readonly idempotent = [new Producer(), new Producer()]
   readonly transactional = new Producer()
+  /** By `sequenceKey`: the lowest sequence that was refused because its topic or partition was unknown. */
+  readonly unknownFrom = new Map<string, number>()
   /** The version of the transaction protocol (KIP-890), or 0 in a sequence without transactions. */
   readonly transactionVersion: number
   /** Whether topics may use `LogAppendTime`. */

@@ -6,10 +6,11 @@ import { DAY_MS } from '../systems.ts'
 import { HANG_MS } from '../wire.ts'
 import type { BatchPlan } from './aliases.ts'
 import { committedTopics, succeeded } from './group-steps.ts'
-import { type Producer, type SequenceState, type Step, step, type StepMaker, type Topic } from './state.ts'
+import { type Producer, sequenceKey, type SequenceState, type Step, step, type StepMaker, type Topic } from './state.ts'
 
 /** Brokers recognize the retries of this many batches. */
 const BATCHES_REMEMBERED = 5
+const UNKNOWN_PARTITION = new Set<number | undefined>([ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID])
 
 /** `Aliases` encodes the plan. */
 const asRecords = (plan: BatchPlan): Uint8Array => plan as unknown as Uint8Array
@@ -91,6 +92,10 @@ function produce(s: SequenceState, version: number, producer?: Producer): Step {
       const results = responses.find((one) => s.topicOf(one) === topic)
       for (const { index, intent, plan, sent } of writes) {
         const result = results?.partitionResponses.find((one) => one.index === index)
+        if (sent && UNKNOWN_PARTITION.has(result?.errorCode)) {
+          const key = sequenceKey(plan, topic, index)
+          s.unknownFrom.set(key, Math.min(s.unknownFrom.get(key) ?? Infinity, plan.producer!.baseSequence))
+        }
         if (result?.errorCode === ErrorCode.NONE) {
           if (sent) {
             const earlier = sent.acceptedIn === topic.ids.at(-1) ? sent.next : 0
