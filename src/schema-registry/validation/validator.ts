@@ -5,6 +5,7 @@ import { SUBJECT_NAME_STRATEGIES } from '../../base/config/schema-registry-confi
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Counter } from '../../base/metrics/registry.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { UNCOMPRESSED_BYTES_MAX } from '../../records/codecs.ts'
@@ -29,6 +30,8 @@ export type SchemaIdValidationResult = {
 /** A cached id is rechecked in the background after `REFRESH_MS`, and no longer trusted after `EXPIRY_MS`. */
 const REFRESH_MS = 10_000
 const EXPIRY_MS = 30_000
+/** How long batches wait for a lookup, which then goes on without them. A waiting batch holds up its connection (decision 0163). */
+export const LOOKUP_WAIT_MS_MAX = 1_000
 const CACHED_MAX = 20_000
 const LOOKUPS_IN_FLIGHT_MAX = 2000
 const IDS_PER_BATCH_MAX = 1000
@@ -45,6 +48,11 @@ interface Use {
   readonly indexes: number[]
 }
 
+/** Null if the id is valid, the reason if it is invalid, or an error if the registry has not answered. */
+type LookupResult = string | null | RegistryError
+
+const overdueError = (): RegistryError => new RegistryError('unavailable', 'the schema registry does not respond')
+
 export class SchemaIdValidator {
   readonly #registry: Pick<SchemaRegistry, 'run'>
   readonly #env: RegistryOptions['env']
@@ -52,7 +60,10 @@ export class SchemaIdValidator {
   readonly #refused: Counter
   /** When each valid id was looked up, on the monotonic clock, oldest first. */
   readonly #valid = new Map<string, number>()
-  readonly #lookupsInFlight = new Map<string, Promise<string | null | RegistryError>>()
+  /** Each with the limited wait that all batches share. */
+  readonly #lookupsInFlight = new Map<string, Promise<LookupResult>>()
+  /** The keys of the lookups that are still running after that wait. */
+  readonly #overdue = new Set<string>()
 
   constructor(registry: Pick<SchemaRegistry, 'run'>, options: RegistryOptions, refused: Counter) {
     this.#registry = registry
@@ -100,15 +111,19 @@ export class SchemaIdValidator {
   }
 
   /** A lookup that is already in flight may predate the registration, so a rejection from it is checked again. */
-  async #lookUpFresh(question: SchemaIdValidationRequest): Promise<string | null | RegistryError> {
+  async #lookUpFresh(question: SchemaIdValidationRequest): Promise<LookupResult> {
+    // Don't wait at all while a lookup is overdue, so that the waits for many ids don't add up. The retry finds a valid id cached.
+    if (this.#overdue.size > 0) {
+      void this.#lookUp(question)
+      return overdueError()
+    }
     const earlier = this.#lookupsInFlight.get(JSON.stringify(question))
     if (earlier === undefined) return this.#lookUp(question)
     const answer = await earlier
     return typeof answer === 'string' ? this.#lookUp(question) : answer
   }
 
-  /** Resolves to null if the id is valid, to the reason if it is invalid, or to an error if the registry could not answer. */
-  #lookUp(question: SchemaIdValidationRequest): Promise<string | null | RegistryError> {
+  #lookUp(question: SchemaIdValidationRequest): Promise<LookupResult> {
     const key = JSON.stringify(question)
     const pending = this.#lookupsInFlight.get(key)
     if (pending !== undefined) return pending
@@ -131,9 +146,17 @@ export class SchemaIdValidator {
         })
         return new RegistryError('storeError', "internal error; see the node's log")
       })
-      .finally(() => this.#lookupsInFlight.delete(key))
-    this.#lookupsInFlight.set(key, asking)
-    return asking
+      .finally(() => {
+        this.#lookupsInFlight.delete(key)
+        this.#overdue.delete(key)
+      })
+    const waiting: Promise<LookupResult> = raceTimeout(this.#env.timers, asking, LOOKUP_WAIT_MS_MAX).then((answer) => {
+      if (answer !== undefined) return answer
+      if (this.#lookupsInFlight.get(key) === waiting) this.#overdue.add(key)
+      return overdueError()
+    })
+    this.#lookupsInFlight.set(key, waiting)
+    return waiting
   }
 
   #refusal(batch: Uint8Array, errors: readonly RecordError[], problem?: string): SchemaIdValidationResult {
