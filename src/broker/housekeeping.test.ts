@@ -34,6 +34,7 @@ function rig({ writesSnapshots = false, dueBytes = 1 } = {}) {
     'log.cleaner.backoff.ms': 15_000,
     'log.retention.check.interval.ms': HOUR_MS,
     'producer.id.expiration.ms': 77,
+    'producer.id.expiration.check.interval.ms': 400_000,
   }
   const host = { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false }
   const all = [partition('a'), partition('kept whole'), partition('b')]
@@ -72,7 +73,7 @@ test('each task runs at its interval', async () => {
   assert.equal(count(done, 'compact b'), HOUR_MS / 15_000)
   assert.equal(count(done, 'compact kept whole'), 0)
   assert.equal(count(done, 'snapshot b'), HOUR_MS / 30_000)
-  assert.equal(count(done, 'expire kept whole 77'), HOUR_MS / 600_000)
+  assert.equal(count(done, 'expire kept whole 77'), HOUR_MS / 400_000)
   assert.equal(done[done.indexOf('compact a') - 1], 'expire a 77')
   assert.equal(count(done, 'retention b'), 1)
   housekeeping.close()
@@ -239,6 +240,7 @@ test('slow or failing retention on one partition does not block the others', asy
       'log.cleaner.backoff.ms': HOUR_MS,
       'log.retention.check.interval.ms': 10_000,
       'producer.id.expiration.ms': 77,
+      'producer.id.expiration.check.interval.ms': 600_000,
     },
     partitions: { all: () => all },
     host: { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false },
@@ -278,6 +280,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
       'log.cleaner.backoff.ms': HOUR_MS,
       'log.retention.check.interval.ms': 1_000,
       'producer.id.expiration.ms': 77,
+      'producer.id.expiration.check.interval.ms': 600_000,
     },
     partitions: { all: () => Array.from({ length: 2_000 }, () => partition) },
     host: { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false },

@@ -11,8 +11,6 @@ import type { FinishedJobsSource } from '../partition/retention/holds.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import { CompactionBacklog } from './compaction-backlog.ts'
 
-/** Kafka's `producer.id.expiration.check.interval.ms`. */
-const PRODUCER_CHECK_MS = 600_000
 const SNAPSHOT_CHECK_MS = 30_000
 /**
  * How often to try to free space on a full disk: soon, because clients are blocked, but late enough for the last attempt to take
@@ -42,7 +40,7 @@ interface HousekeepingServices {
   /** The active configs, some of which can change at runtime. */
   readonly config: Pick<
     BrokerConfigs,
-    'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms'
+    'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms' | 'producer.id.expiration.check.interval.ms'
   >
   readonly partitions: { all(): Iterable<MaintainedPartition> }
   readonly share?: FinishedJobsSource
@@ -88,7 +86,7 @@ export class Housekeeping {
         () => this.#freeDiskSpace(),
       ),
       chore(
-        () => PRODUCER_CHECK_MS,
+        () => services.config['producer.id.expiration.check.interval.ms'],
         () => this.#expireProducers(),
       ),
       chore(

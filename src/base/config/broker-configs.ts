@@ -220,6 +220,12 @@ export const brokerConfigs = {
     dynamic: 'cluster-wide',
     documentation: 'How long the state of an idle producer id is kept.',
   }),
+  'producer.id.expiration.check.interval.ms': intConfig({
+    default: 600_000,
+    min: 1,
+    importance: 'low',
+    documentation: 'How often the state of idle producer ids is checked for expiry.',
+  }),
   'chronik.producer.id.expiration.min.ms': intConfig({
     default: 3_600_000,
     min: 1,

@@ -123,7 +123,6 @@ const kafkaOnly: readonly KafkaOnlyConfig[] = [
       'share.coordinator.state.topic.compression.codec',
       'share.coordinator.state.topic.min.isr',
       'share.coordinator.threads',
-      'producer.id.expiration.check.interval.ms',
       'max.request.partition.size.limit',
     ],
     why: 'Chronik uses a fixed value for this setting',
