@@ -141,17 +141,16 @@ function decideChangeToken(
 ): TokenDecision {
   const token = state.delegationTokens.get(id)
   if (token === undefined) return refused('DELEGATION_TOKEN_NOT_FOUND', 'There is no such token.')
-  if (token.expiresMs <= nowMs) return refused('DELEGATION_TOKEN_EXPIRED', 'The token has expired.')
+  const isDeletion = asked.change === 'expire' && asked.afterMs < 0
+  if (token.expiresMs <= nowMs && !isDeletion) return refused('DELEGATION_TOKEN_EXPIRED', 'The token has expired.')
   if (!isTokenOwnerOrRenewer(token, by)) {
     return refused('DELEGATION_TOKEN_OWNER_MISMATCH', 'The token belongs to somebody else.')
   }
-  if (asked.change === 'expire') {
-    if (asked.afterMs < 0) {
-      const ended = { ...token, expiresMs: nowMs }
-      return { changes: tokenDeletionRecords([token]), response: { ...COMMAND_OK, token: ended } }
-    }
-    return kept({ ...token, expiresMs: Math.min(token.endsMs, nowMs + asked.afterMs) })
+  if (isDeletion) {
+    const ended = { ...token, expiresMs: nowMs }
+    return { changes: tokenDeletionRecords([token]), response: { ...COMMAND_OK, token: ended } }
   }
+  if (asked.change === 'expire') return kept({ ...token, expiresMs: Math.min(token.endsMs, nowMs + asked.afterMs) })
   const usualMs = broker['delegation.token.expiry.time.ms']
   const forMs = asked.afterMs > 0 ? Math.min(asked.afterMs, usualMs) : usualMs
   return kept({ ...token, expiresMs: Math.min(token.endsMs, nowMs + forMs) })
