@@ -4,6 +4,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
+import { allowsOnCluster } from '../../security/authorizer.ts'
 import { ResponseReservation } from '../connection/response-memory.ts'
 import { fetchedRecordByteCount } from '../fetch/fetch-entry.ts'
 import { FetchOperation } from '../fetch/fetch-operation.ts'
@@ -20,6 +21,7 @@ import { PartitionFinder } from './find-partition.ts'
 type Request = RequestOf<typeof fetch>
 
 const READ_COMMITTED = 1
+const TOPIC_IDS_SINCE = 13
 /**
  * The target size of a session's response, chosen to fit the read buffer pool. Sessionless fetches have no target, because they do
  * not rotate their partitions and the last ones would starve.
@@ -46,12 +48,24 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
   ]
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<FetchResponse> {
-    if (request.replicaId >= 0 || request.replicaState.replicaId >= 0) {
-      return this.failed(request, ErrorCode.INVALID_REQUEST)
-    }
+    if (request.replicaId >= 0 || request.replicaState.replicaId >= 0) return this.#refuseReplica(context, request)
     const session = this.services.fetchSessions.begin(request, context.version)
     if (typeof session === 'number') return this.failed(request, session)
     return new FetchCall(this.services, context, request, session).start()
+  }
+
+  /** Nodes replicate over RPCs. As in Kafka, a client that poses as a broker without ClusterAction is denied each partition. */
+  #refuseReplica(context: RequestContext, request: Request): FetchResponse {
+    if (allowsOnCluster(this.services.authorizer, context, AclOperation.clusterAction)) {
+      return this.failed(request, ErrorCode.INVALID_REQUEST)
+    }
+    const denied = { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, highWatermark: -1, records: [] }
+    const responses = request.topics.map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition }) => ({ partitionIndex: partition, ...denied })),
+    }))
+    return { ...emptyResponse(ErrorCode.NONE, 0), responses }
   }
 
   onceSent({ release }: FetchResponse): (() => void) | undefined {
@@ -108,7 +122,8 @@ class FetchCall implements FetchSource {
   }
 
   finder(): PartitionFinder {
-    return new PartitionFinder(this.#services, this.#context, AclOperation.read)
+    const byId = this.#context.version >= TOPIC_IDS_SINCE
+    return new PartitionFinder(this.#services, this.#context, AclOperation.read, { byId })
   }
 
   start(): SyncOrAsyncHandlerOutcome<FetchResponse> {

@@ -54,11 +54,14 @@ export class PartitionFinder {
   readonly #services: FinderServices
   readonly #requester: Requester
   readonly #operation: AclOperation
+  readonly #byId: boolean
   /** The last partition that was found and authorized. */
   #last: RequestedPartition | undefined
   #siblings: readonly (Partition | undefined)[] | undefined
 
-  constructor(services: FinderServices, requester: Requester, operation: AclOperation) {
+  /** `byId` is true if the request's version names topics only by id. */
+  constructor(services: FinderServices, requester: Requester, operation: AclOperation, { byId }: { readonly byId: boolean }) {
+    this.#byId = byId
     this.#services = services
     this.#requester = requester
     this.#operation = operation
@@ -70,6 +73,7 @@ export class PartitionFinder {
       const sibling = this.#siblings?.[asked.index]
       if (sibling !== undefined) return sibling
     }
+    if (this.#byId && asked.topicId === ZERO_UUID) return ErrorCode.UNKNOWN_TOPIC_ID
     const partition = findPartition(this.#services, this.#requester, this.#operation, asked)
     if (typeof partition === 'number') return partition
     this.#last = asked

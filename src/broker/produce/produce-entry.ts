@@ -29,6 +29,7 @@ interface RecordError {
 }
 
 const ADMIN_CLIENT_ID = '__admin_client'
+const TOPIC_IDS_SINCE = 13
 const NO_RECORD_ERRORS: readonly RecordError[] = []
 
 export class ProduceEntry {
@@ -92,7 +93,7 @@ export function resolveProducePartitions(
   context: RequestContext,
   topics: readonly ProduceTopic[],
 ): void {
-  const finder = new PartitionFinder(services, context, AclOperation.write)
+  const finder = new PartitionFinder(services, context, AclOperation.write, { byId: context.version >= TOPIC_IDS_SINCE })
   for (const { partitionResponses } of topics) {
     let isInternal: boolean | undefined
     for (const batch of partitionResponses) {

@@ -60,6 +60,8 @@ export const apiAclTestCases: { readonly [Name in KnownApi]: readonly ApiAclTest
   Produce: [
     { versions: [12], request: produceRequest('there', records), refused: [TOPIC] },
     { versions: [12], request: produceRequest('nowhere', records), refused: [TOPIC] },
+    { versions: [12], request: produceRequest('', records), refused: [TOPIC] },
+    { versions: [13], request: produceRequest('', records), refused: [ErrorCode.UNKNOWN_TOPIC_ID] },
     {
       versions: [12],
       request: { ...produceRequest('there', batchOf(['a'], { transactional: true })), transactionalId: 'x' },
@@ -72,6 +74,8 @@ export const apiAclTestCases: { readonly [Name in KnownApi]: readonly ApiAclTest
       request: { ...fetchRequest('', 0), topics: [byName('there'), byName('nowhere')] },
       refused: [TOPIC],
     },
+    { versions: [12], request: { ...fetchRequest('there', 0), replicaId: 5 }, refused: [TOPIC] },
+    { versions: [13], request: fetchRequest('', 0), refused: [ErrorCode.UNKNOWN_TOPIC_ID] },
   ],
   ListOffsets: [
     {
