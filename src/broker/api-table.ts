@@ -95,7 +95,9 @@ function recordApis(services: Services) {
       { each: { topic: [write], transactionalId: [write] } },
       { minVersion: PRODUCE_VERSION_MIN },
     ),
-    Fetch: defineServedApi(APIS.Fetch, new FetchHandler(services), { each: { topic: [read], cluster: [clusterAction] } }),
+    Fetch: defineServedApi(APIS.Fetch, new FetchHandler(services), {
+      each: { topic: [read], cluster: [clusterAction] },
+    }),
     ListOffsets: defineServedApi(APIS.ListOffsets, new ListOffsetsHandler(services), { each: { topic: [describe] } }),
     Metadata: defineServedApi(APIS.Metadata, new MetadataHandler(services), {
       each: { topic: [describe, create], cluster: [describe, create] },

@@ -40,7 +40,10 @@ interface HousekeepingServices {
   /** The active configs, some of which can change at runtime. */
   readonly config: Pick<
     BrokerConfigs,
-    'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms' | 'producer.id.expiration.check.interval.ms'
+    | 'log.cleaner.backoff.ms'
+    | 'log.retention.check.interval.ms'
+    | 'producer.id.expiration.ms'
+    | 'producer.id.expiration.check.interval.ms'
   >
   readonly partitions: { all(): Iterable<MaintainedPartition> }
   readonly share?: FinishedJobsSource

@@ -59,7 +59,12 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
     if (allowsOnCluster(this.services.authorizer, context, AclOperation.clusterAction)) {
       return this.failed(request, ErrorCode.INVALID_REQUEST)
     }
-    const denied = { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, highWatermark: -1, records: [] }
+    const denied = {
+      errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+      highWatermark: -1,
+      abortedTransactions: null,
+      records: [],
+    }
     const responses = request.topics.map(({ topic, topicId, partitions }) => ({
       topic,
       topicId,

@@ -60,7 +60,12 @@ export class PartitionFinder {
   #siblings: readonly (Partition | undefined)[] | undefined
 
   /** `byId` is true if the request's version names topics only by id. */
-  constructor(services: FinderServices, requester: Requester, operation: AclOperation, { byId }: { readonly byId: boolean }) {
+  constructor(
+    services: FinderServices,
+    requester: Requester,
+    operation: AclOperation,
+    { byId }: { readonly byId: boolean },
+  ) {
     this.#byId = byId
     this.#services = services
     this.#requester = requester

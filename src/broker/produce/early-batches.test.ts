@@ -5,7 +5,14 @@ import { EARLY_BATCHES_MAX, EarlyBatches } from './early-batches.ts'
 
 const byName = (topic: string) => ({ topic, topicId: ZERO_UUID })
 const mayWrite = (): boolean => true
-const batch = (index: number, sequence = 0) => ({ index, producerId: 7, producerEpoch: 0, sequence, sinceMs: 0, mayWrite })
+const batch = (index: number, sequence = 0) => ({
+  index,
+  producerId: 7,
+  producerEpoch: 0,
+  sequence,
+  sinceMs: 0,
+  mayWrite,
+})
 const orders = { id: 'new', name: 'orders' }
 
 test('a partition gets the batches that named its topic or its id, once', () => {

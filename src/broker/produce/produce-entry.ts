@@ -93,7 +93,9 @@ export function resolveProducePartitions(
   context: RequestContext,
   topics: readonly ProduceTopic[],
 ): void {
-  const finder = new PartitionFinder(services, context, AclOperation.write, { byId: context.version >= TOPIC_IDS_SINCE })
+  const finder = new PartitionFinder(services, context, AclOperation.write, {
+    byId: context.version >= TOPIC_IDS_SINCE,
+  })
   for (const { partitionResponses } of topics) {
     let isInternal: boolean | undefined
     for (const batch of partitionResponses) {

@@ -10,7 +10,10 @@ import { type Producer, sequenceKey, type SequenceState, type Step, step, type S
 
 /** Brokers recognize the retries of this many batches. */
 const BATCHES_REMEMBERED = 5
-const UNKNOWN_PARTITION = new Set<number | undefined>([ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID])
+const UNKNOWN_PARTITION = new Set<number | undefined>([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+])
 
 /** `Aliases` encodes the plan. */
 const asRecords = (plan: BatchPlan): Uint8Array => plan as unknown as Uint8Array
