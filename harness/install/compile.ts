@@ -36,13 +36,13 @@ export function goProgram(name: string, module: string): CompiledProgram {
   return { path: program, build: () => createCacheEntryIfMissing(program, compile) }
 }
 
-/** Classes that use Kafka's jars. They need `install('java')`. */
-export function javaClasses(name: string, directory: string): CompiledProgram {
+/** Classes that use Kafka's jars, which need `install('java')`. With other `libraries`, `name` must change when they do. */
+export function javaClasses(name: string, directory: string, libraries = kafkaClassPath): CompiledProgram {
   const sources = filesIn(directory).filter((file) => file.endsWith('.java'))
   const classes = buildCachePath(name, [...sources, KAFKA_POM])
-  const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', kafkaClassPath]
+  const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', libraries]
   const compile = (staging: string) => runOrThrow('javac', [...options, '-d', staging, ...sources], { timeoutMs })
-  const classPath = `${classes}:${kafkaClassPath}`
+  const classPath = `${classes}:${libraries}`
   return { path: classPath, build: () => createCacheEntryIfMissing(classes, compile).then(() => classPath) }
 }
 

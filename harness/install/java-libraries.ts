@@ -14,6 +14,23 @@ const iceberg = (name: string, version = '1.12.0'): string => `org.apache.iceber
 const HADOOP = ['api', 'runtime'].map((name) => `org.apache.hadoop:hadoop-client-${name}:3.4.2`)
 const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map((name) => `org.apache.logging.log4j:${name}:2.25.1`)
 
+/** Kafka's test jars, and what they need. `fixtures` is the classifier of the jars with the helpers of its tests. */
+const kafkaTests = (version: string, fixtures: string, junit: string): string[] => [
+  ...['kafka_2.13', 'kafka-tools', 'kafka-streams'].map((name) => kafka(name, version)),
+  ...['runtime', 'internal-api'].map((name) => kafka(`kafka-test-common-${name}`, version)),
+  ...['kafka_2.13', 'kafka-tools', 'kafka-server'].map((name) => kafka(name, `${version}:test`)),
+  ...['clients', 'server-common', 'metadata', 'storage'].map((name) =>
+    kafka(`kafka-${name}`, `${version}:${fixtures}`),
+  ),
+  ...['junit-jupiter', 'junit-jupiter-api'].map((name) => `org.junit.jupiter:${name}:5.${junit}`),
+  `org.junit.platform:junit-platform-launcher:1.${junit}`,
+  'org.mockito:mockito-junit-jupiter:5.20.0',
+  'org.hamcrest:hamcrest:3.0',
+  'org.bouncycastle:bcpkix-jdk18on:1.87',
+  ...['api', 'simple'].map((name) => `org.slf4j:slf4j-${name}:1.7.36`),
+  'org.javassist:javassist:3.30.2-GA',
+]
+
 /** Maven coordinates, with an optional classifier. docs/guides/ecosystem.md and verify/iceberg/README.md name these versions. */
 const libraries = {
   streams: [kafka('kafka-clients'), kafka('kafka-streams'), ...LOG4J],
@@ -21,6 +38,8 @@ const libraries = {
   connect: [...['kafka-clients', 'connect-runtime', 'connect-file'].map((name) => kafka(name, '4.3.1')), ...LOG4J],
   mirror: [...['kafka-clients', 'connect-runtime', 'connect-mirror'].map((name) => kafka(name, '4.3.0')), ...LOG4J],
   'oldest-kafka': [kafka('kafka_2.13', '2.8.2'), 'org.slf4j:slf4j-simple:1.7.30'],
+  'kafka-tests-4.4.0': [...kafkaTests('4.4.0', 'test-fixtures', '14.5'), kafka('kafka-server', '4.4.0:test-fixtures')],
+  'kafka-tests-4.0.2': kafkaTests('4.0.2', 'test', '10.2'),
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),
     'org.apache.flink:flink-connector-kafka:5.0.0-2.2',

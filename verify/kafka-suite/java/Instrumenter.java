@@ -1,0 +1,69 @@
+package suite;
+
+import javassist.*;
+
+/**
+ * Instrumenter OUTPUT: writes copies of a few library classes whose methods first ask {@link Hooks}. No test method is changed.
+ * OUTPUT/chronik gets all of them, and OUTPUT/kafka only the one that chooses the cases of a test.
+ */
+public final class Instrumenter {
+    /** The methods of a class that match a pattern, and the method of Hooks that they call. */
+    private record Hook(String type, String methods, String handler) {}
+
+    private static final String SERVER_PARTS = "startup|shutdown|awaitShutdown|isShutdown|brokerState|boundPort|clusterId|socketServer"
+        + "|metadataCache|controller|authorizer.*|.*Manager(s|Opt)?|.*Coordinator|dataPlane.*|brokerTopicStats|credentialProvider|tokenCache"
+        + "|.*Publishers?|controllerApis|metrics|kafkaScheduler|logDirFailureChannel";
+    private static final String TEST_KIT = "org.apache.kafka.common.test.";
+    private static final Hook CASES = new Hook(TEST_KIT + "api.ClusterConfig", "clusterTypes", "clusterTypes");
+    private static final Hook[] HOOKS = {
+        CASES,
+        new Hook("kafka.server.BrokerServer", SERVER_PARTS, "broker"),
+        new Hook("kafka.server.ControllerServer", SERVER_PARTS, "controller"),
+        new Hook("kafka.server.KafkaConfig", "unstableApiVersionsEnabled", "no"),
+        new Hook("org.apache.kafka.metadata.storage.Formatter", "setScramArguments", "scramUsers"),
+        new Hook("org.apache.kafka.server.metrics.KafkaYammerMetrics", "defaultRegistry", "metricsRegistry"),
+        new Hook("org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredJws", "value", "signToken"),
+        new Hook("org.apache.kafka.test.TestSslUtils", "generateKeyPair", "keyPair"),
+        new Hook("kafka.api.SaslSetup", "initializeKerberos", "kerberos"),
+        new Hook("kafka.api.EndToEndAuthorizationTest", "confirmReauthenticationMetrics", "skip"),
+        new Hook("kafka.integration.KafkaServerTestHarness", "waitForUserScramCredentialToAppearOnAllBrokers", "awaitUser"),
+        new Hook("kafka.server.QuorumTestHarness$", "setUpClass|tearDownClass", "skip"),
+        new Hook("kafka.utils.TestUtils$", "verifyNoUnexpectedThreads", "skip"),
+        new Hook("kafka.utils.TestUtils$", "ensureConsistentKRaftMetadata", "awaitMetadata"),
+        new Hook("kafka.utils.TestUtils$", "verifyTopicDeletion", "awaitDeletion"),
+        new Hook("kafka.utils.TestUtils$", "shutdownServers", "shutdownServers"),
+        new Hook(TEST_KIT + "ClusterInstance", "ensureConsistentMetadata", "awaitMetadata"),
+        new Hook(TEST_KIT + "ClusterInstance", "waitForTopic|waitTopicCreation", "awaitTopic"),
+        new Hook(TEST_KIT + "ClusterInstance", "waitTopicDeletion", "awaitDeletion"),
+        new Hook(TEST_KIT + "KafkaClusterTestKit$Builder", "build", "buildCluster"),
+        new Hook(TEST_KIT + "KafkaClusterTestKit", "format", "skip"),
+        new Hook(TEST_KIT + "KafkaClusterTestKit", "close", "closeCluster"),
+        new Hook(TEST_KIT + "SslManager", "createSslConfig", "certificates"),
+        new Hook(TEST_KIT + "junit.ClusterTestExtensions", "afterEach", "skip"),
+        new Hook("org.junit.jupiter.api.AssertionFailureBuilder", "buildAndThrow", "assertionFailed"),
+    };
+
+    public static void main(String[] args) throws Exception {
+        for (Hook hook : HOOKS) {
+            // Each release lacks some of these classes and methods.
+            CtClass type = ClassPool.getDefault().getOrNull(hook.type);
+            if (type == null) continue;
+            type.defrost();
+            for (CtMethod method : type.getDeclaredMethods())
+                if (isInSource(method) && method.getName().matches(hook.methods)) divert(method, hook.handler);
+            type.writeFile(args[0] + "/chronik");
+            if (hook == CASES) type.writeFile(args[0] + "/kafka");
+        }
+    }
+
+    /** The flag of a volatile field marks a method as a compiler's bridge. */
+    private static boolean isInSource(CtMethod method) {
+        return (method.getModifiers() & (Modifier.ABSTRACT | Modifier.VOLATILE)) == 0 && !method.getName().contains("$");
+    }
+
+    private static void divert(CtMethod method, String handler) throws CannotCompileException {
+        String self = Modifier.isStatic(method.getModifiers()) ? "null" : "$0";
+        method.insertBefore("{ Object result = suite.Hooks.%s(new suite.Call(%s, \"%s\", $args, $type));".formatted(handler, self, method.getName())
+            + " if (result != suite.Call.PROCEED) return ($r) result; }");
+    }
+}

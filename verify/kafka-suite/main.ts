@@ -1,0 +1,127 @@
+// Runs Apache Kafka's own integration tests on Chronik nodes (verify/kafka-suite/README.md).
+//
+//   node verify/kafka-suite/main.ts [PATTERN…]
+//
+//   PATTERN          runs only these tests, such as FetchRequestTest, 'Sasl*' or 4.0.2:TransactionsTest#testBasicTransactions#2
+//   --share I/N      runs every Nth class
+//   --lanes N        how many tests run at once (default 3)
+//   --results FILE   appends the results to this file, and does not repeat the tests that it has
+//   --failed         with --results, runs only the tests that have failed, again
+//   --superseded     runs the tests of Kafka 4.0.2 that 4.4.0 also has, instead of all others
+//   --system NAME    `kafka` runs Kafka's own brokers as a control, where every failure counts
+//   --checkout DIR   runs the nodes from the sources of another checkout
+//   --log LEVEL      the log level of Kafka's clients (default error)
+
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import {
+  choiceOf,
+  exitOnUsageError,
+  parseProgramArguments,
+  UsageError,
+  wholeNumberOf,
+} from '../../harness/command-line.ts'
+import { kafkaSuiteCounts } from '../../harness/docs/kafka-suite-counts.ts'
+import { install, throwIfInstallFailed, tryInstallJava } from '../../harness/install/provide.ts'
+import { reportNotRunnable, whyNoNamespaces } from '../../harness/not-runnable.ts'
+import { ROOT } from '../../harness/paths.ts'
+import { parseShare, testsOfShare } from '../../harness/share.ts'
+import { whyNamedInapplicable } from './inapplicable.ts'
+import { countsOf, parseFailures, surprisesOf } from './judge.ts'
+import { runLane } from './lane.ts'
+import { classesOf, methodsOf } from './plan.ts'
+import { prepareRelease, type Release, VERSIONS } from './releases.ts'
+import { type Result, ResultFile } from './results.ts'
+import { matcherOf, withoutCase } from './test-names.ts'
+
+const { values, positionals } = parseProgramArguments(import.meta.filename, {
+  allowPositionals: true,
+  options: {
+    share: { type: 'string', default: '1/1' },
+    lanes: { type: 'string', default: '3' },
+    results: { type: 'string' },
+    failed: { type: 'boolean', default: false },
+    superseded: { type: 'boolean', default: false },
+    system: { type: 'string', default: 'chronik' },
+    checkout: { type: 'string', default: ROOT },
+    log: { type: 'string', default: 'error' },
+  },
+})
+const { share, lanes, system, clientLogLevel, matchers } = exitOnUsageError(() => {
+  if (values.failed && values.results === undefined) throw new UsageError('--failed needs --results')
+  return {
+    share: parseShare(values.share),
+    lanes: wholeNumberOf('lanes', values.lanes),
+    system: choiceOf('system', values.system, ['chronik', 'kafka']),
+    clientLogLevel: choiceOf('log', values.log, ['error', 'warn', 'info', 'debug', 'trace']),
+    matchers: positionals.map(matcherOf),
+  }
+})
+const list = parseFailures(readFileSync(path.join(import.meta.dirname, 'failures.txt'), 'utf8'))
+const whyNot = whyNoNamespaces()
+if (whyNot !== undefined) process.exit(reportNotRunnable(whyNot))
+// The lanes are killed on `exit`, which a signal alone would skip.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+
+throwIfInstallFailed(await tryInstallJava())
+await install('networks')
+const releases: Release[] = []
+for (const version of VERSIONS) releases.push(await prepareRelease(version))
+
+const isSelected = (test: string): boolean => matchers.length === 0 || matchers.some((one) => one.test(test))
+const allMethods = methodsOf(releases, values.superseded)
+exitOnUsageError(() => {
+  const unmatched = positionals.find((_, i) => !allMethods.some((method) => matchers[i]!.test(method)))
+  if (unmatched !== undefined) throw new UsageError(`no test matches ${unmatched}`)
+})
+const methods = new Set(
+  testsOfShare(classesOf(allMethods.filter(isSelected), releases), share).flatMap((type) =>
+    type.methods.map((method) => `${type.release.version}:${type.name}#${method}`),
+  ),
+)
+const directory = mkdtempSync(path.join(tmpdir(), 'chronik-kafka-suite-'))
+const file = new ResultFile(values.results ?? path.join(directory, 'results.tsv'))
+const selectedResults = (): Result[] =>
+  [...file.byTest.values()].filter(({ test }) => isSelected(test) && methods.has(withoutCase(test)))
+const toRepeat = new Set(
+  selectedResults().flatMap(({ test, verdict }) => (values.failed && verdict === 'failed' ? [test] : [])),
+)
+
+function onResult(result: Result): void {
+  file.add(result)
+  toRepeat.delete(result.test)
+  console.log(`${result.verdict.padEnd(12)} ${result.seconds.padStart(5)} s  ${result.test}`)
+}
+
+function shouldRun(test: string): boolean {
+  if (!isSelected(test) || (values.failed ? !toRepeat.has(test) : file.byTest.has(test))) return false
+  const detail = system === 'chronik' ? whyNamedInapplicable(test) : undefined
+  if (detail !== undefined) onResult({ test, verdict: 'inapplicable', seconds: '0.0', notes: '', detail })
+  return detail === undefined
+}
+
+console.log(`the logs are in ${directory}`)
+const queue = classesOf([...(values.failed ? new Set([...toRepeat].map(withoutCase)) : methods)], releases)
+const common = { system, clientLogLevel, checkout: path.resolve(values.checkout), shouldRun, onResult }
+await Promise.all(
+  Array.from({ length: lanes }, (_, i) =>
+    runLane(queue, { ...common, logFile: path.join(directory, `lane-${i + 1}.log`) }),
+  ),
+)
+
+const isWhole = system === 'chronik' && matchers.length === 0 && share.count === 1 && !values.superseded
+const surprises = surprisesOf(selectedResults(), system === 'chronik' ? list : [], isWhole)
+const counts = countsOf(selectedResults())
+if (isWhole && !isDeepStrictEqual(counts, kafkaSuiteCounts))
+  surprises.push('the counts differ from those that the manual has: change harness/docs/kafka-suite-counts.ts')
+console.table(counts)
+for (const surprise of surprises) console.log(surprise)
+if (surprises.length === 0) rmSync(directory, { recursive: true })
+else {
+  console.log(
+    `${surprises.length} surprises. The logs are in ${directory}. To repeat a test: npx node verify/kafka-suite/main.ts TEST`,
+  )
+  process.exitCode = 1
+}
