@@ -28,6 +28,7 @@ import { cutApi } from './api-tables/transaction.ts'
 import { icebergApis } from './api-tables/iceberg.ts'
 import { linkApis } from './api-tables/link.ts'
 import { revocationApis } from './api-tables/revocations.ts'
+import { jobApis } from './api-tables/jobs.ts'
 import { scheduleApis } from './api-tables/schedules.ts'
 import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
@@ -321,6 +322,7 @@ function allApis(services: Services, options: BrokerOptions): ServedApi[] {
     ...servedApis(services),
     ...linkApis(services),
     ...scheduleApis(services),
+    ...jobApis(services),
     ...revocationApis(services),
     ...icebergApis(services, options.runsOnCopy),
     cutApi(services),

@@ -12,9 +12,17 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { CopySearch } from '../schedule/copy-search.ts'
 import { COPY_COMMIT_TIMEOUT_MS } from '../schedule/copy-sender.ts'
-import type { CopyBatch, CopyOutcome, CopySearchResult, ScheduleCluster, TargetTopic } from '../schedule/ports.ts'
+import type {
+  CopyBatch,
+  CopyOutcome,
+  CopySearchRange,
+  CopySearchResult,
+  ScheduleCluster,
+  TargetTopic,
+} from '../schedule/ports.ts'
 import { ScheduleService } from '../schedule/schedule-service.ts'
 import { SearchedRanges } from '../schedule/searched-ranges.ts'
+import { coalesceCalls } from './controller-waits.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
 import { SchemaIdChecks, schemaIdValidationError } from './produce/schema-ids.ts'
 import type { Services } from './services.ts'
@@ -47,6 +55,9 @@ export function openScheduleService(options: ScheduleServiceOptions): ScheduleSe
       return topic && host.leaderOf(logIdOf(topic, partition))?.nodeId
     },
     append: (copy) => appendCopies(options, ranges, copy),
+    find: (copy) => findCopies(options, ranges, copy),
+    catchUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    progressOf: (request) => options.share.jobProgress.ask(request),
     areWaiting: (request) => options.share.waitingCopies.ask(request),
     transferLeadership: (log, to) => host.transferLeadership(log.id, to),
   }
@@ -70,21 +81,36 @@ function targetOf({ controller }: ScheduleServiceOptions, name: string): TargetT
   return { topicId: topic.id, partitionCount: topic.partitions.length, config, problem }
 }
 
+const failed = (errorCode: ErrorCode, errorMessage: string | null = null): CopyOutcome => ({
+  errorCode,
+  errorMessage,
+  baseOffset: -1,
+})
+
+/** A deposed leader would miss the copies of its successor, so the leadership is confirmed first. */
+async function findCopies(
+  options: ScheduleServiceOptions,
+  ranges: SearchedRanges,
+  copy: CopyBatch & { readonly search: CopySearchRange },
+): Promise<CopyOutcome> {
+  const target = options.partitions.getById(copy.topicId, copy.partition)
+  const unconfirmed = (await target?.confirmLeadership()) ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
+  return unconfirmed === ErrorCode.NONE
+    ? appendCopies(options, ranges, copy, { onlySearches: true })
+    : failed(unconfirmed)
+}
+
 async function appendCopies(
   options: ScheduleServiceOptions,
   ranges: SearchedRanges,
   { topicId, partition, batch, search }: CopyBatch,
+  { onlySearches = false } = {},
 ): Promise<CopyOutcome> {
   const { env, partitions, cluster, deadlines, registry } = options
-  const failed = (errorCode: ErrorCode, errorMessage: string | null = null): CopyOutcome => ({
-    errorCode,
-    errorMessage,
-    baseOffset: -1,
-  })
   const target = partitions.getById(topicId, partition)
   if (target === undefined) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   const checks = new SchemaIdChecks(registry)
-  checks.begin(target, batch)
+  if (!onlySearches) checks.begin(target, batch)
   const { answered } = checks
   if (answered !== undefined) await withTimeout(deadlines, COPY_COMMIT_TIMEOUT_MS / 4, answered, () => undefined)
   const { log } = target
@@ -104,6 +130,7 @@ async function appendCopies(
     if (searched !== undefined) {
       return { errorCode: await errorOf(log.whenCommitted(log.logEnd)), errorMessage: null, baseOffset: -1, searched }
     }
+    if (onlySearches) return { errorCode: ErrorCode.NONE, errorMessage: null, baseOffset: -1 }
     const result =
       schemaIdValidationError(target, batch, checks) ??
       target.produce({ records: batch, acks: -1, inSyncReplicas: cluster.inSyncCount(target), zstdAllowed: true })

@@ -4,6 +4,7 @@ import { FeatureLevel } from '../base/format-level.ts'
 import {
   CUT_API_KEYS,
   ICEBERG_API_KEYS,
+  JOB_API_KEYS,
   LINK_API_KEYS,
   REVOCATION_API_KEYS,
   SCHEDULE_API_KEYS,
@@ -16,4 +17,5 @@ export const unlistedApisAt = (level: number): readonly { readonly key: number }
   ...(level >= FeatureLevel.CUTS ? Object.values(CUT_API_KEYS) : []),
   ...(level >= FeatureLevel.SCHEDULES ? Object.values(SCHEDULE_API_KEYS) : []),
   ...(level >= FeatureLevel.REVOCATIONS ? Object.values(REVOCATION_API_KEYS) : []),
+  ...(level >= FeatureLevel.UNIQUE_JOBS ? Object.values(JOB_API_KEYS) : []),
 ]

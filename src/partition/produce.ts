@@ -3,6 +3,7 @@
 
 import { isRestoring, effectiveMinIsr, type TopicConfigs } from '../base/config/topic-configs.ts'
 import type { Offset } from '../base/brand.ts'
+import type { CheckedIds } from '../base/features/unique-job-terms.ts'
 import type { Position } from '../base/position.ts'
 import { majorityOf } from '../base/voter-set.ts'
 import type { Logger } from '../env/env.ts'
@@ -61,6 +62,8 @@ export interface ProduceRequest {
   readonly throttle?: { admitsProducer(producerId: number): boolean }
   /** Asked about a gap in a producer's sequence. Default: a peer may be silent. */
   readonly host?: Pick<ReplicatedLogHost, 'peerCondition'>
+  /** For a schedule topic. */
+  readonly ids?: CheckedIds | undefined
 }
 
 /** What a partition of a schedule topic has in addition. */
@@ -68,7 +71,7 @@ export interface PartitionSchedules {
   /** Compaction stops here. */
   readonly appliedTo: Offset
   /** For a valid batch that is not a duplicate. Returns the batch to append, which may be a new one with the same sequences. */
-  admit(batch: Uint8Array): Uint8Array | Omit<ProduceRefused, 'kind'>
+  admit(batch: Uint8Array, ids?: CheckedIds): Uint8Array | Omit<ProduceRefused, 'kind'>
   close(): void
 }
 
@@ -176,7 +179,9 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
   if (tooLarge !== undefined) return tooLarge
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
-  return checkProducer(target, batch, request) ?? checkJobs(target, records) ?? admitAndAppend(target, batch, nowMs)
+  return (
+    checkProducer(target, batch, request) ?? checkJobs(target, records) ?? admitAndAppend(target, batch, request, nowMs)
+  )
 }
 
 function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
@@ -185,12 +190,12 @@ function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefus
   return recordErrors[0] && { ...refused(ErrorCode.INVALID_RECORD, recordErrors[0].message), recordErrors }
 }
 
-function admitAndAppend(target: ProduceTarget, batch: NewBatch, nowMs: number): ProduceResult {
+function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: ProduceRequest, nowMs: number): ProduceResult {
   if (target.schedules === undefined) {
     const problem = checkMisplacedSchedules(target, batch.records)
     return problem === undefined ? append(target, batch, nowMs) : refused(ErrorCode.INVALID_RECORD, problem)
   }
-  const records = target.schedules.admit(batch.records)
+  const records = target.schedules.admit(batch.records, ids)
   if ('error' in records) return { kind: 'refused', ...records }
   if (records === batch.records) return append(target, batch, nowMs)
   const valid = { ...batch.valid, maxTimestampRight: true }

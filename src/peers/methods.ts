@@ -38,6 +38,8 @@ export const RpcMethodId = {
   SCHEDULE_COPY_ONCE: 34,
   HISTORY: 35,
   SESSION_GROUPS: 36,
+  SCHEDULE_FIND_COPIES: 37,
+  SHARE_JOB_PROGRESS: 38,
 } as const
 
 /** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */

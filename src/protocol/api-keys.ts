@@ -135,6 +135,12 @@ export const REVOCATION_API_KEYS = {
   ReinstateUser: { key: 25_014, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
+/** Unlisted too. A node serves them if it supports `FeatureLevel.UNIQUE_JOBS`. */
+export const JOB_API_KEYS = {
+  FindScheduledJobs: { key: 25_015, flexibleSince: 0 },
+  DescribeJob: { key: 25_016, flexibleSince: 0 },
+} as const satisfies Readonly<Record<string, ApiInfo>>
+
 export const ALL_API_KEYS = {
   ...API_KEYS,
   ...LINK_API_KEYS,
@@ -142,6 +148,7 @@ export const ALL_API_KEYS = {
   ...CUT_API_KEYS,
   ...SCHEDULE_API_KEYS,
   ...REVOCATION_API_KEYS,
+  ...JOB_API_KEYS,
 }
 
 export type ApiName = keyof typeof ALL_API_KEYS

@@ -16,15 +16,20 @@ function recordOf(options: object, call: Partial<BullMqCall> = {}) {
   return { scheduleId, header: (name: string) => textHeadersOf(headers)[`chronik-${name}`] }
 }
 
-test('a delayed job yields to a pending one, has an id apart from schedulers, and is refused without a delay', () => {
+test('a jobId is unique with and without a delay, and apart from the ids of schedulers', () => {
   const { scheduleId, header } = recordOf({ jobId: 'a', delay: 1000 })
   assert.deepEqual(
-    [scheduleId, jobIdOfSchedule(scheduleId!), header('deduplication-by-key')],
-    ['chronik-job:a', 'a', 'true'],
+    [scheduleId, jobIdOfSchedule(scheduleId!), header('deduplication-job-id')],
+    ['chronik-job:a', 'a', 'chronik-job:a'],
   )
   const debounce = { delay: 1000, deduplication: { id: 'a', ttl: 1000, extend: true, replace: true } }
-  assert.equal(recordOf(debounce).header('deduplication-by-key'), undefined)
-  assert.throws(() => recordOf({ jobId: 'a', delay: 0 }), /needs a delay/)
+  assert.equal(recordOf(debounce).header('deduplication-job-id'), undefined)
+  const immediate = recordOf({ jobId: 'a', delay: 0 })
+  assert.deepEqual(
+    [jobIdOfSchedule(immediate.scheduleId!), immediate.header('deduplication-job-id')],
+    ['a', 'chronik-job:a'],
+  )
+  assert.notEqual(immediate.scheduleId, recordOf({ jobId: 'a' }).scheduleId)
 })
 
 test("a repeating job's id follows from its name, jobId and times, and must never change", () => {

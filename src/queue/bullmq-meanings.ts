@@ -63,10 +63,7 @@ export function refuseAmbiguousPattern(pattern: string): void {
 
 function delayedTimingOf(timing: JobTiming, { fields, nowMs }: BullMqCall): JobTiming {
   if (fields['jobId'] === undefined) return timing
-  if ((timing.dueMs ?? 0) > Math.ceil(nowMs)) return { ...timing, yieldsToPending: true }
-  throw new TypeError(
-    'a jobId is unique only until its job is due, so it needs a delay. To add a job only once, use deduplication: { id, ttl }',
-  )
+  return { ...timing, dueMs: (timing.dueMs ?? 0) > Math.ceil(nowMs) ? timing.dueMs : undefined, hasUniqueJobId: true }
 }
 
 interface IntervalStart {

@@ -32,6 +32,9 @@ const STATES: readonly JobState[] = ['waiting', 'active', 'delayed', 'failed']
 
 /** All states if none is given. Throws TypeError. */
 export function jobStatesArgument(given: readonly unknown[]): readonly JobState[] {
+  // A group stores only where it is, and its count of failures begins again at a reset, a restore and a failover.
+  if (given.includes('completed'))
+    throw new TypeError("completed jobs are not counted; count the Worker's completed events, or ask getJobState(id)")
   const states = given.map(
     (state) => STATES.find((one) => one === state) ?? refuseArgument('a state', state, `one of ${STATES.join(', ')}`),
   )
@@ -122,7 +125,7 @@ export async function retryFailedJobs(of: QueueOfGroup): Promise<number> {
   throw new QueueError('refused', `${retried()} jobs were retried, but ${left.count} stay failed: ${left.reason}`)
 }
 
-function groupProgressOf({ cluster, topic, group }: QueueOfGroup): ReturnType<typeof progressOf> {
+export function groupProgressOf({ cluster, topic, group }: QueueOfGroup): ReturnType<typeof progressOf> {
   return progressOf(cluster, group, topic).catch((error: unknown) => {
     if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return []
     throw toQueueError(error, `Describe on group ${group}`)
@@ -130,7 +133,7 @@ function groupProgressOf({ cluster, topic, group }: QueueOfGroup): ReturnType<ty
 }
 
 /** Undefined unless the group has one for the queue, and it exists. */
-async function deadLetterTopicIn(
+export async function deadLetterTopicIn(
   cluster: Cluster,
   progress: readonly { readonly deadLetterTopic: string }[],
 ): Promise<string | undefined> {

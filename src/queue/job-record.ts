@@ -21,6 +21,7 @@ import {
   SCHEDULE_ID_HEADER,
   TARGET_KEY_HEADER,
 } from '../base/features/schedule-terms.ts'
+import { UNIQUE_GROUP_HEADER, UNIQUE_JOB_ID_HEADER } from '../base/features/unique-job-terms.ts'
 import { timingHeaders } from '../client/admin/schedule-records.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { ShareConsumerRecord } from '../client/share/share-consumer.ts'
@@ -34,7 +35,14 @@ import { ATTEMPT_OPTIONS, type AttemptSettings, attemptSettingsOf, optionsArgume
 import type { Job } from './types.ts'
 
 /** What only some clusters and topics support. */
-export type JobFeature = 'retries' | 'repeat' | 'deduplication' | 'skipIfWaiting' | 'a unique jobId'
+export type JobFeature =
+  | 'retries'
+  | 'repeat'
+  | 'deduplication'
+  | 'skipIfWaiting'
+  | 'a unique jobId'
+  | 'deduplication without a ttl'
+  | 'a repeating job that is added only once'
 
 export interface JobRecord {
   readonly key: Uint8Array | null
@@ -49,7 +57,7 @@ export interface JobRecord {
 export const ADD_USAGE = 'the call is add(data, options); a name goes into options.name'
 const OPTIONS = ['name', 'key', 'headers', 'delay', 'at', 'jobId', 'repeat', 'deduplication', ...ATTEMPT_OPTIONS]
 export const NAME_HEADER = 'chronik-job-name'
-/** Precedes the deduplication id in the schedule id of an immediate job, so that the jobs of two windows never replace each other. */
+/** Precedes the id of an immediate job in its schedule id, so that the jobs of two windows never replace each other. */
 const DEDUPLICATED_PREFIX = /^deduplicated:[0-9a-f]{32}:/
 export const RESERVED_HEADER_PREFIX = 'chronik-'
 const RANDOM_ID_BYTES = 16
@@ -70,7 +78,7 @@ export function jobRecordOf(
   env: ClientEnv,
   value: Uint8Array,
   options: unknown,
-  defaults: AttemptSettings = {},
+  defaults: AttemptSettings & { readonly group?: string } = {},
   bullMq?: Omit<BullMqCall, 'fields'>,
 ): JobRecord {
   const fields = addOptionsOf(options)
@@ -98,20 +106,32 @@ export function jobRecordOf(
   }
   if (timing.repeat !== undefined) features.push('repeat')
   if (timing.repeat?.skipIfWaiting === true) features.push('skipIfWaiting')
-  if (timing.deduplication !== undefined) features.push('deduplication')
+  if (timing.deduplication !== undefined)
+    features.push(timing.deduplication.ttlMs === undefined ? 'deduplication without a ttl' : 'deduplication')
   const { repeat } = timing
   // A derived id follows from the pattern as the program gives it.
   const sent = repeat?.pattern === undefined ? undefined : sentPatternOf(repeat.pattern, bullMq !== undefined)
   headers.push(...timingHeaders(sent ? { ...timing, repeat: { ...repeat, pattern: sent.pattern } } : timing))
   if (timing.yieldsToPending === true) {
-    features.push('a unique jobId')
+    features.push('a repeating job that is added only once')
     headers.push(headerOf(DEDUPLICATION_BY_KEY_HEADER, 'true'))
   }
   if (key !== undefined) headers.push(headerOf(TARGET_KEY_HEADER, key))
   const { jobId = defaultScheduleId(env, timing, value, { name: fields['name'], key }) } = timing
-  const isPrefixed = bullMq !== undefined && timing.repeat === undefined && timing.dueMs !== undefined
-  return { ...cancellationOf(jobId, isPrefixed ? JOB_ID_PREFIX : ''), value, headers, features, warning: sent?.warning }
+  const prefix = bullMq !== undefined && timing.repeat === undefined ? JOB_ID_PREFIX : ''
+  let stored = cancellationOf(jobId, timing.dueMs === undefined ? '' : prefix)
+  if (timing.hasUniqueJobId === true) {
+    features.push('a unique jobId')
+    headers.push(headerOf(UNIQUE_JOB_ID_HEADER, cancellationOf(jobId, prefix).scheduleId!))
+    if (timing.dueMs === undefined) stored = cancellationOf(jobId, immediatePrefixOf(env))
+  }
+  if (defaults.group !== undefined && (timing.hasUniqueJobId || features.includes('deduplication without a ttl')))
+    headers.push(headerOf(UNIQUE_GROUP_HEADER, defaults.group))
+  return { ...stored, value, headers, features, warning: sent?.warning }
 }
+
+const randomIdOf = (env: ClientEnv): string => Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex')
+const immediatePrefixOf = (env: ClientEnv): string => `deduplicated:${randomIdOf(env)}:`
 
 function defaultScheduleId(
   env: ClientEnv,
@@ -128,8 +148,9 @@ function defaultScheduleId(
       .digest('hex')
       .slice(0, 2 * RANDOM_ID_BYTES)
   }
-  const random = Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex')
-  return deduplication === undefined || dueMs !== undefined ? random : `deduplicated:${random}:${deduplication.id}`
+  return deduplication === undefined || dueMs !== undefined
+    ? randomIdOf(env)
+    : immediatePrefixOf(env) + deduplication.id
 }
 
 /** The record that ends a deduplication window. Throws TypeError. */
@@ -155,15 +176,25 @@ export function textHeadersOf(headers: readonly RecordHeader[]): Record<string, 
   return Object.fromEntries(headers.map(({ key, value }) => [utf8TextOf(key), value === null ? '' : utf8TextOf(value)]))
 }
 
+type JobPlace = Parameters<typeof jobIdAt>[0]
+
+function jobIdOf(at: JobPlace, headers: Readonly<Record<string, string>>): string {
+  const scheduleId = headers[SCHEDULE_ID_HEADER]
+  if (scheduleId === undefined) return jobIdAt(at)
+  return REPEAT_COUNT_HEADER in headers
+    ? `repeat:${scheduleId}:${headers[SCHEDULE_DUE_HEADER]}`
+    : jobIdOfSchedule(scheduleId)
+}
+
+export const jobIdOfRecord = (record: JobPlace & Pick<JobRecord, 'headers'>): string =>
+  jobIdOf(record, textHeadersOf(record.headers))
+
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
   const headers = textHeadersOf(record.headers)
-  const scheduleId = headers[SCHEDULE_ID_HEADER]
-  const repeatJobKey = REPEAT_COUNT_HEADER in headers ? scheduleId : undefined
-  const id = scheduleId === undefined ? jobIdAt(record) : jobIdOfSchedule(scheduleId)
   return {
-    id: repeatJobKey === undefined ? id : `repeat:${repeatJobKey}:${headers[SCHEDULE_DUE_HEADER]}`,
+    id: jobIdOf(record, headers),
     name: headers[NAME_HEADER],
-    repeatJobKey,
+    repeatJobKey: REPEAT_COUNT_HEADER in headers ? headers[SCHEDULE_ID_HEADER] : undefined,
     data,
     queueName: record.topic,
     key: record.key === null ? undefined : utf8TextOf(record.key),

@@ -1,7 +1,7 @@
 // Checks the options that send a job through the schedule topic: delay, at, jobId, repeat and deduplication. Throws TypeError.
 
 import { types } from 'node:util'
-import { integerArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
+import { optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
 import { DEDUPLICATION_ID_BYTES_MAX, parseDeliverAt, REPEAT_EVERY_MS_MIN } from '../base/features/schedule-terms.ts'
 import type { ScheduleTiming } from '../client/admin/schedule-records.ts'
 import type { Clock } from '../env/env.ts'
@@ -10,8 +10,11 @@ import { optionsArgument, textArgument } from './options.ts'
 export interface JobTiming extends ScheduleTiming {
   /** Not checked yet. */
   readonly jobId: unknown
-  readonly deduplication?: { readonly id: string; readonly ttlMs: number }
-  /** The job is dropped if its id has one that is not due yet, or with `repeat`, one that is due at the same time. */
+  /** Without `ttlMs`, the id is taken until the job has finished. */
+  readonly deduplication?: { readonly id: string; readonly ttlMs?: number }
+  /** The job is dropped while an unfinished one has its `jobId`. */
+  readonly hasUniqueJobId?: boolean
+  /** A repeating job is dropped if its id has one that is due at the same time. */
   readonly yieldsToPending?: boolean
 }
 
@@ -41,23 +44,18 @@ export function jobTimingOf(clock: Clock, fields: Record<string, unknown>): JobT
   }
   if (deduplication === undefined) {
     if (dueMs !== undefined) return { jobId, dueMs }
-    if (jobId === undefined) return undefined
-    throw new TypeError(
-      'jobId needs delay or at: it replaces or cancels a scheduled job. To add a job only once, use deduplication: { id, ttl }. ' +
-        'To run a scheduled job now, add it again with delay: 0',
-    )
+    return jobId === undefined ? undefined : { jobId, hasUniqueJobId: true }
   }
   const given = optionsArgument('deduplication', deduplication, ['id', 'ttl', 'extend', 'replace'])
   const id = deduplicationIdArgument(given['id'])
-  if (given['ttl'] === undefined) {
-    throw new TypeError(
-      'deduplication needs a ttl in milliseconds: the id is taken for that long, whenever its job finishes',
-    )
-  }
-  const ttlMs = integerArgument('deduplication.ttl', given['ttl'], 1, DURATION_MS_MAX)
+  const ttlMs = optionalIntegerArgument('deduplication.ttl', given['ttl'], 1, DURATION_MS_MAX)
   const [extend, replace] = ['extend', 'replace'].map((name) => flagArgument(`deduplication.${name}`, given[name]))
-  if (!extend && !replace) return { jobId, dueMs, deduplication: { id, ttlMs } }
-  if (extend && replace && delay === ttlMs && jobId === undefined) return { jobId: `debounce:${id}`, dueMs }
+  if (!extend && !replace) {
+    if (ttlMs !== undefined) return { jobId, dueMs, deduplication: { id, ttlMs } }
+    return { jobId, dueMs, deduplication: { id }, hasUniqueJobId: jobId !== undefined && dueMs === undefined }
+  }
+  if (extend && replace && ttlMs !== undefined && delay === ttlMs && jobId === undefined)
+    return { jobId: `debounce:${id}`, dueMs }
   throw new TypeError(
     'deduplication.extend and replace work only together, with a delay equal to the ttl, and without jobId',
   )

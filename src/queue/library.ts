@@ -34,6 +34,7 @@ export type {
   JobOptions,
   JobScheduler,
   JobState,
+  JobStateOfId,
   JobTemplate,
   QueueOptions,
   QueueSaslOptions,

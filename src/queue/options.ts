@@ -34,7 +34,8 @@ export interface CommonQueueSettings {
 export interface QueueSettings extends CommonQueueSettings {
   readonly bufferBytes: number
   readonly group: string
-  readonly defaults: AttemptSettings
+  /** What each job gets that has no such option. */
+  readonly defaults: AttemptSettings & { readonly group: string }
 }
 
 export interface AttemptSettings {
@@ -84,8 +85,8 @@ export function queueSettingsOf(name: unknown, options: unknown): QueueSettings 
   const defaults = attemptSettingsOf(optionsArgument('defaultJobOptions', fields['defaultJobOptions'], ATTEMPT_OPTIONS))
   const bufferBytes = optionalIntegerArgument('bufferBytes', fields['bufferBytes'], 1, Number.MAX_SAFE_INTEGER)
   const common = commonSettingsOf(name, fields)
-  const { group = common.topic } = fields
-  return { ...common, group: textArgument('group', group), bufferBytes: bufferBytes ?? BUFFER_BYTES, defaults }
+  const group = fields['group'] === undefined ? common.topic : textArgument('group', fields['group'])
+  return { ...common, group, bufferBytes: bufferBytes ?? BUFFER_BYTES, defaults: { ...defaults, group } }
 }
 
 export function attemptSettingsOf({ attempts, backoff, timeout }: Record<string, unknown>): AttemptSettings {

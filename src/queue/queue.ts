@@ -28,6 +28,7 @@ import {
   windowEndOf,
 } from './job-record.ts'
 import { findJobSchedulers } from './job-schedulers.ts'
+import { findJobState } from './job-state.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { ensureJobTopic, ensureScheduledJobTopic, type JobTopic, unsupportedFeatureProblem } from './topic-setup.ts'
@@ -36,6 +37,7 @@ import type {
   JobOptions,
   JobScheduler,
   JobState,
+  JobStateOfId,
   JobTemplate,
   QueueEventMap,
   QueueOptions,
@@ -206,6 +208,12 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return this.#withGroup('getJobCounts', (of) => countJobs(of, wanted))
   }
 
+  /** The state of the newest job with this id. For one that holds no unique id, it reads the queue's topic from the end. */
+  async getJobState(id: string): Promise<JobStateOfId> {
+    const key = Buffer.from((this.#settings.isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
+    return this.#withGroup('getJobState', (of) => findJobState(of, id, key), FeatureLevel.UNIQUE_JOBS)
+  }
+
   /** Adds each failed job to the queue again, once, with all its attempts. Resolves with their number. */
   async retryJobs(options?: { readonly state?: 'failed' | undefined }): Promise<number> {
     const { state = 'failed' } = objectArgument('the options of retryJobs', options, ['state'])
@@ -214,10 +222,20 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return this.#retrying.within(() => this.#withGroup('retryJobs', retryFailedJobs))
   }
 
-  async #withGroup<T>(call: string, use: (of: QueueOfGroup) => Promise<T>): Promise<T> {
+  async #withGroup<T>(
+    call: string,
+    use: (of: QueueOfGroup) => Promise<T>,
+    needed: number = FeatureLevel.QUEUES,
+  ): Promise<T> {
     this.#refuseIfClosed()
-    if ((await this.#setUp('jobs')).level < FeatureLevel.QUEUES)
-      throw new QueueError('unsupported', `${call} needs Chronik at feature level ${FeatureLevel.QUEUES}`)
+    const setup = this.#setUp('jobs')
+    const { level } = await setup
+    if (level < needed) {
+      // The next call sees an upgrade.
+      this.#forgetSetup('jobs', setup)
+      const advice = level === 0 ? '' : ': upgrade all nodes, and run "chronik cluster upgrade"'
+      throw new QueueError('unsupported', `${call} needs Chronik at feature level ${needed}${advice}`)
+    }
     return use({ cluster: this.#cluster, topic: this.name, group: this.#settings.group }).catch((error: unknown) => {
       throw toQueueError(error)
     })

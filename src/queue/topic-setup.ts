@@ -50,7 +50,9 @@ const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
   repeat: FeatureLevel.REPEATING_JOBS,
   deduplication: FeatureLevel.REPEATING_JOBS,
   skipIfWaiting: FeatureLevel.JOB_RULES,
-  'a unique jobId': FeatureLevel.JOB_RULES,
+  'a repeating job that is added only once': FeatureLevel.JOB_RULES,
+  'a unique jobId': FeatureLevel.UNIQUE_JOBS,
+  'deduplication without a ttl': FeatureLevel.UNIQUE_JOBS,
 }
 
 /** `operation` is the ACL that the client needs on the topic anyway. Throws QueueError. */

@@ -49,12 +49,15 @@ export interface QueueOptions extends CommonQueueOptions {
   /** The memory for jobs that are not yet acknowledged. Beyond it, `add` rejects with `buffer-full`. Default: 128 MiB. */
   readonly bufferBytes?: number | undefined
   readonly defaultJobOptions?: DefaultJobOptions | undefined
-  /** The workers' group, for `getJobCounts` and `retryJobs`. Default: the queue's name. */
+  /** The workers' group, for unique ids, `getJobState`, `getJobCounts` and `retryJobs`. Default: the queue's name. */
   readonly group?: string | undefined
 }
 
 /** A `delayed` job is not due yet, or awaits a retry. A `failed` one is a dead letter that has not been retried. */
 export type JobState = 'waiting' | 'active' | 'delayed' | 'failed'
+
+/** A job is `unknown` if the queue has none with its id, or no longer knows how it has ended. */
+export type JobStateOfId = JobState | 'completed' | 'unknown'
 
 export interface BackoffOptions {
   /** An exponential wait doubles with each failure, up to 30 days. */
@@ -93,8 +96,11 @@ export interface RepeatOptions {
 
 export interface DeduplicationOptions {
   readonly id: string
-  /** For this long after a job is added, further jobs with the id are acknowledged and dropped. */
-  readonly ttl: number
+  /**
+   * For this long after a job is added, further jobs with the id are acknowledged and dropped. Default: until the job has completed, or
+   * failed for good.
+   */
+  readonly ttl?: number | undefined
   /** With both, and a `delay` of `ttl`, each job replaces the waiting one: a debounce. */
   readonly extend?: boolean | undefined
   readonly replace?: boolean | undefined
@@ -136,7 +142,10 @@ export interface JobOptions extends DefaultJobOptions {
   readonly delay?: number | undefined
   /** Runs the job at this time: a Date, epoch milliseconds, or RFC 3339 with an offset. Chronik only. */
   readonly at?: Date | number | string | undefined
-  /** Names a job that has `delay` or `at`. Until it is due, the same id replaces it, and `remove` cancels it. */
+  /**
+   * Names the job. Without `delay` or `at`, it is dropped while an unfinished job has the id. With one of them, it replaces a job with
+   * the id that is not due yet, and `remove` cancels it.
+   */
   readonly jobId?: string | undefined
   /** Like `upsertJobScheduler`. The id is `key` or `jobId`, or else derived from the whole job. */
   readonly repeat?: (RepeatOptions & { readonly key?: string | undefined }) | undefined
@@ -144,7 +153,7 @@ export interface JobOptions extends DefaultJobOptions {
 }
 
 export interface AddedJob<Data = unknown> {
-  /** A scheduled job's `jobId`, which is random if none was given. Otherwise the deduplication id, or `partition:offset`. */
+  /** The `jobId`, which is random for a delayed job without one. Otherwise the deduplication id, or `partition:offset`. */
   readonly id: string
   readonly data: Data
 }

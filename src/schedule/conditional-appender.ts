@@ -1,14 +1,17 @@
 // Appends a leader's own records to its schedule partition, each only while the record that it follows from is the newest of its id
-// (law R14). It also ends the windows that have expired.
+// (law R14). It also ends the windows that have expired, or whose job has finished.
 
 import type { LeaderEpoch } from '../base/brand.ts'
+import { isJobUnfinished } from '../base/features/unique-job-terms.ts'
 import type { Env } from '../env/env.ts'
-import { RetryLoop } from '../env/retry.ts'
+import { backoffMs, RetryLoop } from '../env/retry.ts'
 import { buildBatch } from '../records/build.ts'
 import { windowKeyOfDigest, windowTombstoneOf } from './deduplication.ts'
 import { type ConditionalRecord, conditionalRecord } from './due-schedule.ts'
+import type { IdHolders } from './id-holders.ts'
+import { isOpenEnded } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
-import type { ScheduleIndex } from './schedule-index.ts'
+import type { ScheduleIndex, ScheduleRef } from './schedule-index.ts'
 import { batchBytesMaxOf, splitBySize } from './schedule-record.ts'
 
 /** The delay before a rejected append is repeated. */
@@ -17,10 +20,13 @@ const RETRY_MS = 50
 const EXPIRY_DELAY_MS = 1000
 /** Above the copies in flight, so that windows end at least as fast as they open. */
 const EXPIRED_WINDOWS_MAX = 2000
+/** The delay before an unfinished job is checked again. It grows with the windows, so that they cost at most 1,000 checks a second. */
+const RECHECK = { firstMs: 2000, maxMs: 60_000, msPerWindow: 1 }
 
 export interface AppenderOptions {
   readonly replica: ScheduleReplica
   readonly windows: ScheduleIndex
+  readonly holders: IdHolders
   readonly epoch: LeaderEpoch
   /** Whether the index knows the newest record of every id. */
   readonly isIndexComplete: () => boolean
@@ -47,13 +53,43 @@ export class ConditionalAppender {
   async expireWindows(): Promise<void> {
     const { windows } = this.#options
     const nowMs = this.#env.clock.nowMs()
-    const tombstones: ConditionalRecord[] = []
-    while (tombstones.length < EXPIRED_WINDOWS_MAX && windows.nextWakeMs <= nowMs) {
+    const [expired, open]: [ScheduleRef[], ScheduleRef[]] = [[], []]
+    while (expired.length + open.length < EXPIRED_WINDOWS_MAX && windows.nextWakeMs <= nowMs) {
       const ref = windows.take(nowMs)!
-      tombstones.push(conditionalRecord(windows, ref, windowTombstoneOf(windowKeyOfDigest(ref.digest)), nowMs))
+      if (isOpenEnded(ref.dueMs)) open.push(ref)
+      else expired.push(ref)
     }
     this.#isExpiring = true
-    await this.append(tombstones).finally(() => (this.#isExpiring = false))
+    await Promise.all([this.#end(expired), this.#endFinished(open)]).finally(() => (this.#isExpiring = false))
+  }
+
+  #end(refs: readonly ScheduleRef[]): Promise<void> {
+    const [{ windows }, nowMs] = [this.#options, this.#env.clock.nowMs()]
+    return this.append(
+      refs.map((ref) => conditionalRecord(windows, ref, windowTombstoneOf(windowKeyOfDigest(ref.digest)), nowMs)),
+    )
+  }
+
+  /** This only frees memory. A job that meets a window has its holder checked at once. */
+  async #endFinished(refs: readonly ScheduleRef[]): Promise<void> {
+    if (refs.length === 0) return
+    const { windows, holders } = this.#options
+    const kept = new Set(refs)
+    try {
+      const digests = refs.map(({ digest }) => digest)
+      const found = await holders.find(digests, { trustsPending: true })
+      for (const ref of refs) {
+        const progress = found.get(ref.digest.join())?.progress
+        if (progress !== undefined && !isJobUnfinished(progress)) kept.delete(ref)
+      }
+    } finally {
+      const nowMs = this.#env.clock.nowMs()
+      for (const ref of this.#stopped.aborted ? [] : kept) {
+        const delayMs = Math.max(backoffMs(RECHECK, ref.failures + 1), windows.size * RECHECK.msPerWindow)
+        windows.release(ref, { errorCode: 0, retryAtMs: nowMs + delayMs })
+      }
+    }
+    await this.#end(refs.filter((ref) => !kept.has(ref)))
   }
 
   /** Resolves once the records are committed, or this leadership has ended. */

@@ -7,9 +7,9 @@ import type { Clock } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RecordToAppend } from '../records/build.ts'
-import type { CopyBatch, CopyOutcome, ScheduleCluster, TargetTopic } from './ports.ts'
+import type { CopyBatch, CopyOutcome, CopySearchRange, ScheduleCluster, TargetTopic } from './ports.ts'
 import { batchBytesMaxOf, splitBySize } from './schedule-record.ts'
-import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC } from './schedule-rpc.ts'
+import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC, SCHEDULE_FIND_COPIES_RPC } from './schedule-rpc.ts'
 
 /** How long the target's leader waits for the commit. */
 export const COPY_COMMIT_TIMEOUT_MS = 4000
@@ -101,6 +101,17 @@ export class CopySender {
       load.sentAtMs.splice(load.sentAtMs.indexOf(sentAtMs), 1)
       if (load.sentAtMs.length === 0 && !load.hasStalled) this.#loads.delete(keyOf(to))
     }
+  }
+
+  /** Has the partition's leader search for the batch's copies, without appending them. */
+  async find(copy: CopyBatch & { readonly search: CopySearchRange }): Promise<CopyOutcome> {
+    const { dataCalls, nodeId } = this.#cluster
+    const leader = this.#cluster.leaderOf(copy.topicId, copy.partition)
+    const unknown = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage: null, baseOffset: -1 }
+    if (leader === undefined) return unknown
+    if (leader === nodeId || dataCalls === undefined) return this.#cluster.find(copy)
+    const outcome = await SCHEDULE_FIND_COPIES_RPC.tryCall(dataCalls, leader, copy, CALL_TIMEOUT_MS)
+    return (outcome as CopyOutcome | undefined) ?? unknown
   }
 
   async #sendToLeader(

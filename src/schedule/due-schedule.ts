@@ -6,6 +6,7 @@ import {
   DEDUPLICATION_UNTIL_HEADER,
   DEDUPLICATION_WINDOW_HEADER,
 } from '../base/features/schedule-terms.ts'
+import { UNIQUE_GROUP_HEADER } from '../base/features/unique-job-terms.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import type { RecordToAppend } from '../records/build.ts'
@@ -13,6 +14,7 @@ import { type DeliveryReceipt, receiptHeader } from '../records/delivery-receipt
 import type { CronTimes } from './cron-times.ts'
 import { windowKeyOf, windowRecordOf } from './deduplication.ts'
 import { type LastCopy, lastCopyRecordOf } from './last-copy.ts'
+import { isOpenEnded, openWindowRecordOf, openWindowsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { nextOccurrence, type Occurrence, occurrenceAfterSkip, occurrenceHeaders, occurrenceOf } from './repeat-rule.ts'
 import { ScheduleHeaders } from './schedule-headers.ts'
@@ -24,6 +26,7 @@ import {
   hasFurtherHeaders,
   type ScheduleRecord,
 } from './schedule-record.ts'
+import type { OwnedWindow } from './window-owners.ts'
 
 /** No leader has sent a copy of a schedule that is due this much later, so it can move to another offset. */
 const UNSENT_MS = 60_000
@@ -36,7 +39,10 @@ export interface DueSchedule {
   /** Set if the schedule must be copied only once, because it repeats or is deduplicated. It chooses a keyless copy's partition. */
   readonly route?: Uint8Array
   readonly occurrence?: Occurrence
-  readonly window?: { readonly key: Uint8Array; readonly untilMs: number }
+  /** The deduplication window that it has opened, until it is separated from that. */
+  readonly window?: OwnedWindow
+  /** The windows that stay open until this group has finished the copy. */
+  readonly unique?: { readonly windows: readonly OwnedWindow[]; readonly groupId: string }
 }
 
 /** A record that the leader appends only if `ref` is still the newest record of its id in `index`. */
@@ -45,6 +51,11 @@ export interface ConditionalRecord {
   readonly ref: ScheduleRef
   readonly record: RecordToAppend
   readonly bytes: number
+}
+
+interface LeaderMoment {
+  readonly nowMs: number
+  readonly featureLevel: number
 }
 
 type CopyInTopic = LastCopy & Pick<DeliveryReceipt, 'topicId'>
@@ -70,9 +81,14 @@ export function dueScheduleOf(replica: ScheduleReplica, ref: ScheduleRef, record
   const occurrence = occurrenceOf(headers, ref.dueMs)
   if (occurrence !== undefined) return { ...due, route: route(), occurrence }
   const [id, untilMs] = [headers.bytes(DEDUPLICATION_ID_HEADER), headers.time(DEDUPLICATION_UNTIL_HEADER)]
-  if (untilMs === undefined) return due
-  if (id === undefined) return { ...due, route: route() }
-  return { ...due, route: route(), window: { key: windowKeyOf(id), untilMs } }
+  const windows = openWindowsOf(headers)
+  if (untilMs === undefined && windows.length === 0) return due
+  return {
+    ...due,
+    route: route(),
+    ...(id !== undefined && untilMs !== undefined && { window: { key: windowKeyOf(id), untilMs } }),
+    ...(windows.length > 0 && { unique: { windows, groupId: headers.text(UNIQUE_GROUP_HEADER) ?? '' } }),
+  }
 }
 
 /**
@@ -119,14 +135,40 @@ function recordsUpTo(
 }
 
 /** The record that keeps the schedule's window open after compaction has removed the schedule. */
-export function keptWindowOf(
-  { ref, window }: DueSchedule,
+function keptWindowOf(
+  { ref, window, unique, record }: DueSchedule,
   windows: ScheduleIndex,
-  nowMs: number,
+  { nowMs, featureLevel }: LeaderMoment,
 ): ConditionalRecord | undefined {
   if (window === undefined) return undefined
   const { key, untilMs } = window
-  return conditionalRecord(windows, { ...ref, digest: digestOfId(key) }, windowRecordOf(key, untilMs), nowMs)
+  const kept =
+    unique !== undefined && isOpenEnded(untilMs) && featureLevel >= FeatureLevel.UNIQUE_JOBS
+      ? openWindowRecordOf(window, { key: record.key!, groupId: unique.groupId, copy: undefined })
+      : windowRecordOf(key, untilMs)
+  return conditionalRecord(windows, { ...ref, digest: digestOfId(key) }, kept, nowMs)
+}
+
+/** The records of a delivered schedule's windows. They must precede its tombstone, or its ids would look free. */
+export function windowsAfterCopy(
+  one: DueSchedule,
+  { partition, offset }: Pick<LastCopy, 'partition' | 'offset'>,
+  windows: ScheduleIndex,
+  moment: LeaderMoment,
+): ConditionalRecord[] {
+  const { ref, window, unique, record } = one
+  const records = window === undefined || isOpenEnded(window.untilMs) ? [] : [keptWindowOf(one, windows, moment)!]
+  if (unique === undefined || moment.featureLevel < FeatureLevel.UNIQUE_JOBS) return records
+  const owner = { key: record.key!, groupId: unique.groupId, copy: { partition, offset, dueMs: ref.dueMs } }
+  for (const open of unique.windows) {
+    const digest = digestOfId(open.key)
+    const newest = windows.newestOf(digest)
+    if (newest?.dueMs !== open.untilMs) continue
+    records.push(
+      conditionalRecord(windows, { ...ref, ...newest, digest }, openWindowRecordOf(open, owner), moment.nowMs),
+    )
+  }
+  return records
 }
 
 /**
@@ -136,9 +178,9 @@ export function keptWindowOf(
 export function separationOf(
   one: DueSchedule,
   partition: { readonly replica: ScheduleReplica; readonly index: ScheduleIndex; readonly windows: ScheduleIndex },
-  { nowMs, featureLevel }: { readonly nowMs: number; readonly featureLevel: number },
+  { nowMs, featureLevel }: LeaderMoment,
 ): ConditionalRecord[] {
-  const window = keptWindowOf(one, partition.windows, nowMs)
+  const window = keptWindowOf(one, partition.windows, { nowMs, featureLevel })
   if (window === undefined) return []
   const headers = new ScheduleHeaders(one.record.headers).with({
     [DEDUPLICATION_ID_HEADER]: undefined,

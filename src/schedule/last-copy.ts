@@ -3,6 +3,7 @@
 
 import { DEDUPLICATION_UNTIL_HEADER } from '../base/features/schedule-terms.ts'
 import type { Timers } from '../env/env.ts'
+import type { RecordHeader } from '../records/record-cursor.ts'
 import { windowKeyOf } from './deduplication.ts'
 import type { DueSchedule } from './due-schedule.ts'
 import type { PlacedCopy, ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
@@ -31,15 +32,11 @@ export function lastCopyKeyOf(id: Uint8Array): Uint8Array {
   return key
 }
 
-export function lastCopyRecordOf(
-  id: Uint8Array,
-  { partition, offset, dueMs }: LastCopy,
-  nextMs: number,
-): ScheduleRecord {
-  const headers = [
-    scheduleHeader(DEDUPLICATION_UNTIL_HEADER, nextMs + GRACE_MS),
-    scheduleHeader(PLACE_HEADER, `${partition} ${offset} ${dueMs}`),
-  ]
+export const lastCopyHeaderOf = ({ partition, offset, dueMs }: LastCopy): RecordHeader =>
+  scheduleHeader(PLACE_HEADER, `${partition} ${offset} ${dueMs}`)
+
+export function lastCopyRecordOf(id: Uint8Array, copy: LastCopy, nextMs: number): ScheduleRecord {
+  const headers = [scheduleHeader(DEDUPLICATION_UNTIL_HEADER, nextMs + GRACE_MS), lastCopyHeaderOf(copy)]
   return { key: lastCopyKeyOf(id), value: new Uint8Array(0), headers }
 }
 

@@ -2,6 +2,7 @@
 
 import type { NodeId, Offset } from '../base/brand.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
+import type { JobProgress } from '../base/features/unique-job-terms.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { AbortedRange } from '../replicated-log/remote-log.ts'
@@ -91,6 +92,18 @@ export interface ScheduleCluster {
   leaderOf(topicId: string, partition: number): NodeId | undefined
   /** Appends to a partition that this node leads, with the checks of a produce request other than ACLs and quotas. */
   append(copy: CopyBatch): Promise<CopyOutcome>
+  /** Searches a partition that this node leads, and appends nothing. Without `searched`, it has none of the batch's copies. */
+  find(copy: CopyBatch & { readonly search: CopySearchRange }): Promise<CopyOutcome>
+  /** Resolves with true once this node's metadata has everything that was committed before the call. */
+  catchUp(): Promise<boolean>
+  /** How far the group has durably got with each copy. Undefined if the partition's leader can't tell. */
+  progressOf(of: {
+    topicId: string
+    partition: number
+    groupId: string
+    orAnyGroup: boolean
+    jobs: readonly PlacedCopy[]
+  }): Promise<readonly JobProgress[] | undefined>
   /** True for each copy that is in the partition, and that no share group has received. Undefined if its leader can't tell. */
   areWaiting(of: {
     topicId: string

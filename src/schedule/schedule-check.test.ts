@@ -62,7 +62,7 @@ test('a malformed rule, or an option past its limit, is refused', () => {
     [{ ...UNIQUE, 'repeat-every': 100 }, /can't be deduplicated/],
     [{ ...UNIQUE, 'deduplication-ttl': 1_000_001 }, /from 1 to 1000000/],
     [{ ...UNIQUE, 'deduplication-id': 'x'.repeat(513) }, /1 to 512 bytes/],
-    [{ 'deduplication-id': 'a' }, /needs chronik-deduplication-ttl/],
+    [{ 'deduplication-id': 'a' }, /without chronik-deduplication-ttl, .* needs chronik.version 25/],
     [{ 'deduplication-until': RULES.nowMs }, /needs the header chronik-deliver-at/],
   ]
   for (const [headers, message] of refused) assert.match(refusalOf(check([headers])), message)

@@ -62,6 +62,8 @@ export interface CheckedSchedules {
   readonly endedRules: number
   /** The result holds only if the indexes are complete. */
   readonly hasUsedIndex: boolean
+  /** The result does not hold, because it is not known whether the job that holds an id has finished. */
+  readonly isUndecided: boolean
 }
 
 /** The refusal of a redelivery. It holds only if the index is complete. */
@@ -70,7 +72,7 @@ export const REUSED_ID = 'its id has been used again'
 type RecordProblem = Omit<ScheduleRefusal, 'recordErrors'>
 
 /** The most records and headers in one batch. Each replica walks a batch without yielding to the event loop. */
-const BATCH_PARTS_MAX = 100_000
+export const BATCH_PARTS_MAX = 100_000
 /** An upper bound on what a batch and a copy add to the parts of a schedule, and on the length prefixes of one header. */
 const OVERHEAD_BYTES_MAX = { copy: 1024, header: 10 }
 /** An upper bound on what a batch and the leader's headers add to a later occurrence. */
@@ -107,8 +109,8 @@ export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): Checked
     return { ...invalid(`the batch has more than ${BATCH_PARTS_MAX} records and headers`), recordErrors: [] }
   }
   if (first === undefined) {
-    const { counts, hasUsedIndex } = resolver
-    return { batch: withRecords(batch, resolved, rules.nowMs), schedules, ...counts, hasUsedIndex }
+    const { counts, hasUsedIndex, isUndecided } = resolver
+    return { batch: withRecords(batch, resolved, rules.nowMs), schedules, ...counts, hasUsedIndex, isUndecided }
   }
   // On MESSAGE_TOO_LARGE, Java's producer would split a batch of several records by its own batch.size, and may never get it smaller.
   const error = recordCountAt(batch, 0) === 1 ? first.error : ErrorCode.INVALID_RECORD

@@ -26,10 +26,10 @@ import {
   conditionalRecord,
   type DueSchedule,
   dueScheduleOf,
-  keptWindowOf,
   separationOf,
   successorsOf,
   successorsOfSkipped,
+  windowsAfterCopy,
 } from './due-schedule.ts'
 import { backlogOf } from './last-copy.ts'
 import { CLOCK_SKEW_MS_MAX, type PeerStatus } from './peer-status.ts'
@@ -248,7 +248,8 @@ export class ScheduleDelivery {
       const reason = `${name}-${partition}: earlier copies have not been committed in time`
       for (const { ref } of items) this.#retryLater(ref, ErrorCode.REQUEST_TIMED_OUT, reason)
       this.#settle(items)
-      if (sent.length > 0) void this.#deliver(sent, to).finally(() => this.#settle(sent))
+      if (sent.length === 0) continue
+      void this.#options.holders.whileSending(sent, () => this.#deliver(sent, to)).finally(() => this.#settle(sent))
     }
   }
 
@@ -418,8 +419,8 @@ export class ScheduleDelivery {
   /** Ends the schedules that have `copies`. They stay in flight until then, or a full disk would repeat their copies. */
   async #finish(items: readonly DueSchedule[], to: Destination, copies: readonly FoundCopy[]): Promise<void> {
     const { index, windows, counts } = this.#options
-    const { env, cron } = this.#services
-    const [turns, nowMs] = [new Turns(env.timers), env.clock.nowMs()]
+    const { env, cron, cluster } = this.#services
+    const [turns, nowMs, featureLevel] = [new Turns(env.timers), env.clock.nowMs(), cluster.featureLevel()]
     const records: ConditionalRecord[] = []
     counts.delivered += copies.length
     for (const { index: i, offset, timestampMs } of copies) {
@@ -429,13 +430,9 @@ export class ScheduleDelivery {
       this.#reasons.delete(one.ref.offset)
       const receipt = { ...to, scheduleOffset: one.ref.offset, offset }
       const successors = this.#unlessInvalid(one.ref, () =>
-        successorsOf(one, receipt, cron, {
-          copiedMs: Math.min(timestampMs, nowMs),
-          featureLevel: this.#services.cluster.featureLevel(),
-        }),
+        successorsOf(one, receipt, cron, { copiedMs: Math.min(timestampMs, nowMs), featureLevel }),
       )
-      const window = keptWindowOf(one, windows, nowMs)
-      if (window !== undefined) records.push(window)
+      if (one.route !== undefined) records.push(...windowsAfterCopy(one, receipt, windows, { nowMs, featureLevel }))
       for (const record of successors ?? []) records.push(conditionalRecord(index, one.ref, record, nowMs))
     }
     await this.#appender.append(records)

@@ -33,6 +33,11 @@ export class ScheduleHeaders {
     return [...this.#own.keys()]
   }
 
+  /** Only the headers that begin with `chronik-`. */
+  own(): RecordHeader[] {
+    return this.#all.filter(isOwn)
+  }
+
   has(name: string): boolean {
     return this.#own.has(name)
   }

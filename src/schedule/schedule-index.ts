@@ -85,9 +85,11 @@ export class ScheduleIndex {
   #ending = 0
   /** Leader only. By offset, the due times of unapplied newest records whose row holds that of an earlier one. */
   readonly #notedDueMs = new Map<number, number>()
+  readonly #wakeMsOf: (dueMs: number) => number
 
-  /** A random `seed` keeps clients from choosing ids that collide. */
-  constructor(seed: number, node: { rows: number }) {
+  /** A random `seed` keeps clients from choosing ids that collide. `wakeMsOf` gives the time at which a row is first taken. */
+  constructor(seed: number, node: { rows: number }, wakeMsOf = (dueMs: number): number => dueMs) {
+    this.#wakeMsOf = wakeMsOf
     this.#seed = seed
     this.#node = node
   }
@@ -127,6 +129,12 @@ export class ScheduleIndex {
     const row = this.#find(digest)
     if (row === NONE || this.#floats[row * FLOATS + NEWEST] === this.#floats[row * FLOATS + OFFSET]) return false
     return (this.#ints[row * INTS + STATUS]! & TENTATIVE) !== 0
+  }
+
+  /** Whether the id's applied schedule repeats. */
+  repeats(digest: Int32Array): boolean {
+    const row = this.#find(digest)
+    return row !== NONE && (this.#ints[row * INTS + STATUS]! & REPEATS) !== 0
   }
 
   /** The offset of the id's applied schedule, or -1. */
@@ -322,7 +330,8 @@ export class ScheduleIndex {
   }
 
   #readyMs(row: number): number {
-    return (this.#ints[row * INTS + STATUS]! & HOLDS_WINDOW) === 0 ? this.#floats[row * FLOATS + DUE]! : 0
+    if ((this.#ints[row * INTS + STATUS]! & HOLDS_WINDOW) !== 0) return 0
+    return this.#wakeMsOf(this.#floats[row * FLOATS + DUE]!)
   }
 
   /** Sets the row's wake time from its state, and moves it to its place in the heap. */

@@ -17,6 +17,7 @@ import {
   SCHEDULE_SOURCE_HEADER,
   TARGET_KEY_HEADER,
 } from '../base/features/schedule-terms.ts'
+import { UNIQUE_GROUP_HEADER, UNIQUE_JOB_ID_HEADER, UNIQUE_WINDOWS_HEADER } from '../base/features/unique-job-terms.ts'
 import { BATCH_HEADER_BYTES } from '../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../records/build.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER } from '../records/delivery-receipt.ts'
@@ -49,7 +50,8 @@ const REPEAT_COUNT = Buffer.from(REPEAT_COUNT_HEADER)
 const DEDUPLICATION_ID = Buffer.from(DEDUPLICATION_ID_HEADER)
 const UNTIL = Buffer.from(DEDUPLICATION_UNTIL_HEADER)
 const WINDOW = Buffer.from(DEDUPLICATION_WINDOW_HEADER)
-const INDEXED = [DELIVER_AT, REPEAT_COUNT, DEDUPLICATION_ID, UNTIL, WINDOW]
+const OPEN_WINDOWS = Buffer.from(UNIQUE_WINDOWS_HEADER)
+const INDEXED = [DELIVER_AT, REPEAT_COUNT, DEDUPLICATION_ID, UNTIL, WINDOW, OPEN_WINDOWS]
 /** A copy that is scheduled again has the copy's own headers already. */
 const NOT_COPIED = [
   DELIVER_AT,
@@ -61,6 +63,9 @@ const NOT_COPIED = [
   DEDUPLICATION_ID,
   UNTIL,
   WINDOW,
+  OPEN_WINDOWS,
+  Buffer.from(UNIQUE_JOB_ID_HEADER),
+  Buffer.from(UNIQUE_GROUP_HEADER),
   ...[RECEIPT_HEADER_NAME, DEDUPLICATION_BY_KEY_HEADER, DEDUPLICATION_TTL_HEADER, ...Object.values(REPEAT_HEADERS)].map(
     (name) => Buffer.from(name),
   ),
@@ -105,6 +110,8 @@ export class IndexedHeaders {
   deduplicationId: Uint8Array | undefined
   /** The key of the window that the schedule was separated from. */
   windowKey: Uint8Array | undefined
+  /** The value of `UNIQUE_WINDOWS_HEADER`. */
+  openWindows: string | undefined
   readonly #cursor: RecordCursor
   #isAtName = true
   #name: Uint8Array | undefined
@@ -115,7 +122,7 @@ export class IndexedHeaders {
 
   /** Sets the fields from the cursor's record. A tombstone has none of them. */
   read(): void {
-    this.dueMs = this.untilMs = this.deduplicationId = this.windowKey = undefined
+    this.dueMs = this.untilMs = this.deduplicationId = this.windowKey = this.openWindows = undefined
     this.repeats = false
     if (this.#cursor.valueBytes >= 0) this.#cursor.visitHeaders(this.#visit)
   }
@@ -125,6 +132,8 @@ export class IndexedHeaders {
     if (this.#isAtName) this.#name = INDEXED.find((name) => isNameAt(bytes, at, length, name))
     else if (this.#name === REPEAT_COUNT) this.repeats = true
     else if (this.#name === DEDUPLICATION_ID) this.deduplicationId = bytes.subarray(at, at + Math.max(0, length))
+    else if (this.#name === OPEN_WINDOWS)
+      this.openWindows = Buffer.from(bytes.subarray(at, at + Math.max(0, length))).toString()
     else if (this.#name === WINDOW)
       this.windowKey = Buffer.from(Buffer.from(bytes.subarray(at, at + Math.max(0, length))).toString(), 'hex')
     else if (this.#name !== undefined) {

@@ -16,11 +16,20 @@ import {
   REPEAT_HEADERS,
   type RepeatRule,
   SCHEDULE_DELAY_MAX_CONFIG,
+  SCHEDULE_ID_BYTES_MAX,
 } from '../base/features/schedule-terms.ts'
+import {
+  type IdHolder,
+  isJobUnfinished,
+  UNIQUE_GROUP_HEADER,
+  UNIQUE_JOB_ID_HEADER,
+  UNIQUE_WINDOWS_HEADER,
+} from '../base/features/unique-job-terms.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER_NAME } from '../records/delivery-receipt.ts'
 import type { CronTimes } from './cron-times.ts'
 import { DROPPED_DUPLICATE, windowKeyOf, windowTombstoneOf } from './deduplication.ts'
 import { lastCopyKeyOf } from './last-copy.ts'
+import { formatOpenWindows, isOpenEnded, jobIdKeyOf, openEndAfter, openWindowsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { firstOccurrence, occurrenceHeaders, repeatRuleOf } from './repeat-rule.ts'
 import { InvalidScheduleError, ScheduleHeaders } from './schedule-headers.ts'
@@ -34,9 +43,11 @@ export interface ResolverRules {
   readonly featureLevel: number
   readonly nowMs: number
   readonly cron: CronTimes
-  readonly index: Pick<ScheduleIndex, 'newestOf' | 'isTentative'>
+  readonly index: Pick<ScheduleIndex, 'newestOf' | 'isTentative' | 'repeats'>
   readonly windows: Pick<ScheduleIndex, 'newestOf'>
   readonly owners: Pick<WindowOwners, 'get'>
+  /** The holders of the batch's open-ended windows, from a check that began after its arrival. */
+  readonly holders?: ReadonlyMap<string, IdHolder> | undefined
 }
 
 type ProducedSchedule = ScheduleRecord & { readonly timestampMs: number }
@@ -46,9 +57,11 @@ interface Pending {
   readonly dueMs: number
   /** Its transaction may abort. */
   readonly isTentative: boolean
+  readonly repeats: boolean
   readonly window: OwnedWindow | undefined
 }
 
+const OF_UNIQUE_JOBS: readonly string[] = [UNIQUE_JOB_ID_HEADER, UNIQUE_GROUP_HEADER, UNIQUE_WINDOWS_HEADER]
 const DEDUPLICATION_HEADERS = [
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_TTL_HEADER,
@@ -56,6 +69,7 @@ const DEDUPLICATION_HEADERS = [
   DEDUPLICATION_BY_KEY_HEADER,
   DEDUPLICATION_RELEASE_HEADER,
   DEDUPLICATION_WINDOW_HEADER,
+  ...OF_UNIQUE_JOBS,
 ]
 const KNOWN: readonly string[] = [...Object.values(REPEAT_HEADERS), REPEAT_COUNT_HEADER, ...DEDUPLICATION_HEADERS]
 const OF_JOB_RULES: readonly string[] = [
@@ -70,17 +84,26 @@ const WITHOUT_LEADER_HEADERS = {
   [REPEAT_COUNT_HEADER]: undefined,
   [DEDUPLICATION_UNTIL_HEADER]: undefined,
   [DEDUPLICATION_WINDOW_HEADER]: undefined,
+  [UNIQUE_WINDOWS_HEADER]: undefined,
   [RECEIPT_HEADER_NAME]: undefined,
 }
+/** The limit of a share group's id. */
+const GROUP_ID_BYTES_MAX = 1000
+
+const latin1Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
 
 export class ScheduleResolver {
   readonly counts = { duplicates: 0, newWindows: 0, endedRules: 0 }
   /** Whether a decision rests on the indexes, which must then be complete. */
   hasUsedIndex = false
+  /** Whether a decision needs the progress of a job that has not been checked, or is not known. */
+  isUndecided = false
   readonly #rules: ResolverRules
   readonly #isTransactional: boolean
   /** The end of each window that this batch has touched, by its digest. 0 if the batch has ended it. */
   readonly #windowEnds = new Map<string, number>()
+  /** The schedules of this batch that have opened a window without an end, by its digest. */
+  readonly #openers = new Map<string, ScheduleRecord>()
   /** The batch's records so far. They move to `#newest`, by their key, only when a decision needs them. */
   readonly #stored: ScheduleRecord[] = []
   readonly #newest = new Map<string, ScheduleRecord>()
@@ -102,19 +125,16 @@ export class ScheduleResolver {
 
   /** Returns `record` itself if it is to be stored as it is. It must have a key. Throws InvalidScheduleError. */
   resolve(record: ProducedSchedule, headers: ScheduleHeaders): ScheduleRecord {
-    const names = headers.names.filter((name) => /^chronik-(repeat|dedup)/.test(name))
+    const names = headers.names.filter((name) => /^chronik-(repeat|dedup)/.test(name) || OF_UNIQUE_JOBS.includes(name))
     if (names.length === 0 && !headers.has(RECEIPT_HEADER_NAME)) return record
-    for (const name of names) this.#checkName(name)
-    if (headers.has(REDELIVERY_HEADER_NAME)) {
-      // It keeps its time and count, and is no duplicate of itself.
-      const dropped = [...DEDUPLICATION_HEADERS, RECEIPT_HEADER_NAME].map((name) => [name, undefined])
-      return { ...record, headers: headers.with(Object.fromEntries(dropped)) }
-    }
+    const isRedelivery = headers.has(REDELIVERY_HEADER_NAME)
+    for (const name of names) if (!isRedelivery || !OF_UNIQUE_JOBS.includes(name)) this.#checkName(name)
+    if (isRedelivery) return this.#redelivered(record, headers)
     const rule = repeatRuleOf(headers, this.#rules.replica.config[SCHEDULE_DELAY_MAX_CONFIG])
     if (rule !== undefined) return this.#repeating(record, headers, rule)
     if (headers.flag(DEDUPLICATION_RELEASE_HEADER)) return this.#released(record)
     if (headers.flag(DEDUPLICATION_BY_KEY_HEADER) && this.#yieldsToPending(record)) return this.#dropped()
-    if (headers.has(DEDUPLICATION_ID_HEADER) || headers.has(DEDUPLICATION_TTL_HEADER))
+    if ([DEDUPLICATION_ID_HEADER, DEDUPLICATION_TTL_HEADER, UNIQUE_JOB_ID_HEADER].some((name) => headers.has(name)))
       return this.#deduplicated(record, headers)
     return { ...record, headers: headers.with(WITHOUT_LEADER_HEADERS) }
   }
@@ -125,28 +145,55 @@ export class ScheduleResolver {
       throw new InvalidScheduleError(`header ${JSON.stringify(name.slice(0, 64))} is none of ${known}`)
     }
     const needed = OF_JOB_RULES.includes(name) ? FeatureLevel.JOB_RULES : FeatureLevel.REPEATING_JOBS
+    this.#requireLevel(`header ${name}`, OF_UNIQUE_JOBS.includes(name) ? FeatureLevel.UNIQUE_JOBS : needed)
+  }
+
+  #requireLevel(what: string, needed: number): void {
     if (this.#rules.featureLevel >= needed) return
-    const level = `${CHRONIK_FEATURE_NAME} ${needed}`
-    throw new InvalidScheduleError(`header ${name} needs ${level}: run "chronik cluster upgrade"`)
+    throw new InvalidScheduleError(`${what} needs ${CHRONIK_FEATURE_NAME} ${needed}: run "chronik cluster upgrade"`)
+  }
+
+  /** It keeps its time and count, and is no duplicate of itself. It takes its unique ids again, unless a later job has them. */
+  #redelivered(record: ScheduleRecord, headers: ScheduleHeaders): ScheduleRecord {
+    const { featureLevel, partitionCount } = this.#rules
+    const mayOpen = featureLevel >= FeatureLevel.UNIQUE_JOBS && partitionCount === 1 && !this.#isTransactional
+    const opened = (mayOpen && record.value !== null ? openWindowsOf(headers) : [])
+      .filter(({ key, untilMs }) => [undefined, 0, untilMs].includes(this.#windowEndOf(key)))
+      .map(({ key }) => this.#open(key, undefined))
+    const dropped = [...DEDUPLICATION_HEADERS, RECEIPT_HEADER_NAME].map((name) => [name, undefined])
+    const unique = opened.length > 0 && {
+      [UNIQUE_WINDOWS_HEADER]: formatOpenWindows(opened),
+      [UNIQUE_GROUP_HEADER]: this.#groupOf(headers),
+    }
+    return this.#asOpener({ ...record, headers: headers.with({ ...Object.fromEntries(dropped), ...unique }) }, opened)
+  }
+
+  #newestInBatch(key: Uint8Array): ScheduleRecord | undefined {
+    for (const one of this.#stored.splice(0)) this.#newest.set(latin1Of(one.key!), one)
+    return this.#newest.get(latin1Of(key))
   }
 
   #pendingOf(key: Uint8Array): Pending | undefined {
     const { index, owners } = this.#rules
     this.hasUsedIndex = true
-    for (const one of this.#stored.splice(0)) this.#newest.set(Buffer.from(one.key!).toString('latin1'), one)
-    const inBatch = this.#newest.get(Buffer.from(key).toString('latin1'))
+    const inBatch = this.#newestInBatch(key)
     if (inBatch === undefined) {
       const digest = digestOfId(key)
       const newest = index.newestOf(digest)
-      return (
-        newest && { dueMs: newest.dueMs, isTentative: index.isTentative(digest), window: owners.get(newest.offset) }
-      )
+      if (newest === undefined) return undefined
+      const [isTentative, repeats] = [index.isTentative(digest), index.repeats(digest)]
+      return { dueMs: newest.dueMs, isTentative, repeats, window: owners.get(newest.offset) }
     }
     if (inBatch.value === null) return undefined
     const headers = new ScheduleHeaders(inBatch.headers)
     const [id, untilMs] = [headers.bytes(DEDUPLICATION_ID_HEADER), headers.time(DEDUPLICATION_UNTIL_HEADER)]
     const window = id === undefined || untilMs === undefined ? undefined : { key: windowKeyOf(id), untilMs }
-    return { dueMs: headers.time(DELIVER_AT_HEADER)!, isTentative: false, window }
+    return {
+      dueMs: headers.time(DELIVER_AT_HEADER)!,
+      isTentative: false,
+      repeats: headers.has(REPEAT_COUNT_HEADER),
+      window,
+    }
   }
 
   /** A schedule that is due may have run already, and one in a transaction may never exist. */
@@ -222,38 +269,81 @@ export class ScheduleResolver {
   }
 
   #deduplicated(record: ScheduleRecord, headers: ScheduleHeaders): ScheduleRecord {
-    const { replica, windows, nowMs } = this.#rules
-    const key = windowKeyOf(this.#deduplicationIdOf(headers))
-    const digest = digestOfId(key)
+    const { replica, nowMs } = this.#rules
+    const jobId = headers.has(UNIQUE_JOB_ID_HEADER)
+      ? this.#idIn(headers, UNIQUE_JOB_ID_HEADER, SCHEDULE_ID_BYTES_MAX)
+      : undefined
+    const key =
+      headers.has(DEDUPLICATION_ID_HEADER) || headers.has(DEDUPLICATION_TTL_HEADER)
+        ? windowKeyOf(this.#idIn(headers, DEDUPLICATION_ID_HEADER, DEDUPLICATION_ID_BYTES_MAX))
+        : undefined
     const ttlMs = headers.integer(DEDUPLICATION_TTL_HEADER, 1, replica.config[SCHEDULE_DELAY_MAX_CONFIG])
     if (record.value === null) {
-      if (ttlMs !== undefined) throw new InvalidScheduleError('a null value ends a window, so it must not have a TTL')
-      return this.#endWindow(key)
+      if (ttlMs === undefined && jobId === undefined) return this.#endWindow(key!)
+      throw new InvalidScheduleError('a null value ends a window, so it must not have a TTL or a job id')
     }
-    if (ttlMs === undefined) {
-      throw new InvalidScheduleError(
-        `header ${DEDUPLICATION_ID_HEADER} needs ${DEDUPLICATION_TTL_HEADER}, in milliseconds`,
-      )
-    }
-    if (nowMs < (this.#windowEndOf(key) ?? 0)) return this.#dropped()
-    const untilMs = nowMs + Math.min(ttlMs, TTL_MS_MAX)
-    this.#windowEnds.set(digest.join(), untilMs)
-    if (windows.newestOf(digest) === undefined) this.counts.newWindows++
-    const times = {
+    if (key !== undefined && ttlMs === undefined)
+      this.#requireLevel(`without ${DEDUPLICATION_TTL_HEADER}, a deduplication id`, FeatureLevel.UNIQUE_JOBS)
+    const groupId = this.#groupOf(headers)
+    const jobKey = jobId && jobIdKeyOf(jobId)
+    // A delayed job can have the id without a window.
+    const isWaiting = jobId !== undefined && this.#certainlyWaiting(jobId)?.repeats === false
+    if (isWaiting || (jobKey && this.#isTaken(jobKey)) || (key && this.#isTaken(key))) return this.#dropped()
+    const [ofJobId, window] = [jobKey ? [this.#open(jobKey, undefined)] : [], key && this.#open(key, ttlMs)]
+    const stored = headers.with({
+      ...WITHOUT_LEADER_HEADERS,
       [DELIVER_AT_HEADER]: headers.time(DELIVER_AT_HEADER) ?? nowMs,
-      [DEDUPLICATION_UNTIL_HEADER]: untilMs,
-    }
-    return { ...record, headers: headers.with({ ...WITHOUT_LEADER_HEADERS, ...times }) }
+      [DEDUPLICATION_UNTIL_HEADER]: window?.untilMs,
+      [UNIQUE_JOB_ID_HEADER]: undefined,
+      [UNIQUE_WINDOWS_HEADER]: formatOpenWindows(ofJobId),
+      [UNIQUE_GROUP_HEADER]: groupId,
+    })
+    return this.#asOpener({ ...record, headers: stored }, window ? [...ofJobId, window] : ofJobId)
   }
 
-  #deduplicationIdOf(headers: ScheduleHeaders): Uint8Array {
+  #isTaken(key: Uint8Array): boolean {
+    const { holders, nowMs } = this.#rules
+    const untilMs = this.#windowEndOf(key) ?? 0
+    if (!isOpenEnded(untilMs)) return nowMs < untilMs
+    const digest = digestOfId(key).join()
+    // A schedule that this batch has cancelled or replaced holds no id.
+    const opener = this.#openers.get(digest)
+    if (opener !== undefined) return this.#newestInBatch(opener.key!) === opener
+    const holder = holders?.get(digest)
+    // Another job has taken the id since the check began, so it was unfinished during this request.
+    if (holders !== undefined && holder?.untilMs !== untilMs) return true
+    if (holder?.progress === undefined) return (this.isUndecided = true)
+    return isJobUnfinished(holder.progress) && !(holder.isPending && this.#newestInBatch(holder.key!) !== undefined)
+  }
+
+  /** Without a TTL, the window stays open until its job has finished. */
+  #open(key: Uint8Array, ttlMs: number | undefined): OwnedWindow {
+    const { windows, nowMs } = this.#rules
+    const digest = digestOfId(key)
+    const stored = windows.newestOf(digest)
+    const previousMs = this.#windowEndOf(key) || stored?.dueMs
+    const untilMs = ttlMs === undefined ? openEndAfter(previousMs, nowMs) : nowMs + Math.min(ttlMs, TTL_MS_MAX)
+    this.#windowEnds.set(digest.join(), untilMs)
+    if (stored === undefined) this.counts.newWindows++
+    return { key, untilMs }
+  }
+
+  #asOpener(record: ScheduleRecord, windows: readonly OwnedWindow[]): ScheduleRecord {
+    for (const { key, untilMs } of windows) if (isOpenEnded(untilMs)) this.#openers.set(digestOfId(key).join(), record)
+    return record
+  }
+
+  #groupOf(headers: ScheduleHeaders): string | undefined {
+    if ((headers.bytes(UNIQUE_GROUP_HEADER)?.length ?? 0) <= GROUP_ID_BYTES_MAX)
+      return headers.text(UNIQUE_GROUP_HEADER)
+    throw new InvalidScheduleError(`header ${UNIQUE_GROUP_HEADER} may have at most ${GROUP_ID_BYTES_MAX} bytes`)
+  }
+
+  #idIn(headers: ScheduleHeaders, name: string, bytesMax: number): Uint8Array {
     const { replica, partitionCount } = this.#rules
-    const id = headers.bytes(DEDUPLICATION_ID_HEADER)
-    if (id === undefined || id.length === 0 || id.length > DEDUPLICATION_ID_BYTES_MAX) {
-      throw new InvalidScheduleError(
-        `header ${DEDUPLICATION_ID_HEADER} must have 1 to ${DEDUPLICATION_ID_BYTES_MAX} bytes`,
-      )
-    }
+    const id = headers.bytes(name)
+    if (id === undefined || id.length === 0 || id.length > bytesMax)
+      throw new InvalidScheduleError(`header ${name} must have 1 to ${bytesMax} bytes`)
     this.#refuseInTransaction()
     if (partitionCount === 1) return id
     throw new InvalidScheduleError(

@@ -56,3 +56,11 @@ export const SCHEDULE_COPY_ONCE_RPC = defineRpc({
     ),
   ]),
 })
+
+/** Like `SCHEDULE_COPY_ONCE_RPC`, but it only searches. */
+export const SCHEDULE_FIND_COPIES_RPC = defineRpc({
+  name: 'SCHEDULE_FIND_COPIES',
+  since: FeatureLevel.UNIQUE_JOBS,
+  request: SCHEDULE_COPY_ONCE_RPC.request,
+  response: SCHEDULE_COPY_ONCE_RPC.response,
+})

@@ -9,7 +9,12 @@ import { CronTimes } from './cron-times.ts'
 import { PeerStatus } from './peer-status.ts'
 import type { ScheduleCluster, ScheduleReplica } from './ports.ts'
 import type { DeliveryServices } from './schedule-delivery.ts'
-import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from './schedule-rpc.ts'
+import {
+  SCHEDULE_COPY_ONCE_RPC,
+  SCHEDULE_COPY_RPC,
+  SCHEDULE_FIND_COPIES_RPC,
+  SCHEDULE_STATUS_RPC,
+} from './schedule-rpc.ts'
 import { ScheduledPartition } from './scheduled-partition.ts'
 
 const LOG_INTERVAL_MS = 60_000
@@ -40,6 +45,10 @@ export class ScheduleService {
     SCHEDULE_COPY_ONCE_RPC.serve(cluster.calls, async (copy) => ({
       searched: null,
       ...(await cluster.append({ ...copy, batch: new Uint8Array(copy.batch) })),
+    }))
+    SCHEDULE_FIND_COPIES_RPC.serve(cluster.calls, async (copy) => ({
+      searched: null,
+      ...(await cluster.find({ ...copy, batch: new Uint8Array(copy.batch) })),
     }))
     if (metrics !== undefined) this.#declareMetrics(metrics)
   }

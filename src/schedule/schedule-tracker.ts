@@ -21,6 +21,7 @@ import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
 import { BadBatchError, openRecordCursor } from '../records/read.ts'
 import { WINDOW_KEY_BYTES, windowKeyOf } from './deduplication.ts'
+import { isOpenEnded, parseOpenWindows } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import type { ScheduleIndex, ScheduleKind } from './schedule-index.ts'
 import { IndexedHeaders } from './schedule-record.ts'
@@ -57,6 +58,7 @@ export class ScheduleTracker {
   #tombstonesRemovedBelow: Offset
   /** Incremented on each reset, so that the results of earlier reads are dropped. */
   #generation = 0
+  #hasSeenOpenWindow = false
   #isRunning = false
   #closed = false
 
@@ -85,6 +87,11 @@ export class ScheduleTracker {
   get leaderEpoch(): LeaderEpoch | undefined {
     const leading = this.#leading
     return leading?.notedTo === this.#options.replica.log.logEnd.offset ? leading.epoch : undefined
+  }
+
+  /** False only if no window has an open end. */
+  get mayHaveOpenWindows(): boolean {
+    return (this.#hasSeenOpenWindow &&= this.#options.windows.size > 0)
   }
 
   /** Resolves once what is stable now has been applied, or after `withinMs`. */
@@ -249,12 +256,19 @@ export class ScheduleTracker {
           dueMs,
           headers.repeats ? 'repeating' : holdsWindow ? 'holds-window' : 'plain',
         )
+        if (untilMs !== undefined && isOpenEnded(untilMs)) this.#hasSeenOpenWindow = true
         if (dueMs === undefined) {
           if (cursor.keyBytes === WINDOW_KEY_BYTES) visit(windows, this.#digest, offset, untilMs)
           if (cursor.valueBytes >= 0 && untilMs === undefined) this.#warnInvalid(offset, 'it has no valid due time')
         } else if (windowKey !== undefined && untilMs !== undefined) {
           digestKey(windowKey, this.#digest)
           visit(windows, this.#digest, offset, untilMs)
+        }
+        if (dueMs === undefined || headers.openWindows === undefined) continue
+        for (const window of parseOpenWindows(headers.openWindows)) {
+          this.#hasSeenOpenWindow = true
+          digestKey(window.key, this.#digest)
+          visit(windows, this.#digest, offset, window.untilMs)
         }
       }
       if (cursor.fault !== undefined) this.#warnInvalid(baseOffset, cursor.fault)

@@ -10,10 +10,15 @@ import {
   SCHEDULE_TARGET_CONFIG,
   type ScheduleState,
 } from '../base/features/schedule-terms.ts'
+import type { CheckedIds, JobProgress } from '../base/features/unique-job-terms.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../protocol/message.ts'
 import type { describeSchedulesApi } from '../protocol/messages/schedules.ts'
+import { windowDigestsIn } from './batch-ids.ts'
 import type { KeylessTurn } from './copy-sender.ts'
+import { windowKeyOf } from './deduplication.ts'
+import { IdHolders } from './id-holders.ts'
+import { isOpenEnded, jobIdKeyOf, windowWakeMsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { readSchedules, type ScheduleRead } from './read-schedules.ts'
 import { checkSchedules, growthBy, REUSED_ID, type ScheduleRefusal } from './schedule-check.ts'
@@ -43,6 +48,11 @@ const LOADING: ScheduleRefusal = {
   recordErrors: [],
 }
 const SKEWED: ScheduleRefusal = { ...LOADING, message: "the leader's clock is not known to agree with the majority's" }
+const UNDECIDED: ScheduleRefusal = {
+  ...LOADING,
+  message:
+    "it is not known whether the job that holds an id has finished, because the target's leader or a share coordinator did not respond",
+}
 
 export class ScheduledPartition {
   readonly replica: ScheduleReplica
@@ -52,6 +62,7 @@ export class ScheduledPartition {
   /** Since this replica was opened. */
   readonly counts = { delivered: 0, failed: 0, duplicates: 0, skipped: 0 }
   readonly #owners: WindowOwners
+  readonly #holders: IdHolders
   readonly #turn: KeylessTurn
   readonly #options: ScheduledPartitionOptions
   readonly #tracker: ScheduleTracker
@@ -64,8 +75,15 @@ export class ScheduledPartition {
     this.#options = options
     this.replica = replica
     this.index = new ScheduleIndex(options.seed, options.node)
-    this.windows = new ScheduleIndex(options.seed, options.node)
+    this.windows = new ScheduleIndex(options.seed, options.node, windowWakeMsOf)
     this.#owners = new WindowOwners(options.node)
+    this.#holders = new IdHolders({
+      ...services,
+      replica,
+      index: this.index,
+      windows: this.windows,
+      leaderEpoch: () => this.#tracker.leaderEpoch,
+    })
     this.#turn = { partition: options.seed }
     this.#tracker = new ScheduleTracker({
       env: services.env,
@@ -85,6 +103,11 @@ export class ScheduledPartition {
   /** Compaction must not pass this offset, or it could remove a record that the index has noted but not applied. */
   get appliedTo(): Offset {
     return this.#tracker.appliedTo
+  }
+
+  /** If false, no batch needs `checkIds`. */
+  get mayHaveOpenWindows(): boolean {
+    return this.#tracker.mayHaveOpenWindows
   }
 
   /** Leader only. How long the oldest schedule has been due. While they are being loaded, any of them may be. */
@@ -107,8 +130,23 @@ export class ScheduledPartition {
     this.#options.onClosed()
   }
 
+  /**
+   * Leader only. Checks the jobs that hold the ids of a producer's batch, for `admit`. Undefined if they can't be checked. The batch
+   * has not been validated, and may decompress to `bytesMax`.
+   */
+  checkIds(produced: Uint8Array, bytesMax: number): CheckedIds | Promise<CheckedIds> | undefined {
+    const { leaderEpoch } = this.#tracker
+    if (leaderEpoch === undefined) return undefined
+    const held = windowDigestsIn(produced, bytesMax)?.filter((one) =>
+      isOpenEnded(this.windows.newestOf(one)?.dueMs ?? 0),
+    )
+    if (held === undefined) return undefined
+    if (held.length === 0) return { leaderEpoch, holders: new Map() }
+    return this.#holders.find(held).then((holders) => ({ leaderEpoch, holders }))
+  }
+
   /** Leader only. Returns what to append for a producer's valid batch, which must happen in the same step. */
-  admit(produced: Uint8Array): Uint8Array | ScheduleRefusal {
+  admit(produced: Uint8Array, ids?: CheckedIds): Uint8Array | ScheduleRefusal {
     const { replica, index, windows } = this
     const { cluster, env, cron, peers } = this.#options.services
     const checked = checkSchedules(produced, {
@@ -121,12 +159,14 @@ export class ScheduledPartition {
       index,
       windows,
       owners: this.#owners,
+      holders: ids !== undefined && ids.leaderEpoch === this.#tracker.leaderEpoch ? ids.holders : undefined,
     })
     if ('error' in checked)
       return checked.message === REUSED_ID && this.#tracker.leaderEpoch === undefined ? LOADING : checked
     const { batch, schedules, duplicates, newWindows, endedRules, hasUsedIndex } = checked
     const onlyCancels = schedules + duplicates + endedRules === 0
     if ((hasUsedIndex || !onlyCancels) && this.#tracker.leaderEpoch === undefined) return LOADING
+    if (checked.isUndecided) return UNDECIDED
     if (onlyCancels) return batch
     if (batch !== produced && !peers.agreesWithLastSamples(replica.log.voterSet)) return SKEWED
     const limit =
@@ -174,6 +214,34 @@ export class ScheduledPartition {
     return { ...status, hasMore: found.length > page.length, schedules: page.map((one) => described.get(one)!) }
   }
 
+  /**
+   * Leader only, after a read barrier. The jobs that hold `key` as their job id or `deduplicationId`, and the schedule that is pending
+   * under `key`. Undefined if their progress is not known.
+   */
+  async findJobs(asked: {
+    readonly key: Uint8Array
+    readonly deduplicationId: Uint8Array
+    readonly groupId: string
+  }): Promise<{ readonly key: Uint8Array; readonly progress: JobProgress }[] | undefined> {
+    const { key, deduplicationId, groupId } = asked
+    const { log } = this.replica
+    if (!(await this.#tracker.caughtUp(LIST_WAIT_MS))) return undefined
+    const dueMs = this.index.get(digestOfId(key))?.dueMs
+    const nowMs = this.#options.services.env.clock.nowMs()
+    const digests = [jobIdKeyOf(key), windowKeyOf(deduplicationId)].map(digestOfId)
+    const holders = [...(await this.#holders.find(digests, { groupId })).values()]
+    // The indexes include records that are not committed yet.
+    if (
+      holders.some(({ progress }) => progress === undefined) ||
+      (await log.whenCommitted(log.logEnd)).kind !== 'committed'
+    )
+      return undefined
+    const jobs = holders.flatMap((one) => (one.key === undefined ? [] : [{ key: one.key, progress: one.progress! }]))
+    const isHolder = holders.some((one) => one.isPending && Buffer.compare(one.key!, key) === 0)
+    if (dueMs !== undefined && !isHolder) jobs.push({ key, progress: dueMs > nowMs ? 'delayed' : 'waiting' })
+    return jobs
+  }
+
   /** Returns one more than the limit if there are more. */
   #select({ id, limit, afterDueMs, afterOffset, onlyRepeating }: ListRequest): ListedSchedule[] {
     if (limit === 0) return []
@@ -194,7 +262,7 @@ export class ScheduledPartition {
       return `the partition would have more than ${pendingMax} pending schedules (${SCHEDULE_PENDING_MAX_CONFIG})`
     }
     if (newWindows > 0 && this.windows.liveCount + newWindows > pendingMax) {
-      return `the partition would have more than ${pendingMax} deduplication windows (${SCHEDULE_PENDING_MAX_CONFIG})`
+      return `the partition would have more than ${pendingMax} deduplication windows and unique ids (${SCHEDULE_PENDING_MAX_CONFIG})`
     }
     if (added + newWindows === 0) return undefined
     const full =
@@ -213,6 +281,7 @@ export class ScheduledPartition {
         replica: this.replica,
         index: this.index,
         windows: this.windows,
+        holders: this.#holders,
         turn: this.#turn,
         epoch,
         isIndexComplete: () => this.#tracker.leaderEpoch === epoch,

@@ -5,7 +5,11 @@ import { CLOCK_SKEW_MS_MAX } from './peer-status.ts'
 import type { CopySearchRange, TargetTopic } from './ports.ts'
 
 /** Two clocks that each agree with a majority, with the error of their samples. */
-const LEADER_SKEW_MS_MAX = 2 * CLOCK_SKEW_MS_MAX + 1000
+export const LEADER_SKEW_MS_MAX = 2 * CLOCK_SKEW_MS_MAX + 1000
+
+/** A copy's timestamp is never before its due time, unless the target's leader sets it. */
+export const earliestCopyMsOf = ({ config }: TargetTopic, dueMs: number): number =>
+  dueMs - (config['message.timestamp.type'] === 'LogAppendTime' ? LEADER_SKEW_MS_MAX : 0)
 
 export class SearchBounds {
   readonly #inheritedBelow: number
@@ -32,14 +36,12 @@ export class SearchBounds {
    */
   forRound(target: TargetTopic): (batch: readonly DueSchedule[], partition: number) => CopySearchRange | undefined {
     const ends = new Map(target.topicId === this.#topicId ? this.#committedEnds : [])
-    // A copy's timestamp is never before its due time, unless the target's leader sets it.
-    const skewMs = target.config['message.timestamp.type'] === 'LogAppendTime' ? LEADER_SKEW_MS_MAX : 0
     return (batch, partition) => {
       const unique = batch.filter(({ route }) => route !== undefined)
       if (unique.length === 0) return undefined
       return {
         fromOffset: unique.some((one) => this.mayHaveCopy(one)) ? 0 : (ends.get(partition) ?? 0),
-        sinceMs: Math.min(...unique.map(({ ref }) => ref.dueMs)) - skewMs,
+        sinceMs: earliestCopyMsOf(target, Math.min(...unique.map(({ ref }) => ref.dueMs))),
       }
     }
   }

@@ -16,6 +16,7 @@ import { SharePartitions } from './delivery/share-partitions.ts'
 import type { LongPollTimer } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
 import { finishedJobsOf } from './finished-jobs.ts'
+import { JobProgressReader } from './job-progress.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import type { ShareCluster } from './ports.ts'
 import { QueueRpc } from './queue-rpc.ts'
@@ -59,6 +60,7 @@ export class ShareManager {
   readonly receipts: ReceiptRpc
   readonly queues: QueueRpc
   readonly waitingCopies: WaitingCopies
+  readonly jobProgress: JobProgressReader
   readonly #env: ShareOptions['env']
   /** The ids of the queues whose retention was reported as held in the current interval. */
   #held = { topicIds: new Set<string>(), untilMs: 0 }
@@ -98,6 +100,7 @@ export class ShareManager {
     this.queues = new QueueRpc(env, cluster, this.#partitions)
     const readersOf = (topicId: string) => this.#readersOf(topicId)
     this.waitingCopies = new WaitingCopies({ env, cluster, partitions: this.#partitions, readersOf })
+    this.jobProgress = new JobProgressReader({ env, cluster, partitions: this.#partitions, state: this.state })
     const onAcknowledged = metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics)
     this.requests = new ShareRequestHandler({
       env,

@@ -96,7 +96,7 @@ export class WaitingCopies {
 }
 
 /** After a restore, a failover or a new topic of the same name, another record may have a copy's offset. */
-async function storedAmong(source: ShareSourceReplica, copies: readonly Copy[]): Promise<Set<Copy> | undefined> {
+export async function storedAmong(source: ShareSourceReplica, copies: readonly Copy[]): Promise<Set<Copy> | undefined> {
   const stored = new Set<Copy>()
   const byOffset = Map.groupBy(copies, ({ offset }) => offset)
   let readTo = 0

@@ -93,6 +93,13 @@ test("the guide's examples run on Node 20, and their processes exit", async (t) 
   assert.match(await outputOf(example('clean.mjs')), /^deleted 0 jobs/)
 })
 
+test("the guide's example of unique jobs runs each job once", async (t) => {
+  const { bootstrap } = await startServer(t, 'chronik')
+  const guide = readFileSync(join(ROOT, 'docs/guides/unique-jobs.md'), 'utf8').replaceAll('localhost:9092', bootstrap)
+  const code = /^```js\n([^]*?)^```/m.exec(guide)![1]!
+  assert.equal(await outputOf(start('unique.mjs', code)), 'waiting\nindexing 7\ncompleted\nindexing 7\n')
+})
+
 test('in an ESM bundle, handlers that block back to back, or for longer than a request may take, run once', async (t) => {
   const { bootstrap } = await startServer(t, 'chronik', ['group.share.record.lock.duration.ms=15000'])
   const code = `import { stat } from 'node:fs/promises'

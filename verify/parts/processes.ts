@@ -258,14 +258,15 @@ const JOB_CHECKS = [
   'verify/jobs/bullmq/main.ts',
   'verify/jobs/nestjs.ts',
   'verify/jobs/deduplication-kills.ts --kills 8',
+  'verify/jobs/unique-kills.ts --kills 6',
   'bench/job-retries.ts --only restart --seconds 5',
 ].map(node)
 
 const JOBS: Part = {
   name: 'jobs',
-  what: 'repeating jobs over a year, deduplication under kills, calls beside BullMQ, and jobs across a rolling restart',
+  what: 'repeating jobs over a year, deduplication and unique ids under kills, calls beside BullMQ, and jobs across a rolling restart',
   gate: [slot(50, ...JOB_CHECKS)],
-  soak: [...JOB_CHECKS, node('verify/jobs/deduplication-kills.ts')],
+  soak: [...JOB_CHECKS, node('verify/jobs/deduplication-kills.ts'), node('verify/jobs/unique-kills.ts')],
   sample: [],
   runsManual: true,
 }

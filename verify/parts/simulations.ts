@@ -82,6 +82,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(25, sim('--mode jobs --bugs'))],
   },
   {
+    name: 'unique-jobs',
+    what: 'ids that stay unique until their job has finished, under faults in the simulation',
+    seeds: { gate: 15, soak: 500 },
+    budgetSeconds: 15,
+    fixed: [slot(10, sim('--mode unique-jobs --bugs --recorded'))],
+  },
+  {
     name: 'response-order',
     what: 'the order of responses, and the leaders and epochs that each node reports, under faults in the simulation',
     mode: 'responses',

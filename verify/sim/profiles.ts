@@ -26,6 +26,7 @@ import { sick } from './features/sick/feature.ts'
 import { tiering } from './features/tiering/feature.ts'
 import { transactions } from './features/transactions/feature.ts'
 import { transfers } from './features/transfers/feature.ts'
+import { uniqueJobs } from './features/unique-jobs/feature.ts'
 import type { Bug } from './world/bug.ts'
 import type { Feature, SeedConstraints } from './world/feature.ts'
 
@@ -40,6 +41,7 @@ export const FEATURES: readonly Feature[] = [
   consumers,
   queues,
   jobs,
+  uniqueJobs,
   schedules,
   registry,
   responses,
@@ -124,6 +126,11 @@ export const PROFILES = {
     },
   },
   jobs: { faults: 'aimed', features: [jobs], unreached: ['trims', 'delayed requests', 'tiered segments'] },
+  'unique-jobs': {
+    faults: 'aimed',
+    features: [uniqueJobs],
+    unreached: ['trims', 'delayed requests', 'tiered segments'],
+  },
   membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
   registry: { faults: 'aimed', features: [registry] },
   responses: {

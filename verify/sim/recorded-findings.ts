@@ -69,6 +69,13 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'uncommitted-window-ignored': from(1, 'job-lost', 'job-repeated'),
     'unknown-backlog-delivered': from(7, 'job-repeated'),
   },
+  'unique-jobs': {
+    'retry-frees-id': from(1, 'job-not-unique'),
+    'unknown-progress-frees-id': from(1, 'job-not-unique'),
+    'unknown-progress-drops-job': from(1, 'job-dropped'),
+    'pending-holder-not-searched': from(1, 'job-dropped'),
+    'cleanup-frees-unfinished-id': from(1, 'job-not-unique'),
+  },
   registry: {
     'assertion-in-registry': PLANTED_ASSERTION,
     'retired-id-forgotten': from(1, 'id-reused'),

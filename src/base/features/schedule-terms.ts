@@ -2,6 +2,7 @@
 
 import { derivedTopicName } from '../derived-topic-name.ts'
 import { parsePointInTime, type TimeParseResult } from '../text/point-in-time.ts'
+import { UNIQUE_JOB_ID_HEADER } from './unique-job-terms.ts'
 
 /** When a schedule is due: epoch milliseconds as text, or RFC 3339 with an offset. */
 export const DELIVER_AT_HEADER = 'chronik-deliver-at'
@@ -39,7 +40,7 @@ export const REPEAT_EVERY_MS_MIN = 100
 /** The most different cron patterns in one batch. Each takes the leader up to a millisecond. */
 export const BATCH_PATTERNS_MAX = 100
 
-/** A schedule is dropped if one with the same value of this header was accepted within that one's TTL. */
+/** A schedule is dropped if one with the same value of this header was accepted within that one's TTL, or without a TTL, is unfinished. */
 export const DEDUPLICATION_ID_HEADER = 'chronik-deduplication-id'
 export const DEDUPLICATION_TTL_HEADER = 'chronik-deduplication-ttl'
 /** Set by the leader: the end of the window, in epoch milliseconds as text. */
@@ -61,6 +62,7 @@ export const SCHEDULING_HEADERS: readonly string[] = [
   REPEAT_HEADERS.everyMs,
   REPEAT_HEADERS.pattern,
   DEDUPLICATION_ID_HEADER,
+  UNIQUE_JOB_ID_HEADER,
 ]
 
 /** On a copy: the key of its schedule. */

@@ -1,10 +1,12 @@
 // What a Produce request may have to wait for before its batches are appended: partitions that are opening or loading their producer
-// state, the schema registry, and the transaction coordinator. The connection starts no later request meanwhile, so that a producer's
-// pipelined batches keep their order.
+// state, the schema registry, the jobs that hold unique ids, and the transaction coordinator. The connection starts no later request
+// meanwhile, so that a producer's pipelined batches keep their order.
 
+import type { CheckedIds } from '../../base/features/unique-job-terms.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, producerIdAt } from '../../records/batch-header.ts'
+import { UNCOMPRESSED_BYTES_MAX } from '../../records/codecs.ts'
 import { withoutDenialLogging } from '../../security/authorizer.ts'
 import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
@@ -51,14 +53,15 @@ export function prepareProduce<Result>(
   return after(whenLoaded(shared, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
     const targetChecks = checkTargetSchemaIds(services, operation)
-    const answers = [checks?.answered, targetChecks?.answered].filter((answer) => answer !== undefined)
+    const { ids, answered } = checkUniqueIds(services, operation) ?? {}
+    const answers = [checks?.answered, targetChecks?.answered, answered].filter((answer) => answer !== undefined)
     return after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
       const joins = new ProduceTransactionVerifier(services.transactions, { transactionalId, version: context.version })
       for (const { target, records, isRestore } of batches) {
         if (typeof target === 'number' || isRestore) continue
         if (isTransactionalBatch(records)) joins.begin(target, records)
       }
-      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () => append({ joins, checks, targetChecks }))
+      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () => append({ joins, checks, targetChecks, ids }))
     })
   })
 }
@@ -103,4 +106,24 @@ function checkTargetSchemaIds(services: Services, { batches, context }: ProduceO
     beginTargetCheck(checks, target, partition, records)
   }
   return checks
+}
+
+/** Finds out whether the jobs have finished whose ids the batches of schedule topics ask for. Otherwise such a batch is retried. */
+function checkUniqueIds(
+  { scheduler, authorizer }: Services,
+  { batches, context }: ProduceOperation,
+): { readonly ids: WeakMap<Uint8Array, CheckedIds>; readonly answered: Promise<unknown> | undefined } | undefined {
+  let ids: WeakMap<Uint8Array, CheckedIds> | undefined
+  const pending: Promise<unknown>[] = []
+  for (const { target, records, isRestore } of batches) {
+    if (typeof target === 'number' || isRestore || !mayBeAppended(target, records)) continue
+    const schedules = scheduler.get(target)
+    if (schedules?.mayHaveOpenWindows !== true) continue
+    if (!mayWriteToTarget(withoutDenialLogging(authorizer), context, target)) continue
+    const checked = schedules.checkIds(records, Math.max(UNCOMPRESSED_BYTES_MAX, target.config['max.message.bytes']))
+    const all = (ids ??= new WeakMap())
+    if (checked instanceof Promise) pending.push(checked.then((given) => all.set(records, given)))
+    else if (checked !== undefined) all.set(records, checked)
+  }
+  return ids && { ids, answered: pending.length === 0 ? undefined : Promise.all(pending) }
 }

@@ -2,6 +2,7 @@
 // reference the operation until the commits resolve, possibly long after the response, so it keeps none of the appended bytes.
 
 import { effectiveMinIsr } from '../../base/config/topic-configs.ts'
+import type { CheckedIds } from '../../base/features/unique-job-terms.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { commitErrorCode } from '../../partition/errors.ts'
@@ -45,6 +46,8 @@ export interface PreAppendCheckResults {
   readonly checks?: SchemaIdChecks | undefined
   /** For the targets of schedule topics. */
   readonly targetChecks?: SchemaIdChecks | undefined
+  /** By the batches of schedule topics. */
+  readonly ids?: WeakMap<Uint8Array, CheckedIds> | undefined
 }
 
 const ZSTD_SINCE = 7
@@ -167,6 +170,7 @@ export class ProduceOperation {
         wideTimestampsAllowed: this.#wideTimestampsAllowed,
         throttle: this,
         host: this.#shared.services.host,
+        ids: records === null ? undefined : this.#prepared?.ids?.get(records),
       })
     if (result.kind === 'accepted') this.#shared.services.unconfirmedWrites.onAppended(partition)
     this.#track(i, partition, result)

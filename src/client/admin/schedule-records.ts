@@ -31,7 +31,7 @@ export interface SchedulePlace {
 export interface ScheduleTiming {
   readonly dueMs?: number | undefined
   readonly repeat?: RepeatRule | undefined
-  readonly deduplication?: { readonly id: string | Uint8Array; readonly ttlMs: number } | undefined
+  readonly deduplication?: { readonly id: string | Uint8Array; readonly ttlMs?: number } | undefined
 }
 
 /** An older leader would deliver the record once, and each duplicate too. */

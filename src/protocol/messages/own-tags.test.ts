@@ -8,6 +8,7 @@ import { alterShareGroupOffsets } from './alter-share-group-offsets.ts'
 import { createAcls } from './create-acls.ts'
 import { describeCluster } from './describe-cluster.ts'
 import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
+import { describeJobApi, findScheduledJobsApi } from './jobs.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
 import { describeSchedulesApi } from './schedules.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
@@ -163,3 +164,10 @@ const tagged = { ...report, otherNames: ['c'], isUnknown: true, oauthSkewMs: 30_
 pin(revokeUserApi.response, 0, { ...result, report: tagged }, ' with other names')
 pin(reinstateUserApi.request, 0, { user: 'a' })
 pin(reinstateUserApi.response, 0, result)
+
+const ofJob = { topic: 't', partition: 1, groupId: 'g' }
+const jobStatus = { throttleTimeMs: 0, errorCode: 5, errorMessage: 'm' }
+pin(findScheduledJobsApi.request, 0, { ...ofJob, key: Uint8Array.of(1), deduplicationId: Uint8Array.of(2) })
+pin(findScheduledJobsApi.response, 0, { ...jobStatus, jobs: [{ key: Uint8Array.of(1), progress: 'active' }] })
+pin(describeJobApi.request, 0, { ...ofJob, offset: 7 })
+pin(describeJobApi.response, 0, { ...jobStatus, progress: 'finished' })

@@ -1,6 +1,8 @@
-// A share partition's locked and retrying records, one by one, for operators.
+// A share partition's records one by one: the locked and retrying ones for operators, and the progress of a single job.
 
-import { DeliveryState, type OffsetSpan } from '../state/share-state.ts'
+import { binarySearchBoundary } from '../../base/collections/binary-search.ts'
+import type { JobProgress } from '../../base/features/unique-job-terms.ts'
+import { DeliveryState, isDeliveryDone, type OffsetSpan } from '../state/share-state.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
 import type { MonotonicAndWallTime } from './restore-window.ts'
 
@@ -36,4 +38,16 @@ export function listJobs(
     add(batch, batch.deliveryCount, '', batch.retryAtMs)
   }
   return jobs
+}
+
+export function progressAt(
+  { ranges, waiting }: Pick<DeliveryWindow, 'ranges' | 'waiting'>,
+  offset: number,
+): JobProgress {
+  const range = ranges[binarySearchBoundary(ranges.length - 1, (i) => ranges[i]!.lastOffset < offset)]!
+  const { state, count } = range.delivery
+  // A record in a back-off looks finished in the ranges.
+  if (offset < range.firstOffset || isDeliveryDone(state)) return waiting.has(offset) ? 'delayed' : 'finished'
+  if (state === DeliveryState.AVAILABLE) return count === 0 ? 'waiting' : 'delayed'
+  return state === DeliveryState.ACQUIRED ? 'active' : 'failed'
 }

@@ -3,6 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { ShareConfigs } from '../../base/config/queue-configs.ts'
+import type { JobProgress } from '../../base/features/unique-job-terms.ts'
 import { type Timer, TIMER_MS_MAX } from '../../env/env.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -23,7 +24,7 @@ import { type Acknowledgement, acknowledgementOutcome, NO_LOCKS_HELD } from './a
 import { DeliverableRecords, type DeliverableRecordsContext } from './deliverable-records.ts'
 import { deliveryRulesOf, type ShareDeliveryConfig } from './delivery-rules.ts'
 import { DeliveryWindow } from './delivery-window.ts'
-import { type ListedJob, listJobs } from './listed-jobs.ts'
+import { type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
 import {
   type LoadedShareState,
   loadShareState,
@@ -141,6 +142,11 @@ export class SharePartition {
 
   jobs(isActive: boolean, limit: number): ListedJob[] {
     return this.#loaded === undefined ? [] : listJobs(this.#loaded.window, { isActive, limit }, this.#now())
+  }
+
+  /** The state must be loaded. */
+  progressAt(offset: number): JobProgress {
+    return progressAt(this.#loaded!.window, offset)
   }
 
   /** False also while the state is not loaded. */

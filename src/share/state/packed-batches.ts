@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { type BatchChunk, CHUNK_BATCHES, chunkOf, decodeChunk, encodeChunk } from './batch-chunk.ts'
-import { checkStoredBatches, mergeStateBatches, spanSize, type StateBatch } from './share-state.ts'
+import { checkStoredBatches, mergeStateBatches, type OffsetSpan, spanSize, type StateBatch } from './share-state.ts'
 
 const CHUNK_OVERHEAD_BYTES = 160
 const LENGTH_BYTES = 4
@@ -86,6 +86,12 @@ export class PackedBatches {
 
   *[Symbol.iterator](): Generator<StateBatch, void, void> {
     for (const { data } of this.#chunks) yield* decodeChunk(data)
+  }
+
+  has(offset: number): boolean {
+    const covers = ({ firstOffset, lastOffset }: OffsetSpan): boolean => firstOffset <= offset && offset <= lastOffset
+    const chunk = this.#chunks.find(covers)
+    return chunk !== undefined && decodeChunk(chunk.data).some(covers)
   }
 
   /** Like `mergeStateBatches`, except that two batches may stay apart at the border of a chunk. */

@@ -127,11 +127,18 @@ export class BullMqSide {
 
   readonly calls: QueueCalls = {
     add: (data, { name, deduplication, ...rest }: JobOptions) => {
-      const stretched = deduplication && { deduplication: { ...deduplication, ttl: deduplication.ttl * TTL_SCALE } }
+      const ttl = deduplication?.ttl === undefined ? {} : { ttl: deduplication.ttl * TTL_SCALE }
+      const stretched = deduplication && { deduplication: { ...deduplication, ...ttl } }
       return this.queue.add(name!, data, { ...rest, ...stretched })
     },
     upsertJobScheduler: (...args) => this.queue.upsertJobScheduler(...args),
     remove: (id) => this.queue.remove(id),
+    getJobState: async (id) => {
+      const [state, job] = await Promise.all([this.queue.getJobState(id), this.queue.getJob(id)])
+      // Without a worker, BullMQ leaves a job delayed when it is due.
+      const isDue = state === 'delayed' && job!.attemptsMade === 0 && job!.timestamp + job!.delay <= this.#nowMs
+      return isDue ? 'waiting' : state
+    },
     removeJobScheduler: (id) => this.queue.removeJobScheduler(id),
     removeDeduplicationKey: (id) => this.queue.removeDeduplicationKey(id),
     getJobSchedulers: (...range) => this.queue.getJobSchedulers(...range),
@@ -154,8 +161,10 @@ export class BullMqSide {
       }
     }
     mock.timers.setTime((this.#nowMs = untilMs))
-    for (const key of await redis.keys(`${this.#prefix}:de:*`))
-      await redis.pexpire(key, (await redis.pttl(key)) - passedMs * TTL_SCALE)
+    for (const key of await redis.keys(`${this.#prefix}:de:*`)) {
+      const leftMs = await redis.pttl(key)
+      if (leftMs >= 0) await redis.pexpire(key, leftMs - passedMs * TTL_SCALE)
+    }
   }
 
   async close(): Promise<void> {

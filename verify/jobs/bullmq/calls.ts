@@ -33,7 +33,7 @@ export type Call =
       readonly failures?: number
     }
   /** A number stands for the id that the `add` of that step has returned. */
-  | { readonly kind: 'remove'; readonly id: string | number }
+  | { readonly kind: 'remove' | 'getJobState'; readonly id: string | number }
   | { readonly kind: 'removeJobScheduler' | 'removeDeduplicationKey'; readonly id: string }
   | { readonly kind: 'getJobSchedulers'; readonly range: readonly [start?: number, end?: number, ascending?: boolean] }
   | { readonly kind: 'startWorker' | 'stopWorker' }
@@ -61,7 +61,14 @@ export function repeatOptionsOf({ startIn, endIn, ...rest }: Repeat, nowMs: numb
 
 export function sequenceOf(chance: Prng): Step[] {
   // A sequence that stays with one subject makes its calls meet more often.
-  const subjects = chance.pick([[jobCall], [schedulerCall], [repeatCall], [jobCall, schedulerCall, repeatCall]])
+  const subjects = chance.pick([
+    [jobCall],
+    [uniqueCall],
+    [uniqueCall, jobCall],
+    [schedulerCall],
+    [repeatCall],
+    [jobCall, schedulerCall, repeatCall],
+  ])
   const steps: Step[] = []
   let hasWorker = false
   while (steps.length < STEPS_MAX) {
@@ -110,6 +117,23 @@ function jobCall(chance: Prng, before: readonly Step[]): Call {
     ...(chance.chance(0.45) && { deduplication: { id: chance.pick(IDS), ttl: seconds(chance, 9) } }),
   }
   return { kind: 'add', failures, options }
+}
+
+/** Ids that stay taken until their job has finished, and the states of jobs. */
+function uniqueCall(chance: Prng, before: readonly Step[]): Call {
+  const adds = before.flatMap(({ call }, i) => (call.kind === 'add' ? [i] : []))
+  const id = adds.length > 0 && chance.chance(0.7) ? chance.pick(adds.slice(-3)) : chance.pick(IDS)
+  if (chance.chance(0.35)) return { kind: 'getJobState', id }
+  if (chance.chance(0.1)) return { kind: 'remove', id }
+  if (chance.chance(0.06)) return { kind: 'removeDeduplicationKey', id: 'd' }
+  const options = {
+    name: 'sync',
+    ...retryOptions(chance),
+    ...(chance.chance(0.35) && { delay: seconds(chance, 4) }),
+    ...(chance.chance(0.4) && { jobId: chance.pick(IDS) }),
+    ...(chance.chance(0.65) && { deduplication: { id: chance.pick(['d', 'd', 'd', 'e']) } }),
+  }
+  return { kind: 'add', failures: chance.pick([0, 0, 1, 9, -1]), options }
 }
 
 function repeatOf(chance: Prng): Repeat {

@@ -42,11 +42,11 @@ async function occurrencesOf(call: Call, { queue }: BullMqSide): Promise<(Stored
 
 export const LISTED: readonly ListedDifference[] = [
   {
-    inManual: 'A `jobId` is free again once its job is due',
-    applies: async (call, { queue, nowMs }) =>
+    inManual: 'A `jobId` is free again once its job has finished',
+    applies: async (call, { queue }) =>
       call.kind === 'add' &&
       call.repeat === undefined &&
-      isDue(await queue.getJob(call.options.jobId ?? 'none'), nowMs),
+      (await queue.getJob(call.options.jobId ?? 'none'))?.finishedOn !== undefined,
     example: [START, after(0, add({ jobId: 'a', delay: 1000 })), after(2, add({ jobId: 'a', delay: 1000 }))],
   },
   {
@@ -58,7 +58,7 @@ export const LISTED: readonly ListedDifference[] = [
   {
     inManual: "The `id` of a duplicate is not the original's",
     applies: (call, { observer }, before) => {
-      if (call.kind !== 'remove' || typeof call.id !== 'number') return false
+      if ((call.kind !== 'remove' && call.kind !== 'getJobState') || typeof call.id !== 'number') return false
       const [step, added] = [call.id, before[call.id]]
       if (added?.kind !== 'add') return false
       const { jobId, deduplication } = added.options
@@ -73,6 +73,20 @@ export const LISTED: readonly ListedDifference[] = [
       ...[0, 1].map(() => after(0, add({ delay: 2000, deduplication: { id: 'a', ttl: 5000 } }))),
       after(0, { kind: 'remove', id: 2 }),
     ],
+  },
+  {
+    inManual: 'it finds the newest immediate job of a deduplication id',
+    applies: (call, { observer }, before) => {
+      if (call.kind !== 'getJobState' && call.kind !== 'remove') return false
+      const idAt = (one: Call | undefined): string | undefined =>
+        one?.kind === 'add'
+          ? (one.options.jobId ?? (one.options.delay ? undefined : one.options.deduplication?.id))
+          : undefined
+      const id = typeof call.id === 'string' ? call.id : idAt(before[call.id])
+      const others = before.flatMap((one, step) => (id !== undefined && idAt(one) === id ? [observer.idOf(step)] : []))
+      return others.some((other) => other !== observer.idOf(call.id))
+    },
+    example: [after(0, add({ deduplication: { id: 'a' } })), after(0, { kind: 'getJobState', id: 'a' })],
   },
   {
     inManual: 'A debounce has no window',

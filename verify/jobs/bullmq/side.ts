@@ -20,6 +20,7 @@ export interface QueueCalls {
   add(data: JobData, options: JobOptions): Promise<{ readonly id: string } | undefined>
   upsertJobScheduler(id: string, repeat: RepeatOptions, template: JobTemplate<JobData>): Promise<unknown>
   remove(id: string): Promise<unknown>
+  getJobState(id: string): Promise<string>
   removeJobScheduler(id: string): Promise<boolean>
   removeDeduplicationKey(id: string): Promise<unknown>
   getJobSchedulers(start?: number, end?: number, ascending?: boolean): Promise<JobScheduler<JobData>[]>
@@ -81,6 +82,8 @@ export class Observer {
       case 'removeDeduplicationKey':
         await queue[call.kind](this.idOf(call.id))
         return undefined
+      case 'getJobState':
+        return queue.getJobState(this.idOf(call.id))
       case 'removeJobScheduler':
         return queue.removeJobScheduler(call.id)
       case 'getJobSchedulers': {

@@ -30,12 +30,18 @@ import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
 import { LEARNER_PROGRESS_RPC } from '../../../src/replication/catch-up/learner-progress.ts'
 import { VERIFY_TIERED_RANGE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
-import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC, SCHEDULE_STATUS_RPC } from '../../../src/schedule/schedule-rpc.ts'
+import {
+  SCHEDULE_COPY_ONCE_RPC,
+  SCHEDULE_COPY_RPC,
+  SCHEDULE_FIND_COPIES_RPC,
+  SCHEDULE_STATUS_RPC,
+} from '../../../src/schedule/schedule-rpc.ts'
 import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/metadata/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from '../../../src/share/leader-rpc.ts'
 import { FORWARD_ACKNOWLEDGEMENTS_RPC, HAND_OVER_RPC, LIST_JOBS_RPC } from '../../../src/share/queue-rpc.ts'
+import { JOB_PROGRESS_RPC } from '../../../src/share/job-progress.ts'
 import { WAITING_COPIES_RPC } from '../../../src/share/waiting-copies.ts'
 import {
   ACKNOWLEDGE_RPC,
@@ -402,6 +408,16 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     WAITING_COPIES_RPC,
     { topicId: sharePartition.topicId, partition: 2, copies: [{ offset: 7, id: Uint8Array.of(1, 2), dueMs: 2 ** 41 }] },
     { areWaiting: [true] },
+  ),
+  exchange(
+    JOB_PROGRESS_RPC,
+    { ...sharePartition, orAnyGroup: true, jobs: [{ offset: 7, id: Uint8Array.of(1, 2), dueMs: 2 ** 41 }] },
+    { progress: ['waiting', 'active', 'delayed', 'failed', 'finished', 'gone'] },
+  ),
+  exchange(
+    SCHEDULE_FIND_COPIES_RPC,
+    { topicId: sharePartition.topicId, partition: 2, batch: Uint8Array.of(1), search: { fromOffset: 7, sinceMs: 9 } },
+    { errorCode: 0, errorMessage: null, baseOffset: -1, searched: null },
   ),
   exchange(SCHEDULE_STATUS_RPC, null, { nowMs: 1_801_396_800_000, isFull: true }),
   exchange(

@@ -88,6 +88,8 @@ export const problemMeanings = {
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
   'job-lost': 'A schedule was ended without its copy, or was neither delivered nor pending.',
   'job-repeated': 'An occurrence or a deduplicated schedule had two copies, or a window had two schedules.',
+  'job-not-unique': 'A job was added while an earlier one with its unique id was unfinished.',
+  'job-dropped': 'A job was dropped although no job with its unique id was unfinished.',
   'job-early': 'A schedule was delivered before its due time.',
   'job-withdrawn':
     'A schedule was delivered or kept although it was aborted, or replaced or cancelled before its due time.',

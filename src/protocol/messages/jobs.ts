@@ -1,0 +1,40 @@
+// Chronik's own APIs that tell a single job's progress in a share group.
+
+import { defineApi } from '../message.ts'
+import { array, bytes, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+
+const STATUS = [
+  field('throttleTimeMs', int32, { default: 0 }),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string)),
+] as const
+
+/** To the leader of a schedule topic's partition. */
+export const findScheduledJobsApi = defineApi({
+  name: 'FindScheduledJobs',
+  versions: [0, 0],
+  request: struct([
+    field('topic', string),
+    field('partition', int32),
+    field('groupId', string),
+    /** Finds the pending schedule with this key, and the job that holds it as its job id. */
+    field('key', bytes),
+    /** Finds the job that holds this deduplication id. */
+    field('deduplicationId', bytes),
+  ]),
+  /** Each job with the key of its schedule. */
+  response: struct([...STATUS, field('jobs', array(struct([field('key', bytes), field('progress', string)])))]),
+})
+
+/** To any node. */
+export const describeJobApi = defineApi({
+  name: 'DescribeJob',
+  versions: [0, 0],
+  request: struct([
+    field('topic', string),
+    field('partition', int32),
+    field('groupId', string),
+    field('offset', int64),
+  ]),
+  response: struct([...STATUS, field('progress', string)]),
+})

@@ -1,0 +1,210 @@
+// Ids that stay unique until their job has finished, and a job's state by its id, against simulated nodes.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { deleteTopic } from '../../../src/client/admin/topics.ts'
+import { UnrecoverableError } from '../../../src/queue/errors.ts'
+import { FINISHED_JOBS_SEARCHED_MAX } from '../../../src/queue/job-state.ts'
+import type { Job, JobOptions, QueueOptions } from '../../../src/queue/types.ts'
+import { readCopies } from '../../../src/server/testing/schedules.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { App, CONFIG, numbers } from './app.ts'
+
+const ONCE = { deduplication: { id: 'a' } }
+const config = { ...CONFIG, 'transaction.state.log.num.partitions': '1' }
+let shared: Promise<App> | undefined
+
+async function open(name: string, options: Partial<QueueOptions> = {}) {
+  const app = await (shared ??= SimCluster.start({ nodes: 1, config }).then((cluster) => new App(cluster)))
+  const queue = app.queue(name, options)
+  return {
+    app,
+    queue,
+    add: (data: string, given?: JobOptions) => app.settle(queue.add(data, given)),
+    stateOf: (id: string) => app.settle(queue.getJobState(id)),
+    configure: (configs: Record<string, string | null>) =>
+      app.settle(alterConfig(app.admin, { type: 'topic', name: `${name}-scheduled` }, configs)),
+    async stored(): Promise<string> {
+      await app.cluster.pass(100)
+      return (await app.settle(readCopies(app.admin, name))).map(({ value }) => JSON.parse(value)).join(' ')
+    },
+  }
+}
+
+test('an id is taken while its job waits, runs or awaits a retry, and is free in the event of its end', async () => {
+  for (const [name, options] of Object.entries({ deduplicated: ONCE, named: { jobId: 'a' } })) {
+    const { app, queue, add, stateOf, stored } = await open(name)
+    assert.equal(await stateOf('a'), 'unknown')
+    const added = await app.settle(
+      Promise.all(['first', 'x'].map((data) => queue.add(data, { ...options, backoff: 3000 }))),
+    )
+    const states: string[] = []
+    const addDuplicate = async () => states.push(await add('x', options).then(() => stateOf(added[0]!.id)))
+    await app.cluster.pass(5000)
+    await addDuplicate()
+    const worker = app.worker(name, async ({ data, attemptsMade }: Job) => {
+      app.events.push(`began ${data}`)
+      await app.sleep(1000)
+      if (data === 'second') throw new UnrecoverableError('never')
+      if (data === 'first' && attemptsMade === 0) throw new Error('again')
+    })
+    worker.once('completed', () => void queue.add('second', options))
+    for (const event of [/^began first/, /^retried first/]) await app.until(event).then(addDuplicate)
+    await app.until(/^dead second/)
+    states.push(await stateOf('a'))
+    await add('third', options)
+    await app.until(/^completed third/)
+    states.push(await stateOf('a'))
+    assert.deepEqual(states, ['waiting', 'active', 'delayed', 'failed', 'completed'])
+    assert.equal(await stored(), 'first second third')
+    await app.settle(worker.close())
+    assert.equal(await app.settle(queue.retryJobs()), 1)
+    assert.equal(await stateOf('a'), 'waiting')
+    await app.settle(queue.close())
+  }
+})
+
+test('a delayed job holds its ids until it is removed, and a dropped job takes none', async () => {
+  const { app, queue, add, stateOf, stored } = await open('delayed', { compatibility: 'bullmq' })
+  const both = { ...ONCE, jobId: 'j', delay: 100_000 }
+  await add('removed', both)
+  await app.cluster.pass(3000)
+  for (const options of [ONCE, { jobId: 'j' }, { ...ONCE, jobId: 'k' }, { deduplication: { id: 'a', ttl: 5 } }])
+    await add('x', options)
+  await add('k', { jobId: 'k' })
+  assert.deepEqual([await stateOf('j'), await stateOf('a')], ['delayed', 'unknown'])
+  // These share a batch.
+  await app.settle(Promise.all([queue.remove('j'), queue.add('x', both), queue.remove('j'), queue.add('late', both)]))
+  await app.cluster.pass(100_000)
+  for (const options of [ONCE, { jobId: 'j' }]) await add('x', options)
+  await app.settle(queue.removeDeduplicationKey('a'))
+  await add('freed', ONCE)
+  assert.equal(await stored(), 'k late freed')
+  await app.settle(queue.close())
+})
+
+test('a job that is removed during its delivery either never runs, or keeps its id', async () => {
+  const { app, queue, add, stored } = await open('raced', { compatibility: 'bullmq' })
+  await add('never', { delay: 1e9 })
+  for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
+    const jobId = `${waitMs}`
+    const race = async () => {
+      await app.sleep(waitMs)
+      await queue.remove(jobId)
+      await queue.add(jobId, { jobId })
+    }
+    await app.settle(Promise.all([queue.add(jobId, { jobId, delay: 20 }), race()]))
+  }
+  const values = (await stored()).split(' ')
+  assert.deepEqual([values.length, new Set(values).size], [40, 40])
+  await app.settle(queue.close())
+})
+
+test('by default, a delayed jobId replaces its job as before, and keeps out an immediate one, which a scheduler does not', async () => {
+  const { app, queue, add, stateOf, stored } = await open('replaced')
+  for (const data of ['x', 'replacement']) await add(data, { jobId: 'j', delay: 2000 })
+  await add('x', { jobId: 'j' })
+  await app.settle(queue.upsertJobScheduler('s', { pattern: '0 0 29 2 *' }))
+  await add('beside', { jobId: 's' })
+  assert.equal(await stateOf('j'), 'delayed')
+  await app.cluster.pass(2000)
+  assert.deepEqual([await stored(), await stateOf('j')], ['beside replacement', 'waiting'])
+  await app.settle(queue.close())
+})
+
+test("the Queue's group frees an id, or any group if that one does not read the queue", async () => {
+  const { app, queue, add, stored } = await open('groups')
+  const runOnce = async (group: string, count: number): Promise<void> => {
+    const worker = app.worker('groups', () => undefined, { group })
+    await app.until(/^completed/, count)
+    await app.settle(worker.close())
+  }
+  await add('first', ONCE)
+  await runOnce('abandoned', 1)
+  await add('second', ONCE)
+  await runOnce('other', 2)
+  await add('third', ONCE)
+  await runOnce('groups', 3)
+  await add('fourth', ONCE)
+  await runOnce('other', 2)
+  await add('x', ONCE)
+  assert.equal(await stored(), 'first second third fourth')
+  await app.settle(queue.close())
+})
+
+test('an id stays taken in a paused topic and across a restart, and is free once its topic is deleted', async () => {
+  const { app, queue, add, stateOf, stored, configure } = await open('paused')
+  await add('first', ONCE)
+  await configure({ 'chronik.schedule.paused': 'true' })
+  await app.cluster.pass(1500)
+  await add('held', { jobId: 'j' })
+  await app.cluster.stop(1)
+  await app.cluster.boot(1)
+  for (const options of [ONCE, { jobId: 'j' }]) await add('x', options)
+  assert.deepEqual([await stored(), await stateOf('j')], ['first', 'waiting'])
+  await app.settle(deleteTopic(app.admin, 'paused'))
+  await app.add('paused', 'other')
+  await add('again', ONCE)
+  await configure({ 'chronik.schedule.paused': null })
+  await app.cluster.pass(1500)
+  assert.equal(await stored(), 'other held again')
+  await app.settle(queue.close())
+})
+
+test('ids count towards the limit of windows until their jobs have finished', async () => {
+  const { app, queue, add, configure } = await open('limited')
+  await add('0', { jobId: '0' })
+  await configure({ 'chronik.schedule.pending.max': '3' })
+  for (const id of ['1', '2', '2']) await app.cluster.pass(100).then(() => add(id, { jobId: id }))
+  await app.cluster.pass(5000)
+  await assert.rejects(add('3', { jobId: '3' }), { code: 'refused', message: /more than 3 .* unique ids/ })
+  const worker = app.worker('limited', () => undefined)
+  await app.until(/^completed/, 3)
+  await app.cluster.pass(15_000)
+  await app.settle(Promise.all(['3', '4', '5'].map((id) => queue.add(id, { jobId: id }))))
+  await app.until(/^completed/, 6)
+  await app.settle(Promise.all([worker.close(), queue.close()]))
+})
+
+test('a job without a unique id has a state too, and none is called completed without proof', async () => {
+  const { app, queue, add, stateOf } = await open('states')
+  const jobs = [
+    await add('good'),
+    await add('bad'),
+    await add('bad', { delay: 1000 }),
+    await add('good', { delay: 1000 }),
+  ]
+  const states = async () => (await app.settle(Promise.all(jobs.map(({ id }) => queue.getJobState(id))))).join(' ')
+  assert.equal(await states(), 'waiting waiting delayed delayed')
+  const handler = ({ data }: Job) => (data === 'bad' ? Promise.reject(new UnrecoverableError('bad')) : undefined)
+  const worker = app.worker('states', handler, { concurrency: 2000 })
+  await app.until(/^(completed|dead)/, 4)
+  assert.equal(await states(), 'completed failed failed completed')
+  assert.deepEqual([await stateOf('0:99'), await stateOf('7:0')], ['unknown', 'unknown'])
+  await app.add('states', ...numbers(FINISHED_JOBS_SEARCHED_MAX - 2))
+  await app.cluster.until('all have run', () => app.events.length >= FINISHED_JOBS_SEARCHED_MAX + 2, 60_000)
+  assert.equal(await states(), 'completed failed failed completed')
+  await app.add('states', 1, 2)
+  await app.cluster.pass(1000)
+  assert.equal(await states(), 'completed failed failed unknown')
+  await app.settle(worker.close())
+  await app.settle(deleteTopic(app.admin, 'dlq.states'))
+  assert.equal(await states(), 'unknown unknown unknown unknown')
+  await app.settle(queue.close())
+})
+
+test('an older cluster refuses the calls with advice', async () => {
+  const cluster = SimCluster.off({ nodes: 1, config })
+  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.JOB_RULES })
+  await cluster.boot(1)
+  const app = new App(cluster)
+  const queue = app.queue('q')
+  for (const call of [() => queue.add(1, ONCE), () => queue.add(1, { jobId: 'a' }), () => queue.getJobState('a')])
+    await assert.rejects(app.settle<unknown>(call()), {
+      code: 'unsupported',
+      message: /25: .*"chronik cluster upgrade"/,
+    })
+  await app.settle(queue.close())
+})
