@@ -12,7 +12,7 @@ import { scheduleHeader } from './schedule-headers.ts'
 
 type Headers = Readonly<Record<string, string | number>>
 
-const EMPTY = { newestOf: () => undefined, isTentative: () => false }
+const EMPTY = { newestOf: () => undefined, isTentative: () => false, repeats: () => false }
 const config = {
   'chronik.schedule.delay.max.ms': 1_000_000,
   'max.message.bytes': 1000,
