@@ -1,5 +1,6 @@
 // Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
 
+import { topicLimitsOf } from '../base/config/limit-configs.ts'
 import { queueTopicSettingsOf, shareConfigsOf } from '../base/config/queue-configs.ts'
 import { QUEUE_DEAD_LETTER_TOPIC_CONFIGS } from '../base/features/queue-terms.ts'
 import { FeatureLevel } from '../base/format-level.ts'
@@ -79,6 +80,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       return shareConfigsOf(controller.groupConfigs(groupId), isSet, describe(topicsById.get(topicId)))
     },
     hasQueueFormats: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUES,
+    hasQueueLimits: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUE_LIMITS,
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),
     createStateTopic: whileControllerKnown<ShareErrorStatus>(
@@ -123,6 +125,7 @@ function shareTopicOf(controller: Services['controller'], topic: TopicImage): Sh
     replicationFactor: topic.partitions[0]?.replicas.length ?? -1,
     acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
     batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
+    limits: topicLimitsOf(configs),
     queue: queueTopicSettingsOf(
       topic.name,
       configs,

@@ -10,6 +10,7 @@ import { configDefinitionOf, dynamicBrokerConfigProblem, validateBrokerConfigs }
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
 import { ICEBERG_TABLES_MAX } from '../base/features/iceberg-table.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import { isLimitConfig } from '../base/features/queue-limits.ts'
 import { DEAD_LETTER_TOPICS_CONFIG, FORMER_SOURCES_CONFIG } from '../base/features/queue-terms.ts'
 import { isLinked, linkedTopicReadOnlyMessage } from '../base/features/topic-link.ts'
 import { json } from '../protocol/json.ts'
@@ -70,9 +71,9 @@ const BY_RESOURCE = {
   }),
   weightOf: ({ configs }: NamedResource) => 1 + configs.length,
   keyOf: resourceKey,
-  // Partition leaders decide DeleteRecords by their own metadata.
+  // Partition leaders decide DeleteRecords, and whether a queue has limits, by their own metadata.
   waitsForAllNodes: ([resources]: readonly [readonly NamedResource[], unknown?]) =>
-    resources.some(({ configs }) => configs.some(({ name }) => name === PROTECTION_CONFIG)),
+    resources.some(({ configs }) => configs.some(({ name }) => name === PROTECTION_CONFIG || isLimitConfig(name))),
 }
 
 export const configCommands = {

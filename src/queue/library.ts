@@ -39,6 +39,7 @@ export type {
   QueueOptions,
   QueueSaslOptions,
   QueueTlsOptions,
+  RateLimitOptions,
   RepeatOptions,
   WorkerCloseOptions,
   WorkerOptions,

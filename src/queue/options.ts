@@ -9,6 +9,7 @@ import {
 } from '../base/arguments.ts'
 import { messageOfError } from '../base/error-text.ts'
 import { parseAddresses } from '../base/parse-options.ts'
+import type { RateLimit } from '../base/features/queue-limits.ts'
 import {
   JOB_ATTEMPTS_MAX,
   JOB_BACKOFF_MS_MAX,
@@ -21,6 +22,7 @@ import { type ClientLogin, LOGIN_MECHANISMS } from '../client/login.ts'
 import { certificatesIn } from '../env/certificates.ts'
 import type { NetAddress } from '../env/network.ts'
 import type { ConnectTls } from '../env/tls.ts'
+import { limiterArgument } from './limits.ts'
 import type { JobEncoding } from './types.ts'
 
 export interface CommonQueueSettings {
@@ -48,6 +50,7 @@ export interface AttemptSettings {
 export interface WorkerSettings extends CommonQueueSettings {
   readonly group: string
   readonly concurrency: number
+  readonly limiter: RateLimit | undefined
   readonly attempts: number | undefined
   /** A number doubles up to the maximum of the group or the queue. */
   readonly backoff: number | JobBackoff | undefined
@@ -66,6 +69,7 @@ const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ['removeOnFail', 'failed jobs are in the dead-letter topic, which has its own retention.ms'],
   ['lockDuration', "set the group's share.record.lock.duration.ms"],
   ['priority', 'jobs have no priorities; use a queue for each'],
+  ['limiter', 'it is an option of Worker; a Queue has setGlobalRateLimit'],
   ['cron', 'use pattern'],
   ['debounce', 'use deduplication'],
 ])
@@ -109,7 +113,7 @@ function backoffOf(value: unknown): JobBackoff | undefined {
 }
 
 export function workerSettingsOf(name: unknown, options: unknown): WorkerSettings {
-  const known = [...COMMON, 'group', 'concurrency', 'attempts', 'backoff', 'jobTimeout', 'deadLetterTopic']
+  const known = [...COMMON, 'group', 'concurrency', 'limiter', 'attempts', 'backoff', 'jobTimeout', 'deadLetterTopic']
   const fields = optionsArgument('the options of Worker', options, known)
   const common = commonSettingsOf(name, fields)
   const { group = common.topic, deadLetterTopic: letters } = fields
@@ -119,6 +123,7 @@ export function workerSettingsOf(name: unknown, options: unknown): WorkerSetting
     ...common,
     group: textArgument('group', group),
     concurrency: optionalIntegerArgument('concurrency', fields['concurrency'], 1) ?? 1,
+    limiter: limiterArgument(fields['limiter']),
     attempts: optionalIntegerArgument('attempts', attempts, 1, JOB_ATTEMPTS_MAX),
     backoff: typeof backoff === 'number' ? integerArgument('backoff', backoff, 0, DAY_MS) : backoffOf(backoff),
     jobTimeoutMs: optionalIntegerArgument('jobTimeout', fields['jobTimeout'], 1, JOB_TIMEOUT_MS_MAX),

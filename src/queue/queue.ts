@@ -29,6 +29,7 @@ import {
 } from './job-record.ts'
 import { findJobSchedulers } from './job-schedulers.ts'
 import { findJobState } from './job-state.ts'
+import { QueueLimits } from './limits.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { ensureJobTopic, ensureScheduledJobTopic, type JobTopic, unsupportedFeatureProblem } from './topic-setup.ts'
@@ -41,6 +42,7 @@ import type {
   JobTemplate,
   QueueEventMap,
   QueueOptions,
+  RateLimitOptions,
   RepeatOptions,
 } from './types.ts'
 
@@ -69,6 +71,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #env: QueueEnv
   readonly #settings: QueueSettings
   readonly #cluster: Cluster
+  readonly #limits: QueueLimits
   readonly #drained = new Condition()
   readonly #warnings = new Set<string>()
   /** Keeps a batch within the leader's limit on cron patterns. */
@@ -90,6 +93,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     this.#env = env
     this.#settings = queueSettingsOf(name, options)
     this.#cluster = new Cluster(env, this.#settings.connection)
+    this.#limits = new QueueLimits(this.#cluster, name, () => this.waitUntilReady())
     this.name = name
   }
 
@@ -254,6 +258,32 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return deleteFinishedJobs(context, this.name, Math.max(0, beforeMs)).catch((error: unknown) => {
       throw toQueueError(error)
     })
+  }
+
+  /** Lets each group run at most this many jobs at once, over all its workers. The limit is stored with the queue's topic. */
+  setGlobalConcurrency(concurrency: number): Promise<void> {
+    return this.#limits.setConcurrency(concurrency)
+  }
+
+  getGlobalConcurrency(): Promise<number | null> {
+    return this.#limits.concurrency()
+  }
+
+  removeGlobalConcurrency(): Promise<void> {
+    return this.#limits.removeConcurrency()
+  }
+
+  /** Lets each group start at most `max` jobs in any `duration`, over all its workers. The limit is stored with the queue's topic. */
+  setGlobalRateLimit(max: number, duration: number): Promise<void> {
+    return this.#limits.setRate(max, duration)
+  }
+
+  getGlobalRateLimit(): Promise<RateLimitOptions | null> {
+    return this.#limits.rate()
+  }
+
+  removeGlobalRateLimit(): Promise<void> {
+    return this.#limits.removeRate()
   }
 
   /** Connects, and creates the queue's topic if necessary. The first `add` does that too. */

@@ -181,11 +181,19 @@ export type JobHandler<Data = unknown, Result = unknown> = (
   signal: AbortSignal,
 ) => Result | Promise<Result>
 
+/** At most `max` jobs start in any `duration`, which is at most 30 days. */
+export interface RateLimitOptions {
+  readonly max: number
+  readonly duration: number
+}
+
 export interface WorkerOptions extends CommonQueueOptions {
   /** The share group. Each job goes to one worker of every group. Default: the queue's name. */
   readonly group?: string | undefined
   /** How many jobs run at once. Default: 1. */
   readonly concurrency?: number | undefined
+  /** A rate limit for all workers of the group that have this option, together. Chronik only. */
+  readonly limiter?: RateLimitOptions | undefined
   /** For jobs without their own. Default: the queue's, which is 5. */
   readonly attempts?: number | undefined
   /** For jobs without their own. A number doubles with each failure, up to a minute. Chronik only. Default: the queue's, which is 500. */

@@ -13,6 +13,7 @@ import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepF
 import { QueueError, toQueueError, UnrecoverableError, withSecurityHint } from './errors.ts'
 import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
 import { errorOf, JobRunner } from './job-runner.ts'
+import { refuseLimitsBelowLevel } from './limits.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
 import { OutageReports } from './outage-reports.ts'
 import type { QueueEnv } from './queue-env.ts'
@@ -104,7 +105,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       () => (this.#setup = this.#setUp()),
     )
     if (signal.aborted) return
-    const { topic, group, concurrency } = this.#settings
+    const { topic, group, concurrency, limiter } = this.#settings
     const outages = new OutageReports(this.#env.clock)
     let failedPolls = 0
     this.#loop = new ShareWorkLoop(this.#cluster, {
@@ -115,7 +116,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       recordsMax: Infinity,
       renewLocks: rules.mayRenew,
       mayDefer: true,
-      retries: rules.retries,
+      terms: { ...rules.retries, ...(limiter && { limiterMax: limiter.max, limiterDurationMs: limiter.durationMs }) },
       run: (task) => {
         failedPolls = 0
         return this.#runJob(task, rules)
@@ -153,6 +154,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
     try {
       const topic = await ensureJobTopic(context, this.#settings, 'Read')
+      if (this.#settings.limiter !== undefined) refuseLimitsBelowLevel('limiter', topic.level)
       return await prepareWorkerGroup(context, this.#settings, topic)
     } catch (error) {
       throw withSecurityHint(toQueueError(error), this.#settings.connection)

@@ -3,6 +3,7 @@
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { deadLetterTopicOfQueue } from '../base/config/queue-configs.ts'
+import { isLimitConfig } from '../base/features/queue-limits.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { AclBinding } from '../security/acl-binding.ts'
 import { isSubnetAcl } from '../security/subnet-acls.ts'
@@ -64,6 +65,9 @@ export async function restoreLevelRequirements(
     ...topics
       .filter(({ name, configs }) => deadLetterTopicOfQueue(name, configs) !== undefined)
       .map(({ formerName }) => ({ level: FeatureLevel.QUEUES, what: `the jobs of queue ${formerName}` })),
+    ...topics
+      .filter(({ configs }) => Object.keys(configs).some(isLimitConfig))
+      .map(({ formerName }) => ({ level: FeatureLevel.QUEUE_LIMITS, what: `the limits of queue ${formerName}` })),
     ...(groupConfigs === 0 ? [] : [{ level: FeatureLevel.GROUP_CONFIGS, what: 'group configs' }]),
     ...Array.from(shareGroups, (group) => ({
       level: FeatureLevel.SHARE_GROUPS,

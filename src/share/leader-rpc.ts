@@ -43,6 +43,7 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
         // -1 unless the share partition is loaded.
         field('retrying', int64, { tag: 0, default: -1 }),
         field('isFullOfRetries', bool, { tag: 1 }),
+        field('isLimited', bool, { tag: 2 }),
       ]),
     ),
   ),
@@ -70,6 +71,7 @@ interface LedSharePartitions {
         readonly acquiredCount: number
         readonly retryingCount: number
         readonly isFullOfRetries: boolean
+        readonly gate: { readonly isLimiting: boolean } | undefined
         readonly deadLetterError: string | null
       }
     | undefined
@@ -85,6 +87,7 @@ const UNKNOWN: ShareLeaderStats = {
   deadLetterError: null,
   retrying: -1,
   isFullOfRetries: false,
+  isLimited: false,
 }
 const NO_LEADER: ShareErrorStatus = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
@@ -159,6 +162,7 @@ export class ShareLeaderRpc {
     return {
       retrying: ofQueue?.retryingCount ?? -1,
       isFullOfRetries: ofQueue?.isFullOfRetries === true,
+      isLimited: loaded?.gate?.isLimiting === true,
       skipped,
       logStartOffset: source.logStartOffset,
       endOffset: source.endOffset(false),

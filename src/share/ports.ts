@@ -2,6 +2,7 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
+import type { TopicLimits } from '../base/config/limit-configs.ts'
 import type { QueueTopicSettings, ShareConfigs } from '../base/config/queue-configs.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { PeerBuild } from '../peers/define-rpc.ts'
@@ -77,6 +78,7 @@ export interface ShareTopic {
   readonly replicationFactor: number
   /** Undefined unless the topic is a queue. */
   readonly queue: QueueTopicSettings | undefined
+  readonly limits: TopicLimits | undefined
 }
 
 export interface ShareCluster {
@@ -92,6 +94,8 @@ export interface ShareCluster {
   shareConfigs(id: Pick<SharePartitionId, 'groupId' | 'topicId'>): ShareConfigs
   /** Whether `FeatureLevel.QUEUES` is active. */
   hasQueueFormats(): boolean
+  /** Whether `FeatureLevel.QUEUE_LIMITS` is active. */
+  hasQueueLimits(): boolean
   topicById(topicId: string): ShareTopic | undefined
   topicByName(name: string): ShareTopic | undefined
   /** `__share_group_state`; undefined until it is created. */

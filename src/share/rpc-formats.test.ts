@@ -10,7 +10,7 @@ import { NO_COPIED_STATE } from '../protocol/share-state-port.ts'
 import { SHARE_PAUSE_RPC } from './fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from './leader-rpc.ts'
 import { ACKNOWLEDGE_RPC } from './receipts/receipt-rpc.ts'
-import { SHARE_STATE_RPC, StateCommandKind } from './state/state-commands.ts'
+import { newStateCommand, SHARE_STATE_RPC, StateCommandKind } from './state/state-commands.ts'
 
 const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const id = { groupId: 'workers', ...partition }
@@ -26,6 +26,7 @@ const state = {
   locks: [],
   shareState: NO_COPIED_STATE,
 }
+const noPermits = { permitRequest: null }
 
 function sample<Value, Context>(body: RpcBody<Value, Context>, value: NoInfer<Value>) {
   const hex = Buffer.from(body.encode(value)).toString('hex')
@@ -38,12 +39,13 @@ test('the RPC formats of feature level 10 are unchanged', () => {
     sample(SHARE_STATE_RPC.request, {
       commands: Object.values(StateCommandKind)
         .slice(0, 6)
-        .map((kind) => ({ kind, shard: 6, ...id, ...state, eraStarts })),
+        .map((kind) => ({ kind, shard: 6, ...id, ...state, eraStarts, ...noPermits })),
     }),
     sample(SHARE_STATE_RPC.response, {
       results: [
         {
           errorCode: 15,
+          grant: null,
           states: [
             {
               ...partition,
@@ -74,6 +76,7 @@ test('the RPC formats of feature level 10 are unchanged', () => {
           deadLetterError: 'missing',
           retrying: -1,
           isFullOfRetries: false,
+          isLimited: false,
         },
       ],
     }),
@@ -110,13 +113,43 @@ test('the fields that feature level 22 adds to these RPCs are unchanged', () => 
   const figures = { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: null }
   const receipt = { ...partition, offset: 1, leaderEpoch: 2, holder: 'h', type: 2 }
   checkFixture('share-queue-fields', [
-    sample(SHARE_STATE_RPC.request, { commands: kinds.map((kind) => ({ kind, shard: 6, ...more, eraStarts: [] })) }),
-    sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report] }] }),
+    sample(SHARE_STATE_RPC.request, {
+      commands: kinds.map((kind) => ({ kind, shard: 6, ...more, eraStarts: [], ...noPermits })),
+    }),
+    sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report], grant: null }] }),
     sample(SHARE_PARTITION_RPC.response, {
       appended: [],
-      described: [{ ...figures, retrying: 4, isFullOfRetries: true }],
+      described: [{ ...figures, retrying: 4, isFullOfRetries: true, isLimited: false }],
     }),
     sample(ACKNOWLEDGE_RPC.request, { groupId: 'g', records: [{ ...receipt, error: 'e', isUnattempted: true }] }),
+  ])
+})
+
+test('the fields that limits add to these RPCs at feature level 25 are unchanged', () => {
+  const permitRequest = {
+    partition: 1,
+    leaderEpoch: 2,
+    gate: 3,
+    sequence: 4,
+    used: 5,
+    running: 6,
+    inherited: 7,
+    wanted: 8,
+    concurrency: 9,
+    lockMs: 10,
+    rate: { max: 11, durationMs: 12 },
+    limiter: { max: 13, durationMs: 14 },
+  }
+  const figures = { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: null, retrying: 4 }
+  checkFixture('share-limits', [
+    sample(SHARE_STATE_RPC.request, { commands: [newStateCommand(StateCommandKind.PERMITS, id, { permitRequest })] }),
+    sample(SHARE_STATE_RPC.response, {
+      results: [{ errorCode: 0, states: [], grant: { permits: 1, retryInMs: 2, wake: [3] } }],
+    }),
+    sample(SHARE_PARTITION_RPC.response, {
+      appended: [],
+      described: [{ ...figures, isFullOfRetries: false, isLimited: true }],
+    }),
   ])
 })
 

@@ -71,15 +71,7 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
     },
     sources.cacheBytes,
   )
-  metrics.readEach(
-    'gauge',
-    { name: 'chronik_share_in_flight_records', help: 'Records that consumers of a share group have locked', labels },
-    function* () {
-      for (const { id, source, isLoaded, acquiredCount } of partitions.all()) {
-        if (isLoaded) yield { labels: [id.groupId, source.topic, String(id.partition)], value: acquiredCount }
-      }
-    },
-  )
+  declareLeaderMetrics(metrics, partitions)
   metrics.read(
     'gauge',
     {
@@ -136,6 +128,32 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
     'chronik_share_dead_lettered_records_total',
     'Records of a share group whose dead letter is committed',
     ({ totals }) => totals.deadLettered,
+  )
+}
+
+function declareLeaderMetrics(metrics: Metrics, partitions: ShareMetricSources['partitions']): void {
+  metrics.readEach(
+    'gauge',
+    { name: 'chronik_share_in_flight_records', help: 'Records that consumers of a share group have locked', labels },
+    function* () {
+      for (const { id, source, isLoaded, acquiredCount } of partitions.all()) {
+        if (isLoaded) yield { labels: [id.groupId, source.topic, String(id.partition)], value: acquiredCount }
+      }
+    },
+  )
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_share_limited',
+      help: '1 while a rate or concurrency limit holds back records of a share group',
+      labels,
+    },
+    function* () {
+      for (const { id, source, gate } of partitions.all()) {
+        if (gate !== undefined)
+          yield { labels: [id.groupId, source.topic, String(id.partition)], value: Number(gate.isLimiting) }
+      }
+    },
   )
 }
 

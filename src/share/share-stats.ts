@@ -28,6 +28,8 @@ export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals
   readonly retrying: number
   /** True if no new record is delivered because of them. */
   readonly isFullOfRetries: boolean
+  /** True while a rate or concurrency limit holds records back. */
+  readonly isLimited: boolean
   /** Records locked by consumers. */
   readonly inFlight: number
   readonly awaitingDeadLetter: number
@@ -69,6 +71,7 @@ export function sharePartitionStatsOf(
     shareState,
     retrying: Math.min(lag, leader.retrying >= 0 ? leader.retrying : state.retryingCount),
     isFullOfRetries,
+    isLimited: leader.isLimited,
     partition,
     startOffset,
     leaderEpoch,

@@ -18,6 +18,7 @@ import { ShareRequestHandler } from './fetch/share-requests.ts'
 import { finishedJobsOf } from './finished-jobs.ts'
 import { JobProgressReader } from './job-progress.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
+import { LimitGates } from './limits/limit-gates.ts'
 import type { ShareCluster } from './ports.ts'
 import { QueueRpc } from './queue-rpc.ts'
 import { ReceiptLocks } from './receipts/receipt-locks.ts'
@@ -91,6 +92,13 @@ export class ShareManager {
       cache: this.#cache,
       deadLetters,
       warnings,
+      gates: new LimitGates({
+        env,
+        cluster,
+        client: this.#client,
+        warnings,
+        wake: (id) => this.#partitions.reportLimits(id),
+      }),
       waitingMax: openRetryLimit(env.clock, memory, () => this.#partitions.all()),
       awaitHandOver: (id, leaderEpoch) => this.queues.awaitHandOver(id, leaderEpoch),
     })

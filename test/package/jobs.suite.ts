@@ -100,6 +100,15 @@ test("the guide's example of unique jobs runs each job once", async (t) => {
   assert.equal(await outputOf(start('unique.mjs', code)), 'waiting\nindexing 7\ncompleted\nindexing 7\n')
 })
 
+test("the example of the limits' guide runs", async (t) => {
+  const { bootstrap } = await startServer(t, 'chronik')
+  const guide = readFileSync(join(ROOT, 'docs/guides/job-limits.md'), 'utf8').replaceAll('localhost:9092', bootstrap)
+  const said = await outputOf(start('limits.mjs', /^```js\n([^]*?)^```/m.exec(guide)![1]!))
+  assert.match(said, /^5 { max: 50, duration: 1000 }\n(calling \d\n){3}$/)
+  const shell = /^```sh\n([^]*?)^```/m.exec(guide)![1]!
+  await outputOf(start('limits.sh', `set -euo pipefail\nexport CHRONIK_BOOTSTRAP=${bootstrap}\n${shell}`, 'bash'))
+})
+
 test('in an ESM bundle, handlers that block back to back, or for longer than a request may take, run once', async (t) => {
   const { bootstrap } = await startServer(t, 'chronik', ['group.share.record.lock.duration.ms=15000'])
   const code = `import { stat } from 'node:fs/promises'

@@ -316,6 +316,12 @@ const queues: Row = {
       'Records that consumers have locked.',
       byQueue(`chronik_share_in_flight_records{${ofQueues}}`),
     ),
+    chart(
+      'Limited partitions',
+      'short',
+      'Partitions whose records a rate or concurrency limit holds back.',
+      byQueue(`chronik_share_limited{${ofQueues}}`),
+    ),
     chart('Acknowledgements', 'ops', 'Records acknowledged per second, by type.', {
       expr: `sum by (type) (${rate('chronik_share_acknowledged_records_total')})`,
       legend: '{{type}}',

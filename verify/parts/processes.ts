@@ -257,6 +257,7 @@ const JOB_CHECKS = [
   'verify/jobs/cron-year.ts',
   'verify/jobs/bullmq/main.ts',
   'verify/jobs/nestjs.ts',
+  'verify/jobs/limits.ts',
   'verify/jobs/deduplication-kills.ts --kills 8',
   'verify/jobs/unique-kills.ts --kills 6',
   'bench/job-retries.ts --only restart --seconds 5',

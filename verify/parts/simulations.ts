@@ -89,6 +89,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(10, sim('--mode unique-jobs --bugs --recorded'))],
   },
   {
+    name: 'limits-simulation',
+    what: "a queue's rate and concurrency limits under faults in the simulation",
+    mode: 'limits',
+    seeds: { gate: 15, soak: 500 },
+    budgetSeconds: 20,
+    fixed: [slot(15, sim('--mode limits --bugs'))],
+  },
+  {
     name: 'response-order',
     what: 'the order of responses, and the leaders and epochs that each node reports, under faults in the simulation',
     mode: 'responses',

@@ -8,6 +8,7 @@
 //                 iceberg (writers of Iceberg tables), iceberg-takeover (a table that passes from cluster to cluster),
 //                 schedules (scheduled delivery under clock jumps and compaction), responses (their order, leaders and epochs),
 //                 recovery (an exactly-once pipeline with a backup, a link and Iceberg tables), jobs (queues, retries and locks),
+//                 limits (a queue's rate and concurrency),
 //                 compaction (little memory, expiring producers), expiry (transactional ids at their limit), unique-jobs,
 //                 racks (recovery with leader racks, and copies that read from a follower),
 //                 rollback (a node returns from a disk snapshot), no-rollback (the same faults without that),
@@ -16,8 +17,8 @@
 //                 Iceberg and link in one cluster)
 //   --every-mode  with --seeds: run them in every profile but scale, in the same processes, which saves a cold start for each
 //   --features L  run these features (a,b,c) under the faults of the profile (default: combined): membership, transactions, transfers,
-//                 consumers, queues, jobs, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link, replication,
-//                 tiering, unique-jobs, shards, sick, distance, racks, scale
+//                 consumers, queues, jobs, limits, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link,
+//                 replication, tiering, unique-jobs, shards, sick, distance, racks, scale
 //   --nodes N     that many nodes (default: as many as --bug needs, or as the seed draws, mostly 3)
 //   --builds B    one: today's build on every node; two: a released one on some; or the version of that release, such as 0.2.0
 //                 (default: as the seed draws, mostly one)

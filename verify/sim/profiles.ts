@@ -9,6 +9,7 @@ import { distance } from './features/distance/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
+import { limits } from './features/limits/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
@@ -42,6 +43,7 @@ export const FEATURES: readonly Feature[] = [
   queues,
   jobs,
   uniqueJobs,
+  limits,
   schedules,
   registry,
   responses,
@@ -130,6 +132,11 @@ export const PROFILES = {
     faults: 'aimed',
     features: [uniqueJobs],
     unreached: ['trims', 'delayed requests', 'tiered segments'],
+  },
+  limits: {
+    faults: 'aimed',
+    features: [limits],
+    unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
   },
   membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
   registry: { faults: 'aimed', features: [registry] },

@@ -10,6 +10,7 @@ import {
 } from '../features/queue-terms.ts'
 import { booleanConfig, type ConfigValues, intConfig, longConfig, stringConfig } from './definition.ts'
 import type { GroupConfigs } from './group-configs.ts'
+import type { TopicLimits } from './limit-configs.ts'
 
 export const queueTopicConfigs = {
   'chronik.queue.enable': booleanConfig({
@@ -59,6 +60,7 @@ export interface ShareConfigs extends GroupConfigs {
   readonly queue: QueueTopicSettings | undefined
   /** The queue's attempts. Undefined if `share.delivery.count.limit` applies instead. */
   readonly attempts: number | undefined
+  readonly limits: TopicLimits | undefined
 }
 
 /** Returns undefined unless the topic is a queue. */
@@ -80,12 +82,12 @@ export function queueTopicSettingsOf(
 export function shareConfigsOf(
   group: GroupConfigs,
   isSet: (name: string) => boolean,
-  topic: { readonly name: string; readonly queue: QueueTopicSettings | undefined } | undefined,
+  topic: ({ readonly name: string } & Pick<ShareConfigs, 'queue' | 'limits'>) | undefined,
 ): ShareConfigs {
   const entry = topic && group[DEAD_LETTER_TOPICS_CONFIG].findLast((one) => one.startsWith(`${topic.name}:`))
   const listed = entry !== undefined && { 'errors.deadletterqueue.topic.name': entry.split(':')[1]! }
-  const queue = topic?.queue
-  if (queue === undefined) return { ...group, ...listed, queue, attempts: undefined }
+  const [queue, limits] = [topic?.queue, topic?.limits]
+  if (queue === undefined) return { ...group, ...listed, queue, limits, attempts: undefined }
   const defaults: Partial<GroupConfigs> = {
     'share.auto.offset.reset': 'earliest',
     'share.isolation.level': 'read_committed',
@@ -100,6 +102,7 @@ export function shareConfigsOf(
     ...derived,
     ...listed,
     queue,
+    limits,
     attempts: isSet('share.delivery.count.limit') ? undefined : queue.attempts,
   }
 }

@@ -17,6 +17,7 @@ import { deletionProtectionConfigs } from './deletion-protection.ts'
 import { icebergTopicConfigs } from './iceberg-configs.ts'
 import { leaderRackConfigs } from './leader-rack-configs.ts'
 import { formerSourcesConfigs } from './former-sources.ts'
+import { limitTopicConfigs } from './limit-configs.ts'
 import { queueTopicConfigs } from './queue-configs.ts'
 import { throttledReplicasConfig } from './reassignment-configs.ts'
 import { scheduleTopicConfigs } from './schedule-configs.ts'
@@ -277,6 +278,7 @@ export const topicConfigs = {
   ...icebergTopicConfigs,
   ...scheduleTopicConfigs,
   ...queueTopicConfigs,
+  ...limitTopicConfigs,
   ...formerSourcesConfigs,
   ...leaderRackConfigs,
   ...deletionProtectionConfigs,

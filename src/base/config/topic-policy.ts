@@ -97,6 +97,7 @@ const VALIDATION = { ...PLAIN, level: FeatureLevel.SCHEMA_REGISTRY } as const
 const ICEBERG = { ...PLAIN, level: FeatureLevel.ICEBERG, link: 'never' } as const
 const SCHEDULE = { ...PLAIN, level: FeatureLevel.SCHEDULES } as const
 const QUEUE = { ...PLAIN, level: FeatureLevel.QUEUES, link: 'once' } as const
+const LIMIT = { ...PLAIN, level: FeatureLevel.QUEUE_LIMITS } as const
 const PROTECTION = { ...PLAIN, level: FeatureLevel.DELETION_PROTECTION } as const
 
 export const topicPolicies = {
@@ -195,6 +196,8 @@ export const topicPolicies = {
   'chronik.queue.backoff.ms': QUEUE,
   'chronik.queue.backoff.max.ms': QUEUE,
   'chronik.queue.dead.letter.topic': QUEUE,
+  'chronik.share.concurrency.limit': LIMIT,
+  'chronik.share.rate.limit': LIMIT,
   // It describes the records, so it goes where they go: into a link and a backup, but not into a file.
   'chronik.former.sources': { ...PLAIN, level: FeatureLevel.FORMER_SOURCES, link: 'once', file: 'transient' },
 

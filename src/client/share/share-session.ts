@@ -48,6 +48,8 @@ export interface ShareWorkerTerms {
   readonly keepsLocks?: boolean
   readonly attempts?: number
   readonly backoff?: string
+  readonly limiterMax?: number
+  readonly limiterDurationMs?: number
 }
 
 interface Member extends ShareWorkerTerms {

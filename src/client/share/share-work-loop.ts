@@ -24,7 +24,7 @@ export interface ShareWorkLoopOptions extends Pick<
   ShareConsumerOptions,
   'groupId' | 'topics' | 'renewLocks' | 'mayDefer' | 'onLockLost' | 'onRetry'
 > {
-  readonly retries?: Omit<ShareWorkerTerms, 'keepsLocks'>
+  readonly terms?: Omit<ShareWorkerTerms, 'keepsLocks'>
   /** The number of slots. A task takes one. */
   readonly concurrency: number
   /** Above 1, one task gets all records of a poll. That may be more than this number, unless `recordsMax` is finite. */
@@ -62,7 +62,7 @@ export class ShareWorkLoop {
     this.#recordsLeft = options.recordsMax
     // Acquire no more records than requested, because an acquired but unprocessed record wastes one of its delivery attempts.
     const exact = options.recordsPerTask === 1 || options.recordsMax < Infinity
-    this.#consumer = new ShareConsumer(cluster, { ...options, exact, terms: { ...options.retries, keepsLocks: true } })
+    this.#consumer = new ShareConsumer(cluster, { ...options, exact, terms: { ...options.terms, keepsLocks: true } })
   }
 
   get hasPartitions(): boolean {

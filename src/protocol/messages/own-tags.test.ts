@@ -136,6 +136,7 @@ pin(shareAcknowledge.request, 2, { ...session, confirmsDeferred: true })
 const fetching = { ...session, maxWaitMs: 5, minBytes: 6, maxRecords: 7, batchSize: 8, forgottenTopicsData: [] }
 pin(shareFetch.request, 1, { ...fetching, mayDeferAcknowledgements: true })
 pin(shareFetch.request, 2, { ...fetching, keepsLocks: true, attempts: 9, backoff: 'fixed:10' })
+pin(shareFetch.request, 2, { ...fetching, limiterMax: 9, limiterDurationMs: 2 ** 31 }, ' with a limiter')
 const fetched = {
   partitionIndex: 1,
   errorCode: 0,

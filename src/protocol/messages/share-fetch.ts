@@ -77,6 +77,9 @@ export const shareFetch = defineApi({
     // Chronik's own: the retry options of the acquired records that have no such header (`queue-terms.ts`).
     field('attempts', int16, { tag: 10_002, default: 0 }),
     field('backoff', string, { tag: 10_003, default: '' }),
+    // Chronik's own: the worker's rate limit, which it shares with the other workers that have one.
+    field('limiterMax', int32, { tag: 10_004, default: 0 }),
+    field('limiterDurationMs', int64Clamped, { tag: 10_005, default: 0 }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),

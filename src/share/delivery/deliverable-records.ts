@@ -111,6 +111,12 @@ export class DeliverableRecords {
     )
   }
 
+  /** An upper bound on the records that may be acquired. */
+  backlog(): number {
+    const offset = this.first()
+    return offset === undefined ? 0 : this.#options.source.endOffset(this.readCommitted) - offset
+  }
+
   bytes(): number {
     const offset = this.first()
     if (offset === undefined) return 0

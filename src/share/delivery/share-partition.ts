@@ -2,13 +2,17 @@
 // the log, the share coordinator, the dead-letter topic and time, and wakes waiting fetches in the order of their arrival.
 
 import { assert } from '../../base/assert.ts'
+import type { TopicLimits } from '../../base/config/limit-configs.ts'
 import type { ShareConfigs } from '../../base/config/queue-configs.ts'
+import type { RateLimit } from '../../base/features/queue-limits.ts'
 import type { JobProgress } from '../../base/features/unique-job-terms.ts'
 import { type Timer, TIMER_MS_MAX } from '../../env/env.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DeadLetterTopics } from '../dead-letters/dead-letter-topics.ts'
 import { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'
+import type { LimitGate } from '../limits/limit-gate.ts'
+import type { LimitGates } from '../limits/limit-gates.ts'
 import {
   SHARE_NOT_LEADER,
   SHARE_SUCCESS,
@@ -39,6 +43,7 @@ export interface SharePartitionContext extends DeliverableRecordsContext, Pick<S
   readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'source'>
   readonly client: Pick<ShareStateClient, 'send'>
   readonly deadLetters: DeadLetterTopics
+  readonly gates: Pick<LimitGates, 'open'>
   /** `lastWrite` resolves once its last changes and its locks are stored, or can't be. */
   readonly onClosed: (partition: SharePartition, lastWrite: Promise<unknown> | undefined) => void
 }
@@ -74,6 +79,9 @@ export class SharePartition {
   /** Waiting fetches, in arrival order. */
   readonly #waiters = new Set<WaitingShareFetch>()
   #loaded: Loaded | undefined
+  #limits: TopicLimits | undefined
+  /** Undefined until a limit applies. */
+  #gate: LimitGate | undefined
   /** The latest load attempt. It is cleared when the back-off after a failure has ended. */
   #loading: Promise<void> | undefined
   #wasFetched = false
@@ -140,6 +148,28 @@ export class SharePartition {
     return this.isOpen ? this.#loaded?.records : undefined
   }
 
+  get limits(): TopicLimits | undefined {
+    return this.#limits
+  }
+
+  get lockMs(): number {
+    return this.#configs['share.record.lock.duration.ms']
+  }
+
+  get gate(): LimitGate | undefined {
+    return this.#gate
+  }
+
+  /** The gate whose permits a consumer with this limiter needs. Undefined if no limit applies. The state must be loaded. */
+  gateFor(limiter?: RateLimit): LimitGate | undefined {
+    return limiter === undefined && this.#limits === undefined ? undefined : this.openGate()
+  }
+
+  openGate(): LimitGate {
+    assert(this.isLoaded && !this.#closed, 'a gate opens without knowing the locks')
+    return (this.#gate ??= this.#context.gates.open(this.id, this.leaderEpoch, this))
+  }
+
   jobs(isActive: boolean, limit: number): ListedJob[] {
     return this.#loaded === undefined ? [] : listJobs(this.#loaded.window, { isActive, limit }, this.#now())
   }
@@ -204,6 +234,7 @@ export class SharePartition {
 
   removeWaiter(waiter: WaitingShareFetch): void {
     this.#waiters.delete(waiter)
+    this.#gate?.withdraw(waiter)
   }
 
   /** Offers the available records to the waiters. */
@@ -277,6 +308,8 @@ export class SharePartition {
     const loaded = this.#loaded
     if (loaded === undefined || this.#closed) return
     loaded.window.changeRules(this.#rules, this.#now())
+    this.#limits = this.#configs.limits
+    ;(this.#gate ?? this.gateFor())?.reportSoon()
     if (loaded.records.readCommitted !== isReadCommitted(this.#configs)) {
       loaded.records.close()
       loaded.records = this.#newRecords(loaded.window)
@@ -299,7 +332,8 @@ export class SharePartition {
       if (this.#lastLocks.length > 0 || window.isChanged) writer.flushLater()
       this.#lastWrite = writer.stop()
     }
-    this.#context.onClosed(this, this.#lastWrite)
+    const lastReport = this.#gate?.close()
+    this.#context.onClosed(this, lastReport ? Promise.all([this.#lastWrite, lastReport]) : this.#lastWrite)
     for (const waiter of [...this.#waiters]) waiter.wake()
   }
 
@@ -378,6 +412,8 @@ export class SharePartition {
     const inheritors = new Set(state.locks.map(({ memberId }) => memberId))
     this.#loaded = { window, writer, deadLetters, inheritors, records: this.#newRecords(window) }
     this.#verifiedMs = env.clock.monotonicMs()
+    this.#limits = this.#configs.limits
+    this.gateFor()
     // Any write removes the stored locks, which would otherwise begin again at each load.
     if (inheritors.size > 0) writer.flushLater()
     this.#afterChange()
@@ -410,6 +446,7 @@ export class SharePartition {
     if (this.#closed) return
     this.#scheduleFlushAndTimer()
     this.#loaded?.deadLetters.start()
+    this.#gate?.onLocksChanged()
     if (this.#waiters.size > 0) this.wakeSoon()
     this.#closeIfUnused()
   }

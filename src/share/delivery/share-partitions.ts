@@ -4,6 +4,7 @@
 import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import {
   SHARE_NOT_LEADER,
+  SHARE_SUCCESS,
   type ShareErrorStatus,
   type SharePartitionId,
   sharePartitionKey,
@@ -52,6 +53,14 @@ export class SharePartitions {
     const source = this.#context.cluster.source(id)
     const partition = source && this.open(id, source)
     return partition?.withState(() => use(partition)) ?? SHARE_NOT_LEADER
+  }
+
+  /** Loads the share partition if necessary, because the locks that it inherits count against the group's limits. */
+  reportLimits(id: SharePartitionId): void {
+    void this.withState(id, (partition) => {
+      partition.openGate().reportSoon()
+      return SHARE_SUCCESS
+    })
   }
 
   /** Closes the share partition if it is older than `leaderEpoch`, and waits for its last write. */

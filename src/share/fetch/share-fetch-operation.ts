@@ -8,7 +8,8 @@
 // partition's leadership is therefore confirmed once after the request arrives, by the write of its acknowledgements or else by a
 // read barrier (law R9).
 //
-// Records that have failed repeatedly get a response of their own, and a last attempt needs a permit from `last-attempts.ts`.
+// Records that have failed repeatedly get a response of their own, and a last attempt needs a permit from `last-attempts.ts`. Under a
+// rate or concurrency limit, each record needs one from the partition's `LimitGate`.
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -88,6 +89,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
   /** True once the fetch must respond without waiting for more records. */
   #isDue: boolean
   #isFinished = false
+  #hasAskedGate = false
 
   constructor(options: ShareFetchOperationOptions) {
     this.#options = options
@@ -132,15 +134,16 @@ export class ShareFetchOperation implements WaitingShareFetch {
     const ready = this.#targets.filter(isDeliverable)
     const isDue = (): boolean => this.#isDue || this.#targets.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const permit = lastAttempts.permit(session, firstLastAttempt(ready, session))
-    if (permit === 'asking') return
+    let wanted: readonly Target[] = []
     if (permit === 'free') {
-      if (isDue() || this.#hasMinBytes(ready)) this.#acquire(ready, 'suspects')
-    } else if (permit !== 'paused') {
-      const reserved = ready.filter(({ attachment }) => attachment!.partition === permit.partition)
-      this.#acquire(reserved, 'last-attempt')
+      if (isDue() || this.#hasMinBytes(ready)) this.#acquire((wanted = ready), 'suspects')
+    } else if (permit !== 'paused' && permit !== 'asking') {
+      wanted = ready.filter(({ attachment }) => attachment!.partition === permit.partition)
+      this.#acquire(wanted, 'last-attempt')
       if (this.#fetched.length > 0) lastAttempts.onDelivered(session)
     }
-    if (this.#fetched.length > 0 || isDue()) this.#finish()
+    const awaitsGate = this.#hasAskedGate && this.#keepDemands(wanted)
+    if (this.#fetched.length > 0 || (permit !== 'asking' && !awaitsGate && isDue())) this.#finish()
   }
 
   /** Responds with the records that are available now. */
@@ -209,6 +212,15 @@ export class ShareFetchOperation implements WaitingShareFetch {
     })
   }
 
+  /** Withdraws from the gates of all other partitions. Returns whether one of these is about to get its first response. */
+  #keepDemands(wanted: readonly Target[]): boolean {
+    const kept = new Set(wanted.filter(({ errorCode }) => errorCode === ErrorCode.NONE))
+    for (const target of this.#targets) if (!kept.has(target)) target.attachment?.partition.gate?.withdraw(this)
+    return [...kept].some(({ attachment }) =>
+      attachment?.partition.gateFor(this.#options.session.limiter)?.isAskingFor(this),
+    )
+  }
+
   #hasMinBytes(ready: readonly Target[]): boolean {
     const { minBytes, maxBytes } = this.#options.limits
     if (minBytes <= 1) return true
@@ -244,8 +256,13 @@ export class ShareFetchOperation implements WaitingShareFetch {
         continue
       }
       assert(target.isConfirmed, 'a share fetch acquires before the leadership is confirmed (law R9)')
+      const gate = target.attachment!.partition.gateFor(session.limiter)
+      this.#hasAskedGate ||= gate !== undefined
+      const allowed = gate?.ask(this, maxRecords, session.limiter) ?? maxRecords
+      if (allowed === 0) continue
+      const isRecordLimit = limits.isRecordLimit || gate !== undefined
       const acquisition = new Acquisition(
-        { ...limits, maxRecords, memberId: session.memberId, retry: session.retry },
+        { ...limits, maxRecords: allowed, isRecordLimit, memberId: session.memberId, retry: session.retry },
         this.#fetched.length === 0 ? scope : 'ordinary',
       )
       const batches = new DeliveredBatches()
@@ -254,6 +271,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
       // Whole batches were admitted, but the response may carry only excerpts.
       if (bytes - bytesBefore > batches.bytes) caller.refundFetch(bytes - bytesBefore - batches.bytes)
       if (acquisition.count === 0) continue
+      gate?.use(acquisition.count)
       maxRecords -= acquisition.count
       source.countFetched(batches.bytes)
       this.#fetched.push({ ...target.of, outcome: SHARE_SUCCESS, acquired: acquisition.spans, batches })

@@ -1,6 +1,8 @@
 // Handles ShareFetch and ShareAcknowledge on the partition leader: first the session, then the acknowledgements, then the fetch.
 
+import { isValidRateLimit, type RateLimit } from '../../base/features/queue-limits.ts'
 import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem } from '../../base/features/queue-terms.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -80,7 +82,8 @@ export class ShareRequestHandler {
   async fetch(request: FetchRequest, caller: ShareClientConnection): Promise<ShareRequestResult> {
     const { cluster, partitions, longPoll } = this.#options
     const named = requestedPartitions(request)
-    const problem = fetchProblem(request, named)
+    const limiter = limiterOf(request)
+    const problem = fetchProblem(request, named) ?? (limiter && limiterProblem(limiter, cluster))
     if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, partitions: [] }
     const session = this.#begin(request, caller, {
       added: Array.from(named.values(), ({ of }) => of),
@@ -90,6 +93,7 @@ export class ShareRequestHandler {
     })
     if (!(session instanceof ShareSession)) return this.#refuse(session, request, caller)
     session.keepsLocks = request.keepsLocks
+    session.limiter = limiter
     if (cluster.hasQueueFormats()) session.retry = retryOptionsOf(request.attempts, request.backoff)
     const acknowledged = this.#acknowledgeAll(session, named, request, caller)
     if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
@@ -248,6 +252,16 @@ function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, Requeste
     attemptsProblem ??
     (backoff === '' || parseOwnBackoff(backoff) ? undefined : retryHeaderProblem(BACKOFF_HEADER, backoff))
   )
+}
+
+function limiterOf({ limiterMax: max, limiterDurationMs: durationMs }: FetchRequest): RateLimit | undefined {
+  return max === 0 && durationMs === 0 ? undefined : { max, durationMs }
+}
+
+function limiterProblem(limiter: RateLimit, cluster: ShareCluster): string | undefined {
+  if (!isValidRateLimit(limiter)) return 'A limiter needs at least 1 record, and a duration from 1 ms to 30 days.'
+  if (cluster.hasQueueLimits()) return undefined
+  return `A limiter needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.QUEUE_LIMITS}: run "chronik cluster upgrade".`
 }
 
 async function resultOf(

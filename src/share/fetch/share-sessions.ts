@@ -2,6 +2,7 @@
 // A session ends when its client closes it or its connection is lost, and its records are released then.
 
 import { assert } from '../../base/assert.ts'
+import type { RateLimit } from '../../base/features/queue-limits.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
@@ -47,9 +48,10 @@ export class ShareSession {
   epoch = 1
   /** The principal that last opened the session, whose limits it counts against. */
   principal = ''
-  /** As of the latest fetch: whether the member claims its locks at a new leader, and its retry options. */
+  /** As of the latest fetch: whether the member claims its locks at a new leader, its retry options and its rate limit. */
   keepsLocks = false
   retry = NO_RETRY_OPTIONS
+  limiter: RateLimit | undefined
   /** The fetch in progress. `interrupt` completes it without acquiring records. */
   fetch: { wake(): void; interrupt(): void } | undefined
   forgetConnection: (() => void) | undefined

@@ -9,6 +9,7 @@ import type { Acknowledgement } from '../delivery/acknowledgements.ts'
 import { Acquisition } from '../delivery/acquisition.ts'
 import { DeliveredBatches } from '../delivery/cached-read.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
+import type { LimitGate, PermitAsker } from '../limits/limit-gate.ts'
 import {
   SHARE_NOT_LEADER,
   type ShareCluster,
@@ -67,6 +68,9 @@ export class ReceiptLocks implements ReceiptLockService {
     const loop = new RetryLoop(this.#options.env, READINESS)
     const problems = new Map<number, ShareErrorStatus>()
     let acquired: AcquireResponse['acquired'] = []
+    // The loop polls, so it needs no call from a gate.
+    const asker: PermitAsker = { wake: () => undefined }
+    const gates = new Set<LimitGate>()
     this.#acquiring.add(holder)
     do {
       problems.clear()
@@ -75,8 +79,13 @@ export class ReceiptLocks implements ReceiptLockService {
         const lease = this.#lease(request, partition)
         const isVerified = lease?.isVerifiedFor(from, membership) === true
         if (lease === undefined) problems.set(partition, SHARE_NOT_LEADER)
-        else if (isVerified && lease.partition.hasAvailable()) ready.push(lease)
-        else if (isVerified && lease.partition.isLoaded) lease.announceRecordsTo(from)
+        else if (isVerified && lease.partition.hasAvailable()) {
+          const gate = lease.partition.gateFor()
+          if (gate !== undefined) gates.add(gate)
+          if (gate === undefined || gate.ask(asker, request.maxRecords) > 0) ready.push(lease)
+          else if (gate.isAskingFor(asker)) problems.set(partition, NOT_READY)
+          else lease.announceRecordsTo(from)
+        } else if (isVerified && lease.partition.isLoaded) lease.announceRecordsTo(from)
         else problems.set(partition, problemOf(lease))
       }
       const confirmed = await this.#confirmLeadership(ready, problems)
@@ -86,6 +95,7 @@ export class ReceiptLocks implements ReceiptLockService {
         for (const lease of confirmed) problems.set(lease.partition.id.partition, problemOf(lease))
     } while (acquired.length === 0 && [...problems.values()].includes(NOT_READY) && (await loop.again()))
     this.#acquiring.delete(holder)
+    for (const gate of gates) gate.withdraw(asker)
     const reported = [...problems].filter(([, problem]) => acquired.length === 0 || problem !== NOT_READY)
     return { acquired, unavailable: reported.map(([partition, problem]) => ({ partition, ...problem })) }
   }
@@ -159,8 +169,11 @@ export class ReceiptLocks implements ReceiptLockService {
     }
     for (const lease of leases) {
       const { id, leaderEpoch } = lease.partition
+      const gate = lease.partition.isOpen ? lease.partition.gateFor() : undefined
+      const allowed = Math.min(maxRecords, gate?.permitsFor() ?? Infinity)
+      if (allowed === 0) continue
       const acquisition = new Acquisition(
-        { memberId: request.holder, maxRecords, isRecordLimit: true, batchSize: maxRecords },
+        { memberId: request.holder, maxRecords: allowed, isRecordLimit: true, batchSize: maxRecords },
         acquired.length === 0 ? 'last-attempt' : 'ordinary',
       )
       const batches = new DeliveredBatches()
@@ -168,6 +181,7 @@ export class ReceiptLocks implements ReceiptLockService {
       lease.partition.records?.acquire(acquisition, batches, admit)
       batches.release()
       if (acquisition.count === 0) continue
+      gate?.use(acquisition.count)
       lease.extend(this.#lockMs(id))
       acquired.push({ partition: id.partition, leaderEpoch, bytes: bytes - bytesBefore, spans: acquisition.spans })
       maxRecords -= acquisition.count

@@ -6,6 +6,8 @@ import { epochEraOf } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { NO_COPIED_STATE, UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
+import { decodeLedger, EMPTY_LEDGER, encodeLedger } from '../limits/limit-formats.ts'
+import { LimitLedger } from '../limits/limit-ledger.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { exportShareState, importShareState } from './copied-state.ts'
 import {
@@ -77,6 +79,8 @@ export function decideStateCommand(
       const states = stored ? [{ ...summary(stored), shareState: exportShareState(stored.state) }] : []
       return { result: { ...SUCCEEDED, states } }
     }
+    case StateCommandKind.PERMITS:
+      return stored ? grantPermits(stored, command, context) : refuse(ErrorCode.GROUP_ID_NOT_FOUND)
     default:
       return refuse(ErrorCode.INVALID_REQUEST)
   }
@@ -183,18 +187,34 @@ function write(stored: StoredShareState, command: StateCommand, context: StateDe
   return { result: SUCCEEDED, record: recordOf(stored, { ...command, locks }, state.leaderEpoch, context) }
 }
 
+function grantPermits(
+  stored: StoredShareState,
+  { permitRequest }: StateCommand,
+  context: StateDecisionContext,
+): StateDecision {
+  if (permitRequest === null) return refuse(ErrorCode.INVALID_REQUEST)
+  const { state } = stored
+  const before = state.ledger ?? encodeLedger(EMPTY_LEDGER)
+  const limits = new LimitLedger(decodeLedger(before), permitRequest, Math.floor(context.nowMs))
+  const result = { ...SUCCEEDED, grant: limits.decide() }
+  const ledger = encodeLedger(limits.stored)
+  if (Buffer.compare(before, ledger) === 0) return { result }
+  return { result, record: recordOf(stored, { ...state, stateBatches: [] }, state.leaderEpoch, context, ledger) }
+}
+
 function recordOf(
   { id, state, updateCount }: StoredShareState,
   update: DeliveryProgress & Pick<ShareSnapshot, 'locks'>,
   leaderEpoch: number,
   { nowMs, updatesPerSnapshot }: StateDecisionContext,
+  ledger?: Uint8Array,
 ): ShareStateRecord {
   assert(leaderEpoch >= state.leaderEpoch, 'the leader epoch of a share partition goes back')
   assertStorable(update)
   const merged = progressAfter(state, update)
   assert(finishedCount(merged) >= finishedCount(state), 'an update makes finished records available again')
   const deliveryCompleteCount = Math.min(merged.stateBatches.doneCount, INT32_MAX)
-  const after = { ...merged, leaderEpoch, deliveryCompleteCount, locks: update.locks }
+  const after = { ...merged, leaderEpoch, deliveryCompleteCount, locks: update.locks, ...(ledger && { ledger }) }
   const updatesMax = Math.max(updatesPerSnapshot, Math.floor(merged.stateBatches.length / BATCHES_PER_UPDATE))
   if (updateCount >= updatesMax) return nextShareSnapshotRecord(id, { ...state, ...after }, nowMs)
   const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }

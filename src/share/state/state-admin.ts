@@ -137,7 +137,7 @@ export class ShareStateAdmin implements ShareStatePort {
 
 function combined(results: readonly StateCommandResult[]): StateCommandResult {
   const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
-  return failed ?? { errorCode: ErrorCode.NONE, states: results.flatMap(({ states }) => states) }
+  return failed ?? { errorCode: ErrorCode.NONE, states: results.flatMap(({ states }) => states), grant: null }
 }
 
 function resultOf({ topicId, partition }: ShareTopicPartition, outcome: ShareErrorStatus): ShareStateResult {

@@ -14,11 +14,13 @@ import {
   int64,
   int8,
   type DecodedValue,
+  nullable,
   string,
   struct,
   uuid,
 } from '../../protocol/schema.ts'
 import { copiedShareState, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
+import { type PermitGrant, permitGrantSchema, permitRequestSchema } from '../limits/limit-formats.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
 import { deliveryTotalsSchema, lockSchema, type ShareSnapshot, stateBatchSchema } from './state-records.ts'
@@ -40,6 +42,8 @@ export const StateCommandKind = {
   LIST_READERS: 6,
   /** Like SUMMARIZE, with `shareState`. */
   EXPORT: 7,
+  /** Decides `permitRequest` against the ledger of the group's limits. Needs `FeatureLevel.QUEUE_LIMITS`. */
+  PERMITS: 10,
 } as const
 
 const stateCommand = struct([
@@ -61,6 +65,7 @@ const stateCommand = struct([
   /** Used by a leader's last WRITE. */
   field('locks', array(lockSchema), { tag: 0 }),
   field('shareState', copiedShareState, { tag: 1 }),
+  field('permitRequest', nullable(permitRequestSchema), { tag: 4, default: null }),
 ])
 
 const reportedState = struct([
@@ -83,7 +88,11 @@ const reportedState = struct([
   field('groupId', string, { tag: 4 }),
 ])
 
-const stateResult = struct([field('errorCode', int16), field('states', array(reportedState))])
+const stateResult = struct([
+  field('errorCode', int16),
+  field('states', array(reportedState)),
+  field('grant', nullable(permitGrantSchema), { tag: 2, default: null }),
+])
 
 export const SHARE_STATE_RPC = defineRpc({
   name: 'SHARE_STATE',
@@ -98,6 +107,7 @@ export type ShareStateReport = DecodedValue<typeof reportedState>
 export interface StateCommandResult {
   readonly errorCode: ErrorCode
   readonly states: readonly ShareStateReport[]
+  readonly grant: PermitGrant | null
 }
 
 /** The coordinator partition is filled in when the command is sent, except for a list, whose caller sets it. */
@@ -121,23 +131,24 @@ export function newStateCommand(
     eraStarts: [],
     locks: [],
     shareState: NO_COPIED_STATE,
+    permitRequest: null,
     ...fields,
   }
 }
 
 export function emptyStateResult(errorCode: ErrorCode): StateCommandResult {
-  return { errorCode, states: [] }
+  return { errorCode, states: [], grant: null }
 }
 
 const PLAIN_BATCH_BYTES = 32
 
 /** The size of a command, a report or a record, in state batches. It decides how many share a message. */
 export function stateWeightOf(
-  of: Partial<Pick<ShareStateReport, 'shareState' | 'packedBatches'>> &
+  of: Partial<Pick<ShareStateReport, 'shareState' | 'packedBatches'> & Pick<ShareSnapshot, 'ledger'>> &
     Pick<ShareSnapshot | ShareStateReport, 'stateBatches' | 'locks'>,
 ): number {
-  const { stateBatches: batches, locks, shareState, packedBatches } = of
+  const { stateBatches: batches, locks, shareState, packedBatches, ledger } = of
   const moreBytes = 'bytes' in batches ? batches.bytes : batches.reduce((sum, { error }) => sum + error.length, 0)
-  const packedBytes = (shareState?.data.length ?? 0) + (packedBatches?.length ?? 0)
+  const packedBytes = (shareState?.data.length ?? 0) + (packedBatches?.length ?? 0) + (ledger?.length ?? 0)
   return batches.length + 2 * locks.length + (moreBytes + packedBytes) / PLAIN_BATCH_BYTES
 }

@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ProtocolError } from '../../protocol/errors.ts'
+import { decodeLedger, encodeLedger } from '../limits/limit-formats.ts'
 import { exportShareState, importShareState } from './copied-state.ts'
 import { PackedBatches } from './packed-batches.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
@@ -96,6 +97,23 @@ test('the record formats of feature level 22 are unchanged, and nothing is packe
   const snapshot = { id, type: 'snapshot', value: large } as const
   checkRecords('share-queues', [snapshot, { id, type: 'update', value: ofQueue }], true)
   assert.ok(encodeShareStateRecord(snapshot, false).value!.length > 20 * many.length)
+})
+
+test('the ledger of feature level 25 is unchanged', () => {
+  const report = { partition: 1, leaderEpoch: 2, gate: 3, sequence: 4, used: 5, running: 6, permits: 7, probes: 8 }
+  const stored = {
+    holders: [{ ...report, limiter: { max: 9, durationMs: 10 }, reportedAtMs: 11, waitingSinceMs: 12, probedAtMs: 13 }],
+    windows: [{ isOfTopic: true, durationMs: 14, neededAtMs: 15, deliveries: [{ atMs: 16, count: 17 }] }],
+    orphans: [{ untilMs: 18, count: 19 }],
+  }
+  const ledger = new Uint8Array(encodeLedger(stored))
+  const snapshot = { ...update, ...times, stateEpoch: 7, stateBatches: PackedBatches.EMPTY, ledger }
+  const records: ShareStateRecord[] = [
+    { id, type: 'snapshot', value: snapshot },
+    { id, type: 'update', value: { ...update, ledger } },
+  ]
+  checkRecords('share-limits', records, true)
+  assert.deepEqual(decodeLedger(ledger), stored)
 })
 
 test('a copied state keeps its format, ends with the copied log, and owes no dead letter', () => {

@@ -64,6 +64,7 @@ const snapshotFormat = defineVersionedRecord({
     field('totals', deliveryTotalsSchema, { tag: FIRST_OWN_TAG }),
     field('locks', array(lockSchema), { tag: FIRST_OWN_TAG + 1 }),
     field('packedBatches', bytes, { tag: FIRST_OWN_TAG + 2 }),
+    field('ledger', bytes, { tag: FIRST_OWN_TAG + 3 }),
   ],
 })
 
@@ -79,6 +80,7 @@ const updateFormat = defineVersionedRecord({
     field('stateBatches', array(stateBatchSchema)),
     field('totals', deliveryTotalsSchema, { tag: FIRST_OWN_TAG }),
     field('locks', array(lockSchema), { tag: FIRST_OWN_TAG + 1 }),
+    field('ledger', bytes, { tag: FIRST_OWN_TAG + 3 }),
   ],
 })
 
@@ -90,6 +92,8 @@ export interface ShareUpdate extends DeliveryProgress {
   readonly deliveryCompleteCount: number
   /** Ascending. Each update replaces them. */
   readonly locks: readonly HandedOverLock[]
+  /** Only in partition 0 of a group that has had limits: see `encodeLedger`. An update without one leaves it as it is. */
+  readonly ledger?: Uint8Array
 }
 
 export interface ShareSnapshot extends Omit<ShareUpdate, 'stateBatches'> {
@@ -145,10 +149,15 @@ export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateR
   const { version: type, value: id } = decodeVersioned(keyFormat, key)
   if (value === null) return type === SNAPSHOT ? { id, type: 'tombstone' } : undefined
   if (type === SNAPSHOT) {
-    const { packedBatches, stateBatches, ...rest } = decodeVersioned(snapshotFormat, value).value
+    const { packedBatches, stateBatches, ...rest } = withLedger(decodeVersioned(snapshotFormat, value).value)
     return { id, type: 'snapshot', value: { ...rest, stateBatches: decodeBatches({ packedBatches, stateBatches }) } }
   }
-  const update = decodeVersioned(updateFormat, value).value
+  const update = withLedger(decodeVersioned(updateFormat, value).value)
   checkStoredBatches(update.stateBatches)
   return { id, type: 'update', value: update }
+}
+
+/** Copies the ledger, so that the state does not keep the whole batch in memory. */
+function withLedger<Value extends { readonly ledger: Uint8Array }>({ ledger, ...rest }: Value) {
+  return ledger.length === 0 ? rest : { ...rest, ledger: new Uint8Array(ledger) }
 }

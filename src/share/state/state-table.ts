@@ -25,9 +25,9 @@ export function applyShareStateRecord(
   }
   // Ignore an update whose snapshot was pruned. A later snapshot or a tombstone follows in the log.
   if (stored === undefined) return undefined
-  const { leaderEpoch, deliveryCompleteCount, locks } = record.value
+  const { leaderEpoch, deliveryCompleteCount, locks, ledger } = record.value
   const progress = progressAfter(stored.state, record.value)
-  const state = { ...stored.state, ...progress, leaderEpoch, deliveryCompleteCount, locks }
+  const state = { ...stored.state, ...progress, leaderEpoch, deliveryCompleteCount, locks, ...(ledger && { ledger }) }
   return { ...stored, state, updateCount: stored.updateCount + 1 }
 }
 
@@ -45,7 +45,7 @@ export class ShareStateTable {
   #size = 0
   #batchBytes = 0
 
-  /** The memory of all state batches. */
+  /** The memory of all state batches and ledgers. */
   get batchBytes(): number {
     return this.#batchBytes
   }
@@ -62,7 +62,7 @@ export class ShareStateTable {
   set(id: SharePartitionId, stored: StoredShareState | undefined): void {
     const group = this.#groups.get(id.groupId) ?? new Map<string, StoredShareState>()
     this.#size -= group.size
-    this.#batchBytes += (stored?.state.stateBatches.bytes ?? 0) - (this.get(id)?.state.stateBatches.bytes ?? 0)
+    this.#batchBytes += bytesOf(stored) - bytesOf(this.get(id))
     if (stored === undefined) group.delete(keyInGroup(id))
     else group.set(keyInGroup(id), stored)
     this.#size += group.size
@@ -83,6 +83,10 @@ export class ShareStateTable {
     for (const stored of this.all()) copy.set(stored.id, stored)
     return copy
   }
+}
+
+function bytesOf(stored: StoredShareState | undefined): number {
+  return stored === undefined ? 0 : stored.state.stateBatches.bytes + (stored.state.ledger?.length ?? 0)
 }
 
 function keyInGroup({ topicId, partition }: SharePartitionId): string {

@@ -85,6 +85,10 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
       'chronik.schedule.node.pending.max',
     ],
   },
+  'test/integration/jobs/job-limits.test.ts': {
+    'the concurrency limit holds': ['chronik.share.concurrency.limit'],
+    'the rate limit holds': ['chronik.share.rate.limit'],
+  },
   'src/share/share-metrics.test.ts': { 'newest share partitions have series': ['share partitions in /metrics'] },
   'src/share/delivery/delivery-window.test.ts': { 'the lock limit counts': ['share.partition.max.record.locks'] },
   'test/integration/groups/share-poison.test.ts': { 'with a delivery limit of two': ['share.delivery.count.limit'] },

@@ -40,6 +40,7 @@ import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/metadata/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from '../../../src/share/leader-rpc.ts'
+import { WAKE_GATES_RPC } from '../../../src/share/limits/limit-gates.ts'
 import { FORWARD_ACKNOWLEDGEMENTS_RPC, HAND_OVER_RPC, LIST_JOBS_RPC } from '../../../src/share/queue-rpc.ts'
 import { JOB_PROGRESS_RPC } from '../../../src/share/job-progress.ts'
 import { WAITING_COPIES_RPC } from '../../../src/share/waiting-copies.ts'
@@ -307,7 +308,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   exchange(
     SHARE_STATE_RPC,
     { commands: [newStateCommand(StateCommandKind.READ, sharePartition)] },
-    { results: [{ errorCode: 15, states: [] }] },
+    { results: [{ errorCode: 15, states: [], grant: null }] },
   ),
   exchange(
     SHARE_PARTITION_RPC,
@@ -364,6 +365,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     { id: { ...queue, partition: 1 }, isActive: true, limit: 2 },
     { errorCode: 0, jobs: [{ offset: 3, deliveryCount: 4, memberId: 'm', dueAtMs: 5 }] },
   ),
+  exchange(WAKE_GATES_RPC, { ...queue, partitions: [2, 1] }, null),
   exchange(SHARE_PAUSE_RPC, { groupId: 'workers', memberId: 'm', durationMs: 3000 }, { isIdle: true }),
   exchange(
     SCHEMA_REGISTRY_RPC,

@@ -83,6 +83,7 @@ export const problemMeanings = {
   'attempt-lost': "A record's delivery count included an attempt that reached no consumer and was not lost on the way.",
   'stale-receipt': 'A node confirmed a receipt whose record had already been acknowledged.',
   'lock-lost': 'A planned leader move or a graceful restart ended the lock of a running job.',
+  'limit-exceeded': 'A share group got more records than its rate or concurrency limit allows.',
   'record-dropped': 'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',

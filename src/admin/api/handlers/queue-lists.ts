@@ -107,9 +107,10 @@ function groupJson(rows: readonly SharePartitionStats[]) {
 }
 
 function* queueWarnings(rows: readonly SharePartitionStats[]): Iterable<string> {
-  for (const { groupId, deadLetterError, isFullOfRetries } of rows) {
+  for (const { groupId, deadLetterError, isFullOfRetries, isLimited } of rows) {
     if (deadLetterError !== null) yield `Group ${groupId} can't write its dead letters: ${deadLetterError}`
     if (isFullOfRetries) yield `Group ${groupId} gets no new jobs, because too many wait for a retry.`
+    if (isLimited) yield `Jobs of group ${groupId} wait because of a rate or concurrency limit.`
   }
   for (const [partition, readers] of Map.groupBy(rows, (row) => row.partition)) {
     const { logStartOffset } = readers[0]!

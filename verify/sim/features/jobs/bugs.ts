@@ -29,6 +29,7 @@ export const JOB_BUGS: readonly Bug[] = [
         const { states } = await original(...args)
         return {
           errorCode: ErrorCode.NONE,
+          grant: null,
           states: states.toSorted((a, b) => b.startOffset - a.startOffset).slice(0, 1),
         }
       }),

@@ -1,0 +1,200 @@
+// The share coordinator's account of one group's limits in one topic (decision 0172). A partition's leader needs a permit for each
+// record that it delivers. The ledger is committed before a grant is answered, so a new coordinator knows every permit.
+//
+// Invariant: permits are granted only while running jobs + orphans + permits stay within the concurrency limit, and the deliveries of
+// each window + permits stay within its rate limit.
+
+import { assert } from '../../base/assert.ts'
+import type { RateLimit } from '../../base/features/queue-limits.ts'
+import type { PermitGrant, PermitHolder, PermitRequest, RateWindow, StoredLedger } from './limit-formats.ts'
+import { advanceWindow, countedMsOf, deliveryCountOf, nextExpiryMsOf } from './rate-window.ts'
+
+/** A waiting partition asks again after this long, in case it was not woken. */
+const POLL_MS = 1000
+/** A partition that has waited this long goes first. Until then, others reuse their own slots, which saves a round trip. */
+const TURN_MS = 200
+/** A holder that is silent for longer loses its place in line, and is asked to report. */
+const SILENCE_MS = 2500
+const PROBE_INTERVAL_MS = 1000
+/** Further partitions poll without a place in line, so that the ledger stays small. */
+export const WAITERS_MAX = 32
+/** The different durations among the limiters of a group's workers. A worker with a further one waits until another is out of use. */
+export const LIMITER_WINDOWS_MAX = 4
+
+const sum = <T>(items: Iterable<T>, of: (item: T) => number): number =>
+  Array.from(items, of).reduce((total, one) => total + one, 0)
+
+/** Decides one request. `stored` is then the state to commit. */
+export class LimitLedger {
+  readonly #request: PermitRequest
+  readonly #nowMs: number
+  readonly #holders: Map<number, PermitHolder>
+  #windows: RateWindow[]
+  #orphans: StoredLedger['orphans']
+
+  constructor({ holders, windows, orphans }: StoredLedger, request: PermitRequest, nowMs: number) {
+    this.#request = request
+    this.#nowMs = nowMs
+    this.#holders = new Map(holders.map((one) => [one.partition, one]))
+    const { rate, lockMs } = request
+    this.#windows = windows
+      .map((one) => (one.isOfTopic && rate.max > 0 ? { ...one, durationMs: rate.durationMs } : one))
+      .map((one) => advanceWindow(one, nowMs))
+    this.#orphans = orphans
+      .map(({ untilMs, count }) => ({ untilMs: Math.min(untilMs, nowMs + lockMs), count }))
+      .filter(({ untilMs }) => untilMs > nowMs)
+  }
+
+  get stored(): StoredLedger {
+    const holders = [...this.#holders.values()]
+    return { holders, windows: this.#windows.filter((one) => this.#isInUse(one)), orphans: this.#orphans }
+  }
+
+  decide(): PermitGrant {
+    const { partition, leaderEpoch, gate, sequence, used, running, limiter, wanted } = this.#request
+    const before = this.#holders.get(partition)
+    if (before !== undefined) {
+      const order = leaderEpoch - before.leaderEpoch || gate - before.gate || sequence - before.sequence
+      // A repeated request must change nothing, because its permits may be in use.
+      if (order <= 0) return { permits: order === 0 ? before.permits : 0, retryInMs: TURN_MS, wake: [] }
+      this.#holders.delete(partition)
+      this.settle(before, this.#request)
+    }
+    const report = { partition, leaderEpoch, gate, sequence, used, running, limiter, reportedAtMs: this.#nowMs }
+    const holder = { ...report, permits: 0, waitingSinceMs: 0, probes: 0, probedAtMs: 0 }
+    this.#holders.set(partition, holder)
+    const sinceMs = before?.waitingSinceMs || this.#nowMs
+    const permits = wanted === 0 || this.isTurnOfAnother(sinceMs) ? 0 : Math.min(wanted, this.roomFor(limiter))
+    assert(permits >= 0, 'a grant takes permits away')
+    const isRefused = wanted > 0 && permits === 0
+    // A partition that has just been served leaves half of the places to those that poll.
+    const isInLine = isRefused && this.#line().length < (before?.waitingSinceMs === 0 ? WAITERS_MAX / 2 : WAITERS_MAX)
+    if (permits > 0 || running > 0 || isInLine)
+      this.#holders.set(partition, { ...holder, permits, waitingSinceMs: isInLine ? sinceMs : 0 })
+    else this.#holders.delete(partition)
+    if (permits > 0 || isInLine) this.#keepLimiterWindow(limiter)
+    const probed = isRefused ? this.#probeSilentHolders() : []
+    const next = this.#line().find((one) => one.partition !== partition && this.roomFor(one.limiter) > 0)
+    const wake = next === undefined ? probed : [next.partition, ...probed]
+    return { permits, retryInMs: isRefused ? this.#retryInMs() : 0, wake }
+  }
+
+  /** Accounts for the permits and the jobs of a partition's previous report. */
+  settle(before: PermitHolder, { leaderEpoch, gate, used, inherited, concurrency, lockMs }: PermitRequest): void {
+    const isSameGate = leaderEpoch === before.leaderEpoch && gate === before.gate
+    this.#countDeliveries(before, isSameGate ? Math.min(before.permits, used - before.used) : before.permits)
+    const count = before.running + before.permits - inherited
+    // A crash ends the locks at once, but their jobs run on until the workers notice.
+    if (leaderEpoch > before.leaderEpoch && concurrency > 0 && count > 0)
+      this.#orphans = [...this.#orphans, { untilMs: this.#nowMs + lockMs, count }]
+  }
+
+  /** How many more permits all limits allow for workers with this limiter. */
+  roomFor(limiter: RateLimit): number {
+    const { concurrency, rate } = this.#request
+    const holders = [...this.#holders.values()]
+    const permits = sum(holders, (one) => one.permits)
+    let room = Infinity
+    if (concurrency > 0)
+      room = concurrency - permits - sum(holders, (one) => one.running) - sum(this.#orphans, (one) => one.count)
+    if (rate.max > 0) room = Math.min(room, rate.max - permits - deliveryCountOf(this.#topicWindow()))
+    if (limiter.max > 0) {
+      const window = this.#limiterWindow(limiter)
+      if (window === undefined && !this.#hasRoomForWindow()) return 0
+      const limited = sum(holders, (one) => (one.limiter.max > 0 ? one.permits : 0))
+      room = Math.min(room, limiter.max - limited - deliveryCountOf(window))
+    }
+    return Math.max(0, room)
+  }
+
+  /** Whether another partition must be served before one that has waited since `sinceMs`. */
+  isTurnOfAnother(sinceMs: number): boolean {
+    const isAhead = ({ waitingSinceMs }: PermitHolder): boolean =>
+      waitingSinceMs < sinceMs && this.#elapsedMs(waitingSinceMs) >= TURN_MS
+    return this.#line().some((one) => isAhead(one) && this.roomFor(one.limiter) > 0)
+  }
+
+  /** The waiting partitions, longest first. */
+  #line(): PermitHolder[] {
+    return [...this.#holders.values()]
+      .filter((one) => one.waitingSinceMs > 0 && this.#elapsedMs(one.reportedAtMs) < SILENCE_MS)
+      .sort((a, b) => a.waitingSinceMs - b.waitingSinceMs)
+  }
+
+  /**
+   * Returns the partitions to ask for a report. One that has not responded for a lock's duration has no leader to renew its locks, and
+   * is dropped. Probes are counted instead of time, so that an outage of the coordinator drops nobody.
+   */
+  #probeSilentHolders(): number[] {
+    const probed: number[] = []
+    for (const holder of [...this.#holders.values()]) {
+      const { partition, probes, probedAtMs, reportedAtMs } = holder
+      if (this.#elapsedMs(reportedAtMs) < SILENCE_MS || this.#elapsedMs(probedAtMs) < PROBE_INTERVAL_MS) continue
+      if (holder.running + holder.permits === 0 || probes * PROBE_INTERVAL_MS > this.#request.lockMs) {
+        this.#holders.delete(partition)
+        this.#countDeliveries(holder, holder.permits)
+        continue
+      }
+      this.#holders.set(partition, { ...holder, probes: probes + 1, probedAtMs: this.#nowMs })
+      probed.push(partition)
+    }
+    return probed
+  }
+
+  /** A delivery under any limiter counts for all limiters, so workers that disagree still share one account. */
+  #countDeliveries({ limiter }: PermitHolder, count: number): void {
+    if (count <= 0) return
+    const { rate } = this.#request
+    if (rate.max > 0 && this.#topicWindow() === undefined)
+      this.#windows.push({ isOfTopic: true, durationMs: rate.durationMs, neededAtMs: 0, deliveries: [] })
+    this.#keepLimiterWindow(limiter)
+    this.#windows = this.#windows.map((one) =>
+      one.isOfTopic || limiter.max > 0 ? advanceWindow(one, this.#nowMs, count) : one,
+    )
+  }
+
+  #keepLimiterWindow(limiter: RateLimit): void {
+    const window = this.#limiterWindow(limiter)
+    if (limiter.max === 0 || (window === undefined && !this.#hasRoomForWindow())) return
+    const { durationMs } = limiter
+    const kept = { isOfTopic: false, durationMs, neededAtMs: this.#nowMs, deliveries: window?.deliveries ?? [] }
+    this.#windows = [...this.#windows.filter((one) => one !== window), kept]
+  }
+
+  #topicWindow(): RateWindow | undefined {
+    return this.#windows.find(({ isOfTopic }) => isOfTopic)
+  }
+
+  #limiterWindow({ durationMs }: RateLimit): RateWindow | undefined {
+    return this.#windows.find((one) => !one.isOfTopic && one.durationMs === durationMs)
+  }
+
+  #hasRoomForWindow(): boolean {
+    return this.#windows.filter((one) => !one.isOfTopic && this.#isInUse(one)).length < LIMITER_WINDOWS_MAX
+  }
+
+  #isInUse({ isOfTopic, durationMs, neededAtMs, deliveries }: RateWindow): boolean {
+    if (isOfTopic) return deliveries.length > 0
+    const hasPermits = ({ limiter, permits }: PermitHolder): boolean => permits > 0 && limiter.durationMs === durationMs
+    return this.#nowMs - neededAtMs < countedMsOf(durationMs) || [...this.#holders.values()].some(hasPermits)
+  }
+
+  /** Until time alone may make room. */
+  #retryInMs(): number {
+    const { rate, limiter } = this.#request
+    const full = [
+      deliveryCountOf(this.#topicWindow()) >= rate.max ? this.#topicWindow() : undefined,
+      deliveryCountOf(this.#limiterWindow(limiter)) >= limiter.max ? this.#limiterWindow(limiter) : undefined,
+    ]
+    const timesMs = [
+      ...full.map((window) => (window === undefined ? Infinity : nextExpiryMsOf(window))),
+      ...this.#orphans.map(({ untilMs }) => untilMs),
+    ]
+    return Math.max(1, Math.min(POLL_MS, ...timesMs.map((ms) => ms - this.#nowMs)))
+  }
+
+  /** A time in the future, from a clock that has gone back, must not stay recent. */
+  #elapsedMs(sinceMs: number): number {
+    return Math.abs(this.#nowMs - sinceMs)
+  }
+}

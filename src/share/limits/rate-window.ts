@@ -1,0 +1,36 @@
+// A sliding window of deliveries in bounded space. Rounding only ever makes a delivery count for longer.
+
+import type { RateWindow } from './limit-formats.ts'
+
+/** Deliveries within this part of the duration share an entry. */
+const ENTRIES_PER_DURATION = 64
+/** Jobs take varying times to reach their handlers. A delivery counts a little longer, so that the limit also holds for their starts. */
+const MARGIN = { fractionOfDuration: 0.1, msMax: 1000 }
+
+/** How long a delivery counts. */
+export const countedMsOf = (durationMs: number): number =>
+  durationMs + Math.min(Math.ceil(durationMs * MARGIN.fractionOfDuration), MARGIN.msMax)
+
+export const deliveryCountOf = (window: RateWindow | undefined): number =>
+  window?.deliveries.reduce((sum, { count }) => sum + count, 0) ?? 0
+
+/** Returns the window at `nowMs`, with `added` more deliveries. Times in the future, from a clock that has gone back, become `nowMs`. */
+export function advanceWindow(window: RateWindow, nowMs: number, added = 0): RateWindow {
+  const stepMs = Math.ceil(window.durationMs / ENTRIES_PER_DURATION)
+  const expiredMs = nowMs - countedMsOf(window.durationMs)
+  const deliveries: { atMs: number; count: number }[] = []
+  for (const one of [...window.deliveries, { atMs: nowMs, count: added }]) {
+    const atMs = Math.min(one.atMs, nowMs)
+    if (atMs <= expiredMs || one.count === 0) continue
+    const last = deliveries.at(-1)
+    if (last === undefined || Math.floor(last.atMs / stepMs) !== Math.floor(atMs / stepMs))
+      deliveries.push({ atMs, count: one.count })
+    // No limit is above the largest count that can be stored.
+    else Object.assign(last, { atMs, count: Math.min(last.count + one.count, 2 ** 31 - 1) })
+  }
+  return { ...window, neededAtMs: Math.min(window.neededAtMs, nowMs), deliveries }
+}
+
+/** When the oldest delivery stops counting. */
+export const nextExpiryMsOf = ({ deliveries, durationMs }: RateWindow): number =>
+  (deliveries[0]?.atMs ?? Infinity) + countedMsOf(durationMs)
