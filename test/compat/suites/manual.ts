@@ -39,7 +39,6 @@ const PAGES: Readonly<Record<string, string>> = {
 /** Command prefixes that are skipped, with the reason. */
 const SKIPPED: Readonly<Record<string, string>> = {
   'chronik chaos leader-kill': 'starts a cluster of its own',
-  'chronik dev': 'starts a cluster of its own, on fixed ports',
   'chronik schema import --from': 'needs another registry',
   'chronik backup --bootstrap 10.0.0.1:9092 --store s3://': 'needs an S3 server',
 }
