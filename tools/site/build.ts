@@ -11,10 +11,10 @@ import { renderPage, type Site } from './layout.ts'
 import { createMarkdown, type Rendering } from './markdown.ts'
 import { filesIn, publish } from './output.ts'
 import { type EleventyConfig, loadPackages, type Packages } from './packages.ts'
-import { INDEX, navigationOf, PROJECT, sitePathOf } from './pages.ts'
+import { INDEX, navigationOf, NOTES, PROJECT, sitePathOf } from './pages.ts'
 import { redirectPathOf, renderRedirect } from './redirect-page.ts'
 import { searchContentOf } from './search-content.ts'
-import { buildSearchData } from './search.ts'
+import { buildSearchData } from './search-index.ts'
 
 export interface BuildOptions {
   readonly out: string
@@ -85,8 +85,9 @@ async function writePages(
       render: (data: PageData & { content: string }) => renderPage(site, renderingOf(data), data.content),
     })
     for (const { source } of PROJECT.items) eleventy.addTemplate(`project/${source}`, read(source), { source })
-    for (const file of globSync('docs/**/*.*', { exclude: ['**/*.md'] })) {
-      eleventy.addPassthroughCopy({ [file]: sitePathOf(file) ?? '' })
+    for (const source of globSync(['docs/**/*.*', ...NOTES], { exclude: ['docs/**/*.md', '**/node_modules'] })) {
+      if (source.endsWith('.md')) eleventy.addTemplate(`code/${source}`, read(source), { source })
+      else eleventy.addPassthroughCopy({ [source]: sitePathOf(source) ?? '' })
     }
   }
   // Eleventy resolves its paths against the working directory.

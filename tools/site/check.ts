@@ -14,9 +14,12 @@ import { EVERYDAY_QUERIES } from './everyday-queries.ts'
 import { createMarkdown } from './markdown.ts'
 import { filesIn } from './output.ts'
 import { loadPackages } from './packages.ts'
+import { QUESTIONS } from './questions.ts'
 import { redirectPathOf } from './redirect-page.ts'
 
 const BASE_PATH = '/some/project/'
+/** The search must find an answer among its first three pages for this share of the questions. */
+const ANSWERED_SHARE_MIN = 0.9
 const DESKTOP = { width: 1280, height: 860 }
 const PHONE = { width: 375, height: 740 }
 const CONTENT_TYPES: Readonly<Record<string, string>> = {
@@ -58,6 +61,23 @@ async function searchFindsTasksFirst(visit: Visit): Promise<void> {
   await firstResultOf('retention.ms', visit)
   await page.keyboard.press('Enter')
   await page.locator('tr:target', { hasText: 'retention.ms' }).waitFor()
+}
+
+async function searchAnswersQuestions(visit: Visit): Promise<void> {
+  const { page, base } = visit
+  await page.goto(`${base}index.html`)
+  await page.keyboard.press('/')
+  const missed: string[] = []
+  for (const [question, answers] of Object.entries(QUESTIONS)) {
+    await firstResultOf(question, visit)
+    const links = await page.evaluate<string[]>(
+      `[...document.querySelectorAll('.results a:first-of-type')].slice(0, 3).map((link) => link.href)`,
+    )
+    const found = links.map((link) => link.replace(base, '').replace(/\.html.*/, ''))
+    const isAnswered = found.some((path) => answers.split(' ').some((answer) => `/${path}`.endsWith(`/${answer}`)))
+    if (!isAnswered) missed.push(`"${question}" finds ${found.join(', ')}`)
+  }
+  assert.ok(missed.length <= Object.keys(QUESTIONS).length * (1 - ANSWERED_SHARE_MIN), missed.join('\n'))
 }
 
 async function diagramsAreDrawn({ page, base, out }: Visit): Promise<void> {
@@ -124,6 +144,7 @@ async function textStaysText({ page }: Visit): Promise<void> {
 
 const CHECKS = {
   searchFindsTasksFirst,
+  searchAnswersQuestions,
   diagramsAreDrawn,
   worksOnAPhone,
   oldLinksAreRedirected,

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { buildCachePath, createCacheEntryIfMissing } from '../../harness/install/cache.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import type { SearchLibraries } from './search.ts'
+import type { SearchLibraries } from './search-index.ts'
 
 export interface Token {
   readonly type: string

@@ -1,6 +1,6 @@
 // The site's pages: where each Markdown file is published, and the navigation, which follows the tables of docs/README.md.
 
-import { join } from 'node:path/posix'
+import { join, matchesGlob } from 'node:path/posix'
 
 export const INDEX = 'docs/README.md'
 
@@ -30,14 +30,19 @@ export const PROJECT: NavigationSection = {
   ],
 }
 
+/** The pages beside the code, which hold mechanisms and rare cases, and their pictures. They are linked, but not in the navigation. */
+export const NOTES = ['{bench,console,ops,src,test,tools,verify}/**/*.md', 'bench/results/*.svg']
+export const NOTES_TITLE = 'Beside the code'
+
+export const isNote = (source: string): boolean => NOTES.some((pattern) => matchesGlob(source, pattern))
+
 /** Returns the path in the site of a file of the repository, or undefined if the file is not published. */
 export function sitePathOf(source: string): string | undefined {
   if (PROJECT.items.some((item) => item.source === source)) return `project/${source.toLowerCase().slice(0, -2)}html`
-  if (!source.startsWith('docs/')) return undefined
-  return source
-    .slice('docs/'.length)
-    .replace(/(^|\/)README\.md$/, '$1index.md')
-    .replace(/\.md$/, '.html')
+  const isManual = source.startsWith('docs/')
+  if (!isManual && !isNote(source)) return undefined
+  const path = isManual ? source.slice('docs/'.length) : `code/${source}`
+  return path.replace(/(^|\/)README\.md$/, '$1index.md').replace(/\.md$/, '.html')
 }
 
 /** Reads the navigation from the text of the index: a section for each second-level heading, and an item for each row. */

@@ -1,105 +1,86 @@
-// The site's search: the index that the build writes, and the ranking that the browser applies to it. MiniSearch scores the passages.
-// This file groups them by page, and prefers exact names and the pages about tasks.
+// Ranks the pages for a query. A passage needs only one of the query's words, and ranks by how much of the query it, its heading and its
+// page cover. Why: docs/decisions/0173-ranking-the-manual.md
 
-export interface SearchPage {
-  /** The path in the site. */
-  readonly path: string
-  /** The path in the repository, which is how messages name a page. */
-  readonly source: string
-  readonly title: string
-  /** The page's label and description in the index. */
-  readonly label: string
-  readonly summary: string
-  readonly section: string
-  readonly kind: PageKind
-}
-
-/** Pages of the last two kinds are listed after the others, however well they match. */
-export type PageKind = 'task' | 'reference' | 'internals' | 'history'
-
-export interface SearchPassage {
-  /** An index into the pages. */
-  readonly page: number
-  /** Empty for the top of the page. */
-  readonly anchor: string
-  readonly heading: string
-  readonly text: string
-}
-
-export interface SearchData {
-  /** In the order of the index, which lists first what most readers need. */
-  readonly pages: readonly SearchPage[]
-  readonly passages: readonly SearchPassage[]
-  /** MiniSearch's serialized index of the passages. */
-  readonly index: object
-}
-
-interface Match {
-  readonly id: number
-  readonly score: number
-  /** The terms of the query that matched, and the terms of the passage that they matched. */
-  readonly queryTerms: readonly string[]
-  readonly terms: readonly string[]
-}
-
-interface Index {
-  addAll(documents: readonly object[]): void
-  search(query: string, options: object): Match[]
-  toJSON(): object
-}
-
-export interface SearchLibraries {
-  readonly MiniSearch: { new (options: object): Index; loadJS(index: object, options: object): Index }
-  readonly stemmer: (word: string) => string
-}
+import {
+  type PageKind,
+  type SearchData,
+  SearchIndex,
+  type SearchLibraries,
+  type SearchPage,
+  type SearchPassage,
+  type Strengths,
+} from './search-index.ts'
+import { QueryReader, type Reading } from './search-query.ts'
+import { Analyzer, wordsOf } from './search-terms.ts'
 
 export interface SearchResult {
   readonly page: SearchPage
   /** The best passages of the page, the best one first. */
   readonly passages: readonly SearchPassage[]
-  readonly isBackground: boolean
   /** Whether a word of the page is one that the query matched. */
   readonly isMatch: (word: string) => boolean
 }
 
-const STOP_WORDS = new Set('a an and are as do does for from how i in is it my of on the to what with'.split(' '))
-/** Words with one meaning that the stemmer does not join. */
-const SYNONYMS: ReadonlyMap<string, string> = new Map([
-  ['ssl', 'tls'],
-  ['k8s', 'kubernetes'],
-  ['quickstart', 'tutorial'],
-  ['backing', 'backup'],
-  ['adding', 'add'],
-  ['added', 'add'],
-])
-const FIELD_BOOSTS = { title: 4, summary: 2, heading: 3, text: 1, context: 0.3 }
-const KIND_WEIGHTS: Readonly<Record<PageKind, number>> = { task: 1, reference: 0.8, internals: 1, history: 0.5 }
-/** A page at this position in the index counts half as much as the first page. */
-const RANK_OF_HALF_WEIGHT = 100
+/** A word of the query, in all its readings. */
+interface Concept {
+  readonly readings: readonly Reading[]
+  /** The concept's share of the query. Rare words have more, and the shares add up to 1. */
+  readonly share: number
+  readonly strengths: Strengths
+}
+
+interface Scored {
+  readonly passage: SearchPassage
+  readonly score: number
+}
+
+/** What each kind of evidence adds to a score if it covers the whole query. */
+const WEIGHTS = {
+  text: 1,
+  heading: 0.8,
+  parent: 0.3,
+  coverage: 1,
+  closeness: 0.6,
+  title: 0.8,
+  summary: 0.9,
+  subject: 0.6,
+  exact: 2,
+}
+/** A page outside the manual's main parts comes first only if it matches far better. */
+const KIND_FACTORS: Record<PageKind, number> = {
+  task: 1,
+  reference: 0.88,
+  routes: 0.78,
+  internals: 0.65,
+  notes: 0.6,
+  history: 0.5,
+}
+/** The last page of the index counts this much less than the first. */
+const LAST_PAGE_DISCOUNT = 0.25
+/** Short rows match many queries by chance. */
+const ROW_FACTOR = 0.95
+const SECOND_PASSAGE_FACTOR = 0.1
+/** Words are close if they lie within this many terms. */
+const CLOSE_TERMS = 8
+/** Only this many passages are read word by word. */
+const CANDIDATES_MAX = 200
+const PAGES_MAX = 12
 const PASSAGES_PER_PAGE = 3
 
-const wordsOf = (text: string): string[] => text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
+const byScore = (a: { score: number }, b: { score: number }): number => b.score - a.score
 /** Pads the words with spaces, so that `includes` matches whole words. */
 const phraseOf = (text: string): string => ` ${wordsOf(text).join(' ')} `
 
-function indexOptionsOf({ stemmer }: SearchLibraries) {
-  return {
-    fields: Object.keys(FIELD_BOOSTS),
-    tokenize: wordsOf,
-    processTerm: (word: string): string | null => (STOP_WORDS.has(word) ? null : stemmer(SYNONYMS.get(word) ?? word)),
-  }
+/** The confidence of the best reading that the terms contain, or 0. */
+function confidenceIn(terms: readonly string[], { readings }: Concept): number {
+  const found = readings.filter((reading) => reading.terms.every((term) => terms.includes(term)))
+  return Math.max(0, ...found.map(({ confidence }) => confidence))
 }
 
-export function buildSearchData(content: Omit<SearchData, 'index'>, libraries: SearchLibraries): SearchData {
-  const index = new libraries.MiniSearch(indexOptionsOf(libraries))
-  index.addAll(
-    content.passages.map(({ page, anchor, heading, text }, id) => {
-      const { title, label, summary } = content.pages[page] ?? {}
-      return anchor === '' ? { id, title, summary: `${label} ${summary}`, text } : { id, heading, text, context: title }
-    }),
-  )
-  return { ...content, index: index.toJSON() }
-}
+/** The mean of a measure over the query's concepts, weighted by their shares. */
+const meanOf = (concepts: readonly Concept[], measure: (concept: Concept) => number): number =>
+  sum(concepts.map((concept) => concept.share * measure(concept)))
 
 /** Whether the query is a pasted message that the heading quotes. `…` stands for the part of a message that varies. */
 function quotes(heading: string, phrase: string): boolean {
@@ -108,104 +89,171 @@ function quotes(heading: string, phrase: string): boolean {
 
 export class Search {
   readonly #data: SearchData
-  readonly #index: Index
-  readonly #termOf: (word: string) => string | null
+  readonly #index: SearchIndex
+  readonly #analyzer: Analyzer
+  readonly #reader: QueryReader
+  /** By the text of a heading, a title or a summary. */
+  readonly #headingTerms = new Map<string, { readonly words: string[]; readonly all: string[] }>()
+  readonly #wordings = new Map<SearchPassage, { terms: string[]; names: string[]; phrase: string }>()
 
   constructor(data: SearchData, libraries: SearchLibraries) {
-    const options = indexOptionsOf(libraries)
     this.#data = data
-    this.#index = libraries.MiniSearch.loadJS(data.index, options)
-    this.#termOf = options.processTerm
+    this.#index = new SearchIndex(data, libraries)
+    this.#analyzer = new Analyzer(libraries.stemmer)
+    this.#reader = new QueryReader(this.#analyzer, this.#index)
   }
 
-  /** Returns the matching pages, the best one first. */
+  /** Returns the best pages, in the order in which they are shown. */
   find(query: string): SearchResult[] {
     const named = this.#findByPath(query)
     if (named !== undefined) return [named]
 
-    const phrase = phraseOf(query)
-    const terms = this.#termsOf(query)
-    const matches = this.#matchesOf(query)
-    const matched = new Set(matches.flatMap((match) => match.terms))
-    const isMatch = (word: string): boolean => matched.has(this.#termOf(word.toLowerCase()) ?? '')
-    const scored = matches
-      .flatMap(({ id, score }) => {
-        const passage = this.#data.passages[id]
-        return passage === undefined ? [] : [{ passage, score: score * this.#exactness(passage, { phrase, terms }) }]
-      })
-      .toSorted((a, b) => b.score - a.score)
+    const concepts = this.#conceptsOf(query)
+    const matched = new Set(concepts.flatMap(({ readings }) => readings.flatMap(({ terms }) => terms)))
+    const isMatch = (word: string): boolean => this.#analyzer.termsOf(word).some((term) => matched.has(term))
+    const pageScores = this.#pageScoresOf(concepts)
+    const factors = this.#data.pages.map(
+      ({ kind }, at, all) => KIND_FACTORS[kind] * (1 - (LAST_PAGE_DISCOUNT * at) / all.length),
+    )
+    const totalOf = ({ passage: { page }, score }: Scored): number =>
+      (factors[page] ?? 0) * (score + (pageScores[page] ?? 0))
 
-    /** The query's share of the text's terms, or 0 if the text lacks one of the query's. */
-    const shareOf = (text: string): number => {
-      const own = this.#termsOf(text)
-      return terms.every((term) => own.includes(term)) ? terms.length / own.length : 0
-    }
+    const phrase = phraseOf(query)
+    const candidates = [...new Set(concepts.flatMap(({ strengths }) => [...strengths.keys()]))]
+      .flatMap((id) => this.#scorePassage(id, concepts) ?? [])
+      .toSorted((a, b) => totalOf(b) - totalOf(a))
+      .slice(0, CANDIDATES_MAX)
+      .map(({ passage, score }) => ({ passage, score: score + this.#scoreWording(passage, { concepts, phrase }) }))
+      .toSorted(byScore)
+
     const results = this.#data.pages.flatMap((page, at) => {
-      const best = scored.filter(({ passage }) => passage.page === at).slice(0, PASSAGES_PER_PAGE)
-      if (best.length === 0) return []
-      const titleShare = Math.max(shareOf(page.title), shareOf(page.label))
-      const share = Math.max(titleShare, shareOf(page.summary))
-      const factor = (KIND_WEIGHTS[page.kind] * (share > 0 ? 1.5 + 3 * share : 1)) / (1 + at / RANK_OF_HALF_WEIGHT)
-      const score = factor * best.reduce((sum, one, rank) => sum + one.score / 4 ** rank, 0)
-      return { page, passages: best.map(({ passage }) => passage), isMatch, titleShare, score }
+      const own = candidates.filter(({ passage }) => passage.page === at).slice(0, PASSAGES_PER_PAGE)
+      const [best, second] = own
+      if (best === undefined) return []
+      const score = totalOf({ ...best, score: best.score + SECOND_PASSAGE_FACTOR * (second?.score ?? 0) })
+      const shown = own.filter((one) => one.score >= best.score / 2)
+      return { page, passages: shown.map(({ passage }) => passage), isMatch, score }
     })
-    // A reader who types the title of a background page wants that page, unless a task's title has the same words.
-    const hasTaskTitle = results.some(({ page, titleShare }) => titleShare > 0 && !isBackground(page))
-    return results
-      .map((result) => ({
-        ...result,
-        isBackground: isBackground(result.page) && (hasTaskTitle || result.titleShare < 1),
-      }))
-      .toSorted((a, b) => Number(a.isBackground) - Number(b.isBackground) || b.score - a.score)
+    return results.toSorted(byScore).slice(0, PAGES_MAX)
   }
 
-  /** A factor for what scoring by terms can't see: that the words appear as they were typed. */
-  #exactness({ anchor, heading, text }: SearchPassage, query: { phrase: string; terms: readonly string[] }): number {
-    const { phrase, terms } = query
-    const isRow = anchor.startsWith('row.')
-    const isSeveralWords = terms.length > 1
-    if (quotes(heading, phrase) || (isSeveralWords && phraseOf(heading) === phrase)) return 6
-    // Short rows match many queries by chance.
-    if (isRow) return isSeveralWords && phraseOf(heading).includes(phrase) ? 1.2 : 0.6
-    if (this.#termsOf(heading).join() === terms.join()) return isSeveralWords ? 4 : 1.2
-    if (!isSeveralWords) return 1
-    if (phraseOf(heading).includes(phrase)) return 2
-    return phraseOf(text).includes(phrase) ? 1.5 : 1
+  #conceptsOf(query: string): Concept[] {
+    const index = this.#index
+    const concepts = this.#reader.read(query).map((all) => {
+      const found = all.map((reading) => ({ ...reading, strengths: index.strengthsOf(reading.terms) }))
+      const anyCount = new Set(found.flatMap(({ strengths }) => [...strengths.keys()])).size
+      // A word that is rare only because the manual prefers its synonym says less than its rarity suggests.
+      const rarity = (index.rarityOf(found[0]?.strengths.size ?? 0) + index.rarityOf(anyCount)) / 2
+      const strengths = new Map<number, number>()
+      const readings = found.map(({ terms, strengths: own, confidence: stated }, at) => {
+        const confidence = stated * (at === 0 ? 1 : Math.min(1, index.rarityOf(own.size) / rarity))
+        for (const [id, strength] of own) strengths.set(id, Math.max(strengths.get(id) ?? 0, confidence * strength))
+        return { terms, confidence }
+      })
+      // A word that is only guessed, or only implied, counts less.
+      return { readings, strengths, rarity: rarity * (readings[0]?.confidence ?? 0) ** 2 }
+    })
+    const total = sum(concepts.map(({ rarity }) => rarity))
+    return concepts.map(({ readings, strengths, rarity }) => ({ readings, strengths, share: rarity / total }))
   }
 
-  #termsOf(text: string): string[] {
-    return [...new Set(wordsOf(text).flatMap((word) => this.#termOf(word) ?? []))]
-  }
-
-  /** Returns the passages with all terms, or else those with most of them, allowing for typing errors. */
-  #matchesOf(query: string): Match[] {
-    const count = this.#termsOf(query).length
-    const phrase = phraseOf(query)
-    const options = {
-      boost: FIELD_BOOSTS,
-      prefix: (term: string, at: number, all: readonly string[]) => at === all.length - 1 && term.length > 1,
-    }
-    const complete = this.#index
-      .search(query, options)
-      .filter(
-        ({ id, queryTerms }) => queryTerms.length === count || quotes(this.#data.passages[id]?.heading ?? '', phrase),
+  /** Scores what each page is about: its title, its row in the index, and how many of its sections match. */
+  #pageScoresOf(concepts: readonly Concept[]): number[] {
+    const { pages, passages } = this.#data
+    const isSection = (id: number): boolean => passages[id]?.anchor.startsWith('row.') === false
+    const sizes = pages.map(() => 0)
+    for (const [id, { page }] of passages.entries()) sizes[page] = (sizes[page] ?? 0) + Number(isSection(id))
+    const mentions = new Map(
+      concepts.map((concept) => {
+        const sums = pages.map(() => 0)
+        for (const [id, strength] of concept.strengths) {
+          const page = passages[id]?.page ?? 0
+          if (isSection(id)) sums[page] = (sums[page] ?? 0) + strength
+        }
+        return [concept, sums]
+      }),
+    )
+    return pages.map(({ title, label, summary }, at) => {
+      const subject = meanOf(concepts, (concept) => {
+        const count = mentions.get(concept)?.[at] ?? 0
+        // A longer page needs more mentions.
+        return count / (count + Math.sqrt((sizes[at] ?? 0) + 2) / 2)
+      })
+      return (
+        WEIGHTS.title * Math.max(this.#scoreHeading(title, concepts), this.#scoreHeading(label, concepts)) +
+        WEIGHTS.summary * meanOf(concepts, (one) => confidenceIn(this.#termsOf(`${label} ${summary}`).all, one)) +
+        WEIGHTS.subject * subject
       )
-    if (complete.length > 0) return complete
-    return this.#index
-      .search(query, { ...options, fuzzy: (term: string) => (term.length > 3 ? 0.25 : false) })
-      .filter(({ queryTerms }) => queryTerms.length * 2 >= count)
+    })
+  }
+
+  #scorePassage(id: number, concepts: readonly Concept[]): Scored | undefined {
+    const passage = this.#data.passages[id]
+    if (passage === undefined) return undefined
+    const context = this.#termsOf(`${this.#data.pages[passage.page]?.title} ${passage.parent}`).all
+    const strengthOf = ({ strengths }: Concept): number => strengths.get(id) ?? 0
+    // One mention in a passage of average length has a strength of 0.45.
+    const coverage = meanOf(concepts, (one) => Math.max(Math.min(1, strengthOf(one) / 0.4), confidenceIn(context, one)))
+    const score =
+      WEIGHTS.text * meanOf(concepts, strengthOf) +
+      WEIGHTS.heading * this.#scoreHeading(passage.heading, concepts) +
+      WEIGHTS.parent * this.#scoreHeading(passage.parent, concepts) +
+      WEIGHTS.coverage * coverage ** 2
+    return { passage, score: passage.anchor.startsWith('row.') ? score * ROW_FACTOR : score }
+  }
+
+  /** The share of the query that the heading covers. It counts less if the heading is mostly about something else. */
+  #scoreHeading(heading: string, concepts: readonly Concept[]): number {
+    const { words, all } = this.#termsOf(heading)
+    const covered = meanOf(concepts, (concept) => confidenceIn(all, concept))
+    if (covered === 0) return 0
+    const isAsked = (word: string): boolean =>
+      concepts.some(({ readings }) => readings.some(({ terms }) => terms.includes(word)))
+    return covered * (0.4 + (0.6 * words.filter(isAsked).length) / Math.max(1, words.length))
+  }
+
+  /** Scores what single terms can't show: that the words stand close together, or exactly as they were typed. */
+  #scoreWording(passage: SearchPassage, query: { concepts: readonly Concept[]; phrase: string }): number {
+    const { heading, text } = passage
+    const { concepts, phrase } = query
+    if (wordsOf(phrase).length < 2) return 0
+    if (quotes(heading, phrase) || phraseOf(heading) === phrase) return WEIGHTS.closeness + WEIGHTS.exact
+    const wording = this.#wordings.get(passage) ?? {
+      terms: this.#analyzer.termsOf(`${heading} ${text}`),
+      names: this.#analyzer.namesOf(`${heading} ${text}`),
+      phrase: phraseOf(`${heading} ${text}`),
+    }
+    this.#wordings.set(passage, wording)
+    const { terms } = wording
+    const asked = new Set(concepts.flatMap(({ readings }) => readings.flatMap((reading) => reading.terms)))
+    const names = wording.names.filter((name) => asked.has(name))
+    let closeness = 0
+    for (const [at, term] of terms.entries()) {
+      if (!asked.has(term)) continue
+      const window = [...terms.slice(at, at + CLOSE_TERMS), ...names]
+      closeness = Math.max(closeness, meanOf(concepts, (concept) => confidenceIn(window, concept)) ** 2)
+    }
+    const isVerbatim = wording.phrase.includes(phrase)
+    return WEIGHTS.closeness * (closeness + (isVerbatim ? 0.5 : 0))
+  }
+
+  #termsOf(heading: string): { readonly words: string[]; readonly all: string[] } {
+    const terms = this.#headingTerms.get(heading) ?? {
+      words: this.#analyzer.termsOf(heading),
+      all: this.#analyzer.indexTermsOf(heading),
+    }
+    this.#headingTerms.set(heading, terms)
+    return terms
   }
 
   /** Finds the page that a message names, as in `docs/operations/alerts.md#chronikdiskfull`. */
   #findByPath(query: string): SearchResult | undefined {
-    const [, source, anchor] = /\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/.exec(query) ?? []
-    const at = this.#data.pages.findIndex((page) => page.source === source)
+    const [, path = '', anchor] = /\b(\w+\/[\w/-]+\.md)(?:#([\w-]+))?/.exec(query) ?? []
+    const at = this.#data.pages.findIndex(({ source }) => source.includes('/') && `/${path}`.endsWith(`/${source}`))
     const page = this.#data.pages[at]
     if (page === undefined) return undefined
     const passages = this.#data.passages.filter((passage) => passage.page === at)
     const named = passages.filter((passage) => passage.anchor === anchor || query.includes(`"${passage.heading}"`))
-    return { page, passages: [...named, ...passages].slice(0, 1), isBackground: false, isMatch: () => false }
+    return { page, passages: [...named, ...passages].slice(0, 1), isMatch: () => false }
   }
 }
-
-const isBackground = ({ kind }: SearchPage): boolean => kind === 'internals' || kind === 'history'

@@ -10,6 +10,7 @@ import { findBrokenLinks } from './broken-links.ts'
 import { sourceUrlOf, translateLink } from './links.ts'
 import { filesIn, publish, refuseForeignFiles } from './output.ts'
 import { INDEX, navigationOf, placeOf } from './pages.ts'
+import { searchContentOf } from './search-content.ts'
 
 test('the navigation has every row of the index, and each leads to a page', () => {
   const index = readFileSync(join(ROOT, INDEX), 'utf8')
@@ -31,6 +32,9 @@ test('links between pages stay relative, and links to sources need a repository'
     '../decisions': '../decisions/index.html',
     '../../SECURITY.md': '../project/security.html',
     '../images/console-overview.png': '../images/console-overview.png',
+    '../../src/backup/README.md': '../code/src/backup/index.html',
+    '../../ops/image': '../code/ops/image/index.html',
+    '../../src/base/format-level.ts': undefined,
     '#here': '#here',
     'missing.md': 'missing.md',
     '../../LICENSE': undefined,
@@ -41,6 +45,27 @@ test('links between pages stay relative, and links to sources need a repository'
     { GITHUB_REPOSITORY: 'a/b', GITHUB_SERVER_URL: 'https://git.example', GITHUB_SHA: 'c0' },
   )
   assert.equal(translateLink('../../LICENSE', { ...context, sourceUrl }), 'https://git.example/a/b/blob/c0/LICENSE')
+})
+
+test('the search has the manual and the pages beside the code, but not the decisions', () => {
+  const sources = ['src/backup/README.md', 'docs/decisions/0001-runtime-node.md', 'docs/operations/tls.md', INDEX]
+  const passages = [
+    { level: 1, anchor: 'title', heading: 'Title', text: '' },
+    { level: 2, anchor: 'chronik-start', heading: 'chronik start', text: '' },
+    { level: 0, anchor: 'row.rack', heading: '--rack', text: '' },
+  ]
+  const content = searchContentOf(
+    sources.map((source) => ({ source, shownAt: source, passages })),
+    navigationOf(readFileSync(join(ROOT, INDEX), 'utf8')),
+  )
+  assert.deepEqual(
+    content.pages.map(({ source, kind }) => `${kind} ${source}`),
+    ['task docs/operations/tls.md', 'notes src/backup/README.md'],
+  )
+  assert.deepEqual(
+    content.passages.slice(0, 3).map(({ parent }) => parent),
+    ['', '', 'chronik start'],
+  )
 })
 
 test('a repository is a web address without credentials', () => {

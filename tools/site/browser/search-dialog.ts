@@ -2,15 +2,17 @@
 
 import MiniSearch from 'minisearch'
 import { stemmer } from 'stemmer'
-import { Search, type SearchData, type SearchLibraries, type SearchResult } from '../search.ts'
+import type { SearchData, SearchLibraries } from '../search-index.ts'
+import { Search, type SearchResult } from '../search.ts'
 import { element, find, loadScript, urlOf } from './dom.ts'
 
 /** Defined by `search-data.js`. */
 declare const searchData: SearchData
 
 const LIBRARIES = { MiniSearch, stemmer } as SearchLibraries
-const PAGES_MAX = 10
 const EXCERPT_LENGTH = 170
+/** About as many words and separators as fit into an excerpt. */
+const EXCERPT_PIECES = 40
 
 export function setUpSearch(): void {
   const dialog = find<HTMLDialogElement>('dialog')
@@ -27,7 +29,7 @@ export function setUpSearch(): void {
       const query = input.value.trim()
       const found = search.find(query)
       status.textContent = query !== '' && found.length === 0 ? `Nothing matches “${query}”.` : ''
-      results.replaceChildren(...renderResults(found))
+      results.replaceChildren(...found.map(renderResult))
       results.dataset['query'] = query
       results.scrollTop = 0
     } catch (error) {
@@ -63,23 +65,12 @@ export function setUpSearch(): void {
   })
 }
 
-function renderResults(found: readonly SearchResult[]): HTMLElement[] {
-  const list = (isBackground: boolean): HTMLElement[] =>
-    found
-      .filter((result) => result.isBackground === isBackground)
-      .slice(0, PAGES_MAX)
-      .map(renderResult)
-  const background = list(true)
-  const divider = background.length === 0 ? [] : [element('h2', {}, 'Internals and history')]
-  return [...list(false), ...divider, ...background]
-}
-
 function renderResult({ page, passages, isMatch }: SearchResult): HTMLElement {
-  const links = passages.map(({ anchor, heading, text }) =>
+  const links = passages.map(({ anchor, heading, parent, text }) =>
     element(
       'a',
       { href: urlOf(anchor === '' ? page.path : `${page.path}#${anchor}`) },
-      element('strong', {}, ...highlight(heading, isMatch)),
+      element('strong', {}, ...highlight(parent === '' ? heading : `${parent} › ${heading}`, isMatch)),
       element('span', {}, ...highlight(excerptOf(text, isMatch), isMatch)),
     ),
   )
@@ -93,10 +84,12 @@ function highlight(text: string, isMatch: SearchResult['isMatch']): (Node | stri
   return piecesOf(text).map((piece) => (isMatch(piece) ? element('mark', {}, piece) : piece))
 }
 
-/** Returns the text from a few words before its first match. */
+/** Returns the text from a few words before the place where most different words match. */
 function excerptOf(text: string, isMatch: SearchResult['isMatch']): string {
   const pieces = piecesOf(text)
-  const first = pieces.findIndex(isMatch)
+  const matches = pieces.map((piece) => (isMatch(piece) ? piece.toLowerCase() : ''))
+  const counts = matches.map((word, at) => (word === '' ? 0 : new Set(matches.slice(at, at + EXCERPT_PIECES)).size))
+  const first = counts.indexOf(Math.max(...counts))
   const rest = first > 24 ? `…${pieces.slice(first - 12).join('')}` : text
   return rest.length > EXCERPT_LENGTH ? `${rest.slice(0, EXCERPT_LENGTH).replace(/\s+\S*$/, '')}…` : rest
 }
