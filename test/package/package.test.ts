@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
+  existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -14,7 +16,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ApiCaller } from '../../src/admin/testing/call-api.ts'
@@ -127,8 +129,20 @@ describe('the package', () => {
     ]) {
       assert.ok(files.includes(file), `${file} is missing`)
     }
-    const strange = files.filter((file) => /\.test\.|(^|\/)(testing|contract|sim|fixtures)(\/|$)|\.stamp/.test(file))
+    const strange = files
+      .filter((file) => !file.endsWith('.md') && statSync(join(installed, file)).isFile())
+      .filter((file) => /\.test\.|(^|\/)(testing|contract|sim|fixtures)\/|\.stamp|^(src|ops\/image)\//.test(file))
     assert.deepEqual(strange, [])
+  })
+
+  test('contains every page that its pages link to, except the decisions', () => {
+    const targets = globSync('**/*.md', { cwd: installed, exclude: ['node_modules'] }).flatMap((page) => {
+      const links = readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([\w./-]+\.md)[#)]/g)
+      return Array.from(links, ([, link = '']) => join(dirname(page), link))
+    })
+    assert.ok(targets.includes('ops/image/README.md'))
+    const missing = targets.filter((page) => !page.startsWith('docs/decisions/') && !existsSync(join(installed, page)))
+    assert.deepEqual(missing, [])
   })
 
   test('contains no planted bugs', () => {

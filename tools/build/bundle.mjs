@@ -66,6 +66,7 @@ export async function bundle(outDir) {
       shrinkSourceMaps(join(outDir, folder))
     }
     await bundleLibraries(build, outDir, options.external)
+    removeDocComments(join(outDir, 'lib'))
     // The Python and Java clients are copied unchanged.
     for (const name of readdirSync(CLIENTS).filter((file) => /\.(py|java)$/.test(file))) {
       copyFileSync(join(CLIENTS, name), join(outDir, 'load', name))
@@ -79,7 +80,7 @@ export async function bundle(outDir) {
 
 /** Removes the doc comments that esbuild leaves on class members. Their line breaks are kept, so that the source maps stay valid. */
 function removeDocComments(folder) {
-  for (const name of readdirSync(folder).filter((file) => file.endsWith('.js'))) {
+  for (const name of readdirSync(folder).filter((file) => /\.c?js$/.test(file))) {
     const file = join(folder, name)
     const code = readFileSync(file, 'utf8')
     writeFileSync(

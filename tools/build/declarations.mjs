@@ -14,7 +14,7 @@ export const hasDeclarations = (outDir) => existsSync(join(outDir, MANIFEST))
 /** The library's module, relative to `src` and without an extension. */
 const moduleOf = ({ source, types = source }) => types.replace(/^src\/(.*)\.ts$/, '$1')
 
-/** The libraries' own folders and `admin` hold what users call. The other declarations lose their comments, to keep the package small. */
+/** The libraries' own folders and `admin` hold what users call. The other declarations lose comments and indentation, to save space. */
 const isDocumented = (file) =>
   ['admin', ...LIBRARIES.map((library) => dirname(moduleOf(library)))].includes(dirname(file))
 
@@ -27,7 +27,7 @@ export function writeDeclarations(outDir, node) {
     for (const file of reachable(all)) {
       const [text, target] = [readFileSync(join(all, file), 'utf8'), join(outDir, 'types', file)]
       mkdirSync(dirname(target), { recursive: true })
-      writeFileSync(target, isDocumented(file) ? text : text.replace(/^ *\/\*\*\s[^]*?\*\/\n/gm, ''))
+      writeFileSync(target, isDocumented(file) ? text : text.replace(/^ *\/\*\*\s[^]*?\*\/\n|^ +/gm, ''))
     }
     for (const library of LIBRARIES) {
       const text = `export * from '../types/${moduleOf(library)}.js'\n`

@@ -13,7 +13,7 @@ import { unpackPackage } from './tarballs.ts'
 /** Node's package also has C headers and a manual. */
 const NODE_FILES = ['bin/node', 'package.json', 'LICENSE']
 /** The manual links to these, but the npm package leaves them out to stay small. */
-const REST_OF_MANUAL = ['HACKING.md', 'docs/decisions/*.md', 'docs/**/*.{png,svg}', '{src,verify,bench}/**/*.{md,svg}']
+const REST_OF_MANUAL = ['docs/decisions/*.md', 'docs/**/*.{png,svg}', 'bench/results/*.svg']
 
 export interface InstallationPlan {
   readonly folder: string
