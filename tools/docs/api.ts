@@ -8,6 +8,9 @@ import { operations } from '../../src/admin/api/operations.ts'
 import { type JsonSchema, describeAcceptedValues } from '../../src/admin/api/accepted-values.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
+/** The named types. */
+type Components = Record<string, JsonSchema>
+
 const SUBJECTS: readonly ApiDocsSection[] = [
   'Cluster',
   'Topics',
@@ -26,7 +29,9 @@ const SUBJECTS: readonly ApiDocsSection[] = [
 
 export function apiPage(): string {
   const table: OperationTable = operations
-  const components: Record<string, JsonSchema> = {}
+  const components: Components = {}
+  // Collect all named types first, so that any response can refer to them.
+  for (const { answer } of Object.values(table)) if (answer !== undefined) toOpenApiSchema(answer, 'output', components)
   const shared = sharedInputsOf(Object.values(table))
   const sections = SUBJECTS.flatMap((subject) => [
     `## ${subject}`,
@@ -46,10 +51,9 @@ export function apiPage(): string {
       [...shared.values()].map(({ name, type, description }) => [`\`${name}\``, type, description]),
     ),
     '## Schemas',
-    'This section defines the types that the API operations refer to.',
     ...Object.entries(components)
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, schema]) => `### ${name}\n\n${shape(schema)}`),
+      .map(([name, schema]) => `### ${name}\n\n${shape(schema, components)}`),
   ].join('\n\n')}\n`
 }
 
@@ -63,13 +67,10 @@ const intro = [
   `curl 127.0.0.1:6092${API_PATH}/topics -H 'content-type: application/json' -d '{"name": "orders", "partitions": 3}'`,
   '```',
   '',
-  '- **Access**: only callers on the same machine are accepted, unless `http.api` is `all`. HTTP callers must authenticate if Kafka',
-  '  clients have to, or if a bearer token is configured; see',
-  '  [authentication and TLS for HTTP](security.md#the-http-api-and-the-console).',
-  '  With an authorizer, [ACLs](../operations/acls.md) apply, and a 403',
+  '- **Access**: only callers on the same machine are accepted, unless `http.api` is `all`. The port has',
+  '  [its own authentication and TLS](security.md#the-http-api-and-the-console). [ACLs](../operations/acls.md) apply, and a 403',
   '  response names the ACL operation that the caller lacks. Other web sites cannot call the API through a browser.',
-  '- **Quotas**: [client quotas](../operations/quotas.md) apply. A caller that exceeds a quota',
-  '  is delayed, or gets status 429 with `Retry-After`.',
+  '- **Quotas**: a caller that exceeds [a quota](../operations/quotas.md#over-http) is delayed, or gets status 429.',
   '- **Errors** are `{"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "there is no topic orders"}}` with a matching HTTP',
   "  status. Errors from the Kafka protocol have Kafka's name as their code. `TIMED_OUT` means that the outcome of the request is",
   '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
@@ -80,6 +81,9 @@ const intro = [
   '  give the name in the query, as in `/groups/-?id=..`. Any other name can be given in the query in the same way.',
   '- A request body is limited to 64 KiB, except when producing. Unknown parameters and fields are rejected.',
   `- \`GET ${API_PATH}/openapi.json\` returns this reference as OpenAPI.`,
+  '',
+  'Below, `name?` is optional, `[string]` is a list of strings, and `...Type` stands for all fields of that [type](#schemas).',
+  'A range after `string` is its length in characters.',
 ].join('\n')
 
 /** A query parameter, or a field of a request body. */
@@ -95,11 +99,24 @@ type SharedInputs = ReadonlyMap<string, Input>
 
 const SHARED_USES_MIN = 3
 
+/** Shortens the words of the validation errors to the notation of the responses. */
+function inputTypeOf(schema: JsonSchema): string {
+  return describeAcceptedValues(schema)
+    .replaceAll('a whole number', 'integer')
+    .replaceAll('true or false', 'boolean')
+    .replaceAll(/ of at least (\d+)/g, ' ≥$1')
+    .replaceAll(/ from (-?\d+) to (\d+)/g, ' $1…$2')
+    .replaceAll(/text of 1 to (\d+) characters/g, 'string 1…$1')
+    .replaceAll(/text of at most (\d+) characters/g, 'string 0…$1')
+    .replaceAll(/(?<=^|each |, |or )text\b(?!})/g, 'string')
+    .replace(/^a list, each (.*)/, '[$1]')
+}
+
 function inputsOf({ properties = {}, required = [] }: JsonSchema): Input[] {
   return Object.entries(properties).map(([name, schema]) => ({
     name,
     isOptional: !required.includes(name),
-    type: describeAcceptedValues(schema),
+    type: inputTypeOf(schema),
     description: schema.description ?? '',
   }))
 }
@@ -117,7 +134,7 @@ function sharedInputsOf(all: readonly Operation[]): SharedInputs {
   return shared
 }
 
-function section(operation: Operation, components: Record<string, JsonSchema>, shared: SharedInputs): string[] {
+function section(operation: Operation, components: Components, shared: SharedInputs): string[] {
   const { method, path, summary, details, query, body, answer, text, status } = operation
   const parts = [`### ${summary}`, `\`${method} ${API_PATH}${path}\``]
   if (details !== undefined) parts.push(details)
@@ -129,7 +146,8 @@ function section(operation: Operation, components: Record<string, JsonSchema>, s
   if (answer !== undefined) {
     const schema = toOpenApiSchema(answer, 'output', components)
     const type = describeAcceptedValues(schema)
-    const named = schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${type}](#${type.toLowerCase()}).`
+    const named =
+      schema.$ref === undefined ? `:\n\n${shape(schema, components)}` : ` [${type}](#${type.toLowerCase()}).`
     parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${named}`)
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)
@@ -147,11 +165,7 @@ function fields(head: 'parameter' | 'field', schema: JsonSchema, shared: SharedI
   const isShared = (input: Input): boolean => isDeepStrictEqual(shared.get(input.name), input)
   const rows = inputs
     .filter((input) => !isShared(input))
-    .map(({ name, isOptional, type, description }) => [
-      `\`${name}\`${isOptional ? ' (optional)' : ''}`,
-      type,
-      description,
-    ])
+    .map(({ name, isOptional, type, description }) => [`\`${name}${isOptional ? '?' : ''}\``, type, description])
   const names = inputs.filter(isShared).map(({ name }) => `\`${name}\``)
   return [
     ...(rows.length > 0 ? [markdownTable([head, 'type', 'description'], rows)] : []),
@@ -160,21 +174,43 @@ function fields(head: 'parameter' | 'field', schema: JsonSchema, shared: SharedI
 }
 
 /** Renders a schema as a JSON outline, with each field's description next to it. */
-function shape(schema: JsonSchema): string {
-  return ['```text', ...lines(schema, ''), '```'].join('\n')
+function shape(schema: JsonSchema, components: Components): string {
+  return ['```text', ...lines(schema, '', components), '```'].join('\n')
 }
 
-function lines(schema: JsonSchema, indent: string): string[] {
+/** The introduction explains the field `next`. */
+const NEXT_PAGE = 'Pass this value as the `after` parameter to get the next page; null on the last page.'
+const BASE_FIELDS_MIN = 4
+
+/** Finds another named type whose fields the schema repeats exactly. */
+function baseOf(schema: JsonSchema, components: Components): { name: string; fields: string[] } | undefined {
+  const fieldOf = ({ properties, required }: JsonSchema, name: string): unknown => [
+    properties?.[name],
+    required?.includes(name),
+  ]
+  return Object.entries(components)
+    .map(([name, base]) => ({ name, base, fields: Object.keys(base.properties ?? {}) }))
+    .filter(({ base, fields: names }) => base !== schema && names.length >= BASE_FIELDS_MIN)
+    .find(({ base, fields: names }) =>
+      names.every((one) => isDeepStrictEqual(fieldOf(base, one), fieldOf(schema, one))),
+    )
+}
+
+function lines(schema: JsonSchema, indent: string, components: Components): string[] {
   const { properties } = schema
   if (properties === undefined) return [`${indent}${brief(schema)}`]
+  const base = baseOf(schema, components)
+  const own = Object.entries(properties).filter(([name]) => base?.fields.includes(name) !== true)
   return [
     `${indent}{`,
-    ...Object.entries(properties).flatMap(([name, field]) => {
+    ...(base === undefined ? [] : [`${indent}  ...${base.name}`]),
+    ...own.flatMap(([name, field]) => {
       const optional = schema.required?.includes(name) === true ? '' : '?'
-      const comment = field.description === undefined ? '' : `  // ${field.description}`
+      const comment =
+        field.description === undefined || field.description === NEXT_PAGE ? '' : `  // ${field.description}`
       const inner = innerOf(field)
       if (inner === undefined) return [`${indent}  ${name}${optional}: ${brief(field)}${comment}`]
-      const [first = '', ...rest] = lines(inner.schema, `${indent}  `)
+      const [first = '', ...rest] = lines(inner.schema, `${indent}  `, components)
       const last = rest.pop() ?? ''
       return [`${indent}  ${name}${optional}: ${inner.open}${first.trim()}${comment}`, ...rest, `${last}${inner.close}`]
     }),
@@ -188,11 +224,11 @@ function innerOf(
 ): { readonly schema: JsonSchema; readonly open: string; readonly close: string } | undefined {
   if (schema.properties !== undefined) return { schema, open: '', close: '' }
   const { items } = schema
-  return items?.properties === undefined ? undefined : { schema: items, open: '[', close: ', …]' }
+  return items?.properties === undefined ? undefined : { schema: items, open: '[', close: ']' }
 }
 
 function brief(schema: JsonSchema): string {
-  if (schema.items !== undefined) return `[${brief(schema.items)}, …]`
+  if (schema.items !== undefined) return `[${brief(schema.items)}]`
   const options = schema.anyOf ?? schema.oneOf
   if (options !== undefined) return options.map(brief).join(' | ')
   if (schema.enum !== undefined) return schema.enum.map((value) => `'${value}'`).join(' | ')

@@ -1,11 +1,37 @@
-// Generates the reference of the command line from the commands' own definitions. Options that many commands share stand once.
+// Generates the reference of the command line from the commands' own definitions. An option that several commands share is explained once.
 
+import assert from 'node:assert/strict'
 import type { Command, Option } from 'commander'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 import { commands } from '../../src/cli/commands.ts'
+import { anchorOf } from '../tidy-docs.ts'
 
-/** An option that this many commands define alike goes into the table of shared options. */
-const SHARED_FROM = 8
+/** The sets of options that many commands take, each as one command defines it. */
+const SHARED = [
+  { title: 'Kafka options', of: 'chronik topic list', flags: '--bootstrap --command-config --profile --timeout' },
+  {
+    title: 'HTTP options',
+    of: 'chronik cluster wait',
+    flags: '--bootstrap --command-config --profile --timeout --http --token-file',
+  },
+  { title: 'Registry options', of: 'chronik export', flags: '--registry --http --token-file' },
+  { title: 'Object store options', of: 'chronik backup list', flags: '--config --set' },
+  {
+    title: 'Protobuf options',
+    of: 'chronik consume',
+    flags: '--schema --message --key-schema --key-message --proto-path',
+  },
+]
+
+/** Options whose usual meaning the page's introduction gives. */
+const SELF_EXPLANATORY = new Set(['print JSON', 'do not ask for confirmation'])
+/** A command refers to an earlier one of its family, such as `chronik acl`, if that saves explaining this many options again. */
+const REPEATED_MIN = 2
+
+interface OptionSet {
+  readonly title: string
+  readonly options: readonly Option[]
+}
 
 interface NamedCommand {
   readonly name: string
@@ -31,20 +57,52 @@ function rowOf({ flags, description, argChoices, defaultValue }: Option): [strin
 
 const keyOf = (option: Option): string => rowOf(option).join()
 
-function sectionOf({ name, command }: NamedCommand, shared: ReadonlySet<string>): string {
-  const options = optionsOf(command)
-  const own = options.filter((option) => !shared.has(keyOf(option)))
-  const common = options.filter((option) => shared.has(keyOf(option))).map(({ long }) => `\`${long}\``)
+const among = (options: readonly Option[], others: readonly Option[]): Option[] =>
+  options.filter((option) => others.some((other) => keyOf(other) === keyOf(option)))
+const without = (options: readonly Option[], others: readonly Option[]): Option[] =>
+  options.filter((option) => among([option], others).length === 0)
+const tableOf = (options: readonly Option[]): string => markdownTable(['Option', 'Meaning'], options.map(rowOf))
+const familyOf = (name: string): string | undefined => name.split(' ')[1]
+const linkTo = (title: string): string => `[${title}](#${anchorOf(title)})`
+
+/** Names an option that needs no row of its own, or returns undefined. */
+function mentionOf({ long, short, description }: Option): string | undefined {
+  if (SELF_EXPLANATORY.has(description)) return `\`${short === undefined ? '' : `${short}, `}${long}\``
+  const [, output] = /^print (one JSON object|JSON lines)$/.exec(description) ?? []
+  return output === undefined ? undefined : `\`${long}\` (${output})`
+}
+
+/** Returns the command's section, and the options that its table explains. */
+function sectionOf(
+  { name, command }: NamedCommand,
+  { shared, earlier }: { shared: readonly OptionSet[]; earlier: readonly OptionSet[] },
+): OptionSet & { text: string } {
+  const all = optionsOf(command)
+  const used = shared.filter(({ options }) => among(options, all).length === options.length)
+  const mentions = [...all.flatMap((option) => mentionOf(option) ?? []), ...used.map(({ title }) => linkTo(title))]
+  let own = without(
+    all.filter((option) => mentionOf(option) === undefined),
+    used.flatMap(({ options }) => options),
+  )
+  const references: string[] = []
+  for (const { title, options } of earlier) {
+    const repeated = among(own, options)
+    if (familyOf(title) !== familyOf(name) || repeated.length < REPEATED_MIN) continue
+    own = without(own, repeated)
+    references.push(`As for ${linkTo(title)}: ${repeated.map(({ long }) => `\`${long}\``).join(', ')}.`)
+  }
   const operands = command.registeredArguments.map((argument) => {
     const text = `${argument.name()}${argument.variadic ? '…' : ''}`
     return argument.required ? `<${text}>` : `[${text}]`
   })
-  return [
+  const text = [
     `## ${name}`,
     `${operands.length === 0 ? '' : `Arguments: \`${operands.join(' ')}\`. `}${escaped(command.description().split('\n\n')[0]!)}`,
-    ...(own.length === 0 ? [] : [markdownTable(['Option', 'Meaning'], own.map(rowOf))]),
-    ...(common.length === 0 ? [] : [`Shared options: ${common.join(', ')}.`]),
+    ...(own.length === 0 ? [] : [tableOf(own)]),
+    ...references,
+    ...(mentions.length === 0 ? [] : [`Takes ${mentions.join(', ')}.`]),
   ].join('\n\n')
+  return { title: name, options: own, text }
 }
 
 export async function commandLinePage(): Promise<string> {
@@ -52,21 +110,23 @@ export async function commandLinePage(): Promise<string> {
     commands.map(async ({ name, load }) => leavesOf(`chronik ${name}`, (await load()).command())),
   )
   const leaves = loaded.flat()
-  const uses = Map.groupBy(
-    // The meaning of --json differs too much between commands.
-    leaves.flatMap(({ command }) => optionsOf(command)).filter(({ long }) => long !== '--json'),
-    keyOf,
-  )
-  const shared = [...uses.values()].filter(({ length }) => length >= SHARED_FROM).map(([option]) => option!)
-  const sharedKeys = new Set(shared.map(keyOf))
+  const shared = SHARED.map(({ title, of, flags }): OptionSet => {
+    const defined = leaves.filter(({ name }) => name === of).flatMap(({ command }) => optionsOf(command))
+    const options = defined.filter(({ long = '' }) => flags.split(' ').includes(long))
+    assert.equal(options.length, flags.split(' ').length, `${of} lacks one of ${flags}`)
+    return { title, options }
+  })
+  const earlier: (OptionSet & { text: string })[] = []
+  for (const leaf of leaves) earlier.push(sectionOf(leaf, { shared, earlier }))
   return `${[
     '# Command reference',
     '*Generated from the source code (`npm run docs`); do not edit.*',
     'Every command, with its options. `--help` adds examples, and the [guide](../guides/command-line.md) shows the everyday tasks. ' +
       'A command exits with 0 on success, 1 on a failure, and 2 on a usage error.',
     '## Shared options',
-    'Where an option stands twice, the second meaning is that of the commands which take `--http`.',
-    markdownTable(['Option', 'Meaning'], shared.map(rowOf)),
-    ...leaves.map((leaf) => sectionOf(leaf, sharedKeys)),
+    'With `--json`, a command prints JSON. With `--yes`, it does not ask for confirmation. ' +
+      'Most commands also take one of these sets of options.',
+    ...shared.flatMap(({ title, options }) => [`### ${title}`, tableOf(options)]),
+    ...earlier.map(({ text }) => text),
   ].join('\n\n')}\n`
 }

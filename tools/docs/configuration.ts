@@ -14,14 +14,16 @@ export function configurationPage(): string {
   const own = settings.filter(({ key }) => Object.hasOwn(processSettings, key))
   const broker = settings.filter(({ key }) => Object.hasOwn(brokerConfigs, key))
   return `${[
-    '# Configuration',
+    // The site's search adds the title's words to each row, so that a row is also found by its variable, which begins with CHRONIK_.
+    '# Chronik configuration',
     '*Generated from the source code (`npm run docs`); do not edit.*',
     intro,
     '## The process',
-    'The following settings apply to the Chronik process and are not broker configs.',
+    'These settings are not broker configs.',
     settingsTable(own),
     '## The broker',
-    "Configs that exist in Kafka have Kafka's names and, unless noted, Kafka's defaults. Chronik-specific configs begin with `chronik.`.",
+    "Configs that exist in Kafka have Kafka's names and, unless noted, Kafka's defaults. Chronik-specific configs begin with `chronik.`. " +
+      'A config that is marked *Dynamic* can be changed at runtime, with `chronik cluster config set NAME=VALUE`.',
     settingsTable(broker),
     '## Fixed limits',
     fixedLimitsTable(),
@@ -42,35 +44,22 @@ const intro = [
   'override the environment, the environment overrides the file, and the file overrides the defaults. An unknown name, an invalid value',
   'or a value that would have no effect is rejected with the reason, whether it comes from a flag, the environment or the file.',
   '',
-  '- **Flags**: the tables on this page show which settings have a flag. A setting without a flag is given by name, as in',
-  '  `--set log.retention.hours=24`.',
+  '- **Flags**: `--set` gives any setting by name, as in `--set log.retention.hours=24`.',
+  '  The tables show the settings with a flag of their own.',
   '- **Environment**: the variable of a setting is `CHRONIK_` followed by the name of the setting in upper case, with underscores for',
-  '  dots (`CHRONIK_LOG_RETENTION_HOURS`); the tables show the exceptions. With `CHRONIK_KAFKA_ENV=true`, a node also reads',
+  '  dots: `CHRONIK_LOG_RETENTION_HOURS`. A leading `chronik.` is not repeated: `CHRONIK_MEMORY_BYTES`. The tables show the exceptions.',
+  '  With `CHRONIK_KAFKA_ENV=true`, a node also reads',
   "  [the variables of Kafka's images](../getting-started/compose.md#variables).",
   "- **File**: the config file is TOML, or Kafka's `server.properties`",
   '  ([how it is read](../getting-started/coming-from-kafka.md#serverproperties)).',
-  '  A dotted name may also be written as a TOML table, so the following two examples are equivalent:',
+  '  In TOML, write `log.retention.hours = 24`, or `hours = 24` in the table `[log.retention]`.',
   '',
-  '```toml',
-  'log.retention.hours = 24',
-  '```',
-  '',
-  '```toml',
-  '[log.retention]',
-  'hours = 24',
-  '```',
-  '',
-  'A listener is written as `NAME://host:port`. A node can have several listeners with different names, each with its own advertised',
-  'address:',
+  'A node can have several [listeners](../operations/tls.md#listeners), each with its own name, advertised address and security settings:',
   '',
   '```toml',
   'listeners = ["LOCAL://127.0.0.1:9092", "LAN://0.0.0.0:29092"]',
   'advertised.listeners = ["LAN://192.168.1.7:29092"]',
   '```',
-  '',
-  'A listener named SSL or SASL_SSL uses TLS. `listener.security.protocol.map` sets the security protocol of listeners with other',
-  'names. Every `ssl.` and `sasl.` setting may be set for a single listener with a prefix, as in `listener.name.lan.ssl.client.auth`',
-  '([security.md](../operations/security.md)).',
 ].join('\n')
 
 const topicsIntro = [
@@ -81,16 +70,11 @@ const topicsIntro = [
 const groupsIntro = [
   'Group configs apply to consumer groups of the consumer protocol and to share groups; the members of a classic group bring their own',
   'settings. Group configs belong to a group id. They can be set before the group exists, take effect at once, and remain when the group',
-  'is deleted:',
-  '',
-  '```sh',
-  'kafka-configs.sh --bootstrap-server localhost:9092 --alter --entity-type groups --entity-name jobs \\',
-  '  --add-config share.auto.offset.reset=earliest',
-  '```',
+  'is deleted. Set them with `chronik group alter GROUP --config NAME=VALUE`, or with `kafka-configs.sh --entity-type groups`. Chronik has',
+  'no streams groups, so it rejects `streams.*` configs.',
   '',
   'Where the last column names a broker config, that config is the default, and the broker configs with `min.` and `max.` in their names',
-  'are the bounds. A value outside the bounds is rejected. If the bounds change later, the nearest value within them applies. Chronik has',
-  'no streams groups, so it rejects `streams.*` configs.',
+  'are the bounds. A value outside the bounds is rejected. If the bounds change later, the nearest value within them applies.',
 ].join('\n')
 
 const otherIntro = [
@@ -111,15 +95,23 @@ function otherTable(): string {
   )
 }
 
+/** The variable that the page's introduction derives from a setting's name. */
+const usualVariableOf = (key: string): string =>
+  `CHRONIK_${key
+    .replace(/^chronik\./, '')
+    .replaceAll('.', '_')
+    .toUpperCase()}`
+
 function settingsTable(rows: readonly Setting[]): string {
   return markdownTable(
-    ['name', 'default', 'values', 'flag, environment', 'meaning'],
+    ['name', 'default', 'values', 'meaning'],
     rows.map(({ key, environment, flag, definition }) => [
       `\`${key}\``,
       defaultOf(definition),
       valuesOf(definition),
-      [...(flag === undefined ? [] : [`\`${flag.name}\``]), `\`${environment}\``].join(', '),
-      meaningOf(definition),
+      meaningOf(definition) +
+        (flag === undefined ? '' : ` Flag: \`${flag.name}\`.`) +
+        (flag === undefined && environment === usualVariableOf(key) ? '' : ` Variable: \`${environment}\`.`),
     ]),
   )
 }
@@ -147,7 +139,7 @@ function groupsTable(): string {
         defaultOf(definition),
         bounds === undefined
           ? valuesOf(definition)
-          : `${brokerConfigs[bounds.min].default} … ${brokerConfigs[bounds.max].default}`,
+          : `${brokerConfigs[bounds.min].default}…${brokerConfigs[bounds.max].default}`,
         meaningOf(definition),
         bounds === undefined ? '' : `\`${bounds.default}\``,
       ]
@@ -166,8 +158,8 @@ function valuesOf(definition: AnyConfigDefinition): string {
   if (type !== 'int' && type !== 'long' && type !== 'double') return type === 'list' ? 'list' : 'text'
   const hasMin = min !== undefined && !(type === 'int' && min === -(2 ** 31))
   const hasMax = max !== undefined && max !== (type === 'int' ? 2 ** 31 - 1 : Number.MAX_SAFE_INTEGER)
-  if (!hasMax) return hasMin ? `≥ ${min}` : 'a number'
-  return `${min} … ${max}`
+  if (!hasMax) return hasMin ? `≥${min}` : 'number'
+  return `${min}…${max}`
 }
 
 const LARGE_PROBE = 2 ** 30
@@ -193,7 +185,7 @@ function meaningOf(definition: AnyConfigDefinition): string {
 
 /** Returns a note for a dynamic config, and nothing for a read-only one. Topic configs can always be changed. */
 function whenChanged({ dynamic }: AnyConfigDefinition): string {
-  return dynamic === 'read-only' ? '' : ' This config is dynamic: it can be changed at runtime.'
+  return dynamic === 'read-only' ? '' : ' *Dynamic.*'
 }
 
 /** Returns sample values of the config's type, other than the default. */

@@ -26,6 +26,12 @@ test('the configuration page tells a list with a syntax from one that accepts on
   assert.match(rowOf('group.share.assignors'), /Only the default/)
 })
 
+test('the configuration page omits a variable that follows the rule, unless the setting has a flag', () => {
+  const page = configurationPage()
+  assert.match(page, /^\| `log\.dirs` .*`--data-dir`.*`CHRONIK_DATA_DIR`/m)
+  assert.doesNotMatch(page, /CHRONIK_NUM_PARTITIONS|CHRONIK_SQL_ENABLE/)
+})
+
 test('the audit log page lists every action', () => {
   const read = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
   const actions = read('src/security/audit.ts').match(/(?<=^ {2}\| ')[a-z.]+(?='$)/gm) ?? []

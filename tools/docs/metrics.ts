@@ -30,16 +30,8 @@ export async function metricsPage(): Promise<string> {
 
 const intro = [
   'Every node serves `GET /metrics` on its HTTP port (`http`, by default 127.0.0.1:6092) in the Prometheus text format, from the',
-  'moment it starts. Anyone who can reach the port may read the metrics, unless',
-  '[`http.metrics=rights`](../operations/security.md#prometheus) restricts them to callers',
-  'with the Describe ACL on the cluster.',
-  '',
-  '```yaml',
-  'scrape_configs:',
-  '  - job_name: chronik',
-  '    static_configs:',
-  '      - targets: ["10.0.0.1:6092", "10.0.0.2:6092", "10.0.0.3:6092"]',
-  '```',
+  'moment it starts. [Monitoring](../operations/production.md#monitoring) has a scrape config, and the',
+  '[security reference](security.md#metrics) says who may read the metrics.',
   '',
   '- Units are seconds and bytes. Counters end with `_total` and start at 0 when the process starts.',
   '- A node reports metrics for every partition of which it holds a replica, so each partition appears once per replica. Values that',
