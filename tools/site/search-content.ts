@@ -19,7 +19,8 @@ export function searchContentOf(
 ): Omit<SearchData, 'index'> {
   const pages: SearchPage[] = []
   const passages: SearchPassage[] = []
-  const listed = navigation.flatMap(({ items }) => items.map(({ source }) => source))
+  // The README is last in the navigation, but says what Chronik is.
+  const listed = ['README.md', ...navigation.flatMap(({ items }) => items.map(({ source }) => source))]
   const rankOf = (source: string): number => (listed.includes(source) ? listed.indexOf(source) : listed.length)
   const ordered = renderings.toSorted((a, b) => rankOf(a.source) - rankOf(b.source) || (a.source < b.source ? -1 : 1))
   for (const { source, shownAt, passages: outline } of ordered) {

@@ -56,7 +56,7 @@ const KIND_FACTORS: Record<PageKind, number> = {
   history: 0.5,
 }
 /** The last page of the index counts this much less than the first. */
-const LAST_PAGE_DISCOUNT = 0.25
+const LAST_PAGE_DISCOUNT = 0.32
 /** Short rows match many queries by chance. */
 const ROW_FACTOR = 0.95
 const SECOND_PASSAGE_FACTOR = 0.1
