@@ -14,7 +14,8 @@ export interface LatencyCurve {
   readonly p99Ms: readonly number[]
 }
 
-const SIZE = { width: 720, height: 380 }
+const WIDTH = 720
+const HEIGHT = 380
 const PLOT = { left: 70, right: 530, top: 30, bottom: 300 }
 const COLOURS = ['#2f7ed8', '#e8590c', '#8a8f98']
 const TICKS_MS = [-1, 0, 1, 2, 3, 4, 5].flatMap((power) => [1, 2, 5].map((digit) => digit * 10 ** power))
@@ -53,7 +54,7 @@ export function renderLatencyChart(points: readonly LoadPoint[], curves: readonl
     }),
   )
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SIZE.width} ${SIZE.height}" width="${SIZE.width}" height="${SIZE.height}" role="img">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" width="${WIDTH}" height="${HEIGHT}" role="img">`,
     '<style>text { font: 14px sans-serif; fill: #6b7280 }</style>',
     ...grid,
     ...loads,
