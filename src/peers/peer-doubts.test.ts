@@ -2,10 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asLogId, asNodeId } from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, type NodeId } from '../base/brand.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../base/format-level.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
+import { RpcMethodId } from './methods.ts'
 import { PeerDoubts } from './peer-doubts.ts'
-import { Rpc } from './rpc.ts'
+import { type RawRpcHandler, Rpc, type RpcTransport } from './rpc.ts'
 
 test("a returning peer's claims hold until it has had time to send them again, however late it begins", async () => {
   const time = new FakeClock()
@@ -30,4 +32,41 @@ test("a returning peer's claims hold until it has had time to send them again, h
   assert.deepEqual(doubts.lastClaim(log), { nodeId: peer, epoch: 4, mayHold: true })
   await time.advance(1_200)
   assert.equal(doubts.lastClaim(log), undefined)
+})
+
+test('a relayed peer is doubted again when its relay goes, and a peer that is proven down is not', async () => {
+  const time = new FakeClock()
+  const [self, relay, lost] = [asNodeId(1), asNodeId(2), asNodeId(3)]
+  const handlers = new Map<string, RawRpcHandler>()
+  const start = (id: NodeId, reached: ReadonlySet<NodeId>): PeerDoubts => {
+    const calls: RpcTransport = {
+      handle: (method, handler) => void handlers.set(`${id} ${method}`, handler),
+      call: (to, method, body) => handlers.get(`${to} ${method}`)!(id, body),
+    }
+    return new PeerDoubts(
+      { clock: time, timers: time },
+      {
+        peers: [self, relay, lost].filter((peer) => peer !== id),
+        calls,
+        liveness: undefined,
+        isUp: (peer) => reached.has(peer),
+        upSinceMs: () => -Infinity,
+        buildOf: () => ({ levels: SUPPORTED_FEATURE_LEVELS, lastCall: RpcMethodId.PEER_CLAIMS }),
+        refusesConnections: () => false,
+      },
+    )
+  }
+  const [ofSelf, ofRelay] = [new Set([relay]), new Set([self, lost])]
+  const doubts = start(self, ofSelf)
+  start(relay, ofRelay)
+  const doubtAfter = async (change: () => unknown) => {
+    change()
+    await time.advance(2_000)
+    return doubts.doubtOf(lost)
+  }
+  assert.equal(await doubtAfter(() => doubts.peerDown(lost)), 'relayed')
+  assert.equal(await doubtAfter(() => ofSelf.delete(relay)), 'recent')
+  assert.equal(await doubtAfter(() => ofSelf.add(relay)), 'relayed')
+  assert.equal(await doubtAfter(() => ofRelay.delete(lost)), undefined)
+  assert.equal(await doubtAfter(() => ofSelf.delete(relay)), undefined)
 })

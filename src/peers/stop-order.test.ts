@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { CallError, type RawRpcHandler } from './rpc.ts'
 import { RpcMethodId } from './methods.ts'
-import { ShutdownSequencer } from './stop-order.ts'
+import { machineShutdownPosition, ShutdownSequencer } from './stop-order.ts'
 
 const buildWith = (lastCall: number | undefined) =>
   lastCall === undefined ? undefined : { levels: { min: 1, max: 1 }, lastCall }
@@ -93,6 +93,19 @@ test('the node signalled first stops first, and the lower id wins if neither kno
     [one, three].map((id) => nodes.order(2).isStopRequested(id)),
     [true, true],
   )
+})
+
+test('a postponed node stops after those that it was ahead of, and never moves ahead again', async () => {
+  const nodes = new Nodes(2)
+  await nodes.told(1)
+  await nodes.told(2)
+  const views = (): boolean[] => [nodes.order(1).goesFirst(two), nodes.order(2).goesFirst(one)]
+  assert.deepEqual(views(), [false, true])
+  for (const turn of [machineShutdownPosition([1, 2], 0), 1]) {
+    nodes.order(1).postpone(turn)
+    await nodes.told(1)
+    assert.deepEqual(views(), [true, false])
+  }
 })
 
 test('a node that has decided to leave always goes first', async () => {

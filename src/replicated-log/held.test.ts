@@ -1,5 +1,5 @@
 // Tests `ReplicatedLog` with three voters: waiting until all replicas have a batch (min.insync.replicas above a majority), even if
-// the leader persists it last, and reporting a leadership transfer in progress.
+// the leader persists it last, reporting a leadership transfer in progress, and what a leader reports once its followers are gone.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,6 +8,7 @@ import { Simulation } from '../env/sim/simulation.ts'
 import type { RaftGroup } from '../replication/group/group.ts'
 import { GROUP, SimMember } from '../replication/testing/sim-members.ts'
 import { RaftLog } from './raft-log.ts'
+import type { CommitOutcome } from './replicated-log.ts'
 import { opaqueBatch } from './testing/batches.ts'
 
 const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1e9, indexIntervalBytes: 4096 }
@@ -40,7 +41,7 @@ async function ledByOne() {
   )
   await simulation.run({ untilMs: simulation.nowMs + 1_000 })
   const [{ host }, next] = [members[at]!, members[(at + 1) % members.length]!]
-  return { until, log, group: groups[at]!, host, successor: asNodeId(next.nodeId) }
+  return { until, log, group: groups[at]!, host, successor: asNodeId(next.nodeId), followers: members.toSpliced(at, 1) }
 }
 
 test('whenHeld resolves for a batch that the followers persist before their leader', async () => {
@@ -62,4 +63,22 @@ test('a leader that is transferring leadership reports handsOver and rejects new
   assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'not-leader' })
   await until(() => log.role.kind === 'follower')
   assert.equal(log.handsOver, false)
+})
+
+test('a leader that loses its followers confirms no read, and leaves the outcome of its appends unknown', async () => {
+  const { until, log, followers } = await ledByOne()
+  const outcomes: Record<string, CommitOutcome> = {}
+  void log.readBarrier().then((outcome) => (outcomes['earlier read'] = outcome))
+  await until(() => 'earlier read' in outcomes)
+  for (const follower of followers) follower.kill()
+  const result = log.append(opaqueBatch(1))
+  assert.ok(result.kind === 'accepted')
+  void log.whenCommitted(result.end).then((outcome) => (outcomes['append'] = outcome))
+  void log.readBarrier().then((outcome) => (outcomes['read'] = outcome))
+  await until(() => 'append' in outcomes && 'read' in outcomes)
+  assert.deepEqual(outcomes, {
+    'earlier read': { kind: 'committed' },
+    append: { kind: 'unknown', reason: 'quorum-lost' },
+    read: { kind: 'unknown', reason: 'leadership-lost' },
+  })
 })

@@ -66,6 +66,18 @@ test('claims can be added and withdrawn, and an epoch change is a new claim', as
   assert.equal(world.node(2).liveness.claimsOf(world.node(1).id).size, 0)
 })
 
+test("a node counts its own claims, and each peer's", async () => {
+  const world = await startLivenessCluster()
+  for (const name of ['a-0', 'b-0']) makeFirstNodeLeader(world, 3, asLogId(name))
+  await world.runFor(5)
+  for (const { liveness } of world.nodes) {
+    assert.deepEqual(
+      voters(world).map((id) => liveness.claimCountOf(id)),
+      [2, 0, 0],
+    )
+  }
+})
+
 test('a claim that was withdrawn before a peer received it is reported as gone', async () => {
   const world = await startLivenessCluster()
   world.link(1, 2).full = true

@@ -307,6 +307,17 @@ test('if the leader has released the range, the replica requests an install, whi
   assert.equal(ward.group.log.damage, undefined)
 })
 
+test('a released range above the lowest damage requests no install, which could release only the lowest', async () => {
+  const { ward, askedFrom, run } = thriceSick()
+  ward.answer = () => {
+    ward.elsewhere = askedFrom() > 1
+    return records()
+  }
+  await run(4)
+  assert.ok(ward.asked.includes('3 to 4 of 2'))
+  assert.ok(!ward.asked.includes('snapshot of 2'))
+})
+
 test("R10: if the log start has passed the damage, the leader's snapshot is requested so that the log start can move", async () => {
   const ward = sick()
   const { group } = ward
