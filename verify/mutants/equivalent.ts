@@ -102,6 +102,8 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     "only frees memory earlier: a new leader's first pump sends probes, which are never entries, and then drops the batches",
   'send-window.ts /SendWindow/remove unset: oldest.next = undefined':
     'only helps the garbage collector: nothing reads a removed entry',
+  'stop-order.ts /machineShutdownPosition one more: Math.max(...turns) / TURNS_PER_ROUND':
+    'skips a round: the position is still later than every turn, and differs for each machine',
   'send-queue.ts /SendQueue unset: this.#flush = undefined':
     '`flush` clears it too, and cancelling a timer that has fired does nothing',
   'send-queue.ts /SendQueue/flush never: this.#ended': 'an ended queue has no chunks',

@@ -1,7 +1,8 @@
 // Reads and writes `killers-*.txt`, which records what killed each mutant so that the next run tries that first. An unindented line
-// names a test file or another kind of failure, and the mutants that it kills are listed below it.
+// names a test file or another kind of failure, and the mutants that it kills are listed below it. Survivors are under "nothing yet".
 
-import type { Mutant } from './find-mutants.ts'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 
 /** The test or failure that kills a mutant. */
 export type MutantKiller =
@@ -16,7 +17,18 @@ const INDENT = '  '
 const FUZZ = /^fuzz, seed (\d+)$/
 const OTHERS = { hang: 'the tests never end', crash: 'the tests can not even be run', nobody: 'nothing yet' } as const
 
-export function parseKillers(text: string): KillersByMutant {
+const fileOf = (target: string): string => join(import.meta.dirname, `killers-${target}.txt`)
+
+export const readKillers = (target: string): KillersByMutant => parseKillers(readFileSync(fileOf(target), 'utf8'))
+
+/** Replaces the target's file atomically with the killers of `keys`, in that order. */
+export function writeKillers(target: string, keys: Iterable<string>, killers: KillersByMutant): void {
+  const staging = `${fileOf(target)}.${process.pid}`
+  writeFileSync(staging, formatKillers(keys, killers))
+  renameSync(staging, fileOf(target))
+}
+
+function parseKillers(text: string): KillersByMutant {
   const killers = new Map<string, MutantKiller>()
   let killer: MutantKiller | undefined
   for (const line of text.split('\n')) {
@@ -46,10 +58,9 @@ export function describeKiller(killer: MutantKiller): string {
   }
 }
 
-/** Formats the killers of `mutants` only. Entries for other mutants are stale, and are dropped. */
-export function formatKillers(mutants: readonly Mutant[], killers: KillersByMutant): string {
+function formatKillers(mutantKeys: Iterable<string>, killers: KillersByMutant): string {
   const keysOf = new Map<string, string[]>()
-  for (const { key } of mutants) {
+  for (const key of mutantKeys) {
     const killer = killers.get(key)
     if (killer === undefined) continue
     const what = describeKiller(killer)

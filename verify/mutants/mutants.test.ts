@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
 import { addedLines } from './changed-lines.ts'
-import { parseKillers } from './killers.ts'
+import { readKillers } from './killers.ts'
 import { readMutants } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { selectFiles } from './select-files.ts'
 import { TARGETS } from './targets.ts'
+import { COPIED_PATHS } from './try-mutant.ts'
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
 
@@ -22,7 +23,7 @@ function assertAll(names: Iterable<string>, exists: (name: string) => boolean, m
 const wordsOf = ({ source }: RegExp): string[] => source.replaceAll(/\\./g, ' ').match(/#?\w[\w-]+/g) ?? []
 
 for (const [name, target] of Object.entries(TARGETS)) {
-  const { sources, copies, rules, equivalent } = target
+  const { sources, rules, equivalent } = target
   const stages = target.stages.filter((stage) => stage.kind === 'unit')
   const tests = stages.flatMap((stage) => stage.tests)
 
@@ -37,8 +38,8 @@ for (const [name, target] of Object.entries(TARGETS)) {
     const words = stages.flatMap(({ files }) => (files === undefined ? [] : wordsOf(files)))
     assertAll(words, (word) => paths.join().includes(word), 'not among the sources')
     assertAll(paths, (path) => stages.some(({ files }) => files?.test(path) ?? true), 'no stage tests')
-    assertAll(paths, (path) => copies.some((folder) => path.startsWith(`${folder}/`)), 'would be mutated in place')
-    assertAll(copies, (folder) => existsSync(join(ROOT, folder)), 'no such folder')
+    const isCopied = (path: string): boolean => COPIED_PATHS.some((folder) => path.startsWith(`${folder}/`))
+    assertAll(selectFiles(ROOT, [...sources, ...tests]), isCopied, 'not in the mutated copy')
     for (const { named, tests: selected } of stages) {
       if (named !== undefined)
         assertAll(
@@ -61,7 +62,7 @@ for (const [name, target] of Object.entries(TARGETS)) {
       'never compared',
     )
     assertAll(Object.keys(equivalent), (key) => keys.has(key), 'equivalent.ts names mutants that do not exist')
-    const killers = parseKillers(read(`verify/mutants/killers-${name}.txt`))
+    const killers = readKillers(name)
     const remedy = `npm run mutants -- --target ${name} --prune, then --new --write`
     assertAll(killers.keys(), (key) => keys.has(key), `these mutants no longer exist (${remedy})`)
     // Duplicates are numbered by position, so a new one that comes first takes over the recorded result of the old one.

@@ -7,9 +7,9 @@ import { findMutants, type Mutant } from './find-mutants.ts'
 import { selectFiles } from './select-files.ts'
 import type { MutationTarget } from './targets.ts'
 
-export async function readMutants({ sources, rules }: MutationTarget): Promise<Mutant[]> {
-  const paths = selectFiles(ROOT, sources).filter((path) => !path.endsWith('.test.ts'))
-  const sourcesRead = paths.map(async (path) => findMutants(path, await readFile(join(ROOT, path), 'utf8'), rules))
+export async function readMutants({ sources, rules }: MutationTarget, root = ROOT): Promise<Mutant[]> {
+  const paths = selectFiles(root, sources).filter((path) => !path.endsWith('.test.ts'))
+  const sourcesRead = paths.map(async (path) => findMutants(path, await readFile(join(root, path), 'utf8'), rules))
   const mutants = (await Promise.all(sourcesRead)).flat()
   const pathOf = new Map<string, string>()
   for (const { key, path } of mutants) {

@@ -26,7 +26,7 @@ export type MutationTestStage =
       readonly tests: readonly FileSelection[]
       /** If set, only tests whose title contains this text run. */
       readonly named?: string
-      readonly environment?: Readonly<Record<string, string>>
+      readonly environment?: NodeJS.ProcessEnv
       /** If set, the stage runs only for mutants whose path matches. */
       readonly files?: RegExp
       readonly timeoutMs: number
@@ -35,8 +35,6 @@ export type MutationTestStage =
 
 export interface MutationTarget {
   readonly sources: readonly FileSelection[]
-  /** The folders that are copied into a mutated tree. Everything else is symlinked. */
-  readonly copies: readonly string[]
   readonly rules: MutationRules
   readonly stages: readonly MutationTestStage[]
   readonly equivalent: Readonly<Record<string, string>>
@@ -45,7 +43,6 @@ export interface MutationTarget {
 const STORAGE: MutationTarget = {
   // Excludes the code that only dumps a stopped store's files, or corrupts them for a test.
   sources: [{ folder: 'src/storage', only: /^(?!dump|recovery\/damage-journal)/ }],
-  copies: ['src/storage', 'verify/storage'],
   rules: {
     // Calls that make data durable, delete it or verify it. Removing any of them should fail a test.
     calls: new Set([
@@ -104,7 +101,6 @@ const RAFT: MutationTarget = {
     // These transport files are included because they determine message order and buffer reuse.
     { folder: 'src/peers/transport', only: /^(?:frame-builder|send-queue)\./ },
   ],
-  copies: ['src/raft', 'src/peers', 'src/replication'],
   rules: {
     calls: new Set([
       'saveHardState',
@@ -219,8 +215,75 @@ const RAFT: MutationTarget = {
       files: /^src\/(?:replication\/(?:multiraft|group-router|replica-services)|peers\/cluster-node)/,
       timeoutMs: 120_000,
     },
+    {
+      kind: 'unit',
+      tests: [{ folder: 'test/integration/storage', only: /^read-errors/ }],
+      files: /^src\/replication\/loss\/healing/,
+      timeoutMs: 120_000,
+    },
   ],
   equivalent: EQUIVALENT_RAFT_MUTANTS,
 }
 
-export const TARGETS: Readonly<Record<string, MutationTarget>> = { storage: STORAGE, raft: RAFT }
+/** Every condition, assignment and bound is mutated, and these calls are removed. */
+const logicRules = (calls: string): MutationRules => ({
+  calls: new Set(calls.split(' ')),
+  comparisons: /(?!)/,
+  conditions: true,
+  assignments: true,
+  ordered: new Set(),
+  counts: true,
+})
+
+/** These stages take the cases that `npm test` does, because a survivor runs all of them. */
+const SAMPLED = { EXHAUSTIVE_TESTS: undefined }
+
+/** Decides when an append counts as committed, and when a log's start may advance. */
+const REPLICATED_LOG: MutationTarget = {
+  sources: [{ folder: 'src/replicated-log', only: /^(?!log-metrics)/ }],
+  rules: logicRules(
+    'advance fail failReplicaCountWaiters expire notify end drop save restore resign refuseAppends advanceLogStart ' +
+      'release beforeLogStart ensureSnapshotCovers needSnapshot foundSnapshot',
+  ),
+  stages: [
+    { kind: 'unit', tests: [{ folder: 'src/replicated-log', only: /^/ }], timeoutMs: 60_000 },
+    {
+      kind: 'unit',
+      tests: [
+        { folder: 'test/integration/cluster', only: /^(?:failover|leader-moves|metadata-copy)/ },
+        { folder: 'test/integration/storage', only: /^installs/ },
+      ],
+      environment: SAMPLED,
+      timeoutMs: 180_000,
+    },
+  ],
+  equivalent: {},
+}
+
+/** Decides what a produce acknowledges, and what retention and compaction delete. */
+const PARTITION: MutationTarget = {
+  sources: [{ folder: 'src/partition', only: /^(?!partition-logger)/ }],
+  rules: logicRules(
+    'whenCommitted whenHeld readBarrier confirmLeadership advanceLogStart release roll save saveSnapshot saveCheckpoint ' +
+      'ensureSnapshotCovers checkCovers commit abandon onTruncated onAppended onCommitted markCommitted forgetBelow expire',
+  ),
+  stages: [
+    { kind: 'unit', tests: [{ folder: 'src/partition', only: /^/ }], environment: SAMPLED, timeoutMs: 180_000 },
+    {
+      kind: 'unit',
+      tests: [
+        { folder: 'src/broker', only: /^(?:broker\.|huge-offsets|produce\/|fetch\/(?:fetch-operation|remote-fetch))/ },
+      ],
+      environment: SAMPLED,
+      timeoutMs: 120_000,
+    },
+  ],
+  equivalent: {},
+}
+
+export const TARGETS: Readonly<Record<string, MutationTarget>> = {
+  storage: STORAGE,
+  raft: RAFT,
+  'replicated-log': REPLICATED_LOG,
+  partition: PARTITION,
+}

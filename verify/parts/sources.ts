@@ -33,8 +33,7 @@ export function sourceParts(seed: number): Part[] {
     task('mutants', `--target ${target} --sample ${count} ${more}`)
   // A mutant without a recorded result may be equivalent, which takes a reader to decide. So the seed draws only from the known ones.
   const known = `--known --sample-seed ${seed}`
-  const storageMutants = mutants('storage', 20, known)
-  const raftMutants = mutants('raft', 50, known)
+  const knownMutants = [mutants('storage', 20, known), mutants('raft', 50, known)]
   return [
     {
       name: 'lint',
@@ -91,8 +90,8 @@ export function sourceParts(seed: number): Part[] {
       name: 'mutants',
       what: 'the tests notice a seeded sample of the mutations of storage and Raft',
       // About every second sample of Raft has a mutant that hangs its tests until their timeout.
-      gate: [slot(190, storageMutants, raftMutants)],
-      soak: [storageMutants, raftMutants, mutants('storage', 30), mutants('raft', 120)],
+      gate: [slot(190, ...knownMutants)],
+      soak: [...knownMutants, mutants('storage', 30), mutants('raft', 120)],
       sample: [],
     },
   ]
