@@ -2,55 +2,73 @@
 //
 //   npm run verify                      the gate: every part and every planted bug, within three hours on two cores
 //   npm run verify simulation clients   these parts
+//   --rotation                          every choice that the gate takes only with some seeds, and the development image's suite
 //   --soak                              every client, scenario and model, and many more seeds; takes about 13 hours
 //   --sample                            what CI runs, always with the same seeds; it writes no report
+//   --nightly                           use the seed of today's date (UTC) instead of the commit's
 //   --seed N                            use this seed instead of the commit's, to repeat another commit's run; it writes no report
 //   --list                              print the parts and their commands, and run nothing
 //   --only TEXT                         only the commands that contain this text; may be repeated
 //   --report FILE                       the report (default: verify-report.md)
 //   --again                             also run the commands that have passed
+//   --check-release                     run nothing, and fail unless this commit may be tagged (verify/releasing.md)
 //
-// The seed is derived from the latest commit that changed more than Markdown. It decides the seeds of all random searches, and which
-// clients and scenarios the gate takes.
+// The seed is derived from the latest commit that changed more than Markdown and the benchmarks' results. It decides the seeds of all
+// random searches, and which clients and scenarios the gate takes.
 //
 // Each result goes into the report at once, with its commit. A run skips the commands that have passed on the same sources, so repeating
-// an interrupted run resumes it. With uncommitted changes to more than prose, nothing is skipped or recorded. A failure does not stop
-// the run. The exit code is 0 only if no command failed. A command that this machine can't run is reported with the reason, and fails
-// only in the sample.
+// an interrupted run resumes it. `--rotation` skips those that have passed on any commit since the last release. With uncommitted changes
+// to more than prose, nothing is recorded. A failure does not stop the run. The exit code is 0 only if no command failed. A command that
+// this machine can't run is reported with the reason, and fails only in the sample.
 
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { exitOnUsageError, parseProgramArguments, UsageError, wholeNumberOf } from '../harness/command-line.ts'
 import { ROOT } from '../harness/paths.ts'
+import { LAST_RELEASE } from '../harness/released/releases.ts'
+import { VERSION } from '../src/base/version.ts'
 import { partsOf } from './parts.ts'
-import { Checkout, seedOfCommit } from './runner/checkout.ts'
+import { Checkout, seedOfCommit, seedOfDay } from './runner/checkout.ts'
 import { budgetSecondsOf, type Job, jobsOf, type Part, textOf, type Tier } from './runner/part.ts'
+import { problemsOfChangelog, problemsOfReport } from './runner/release-check.ts'
 import { ReportFile } from './runner/report-file.ts'
-import { type Finished, runInOrder, runOverlapped, stepOf, summarize } from './runner/run-jobs.ts'
+import type { Step } from './runner/report.ts'
+import { type Finished, planOf, runInOrder, runOverlapped, summarize } from './runner/run-jobs.ts'
 
 const { values: options, positionals: names } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
+    rotation: { type: 'boolean', default: false },
     soak: { type: 'boolean', default: false },
     sample: { type: 'boolean', default: false },
+    nightly: { type: 'boolean', default: false },
     seed: { type: 'string' },
     list: { type: 'boolean', default: false },
     only: { type: 'string', multiple: true, default: [] },
-    report: { type: 'string', default: 'verify-report.md' },
+    report: { type: 'string' },
     again: { type: 'boolean', default: false },
+    'check-release': { type: 'boolean', default: false },
   },
 })
 
-const reportFile = path.resolve(options.report)
+const RELEASE_REPORT = path.join(ROOT, 'verify/report.md')
+
+const reportFile = options['check-release'] ? RELEASE_REPORT : path.resolve(options.report ?? 'verify-report.md')
 const checkout = new Checkout(ROOT, reportFile)
 
 function chooseTier(): Tier {
-  if (!options.sample) return options.soak ? 'soak' : 'gate'
-  if (options.soak || options.seed !== undefined) throw new UsageError('--sample takes neither --soak nor --seed')
-  return 'sample'
+  if (options['check-release'] && process.argv.length > 3)
+    throw new UsageError('--check-release takes no other arguments')
+  const [tier = 'gate', other] = (['rotation', 'soak', 'sample'] as const).filter((name) => options[name])
+  if (other !== undefined) throw new UsageError(`choose either --${tier} or --${other}`)
+  return tier
 }
 
 function chooseSeed(): { seed: number; origin: string } {
+  if ([options.sample, options.nightly, options.seed !== undefined].filter(Boolean).length > 1) {
+    throw new UsageError('--sample, --nightly and --seed each set the seed; choose one')
+  }
+  if (options.nightly) return { seed: seedOfDay(Date.now()), origin: "derived from today's date" }
   if (options.sample) return { seed: 1, origin: 'as always in the sample' }
   if (options.seed !== undefined) return { seed: wholeNumberOf('seed', options.seed), origin: 'from --seed' }
   const commit = checkout.sourceCommit()
@@ -84,30 +102,51 @@ function list(jobs: readonly Job[]): void {
   }
 }
 
+function openReport(parts: readonly Part[], seed: number): ReportFile {
+  return new ReportFile({
+    checkout,
+    file: reportFile,
+    plan: planOf(parts, seed),
+    released: LAST_RELEASE.commit,
+    manualSuites: parts.filter(({ runsManual }) => runsManual).map(({ name }) => name),
+  })
+}
+
+async function checkRelease(): Promise<number> {
+  const { seed } = chooseSeed()
+  const parts = partsOf(seed)
+  // Only this check needs the parser of TypeScript.
+  const { problemsOfMutants } = await import('./mutants/counts.ts')
+  const problems = [
+    ...(checkout.isClean() ? [] : ['There are uncommitted changes, which the tag would not have.']),
+    ...problemsOfChangelog(readFileSync(path.join(ROOT, 'CHANGELOG.md'), 'utf8'), VERSION, checkout),
+    ...problemsOfReport(openReport(parts, seed), planOf(parts, seed)),
+    ...(await problemsOfMutants(LAST_RELEASE.commit)),
+  ]
+  console.log([...problems, `This commit may ${problems.length === 0 ? '' : 'not '}be tagged v${VERSION}.`].join('\n'))
+  return problems.length === 0 ? 0 : 1
+}
+
 function run(jobs: readonly Job[], parts: readonly Part[], seed: number): Promise<Finished[]> {
   const where = { cwd: ROOT, output: process.stdout }
   if (options.sample) return runOverlapped(jobs, where)
   if (options.seed !== undefined) return runInOrder(jobs, where)
   if (!existsSync(path.dirname(reportFile)))
     throw new UsageError(`--report: there is no folder ${path.dirname(reportFile)}`)
-  if (!checkout.hasSourcesOf('HEAD'))
-    console.log('The sources differ from the commit, so nothing will be skipped or recorded.')
-  const stepsOf = (tier: Tier) => parts.flatMap((part) => jobsOf(part, tier, seed)).map(stepOf)
-  const report = new ReportFile({
-    checkout,
-    file: reportFile,
-    plan: { seed, gate: stepsOf('gate'), soak: stepsOf('soak') },
-    manualSuites: parts.filter(({ runsManual }) => runsManual).map(({ name }) => name),
-  })
-  return runInOrder(jobs, { ...where, report, again: options.again })
+  if (!checkout.hasSourcesOf('HEAD')) console.log('The sources differ from the commit, so nothing will be recorded.')
+  const report = openReport(parts, seed)
+  const passOf = (step: Step) => (options.rotation ? report.passSinceReleaseOf(step) : report.passOf(step))
+  return runInOrder(jobs, { ...where, report, ...(!options.again && { passOf }) })
 }
 
 async function main(): Promise<number> {
   const tier = exitOnUsageError(chooseTier)
+  if (options['check-release']) return checkRelease()
   const { seed, origin } = exitOnUsageError(chooseSeed)
   const parts = partsOf(seed)
   const jobs = exitOnUsageError(() => chooseJobs(parts, tier, seed))
-  const budget = tier === 'gate' ? `, with budgets of ${Math.ceil(budgetSecondsOf(jobs) / 60)} min in all` : ''
+  const budget =
+    budgetSecondsOf(jobs) > 0 ? `, with budgets of ${Math.ceil(budgetSecondsOf(jobs) / 60)} min in all` : ''
   const heading = `Seed ${seed}, ${origin}. Commands chosen from the ${tier}: ${jobs.length}${budget}.`
   console.log(heading)
   if (options.list) {

@@ -52,6 +52,9 @@ export const RELEASE_0_5 = {
 /** Oldest first. */
 export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5] as const
 
+/** The release that upgrades are tested from, and that the next release's checks count from. */
+export const LAST_RELEASE: Release = RELEASES.at(-1)!
+
 export type ReleasedVersion = (typeof RELEASES)[number]['version']
 
 export function findRelease(version: string): (typeof RELEASES)[number] | undefined {

@@ -15,7 +15,7 @@ const PACKAGE = [
 
 const KUBERNETES = [
   'plane pod-life',
-  'upgrade secured-upgrade upgrade-from-0.1',
+  'upgrade secured-upgrade upgrade-from-0.4 upgrade-from-0.1',
   'rolling needed-voter all-gone orders volume-lost',
   'scaling shards link',
   'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
@@ -26,6 +26,7 @@ const KUBERNETES_PAIRS = KUBERNETES.join(' ').match(/\S+( \S+)?/g)!
 const SYSTEMD: Command = ['bash', 'test/systemd/run']
 const SYSTEMD_DEB: Command = [...SYSTEMD, 'deb']
 const ARTIFACTS = node('test/dist/run.ts')
+const DEVELOPMENT_IMAGE = task('image', '--development')
 const WORKFLOWS = node('test/dist/workflows.suite.ts')
 
 const kubernetes = (names: string): Command => scenarios('kubernetes', names)
@@ -51,9 +52,10 @@ export const shippingParts = (): Part[] => [
   },
   {
     name: 'image',
-    what: 'the container image builds and runs; in the soak, the development image runs public compose files (Debian, root)',
+    what: 'the container image builds and runs; before a release, the development image runs public compose files (Debian, root)',
     gate: [slot(150, task('image'))],
-    soak: [task('image'), task('image', '--development')],
+    beforeRelease: [DEVELOPMENT_IMAGE],
+    soak: [task('image'), DEVELOPMENT_IMAGE],
     sample: [],
   },
   {

@@ -1,5 +1,5 @@
 // What `npm run verify` needs to know about the git checkout: the commit that decides its seeds, and whether an earlier result still
-// applies. Prose, which is Markdown outside of code blocks, affects neither.
+// applies. Neither depends on the benchmarks' results, nor on prose, which is Markdown outside of code blocks.
 
 import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
@@ -13,6 +13,17 @@ const SEED_COUNT = 1_000_000_000
 export const seedOfCommit = (commit: string): number =>
   SEED_MIN + (hash('sha256', commit, 'buffer').readUInt32BE() % SEED_COUNT)
 
+const DAY_MS = 86_400_000
+/** A prime above the gate's longest range of seeds: no two days share a seed, and N days in a row take each of a slot's N choices. */
+const SEEDS_PER_DAY = 10_007
+
+/** The seed of the UTC day that contains the time. */
+export const seedOfDay = (timeMs: number): number =>
+  SEED_MIN + ((Math.floor(timeMs / DAY_MS) * SEEDS_PER_DAY) % SEED_COUNT)
+
+/** Git pathspecs. These files describe a release, so they are written after its commit is frozen. */
+const DESCRIPTIONS = ['*.md', 'bench/results']
+
 export class Checkout {
   readonly #root: string
   /** Git pathspecs. */
@@ -22,7 +33,8 @@ export class Checkout {
   constructor(root: string, reportFile: string) {
     const report = path.relative(root, reportFile)
     this.#root = root
-    this.#sources = ['.', ':(exclude)*.md', ...(report.startsWith('..') ? [] : [`:(exclude)${report}*`])]
+    const excluded = [...DESCRIPTIONS, ...(report.startsWith('..') ? [] : [`${report}*`])]
+    this.#sources = ['.', ...excluded.map((paths) => `:(exclude)${paths}`)]
   }
 
   /** The commit that is checked out. Undefined outside a git checkout. */
@@ -30,14 +42,25 @@ export class Checkout {
     return this.#git('rev-parse', '--short=8', 'HEAD')
   }
 
-  /** The full id of the latest commit that changed more than Markdown. Undefined outside a git checkout. */
+  /** The full id of the latest commit that changed the sources. Undefined outside a git checkout. */
   sourceCommit(): string | undefined {
     return this.#git('log', '-1', '--format=%H', '--', ...this.#sources) || undefined
   }
 
-  /** Whether the working tree equals the commit in everything but Markdown. */
+  /** Whether the working tree equals the commit in everything but Markdown and the benchmarks' results. */
   hasSourcesOf(commit: string): boolean {
     return this.#changedSince(commit, this.#sources)?.length === 0
+  }
+
+  /** Whether everything is committed, including Markdown. */
+  isClean(): boolean {
+    return this.#changedSince('HEAD', ['.'])?.length === 0
+  }
+
+  /** Whether the commit is in the history of HEAD, but not in that of `base`. False if either is unknown. */
+  hasAfter(base: string, commit: string): boolean {
+    const countBeyond = (other: string) => this.#git('rev-list', '--count', `${other}..${commit}`, '--')
+    return countBeyond('HEAD') === '0' && Number(countBeyond(base)) > 0
   }
 
   /** Whether the manual in the working tree has the same code blocks as the commit's. */

@@ -15,6 +15,8 @@ export interface Part {
   readonly what: string
   /** What `npm run verify` runs. */
   readonly gate: readonly Slot[]
+  /** What no slot of the gate has room for, but `--rotation` must run before a release. */
+  readonly beforeRelease?: readonly Command[]
   /** What `--soak` runs: every choice of the gate, and many more seeds. */
   readonly soak: readonly Command[]
   /** What CI runs on every change. */
@@ -25,13 +27,13 @@ export interface Part {
   readonly runsManual?: true
 }
 
-export type Tier = 'gate' | 'soak' | 'sample'
+export type Tier = 'gate' | 'rotation' | 'soak' | 'sample'
 
 /** A command that a run has chosen. */
 export interface Job {
   readonly part: Part
   readonly command: Command
-  /** Only the gate has budgets. */
+  /** Only the choices of the gate have budgets. */
   readonly budgetSeconds?: number
 }
 
@@ -59,12 +61,24 @@ export const whole = (budgetSeconds: number, command: Command): Pick<Part, 'gate
 })
 
 export function jobsOf(part: Part, tier: Tier, seed: number): Job[] {
+  if (tier === 'rotation') return rotationOf(part)
   if (tier !== 'gate') return part[tier].map((command) => ({ part, command }))
   return part.gate.map(({ budgetSeconds, choices }) => {
     const command = choices[seed % choices.length]
     if (command === undefined) throw new Error(`a slot of ${part.name} has no command`)
     return { part, command, budgetSeconds }
   })
+}
+
+/** Each command that some seeds leave out of the gate, once. */
+function rotationOf(part: Part): Job[] {
+  const jobs = [
+    ...part.gate
+      .filter(({ choices }) => choices.length > 1)
+      .flatMap(({ budgetSeconds, choices }) => choices.map((command) => ({ part, command, budgetSeconds }))),
+    ...(part.beforeRelease ?? []).map((command) => ({ part, command })),
+  ]
+  return [...new Map(jobs.map((job) => [textOf(job.command), job])).values()]
 }
 
 export const budgetSecondsOf = (jobs: readonly Job[]): number =>

@@ -9,6 +9,9 @@ import { partsOf } from '../parts.ts'
 import { BUGS } from '../sim/profiles.ts'
 import { bugsSelectedBy } from '../sim/runner/options.ts'
 import { budgetSecondsOf, type Command, jobsOf, textOf } from './part.ts'
+import { isHourOfSoak } from './release-check.ts'
+import { lastRowsOf } from './report.ts'
+import { planOf } from './run-jobs.ts'
 
 const SEED = 123_456_789
 const PARTS = partsOf(SEED)
@@ -32,6 +35,25 @@ test('every search of the gate and the soak follows the seed, and the sample doe
   )
   const sampleOf = (seed: number) => partsOf(seed).map(({ sample }) => sample)
   assert.deepEqual(sampleOf(SEED), sampleOf(1))
+})
+
+test("the report of one seed has a row for every command of another, and for the release's hour of soak", () => {
+  const [earlier, later] = [planOf(partsOf(1_000_001), 1_000_001), planOf(PARTS, SEED)]
+  const stepsOf = ({ gate, rotation, soak }: typeof later) => [...gate, ...rotation, ...soak]
+  const distinct = new Map(stepsOf(earlier).map((step) => [JSON.stringify(step), step]))
+  const rows = [...distinct.values()].map((step) => ({
+    ...step,
+    commit: 'c',
+    result: 'passed' as const,
+    seconds: 1,
+    note: '',
+  }))
+  const lastRowOf = lastRowsOf(later, rows)
+  assert.deepEqual(
+    stepsOf(later).filter((step) => lastRowOf(step) === undefined),
+    [],
+  )
+  assert.equal(later.soak.filter(isHourOfSoak).length, 1)
 })
 
 test('whatever the seed, the gate has every command of the soak that plants bugs, and every bug of the simulation', () => {

@@ -1,4 +1,5 @@
-// Reads and writes the `npm run verify` report. A recorded result is valid only while the checked-out sources match its commit.
+// Reads and writes the `npm run verify` report. A result stays in it until the command runs again, but counts for the gate only while
+// the checked-out sources match its commit.
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { getOrInsert } from '../../src/base/collections/get-or-insert.ts'
@@ -6,6 +7,7 @@ import type { Checkout } from './checkout.ts'
 import {
   formatReport,
   type IsCurrent,
+  lastRowsOf,
   mergeReportRow,
   parseReport,
   type Plan,
@@ -18,6 +20,8 @@ export interface ReportFileOptions {
   readonly checkout: Checkout
   readonly file: string
   readonly plan: Plan
+  /** The commit of the last release. */
+  readonly released: string
   /** The parts that run the examples of the manual. */
   readonly manualSuites: readonly string[]
 }
@@ -41,6 +45,13 @@ export class ReportFile {
     return row?.result === 'passed' && this.#isCurrent(row) ? row : undefined
   }
 
+  /** The step's row, if its last run passed, with any seed, and on a commit of this history after the last release. */
+  passSinceReleaseOf(step: Step): Row | undefined {
+    const { checkout, plan, released } = this.#options
+    const row = lastRowsOf(plan, this.#read())(step)
+    return row?.result === 'passed' && checkout.hasAfter(released, row.commit) ? row : undefined
+  }
+
   /** Saves the row, or returns false if the sources changed since the command began. Rereads the file, so that runs can share it. */
   record(row: Row): boolean {
     const { file, plan, manualSuites } = this.#options
@@ -51,7 +62,7 @@ export class ReportFile {
     // Git may take seconds on a busy machine, so ask it first, and then read what other runs have recorded meanwhile.
     this.#read().forEach(isCurrent)
     const staging = `${file}.${process.pid}`
-    writeFileSync(staging, formatReport(plan, mergeReportRow(this.#read(), row, isCurrent), isCurrent))
+    writeFileSync(staging, formatReport(plan, mergeReportRow(plan, this.#read(), row, isCurrent), isCurrent))
     renameSync(staging, file)
     return true
   }

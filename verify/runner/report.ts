@@ -1,4 +1,4 @@
-// The report of `npm run verify`: one row for each command. It is also the state from which an interrupted run resumes.
+// The report of `npm run verify`: one row for each command of every tier. It is also the state from which an interrupted run resumes.
 
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
@@ -19,84 +19,106 @@ export interface Row extends Step {
   readonly note: string
 }
 
-/** Every command of the two tiers that the report records, for one seed. */
+/** Every command of the tiers that the report records, for one seed. A command may be in several tiers. */
 export interface Plan {
   readonly seed: number
   readonly gate: readonly Step[]
+  readonly rotation: readonly Step[]
   readonly soak: readonly Step[]
 }
 
 /** Whether a result applies to the sources that are checked out. */
 export type IsCurrent = (row: Row) => boolean
 
-const HEAD = ['suite', 'command', 'commit', 'result', 'seconds', 'note']
-const NOT_RUN = 'not run'
+const HEAD = ['suite', 'command', 'last ran on', 'result', 'seconds', 'note']
 const FAILED_BEFORE = 'failed before on this commit: '
+const NOT_RUNNABLE_SINCE = /(; )?not runnable on \w+: .*/
+
+const SECTIONS = [
+  { tier: 'gate', title: 'Gate', what: '`npm run verify` runs these with this seed.' },
+  {
+    tier: 'rotation',
+    title: 'Rotating choices',
+    what: 'With this seed, the gate leaves these out. `npm run verify -- --rotation` runs them.',
+  },
+  { tier: 'soak', title: 'Soak', what: 'Only `npm run verify -- --soak` runs these.' },
+] as const
+
+const keyOf = ({ suite, command }: Step): string => `${suite}: ${command}`
+
+/** What a step has in common with its runs under other seeds. Derived seeds, and their halves, have six digits or more. */
+const seedlessKeyOf = (step: Step): string => keyOf(step).replaceAll(/\b\d{6,}\b/g, 'SEED')
 
 export const rowOf = (rows: readonly Row[], step: Step): Row | undefined =>
-  rows.find(({ suite, command }) => suite === step.suite && command === step.command)
+  rows.findLast((row) => keyOf(row) === keyOf(step))
 
 /**
- * Returns the rows with this result added. An earlier failure on the same sources stays visible after a pass, so that flaky tests are
- * noticed.
+ * Returns a function that finds the last run of a step of the plan, which may have had another seed. Steps that differ only in their
+ * seeds never share a row.
  */
-export function mergeReportRow(rows: readonly Row[], row: Row, isCurrent: IsCurrent): Row[] {
-  const earlier = rowOf(rows, row)
-  // A command of both tiers has two equal rows.
-  const others = rows.filter(({ suite, command }) => suite !== row.suite || command !== row.command)
-  if (row.result !== 'passed' || earlier === undefined || !isCurrent(earlier)) {
-    return [...others, row]
-  }
-  const notes = { failed: FAILED_BEFORE + earlier.note, passed: earlier.note, 'not runnable': '' }
-  return [...others, { ...row, note: notes[earlier.result] }]
+export function lastRowsOf({ gate, rotation, soak }: Plan, rows: readonly Row[]): (step: Step) => Row | undefined {
+  const planned = new Map([...gate, ...rotation, ...soak].map((step) => [keyOf(step), step]))
+  const withOtherSeeds = Map.groupBy(
+    rows.filter((row) => !planned.has(keyOf(row))),
+    seedlessKeyOf,
+  )
+  const last = new Map<string, Row | undefined>()
+  for (const [key, step] of planned)
+    last.set(key, rowOf(rows, step) ?? withOtherSeeds.get(seedlessKeyOf(step))?.shift())
+  return (step) => last.get(keyOf(step))
 }
 
 /**
- * Formats the report with one row per step. Results of commands that are not in the plan are dropped. The soak is listed once a
- * command that only it has is recorded.
+ * Returns the rows with this result added. An earlier failure on the same sources stays visible after a pass, so that flaky tests are
+ * noticed. A command that could not run keeps its last run.
  */
-export function formatReport({ seed, gate, soak }: Plan, rows: readonly Row[], isCurrent: IsCurrent): string {
-  const isInGate = ({ suite, command }: Step): boolean =>
-    gate.some((step) => step.suite === suite && step.command === command)
-  const hasSoaked = soak.some((step) => !isInGate(step) && rowOf(rows, step) !== undefined)
-  const section = (title: string, steps: readonly Step[]): string[] => [
-    `## ${title}`,
-    summaryOf(steps, rows, isCurrent),
-    tableOf(steps, rows),
-  ]
+export function mergeReportRow(plan: Plan, rows: readonly Row[], row: Row, isCurrent: IsCurrent): Row[] {
+  const earlier = lastRowsOf(plan, rows)(row)
+  const others = rows.filter((other) => other !== earlier)
+  if (earlier === undefined || earlier.result === 'not runnable') return [...others, row]
+  const note = earlier.note.replace(NOT_RUNNABLE_SINCE, '')
+  if (row.result === 'not runnable') {
+    return [...others, { ...earlier, note: `${note}${note && '; '}not runnable on ${row.commit}: ${row.note}` }]
+  }
+  if (row.result === 'failed' || !isCurrent(earlier)) return [...others, row]
+  return [...others, { ...row, note: earlier.result === 'failed' ? FAILED_BEFORE + note : note }]
+}
+
+/** Lists every command of the plan once, as it last ran. Results of commands that no longer exist are dropped. */
+export function formatReport(plan: Plan, rows: readonly Row[], isCurrent: IsCurrent): string {
+  const lastRowOf = lastRowsOf(plan, rows)
+  const listed = new Map<string, Step>()
+  const summaryOf = (steps: readonly Step[]): string => countsOf(steps.map(lastRowOf), isCurrent)
+  const sections = SECTIONS.flatMap(({ tier, title, what }) => {
+    const steps = plan[tier].filter((step) => !listed.has(keyOf(step)))
+    for (const step of steps) listed.set(keyOf(step), step)
+    if (steps.length === 0) return []
+    const cells = steps.map((step) => cellsOf(step, lastRowOf(step)))
+    return [`## ${title}`, `${what} ${summaryOf(steps)}`, markdownTable(HEAD, cells)]
+  })
   const blocks = [
     '# Verification report',
-    `Written by \`npm run verify\`, with seed ${seed}.${hasSoaked ? '' : ' The soak (`--soak`) has not run.'}`,
-    ...section('Gate', gate),
-    ...(hasSoaked ? section('Soak', soak) : []),
+    `Written by \`npm run verify\`, with seed ${plan.seed}. It lists every command, with the seed and the commit of its last recorded run.`,
+    summaryOf([...listed.values()]),
+    ...sections,
   ]
   return `${blocks.join('\n\n')}\n`
 }
 
-function tableOf(steps: readonly Step[], rows: readonly Row[]): string {
-  const cells = steps.map((step) => {
-    const row = rowOf(rows, step)
-    const outcome = row === undefined ? ['', NOT_RUN, '', ''] : [row.commit, row.result, String(row.seconds), row.note]
-    return [step.suite, `\`${step.command}\``, ...outcome]
-  })
-  return markdownTable(HEAD, cells)
+function cellsOf({ suite, command }: Step, row: Row | undefined): string[] {
+  if (row === undefined) return [suite, `\`${command}\``, 'never', '', '', '']
+  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), row.note]
 }
 
-function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: IsCurrent): string {
-  const recorded = steps.flatMap((step) => rowOf(rows, step) ?? [])
-  const current = recorded.filter(isCurrent)
-  const count = (result: Result): number => current.filter((row) => row.result === result).length
-  const commit = current[0]?.commit
-  const where = commit === undefined ? '' : ` on commit ${commit}`
-  const counts = [
-    `${count('passed')} passed`,
-    `${count('failed')} failed`,
-    `${count('not runnable')} can't run on the machine`,
-    `${steps.length - current.length} have not run`,
-  ]
-  const older = recorded.filter((row) => row.result === 'passed' && !isCurrent(row)).length
-  const earlier = older === 0 ? '' : ` Of those that have not run, ${older} passed on other commits.`
-  return `Of ${steps.length} commands${where}: ${counts.join(', ')}.${earlier}`
+/** A sentence that accounts for each command, given its last run. */
+function countsOf(rows: readonly (Row | undefined)[], isCurrent: IsCurrent): string {
+  const commit = rows.find((row) => row !== undefined && isCurrent(row))?.commit
+  const states = rows.map((row) => {
+    if (row === undefined || row.result === 'not runnable') return 'never ran'
+    return isCurrent(row) ? `${row.result} on the sources of commit ${commit}` : `last ${row.result} on other sources`
+  })
+  const counts = [...Map.groupBy(states, (state) => state)].toSorted(([, a], [, b]) => b.length - a.length)
+  return `Of ${rows.length} commands, ${counts.map(([state, { length }]) => `${length} ${state}`).join(', ')}.`
 }
 
 export function parseReport(text: string): Row[] {

@@ -1,9 +1,9 @@
 // Runs the jobs of `npm run verify`, and summarizes their outcomes.
 
 import { Writable } from 'node:stream'
-import { type Job, textOf } from './part.ts'
+import { type Job, jobsOf, type Part, textOf, type Tier } from './part.ts'
 import type { ReportFile } from './report-file.ts'
-import type { Step } from './report.ts'
+import type { Plan, Row, Step } from './report.ts'
 import { type Outcome, runCommand } from './run-command.ts'
 
 export interface Finished extends Outcome {
@@ -15,23 +15,35 @@ export interface RunOptions {
   readonly output: Writable
 }
 
+export interface InOrderOptions extends RunOptions {
+  /** Records each result. */
+  readonly report?: ReportFile
+  /** Returns the earlier pass that makes running the step unnecessary. */
+  readonly passOf?: (step: Step) => Row | undefined
+}
+
 /** At this priority, a busy simulation leaves a process of normal priority nine tenths of a core. */
 const BACKGROUND_NICENESS = '10'
 
 export const stepOf = ({ part, command }: Job): Step => ({ suite: part.name, command: textOf(command) })
 
+export function planOf(parts: readonly Part[], seed: number): Plan {
+  const stepsOf = (tier: Tier): Step[] => parts.flatMap((part) => jobsOf(part, tier, seed)).map(stepOf)
+  return { seed, gate: stepsOf('gate'), rotation: stepsOf('rotation'), soak: stepsOf('soak') }
+}
+
 const titleOf = ({ part, command }: Job): string => `${part.name}: ${textOf(command)}`
 
-/** Runs one job at a time. With a report, it records each result, and skips what has passed unless `again` is set. */
+/** Runs one job at a time. */
 export async function runInOrder(
   jobs: readonly Job[],
-  { report, again = false, ...options }: RunOptions & { readonly report?: ReportFile; readonly again?: boolean },
+  { report, passOf, ...options }: InOrderOptions,
 ): Promise<Finished[]> {
   const finished: Finished[] = []
   for (const job of jobs) {
     const step = stepOf(job)
     options.output.write(`=== ${titleOf(job)}\n`)
-    const earlier = again ? undefined : report?.passOf(step)
+    const earlier = passOf?.(step)
     if (earlier !== undefined) {
       options.output.write(`passed earlier on commit ${earlier.commit}\n`)
       finished.push({ ...earlier, job })

@@ -5,16 +5,20 @@ import { getPriority, tmpdir } from 'node:os'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
 import { test, type TestContext } from 'node:test'
-import { Checkout, seedOfCommit } from './checkout.ts'
+import { Checkout, seedOfCommit, seedOfDay } from './checkout.ts'
 import { type Command, type Job, jobsOf, type Part, slot } from './part.ts'
+import { problemsOfChangelog, problemsOfReport } from './release-check.ts'
 import { ReportFile } from './report-file.ts'
-import type { Result, Step } from './report.ts'
+import type { Plan, Result, Step } from './report.ts'
 import { runCommand } from './run-command.ts'
 import { runOverlapped, summarize } from './run-jobs.ts'
 
 const FIRST = { suite: 'storage', command: 'fuzz | tee' }
 const SECOND = { suite: 'image', command: 'build' }
 const SOAK = { suite: 'storage', command: 'fuzz for long' }
+const CHOICE = { suite: 'clients', command: 'other client' }
+const HOUR = { suite: 'failures', command: 'node verify/soak/main.ts --seed 7' }
+const PLAN = { seed: 7, gate: [FIRST, SECOND], rotation: [SECOND, CHOICE], soak: [SOAK, SECOND, HOUR] }
 
 function checkout(t: TestContext) {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-verify-'))
@@ -33,11 +37,13 @@ function checkout(t: TestContext) {
   commit()
   const file = path.join(root, 'report.md')
   const sources = new Checkout(root, file)
-  const plan = { seed: 7, gate: [FIRST, SECOND], soak: [SOAK, SECOND] }
-  const report = new ReportFile({ checkout: sources, file, plan, manualSuites: [SECOND.suite] })
-  const record = (step: Step, result: Result, note = '') =>
-    report.record({ ...step, commit: report.cleanCommit(step)!, result, seconds: 3, note })
-  return { sources, report, record, write, commit, text: () => readFileSync(file, 'utf8') }
+  const released = sources.head()!
+  const reportOf = (plan: Plan) =>
+    new ReportFile({ checkout: sources, file, plan, released, manualSuites: [SECOND.suite] })
+  const report = reportOf(PLAN)
+  const record = (step: Step, result: Result, note = '', to = report) =>
+    to.record({ ...step, commit: to.cleanCommit(step)!, result, seconds: 3, note })
+  return { root, git, sources, report, reportOf, record, write, commit, text: () => readFileSync(file, 'utf8') }
 }
 
 test('a pass stays valid if only the report changes, but not if the sources change', (t) => {
@@ -47,7 +53,7 @@ test('a pass stays valid if only the report changes, but not if the sources chan
   commit()
   assert.equal(report.passOf(FIRST)?.commit, verified)
   assert.equal(report.passOf(SECOND), undefined)
-  assert.match(text(), /: 1 passed, 0 failed, 0 can't run on the machine, 1 have not run/)
+  assert.match(text(), new RegExp(`Of 5 commands, 4 never ran, 1 passed on the sources of commit ${verified}`))
 
   write('untracked', '')
   assert.equal(report.cleanCommit(FIRST), undefined)
@@ -58,8 +64,7 @@ test('a pass stays valid if only the report changes, but not if the sources chan
   commit()
   assert.equal(report.passOf(FIRST), undefined)
   record(SECOND, 'not runnable', 'needs root')
-  assert.match(text(), /: 0 passed, 0 failed, 1 can't run on the machine, 1 have not run/)
-  assert.match(text(), /Of those that have not run, 1 passed on other commits/)
+  assert.match(text(), /Of 5 commands, 4 never ran, 1 last passed on other sources/)
   assert.ok(text().includes(`| ${verified} | passed | 3 |`))
   assert.ok(text().includes('| not runnable | 3 | needs root |'))
 })
@@ -93,16 +98,79 @@ test('a change to prose keeps the results and the seed; a changed example invali
   assert.notEqual(seedOfCommit(sources.sourceCommit()!), seedOfCommit(first))
 })
 
-test('the gate and the soak share a report, and the result of a command that both have', (t) => {
+test('the report lists each command of every tier once, and its summary counts all of them', (t) => {
   const { record, text } = checkout(t)
+  record(FIRST, 'passed')
   record(SECOND, 'passed')
-  assert.doesNotMatch(text(), /Soak/)
-  assert.match(text(), /The soak .* has not run/)
-  record(SOAK, 'passed')
-  assert.doesNotMatch(text(), /The soak .* has not run/)
-  assert.match(text(), /## Gate\s+Of 2 .*: 1 passed[^]*## Soak\s+Of 2 .*: 2 passed/)
-  record(SECOND, 'failed')
-  assert.match(text(), /## Gate\s+Of 2 .*: 0 passed, 1 failed[^]*## Soak\s+Of 2 .*: 1 passed, 1 failed/)
+  assert.match(text(), /Of 5 commands, 3 never ran, 2 passed on the sources of commit \w{8}\.\s+## Gate/)
+  assert.match(text(), /## Gate\s+.* Of 2 commands, 2 passed on the sources of commit \w{8}\.\n/)
+  assert.match(text(), /## Rotating choices[^]*`other client` \| never \|[^]*## Soak[^]*`fuzz for long` \| never \|/)
+  assert.equal(text().match(/`build`/g)?.length, 1)
+})
+
+test('a result survives later commits, their seeds and their choices, also if the command can no longer run', (t) => {
+  const { sources, reportOf, record, write, commit, text } = checkout(t)
+  const search = (seed: number): Step => ({ suite: 'storage', command: `fuzz --from ${seed} --seeds 500` })
+  const earlier = reportOf({
+    seed: 1_000_000,
+    gate: [search(1_000_000), FIRST],
+    rotation: [],
+    soak: [search(1_000_500)],
+  })
+  const first = sources.head()!
+  record(search(1_000_000), 'passed', '', earlier)
+  record(FIRST, 'failed', 'lost', earlier)
+  write('source', 'two')
+  commit()
+  const later = reportOf({ seed: 2_000_000, gate: [search(2_000_000)], rotation: [FIRST], soak: [search(2_000_500)] })
+  for (const why of ['needs Debian', 'needs root']) record(FIRST, 'not runnable', why, later)
+  assert.ok(text().includes(`\`fuzz --from 1000000 --seeds 500\` | ${first} | passed |`))
+  assert.ok(text().includes(`| ${first} | failed | 3 | lost; not runnable on ${sources.head()}: needs root |`))
+  assert.ok(text().includes('`fuzz --from 2000500 --seeds 500` | never |'))
+  assert.equal(later.passOf(search(2_000_000)), undefined)
+  record(search(2_000_000), 'passed', '', later)
+  assert.match(text(), /Of 3 commands, 1 passed on the sources of .*, 1 last failed on other sources, 1 never ran/)
+})
+
+test('a release needs the gate and the hour of soak on its sources, and each choice since the last release', (t) => {
+  const { root, report, record, write, commit } = checkout(t)
+  const missing = () => problemsOfReport(report, PLAN).flatMap((problem) => problem.match(/(?<=^ {4}\w+: ).*/gm) ?? [])
+  record(CHOICE, 'passed')
+  write('source', 'two')
+  commit()
+  assert.ok(missing().includes(CHOICE.command), 'a pass on the released commit does not count')
+  for (const step of [CHOICE, FIRST, SECOND, HOUR]) record(step, 'passed')
+  mkdirSync(path.join(root, 'bench/results'), { recursive: true })
+  write('bench/results/figures.json', '{}')
+  commit()
+  assert.deepEqual(missing(), [])
+  write('source', 'three')
+  commit()
+  assert.deepEqual(missing(), [FIRST.command, SECOND.command, HOUR.command])
+  record(CHOICE, 'failed')
+  assert.ok(missing().includes(CHOICE.command))
+})
+
+test('a release refuses the results of a commit that a clone of the tag would not have', (t) => {
+  const { report, record, write, commit, git } = checkout(t)
+  write('source', 'two')
+  commit()
+  for (const step of [CHOICE, FIRST, SECOND, HOUR]) record(step, 'passed')
+  assert.deepEqual(problemsOfReport(report, PLAN), [])
+  git('commit', '--amend', '-qm', 'reworded')
+  assert.equal(problemsOfReport(report, PLAN).length, 3)
+})
+
+test("the changelog of a release begins with its version, and names a commit with the release's sources", (t) => {
+  const { sources, write, commit } = checkout(t)
+  const problems = (changelog: string): string => problemsOfChangelog(changelog, '1.2.0', sources).join()
+  const section = `## 1.2.0\n\nCommit ${sources.head()}. It adds much.\n\n`
+  assert.equal(problems(`# Changelog\n\n${section}## 1.1.0\n`), '')
+  assert.match(problems(`## Unreleased\n\n${section}`), /first section is "Unreleased"/)
+  assert.match(problems(`## 1.2.0\n\nIt adds much.\n\n${section.replace('1.2', '1.1')}`), /must begin with "Commit/)
+  write('source', 'two')
+  commit()
+  assert.match(problems(section), /has other sources/)
 })
 
 test('a failed command runs again, and its failure stays in the report until the sources change', (t) => {
@@ -137,6 +205,24 @@ const PART: Part = { name: 'part', what: '', gate: [slot(5, ['a'], ['b'], ['c'])
 test('consecutive seeds take each choice of a slot in turn', () => {
   const chosen = [30, 31, 32, 33].map((seed) => jobsOf(PART, 'gate', seed)[0]?.command[0])
   assert.deepEqual(chosen, ['a', 'b', 'c', 'a'])
+})
+
+test('the rotation has each choice once, and what only a release needs', () => {
+  const gate = [slot(5, ['a'], ['b'], ['a'], ['c']), slot(5, ['always'])]
+  const jobs = jobsOf({ ...PART, gate, beforeRelease: [['d']] }, 'rotation', 1)
+  assert.deepEqual(
+    jobs.map(({ command }) => command[0]),
+    ['a', 'b', 'c', 'd'],
+  )
+})
+
+test('a day has one seed, far from the next, and as many days as a slot has choices take each of them', () => {
+  const seedOf = (day: number, hour = 0): number => seedOfDay(Date.UTC(2027, 0, day, hour))
+  assert.equal(seedOf(1), seedOf(1, 23))
+  assert.ok(seedOf(2) - seedOf(1) > 10_000)
+  for (let count = 2; count <= 60; count++) {
+    assert.equal(new Set(Array.from({ length: count }, (_, day) => seedOf(day) % count)).size, count)
+  }
 })
 
 test('the sample runs CPU-bound jobs beside the others at a lower priority, and a failure stops no job', async (t) => {

@@ -17,6 +17,7 @@ import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
 import {
   FIRST_RELEASE,
+  LAST_RELEASE,
   RELEASE_0_4,
   RELEASE_0_3_RC,
   type Release,
@@ -45,6 +46,7 @@ export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
 export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
 export const releaseCandidateImage = (): Promise<PodImage> => imageOf(RELEASE_0_3_RC)
 export const release04Image = (): Promise<PodImage> => imageOf(RELEASE_0_4)
+export const lastReleaseImage = (): Promise<PodImage> => imageOf(LAST_RELEASE)
 
 /** Returns the current image with its program replaced by a released build. */
 async function imageOf(release: Release): Promise<PodImage> {

@@ -1,7 +1,14 @@
 // Upgrades a released build to the current one and downgrades it again, each with its own chart and image.
 
-import { RELEASE_0_4 } from '../../../harness/released/releases.ts'
-import { firstReleaseImage, release04Image, imageRepository, currentImage, type PodImage } from './images.ts'
+import { LAST_RELEASE, RELEASE_0_4 } from '../../../harness/released/releases.ts'
+import {
+  firstReleaseImage,
+  lastReleaseImage,
+  release04Image,
+  imageRepository,
+  currentImage,
+  type PodImage,
+} from './images.ts'
 import type { ChartInstallationFixture } from './installation.ts'
 import type { DisruptionScenario } from './shaking.ts'
 
@@ -16,7 +23,8 @@ const upgradeFrom = (name: string, version: string, image: () => Promise<PodImag
 })
 
 export const upgradeScenarios: readonly DisruptionScenario[] = [
-  upgradeFrom('upgrade', RELEASE_0_4.version, release04Image),
+  upgradeFrom('upgrade', LAST_RELEASE.version, lastReleaseImage),
+  upgradeFrom('upgrade-from-0.4', RELEASE_0_4.version, release04Image),
   upgradeFrom('upgrade-from-0.1', '0.1.0', firstReleaseImage),
 ]
 
