@@ -22,7 +22,8 @@ jobs:
           fetch-depth: 0 # the suites build the released versions from the history
           persist-credentials: false
       - uses: ./.github/actions/suite-tools
-      - run: npm run verify
+      # The seed follows the date, so each night searches new seeds and takes other choices, also while main rests.
+      - run: npm run verify -- --nightly
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v7
         with:

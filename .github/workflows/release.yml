@@ -10,10 +10,11 @@ permissions:
 jobs:
   version:
     runs-on: ubuntu-24.04
-    timeout-minutes: 5
+    timeout-minutes: 15
     steps:
       - uses: actions/checkout@v6
         with:
+          fetch-depth: 0 # the report and the changelog name earlier commits
           persist-credentials: false
       - name: Check that the tag is the version
         run: |
@@ -22,12 +23,14 @@ jobs:
             echo "::error::the tag is $GITHUB_REF_NAME, but package.json calls for $expected"
             exit 1
           fi
+      - name: Check that the changelog and the report are of these sources
+        run: npm run verify -- --check-release
 
   ci:
     needs: version
     uses: ./.github/workflows/ci.yml
 
-  # Nothing is published unless everything here has been built and tested.
+  # Nothing is published unless everything has been built, and each archive and image has run.
   build:
     needs: ci
     runs-on: ubuntu-24.04
@@ -40,7 +43,12 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/suite-tools
-      - run: npm run dist -- --out release
+      - name: Build the artifacts
+        shell: bash
+        # A platform that is named is never skipped. An image's name must be in lower case, and an owner's need not be.
+        run: |
+          npm run dist -- --out release --image "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/chronik" \
+            --platform linux-x64 --platform linux-arm64 --platform darwin-arm64 --platform darwin-x64
       - run: npx node test/dist/run.ts --from release
       - run: npm run site -- --out .cache/pages
       - uses: actions/upload-artifact@v7
@@ -51,8 +59,33 @@ jobs:
         with:
           path: .cache/pages
 
-  images:
+  archives:
     needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { platform: linux-x64, runner: ubuntu-24.04 }
+          - { platform: linux-arm64, runner: ubuntu-24.04-arm }
+          - { platform: darwin-arm64, runner: macos-15 }
+          - { platform: darwin-x64, runner: macos-15-intel }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v8
+        with:
+          name: release
+          path: release
+      - name: Try the archive
+        env:
+          PLATFORM: ${{ matrix.platform }}
+        run: sh test/dist/smoke.sh archive "release/chronik-${GITHUB_REF_NAME#v}-$PLATFORM.tar.gz"
+
+  images:
+    needs: archives
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:
@@ -64,21 +97,32 @@ jobs:
           persist-credentials: false
       - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4
-      - name: Build and push the images
+      - name: Try and push the images
         env:
           TOKEN: ${{ github.token }}
         run: |
-          # An image's name must be in lower case, and an owner's need not be.
           image=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/chronik
           version=${GITHUB_REF_NAME#v}
-          push() {
-            docker buildx build --push --platform linux/amd64,linux/arm64 --file ops/image/Dockerfile \
-              --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" "$@" .
+          build() {
+            docker buildx build --file ops/image/Dockerfile \
+              --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --tag "$@" .
           }
+          try() {
+            for platform in linux/amd64 linux/arm64; do
+              build "$@" --load --platform "$platform"
+              sh test/dist/smoke.sh image "$1" "$platform"
+            done
+          }
+          # The builder's cache gives this build the layers that were tried.
+          push() { build "$@" --push --platform linux/amd64,linux/arm64; }
+          for_each_image() {
+            "$1" "$image:$version"
+            "$1" "$image:$version-sql" --build-arg SQL=true
+            "$1" "$image-dev:$version" --target development
+          }
+          for_each_image try
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          push --tag "$image:$version"
-          push --tag "$image:$version-sql" --build-arg SQL=true
-          push --tag "$image-dev:$version" --target development
+          for_each_image push
 
   artifacts:
     needs: images
@@ -99,6 +143,29 @@ jobs:
           if [[ $GITHUB_REF_NAME == *-* ]]; then flags+=(--prerelease); fi
           gh release create "$GITHUB_REF_NAME" "${flags[@]}" \
             --notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)." release/*
+
+  npm:
+    needs: artifacts
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: release
+          path: release
+      - name: Publish to npm
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          if [ -z "$NPM_TOKEN" ]; then
+            echo "::notice::the package is not published to npm, because the secret NPM_TOKEN is not set"
+            exit 0
+          fi
+          tag=latest
+          if [[ $GITHUB_REF_NAME == *-* ]]; then tag=next; fi
+          registry=$(npm config get registry)
+          npm config set "${registry#*:}:_authToken" "$NPM_TOKEN"
+          npm publish --tag "$tag" "./release/chronik-${GITHUB_REF_NAME#v}.tgz"
 
   site:
     needs: artifacts

@@ -6,6 +6,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, test } from 'node:test'
+import { parse } from 'yaml'
 import { createCacheEntryIfMissing } from '../../harness/install/cache.ts'
 import { installFromNpm } from '../../harness/install/provide.ts'
 import { cachePath, ROOT } from '../../harness/paths.ts'
@@ -68,6 +69,10 @@ test('SHA256SUMS has the checksum of every file', async () => {
 
 test('in a minimal Debian, the archive runs three nodes, SQL and chaos without root', async (context) => {
   context.diagnostic(await runInDebian('archive.sh', archiveOf(native.platform), 'nobody'))
+})
+
+test("the archive passes the release workflow's smoke test", async () => {
+  await output(ROOT, 'sh', 'test/dist/smoke.sh', 'archive', archiveOf(native.platform), String(await freePorts(1)))
 })
 
 test('in a minimal Debian, the .deb runs three nodes, SQL and chaos, and never loses data', async (context) => {
@@ -180,7 +185,13 @@ test('the chart has the alerts and the dashboard, from a checkout, from the npm 
 
 test('a second build has the same bytes', async () => {
   const again = path.join(folder, 'again')
-  await output(ROOT, process.execPath, 'tools/run.mjs', 'dist', '--out', again, '--platform', native.platform)
+  const values = readFileSync(
+    path.join(await unpacked(artifact(`chronik-chart-${VERSION}.tgz`)), 'values.yaml'),
+    'utf8',
+  )
+  const { repository } = (parse(values) as { image: { repository: string } }).image
+  const options = ['--out', again, '--platform', native.platform, '--image', repository]
+  await output(ROOT, process.execPath, 'tools/run.mjs', 'dist', ...options)
   const packagesIn = (directory: string): string[] =>
     readFileSync(path.join(directory, 'SHA256SUMS'), 'utf8').match(/^.*\.(t?gz|deb)$/gm) ?? []
   const first = packagesIn(artifacts)

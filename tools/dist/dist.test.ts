@@ -6,7 +6,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, test, type TestContext } from 'node:test'
+import { parse } from 'yaml'
 import { ROOT } from '../../harness/paths.ts'
+import { withImageRepository } from './chart.ts'
 import { type Component, installedComponents, readLock } from './components.ts'
 import { Downloads, NotInRegistry } from './downloads.ts'
 import { unitsFor } from './installation.ts'
@@ -59,7 +61,25 @@ test('invalid options are refused', () => {
   assert.throws(() => optionsOf({ out: path.join(ROOT, 'dist') }), /can't be in dist\//)
   assert.throws(() => optionsOf({ out: path.join(folder, 'link/new') }), /can't be in ops\//)
   assert.throws(() => optionsOf({ platform: ['win32-x64'] }), /--platform takes one of linux-x64, /)
+  for (const image of ['', 'a.io/Owner/chronik', 'a.io/chronik:1.0'])
+    assert.throws(() => optionsOf({ image }), /--image takes/)
   assert.throws(() => optionsOf({}, { SOURCE_DATE_EPOCH: 'today' }), /takes the seconds since 1970/)
+})
+
+test("--image changes only the repository of the chart's image", () => {
+  const values = readFileSync(path.join(ROOT, 'ops/helm/chronik/values.yaml'), 'utf8')
+  const repository = optionsOf({ image: 'registry.example.com:5000/team/chronik' }).image!
+  const before = parse(values) as { image: object }
+  assert.deepEqual(parse(withImageRepository(values, repository)), {
+    ...before,
+    image: { ...before.image, repository },
+  })
+})
+
+test('the release workflow asks for every platform, so that none can be skipped', () => {
+  const workflow = readFileSync(path.join(ROOT, '.github/workflows/release.yml'), 'utf8')
+  const { platforms, skippable } = optionsOf({ platform: workflow.match(/(?<=--platform )\w+-\w+/g) ?? [] })
+  assert.deepEqual([platforms, skippable], [PLATFORMS, []])
 })
 
 test('--out is relative to where npm was run', () => {

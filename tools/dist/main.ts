@@ -3,6 +3,7 @@
 //   --out DIR         where they go; files of the same names are replaced, and others stay
 //   --platform NAME   only this one of linux-x64, linux-arm64, darwin-arm64 and darwin-x64; may be repeated
 //   --no-deb          no Debian packages, which need dpkg-deb
+//   --image NAME      the packaged chart's default for image.repository, such as registry.example.com/chronik
 //
 // It writes an archive for each platform, a Debian package for each Linux, the npm package, the Helm chart, an SBOM, the third-party
 // licences and SHA256SUMS. Without --platform, a platform other than linux-x64 is skipped and named if the npm registry lacks its parts.
@@ -27,6 +28,7 @@ import { cachePath, ROOT } from '../../harness/paths.ts'
 import { Failure } from '../../src/base/failure.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
+import { writeChart } from './chart.ts'
 import { bundledComponents, installedComponents, type LockedPackages, readLock } from './components.ts'
 import { writeDeb } from './deb.ts'
 import { Downloads, NotInRegistry } from './downloads.ts'
@@ -54,7 +56,7 @@ async function buildArtifacts(options: DistOptions, artifacts: string, scratch: 
   const unpacked = path.join(scratch, 'package')
   await unpackPackage(npmTarball, unpacked)
   const chart = path.join(artifacts, `chronik-chart-${VERSION}.tgz`)
-  await writeTarball({ folder: path.join(unpacked, 'ops/helm/chronik'), file: chart, epochSeconds })
+  await writeChart({ folder: path.join(unpacked, 'ops/helm/chronik'), file: chart, image: options.image, epochSeconds })
 
   say(`packing ${platforms.map(({ name }) => name).join(', ')} …`)
   const bundled = bundledComponents(lock, path.join(unpacked, 'dist')).map((one) => withLicence(one, ROOT))
@@ -148,6 +150,7 @@ const { values } = parseProgramArguments(import.meta.filename, {
     out: { type: 'string' },
     platform: { type: 'string', multiple: true, default: [] },
     'no-deb': { type: 'boolean', default: false },
+    image: { type: 'string' },
   },
 })
 const options = exitOnUsageError(() => distOptionsOf(values, process.env))

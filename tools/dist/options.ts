@@ -20,6 +20,8 @@ export interface DistOptions {
   /** The platforms that are skipped if the registry lacks their parts. */
   readonly skippable: readonly Platform[]
   readonly withDeb: boolean
+  /** The image repository that the packaged chart names, if not its own default. */
+  readonly image: string | undefined
   /** The time of every packed file. */
   readonly epochSeconds: number
 }
@@ -28,6 +30,7 @@ export interface GivenOptions {
   readonly out?: string | undefined
   readonly platform: readonly string[]
   readonly 'no-deb': boolean
+  readonly image?: string | undefined
 }
 
 /** Throws a `UsageError` for an invalid option. */
@@ -40,6 +43,7 @@ export function distOptionsOf(given: GivenOptions, environment: NodeJS.ProcessEn
     platforms,
     skippable: chosen.length === 0 ? platforms.filter(({ name }) => name !== 'linux-x64') : [],
     withDeb: !given['no-deb'] && platforms.some(({ debianArchitecture }) => debianArchitecture !== undefined),
+    image: imageRepositoryOf(given.image),
     epochSeconds: epochSecondsOf(environment['SOURCE_DATE_EPOCH']),
   }
 }
@@ -60,6 +64,13 @@ function outputDirectoryOf(given: string | undefined, environment: NodeJS.Proces
     throw new UsageError(`--out can't be in ${top}/, which the artifacts are built from; try --out release`)
   }
   return out
+}
+
+function imageRepositoryOf(given: string | undefined): string | undefined {
+  if (given === undefined || /^([a-z\d][a-z\d.-]*(:\d+)?\/)?[a-z\d][a-z\d._/-]*$/.test(given)) return given
+  throw new UsageError(
+    `--image takes a repository in lower case and without a tag, such as registry.example.com/chronik, not '${given}'`,
+  )
 }
 
 function epochSecondsOf(given: string | undefined): number {
