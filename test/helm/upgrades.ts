@@ -1,7 +1,13 @@
-// Upgrades from the charts of 0.3.0-rc.1 and 0.3.0 to the current one, and back. No pod runs here; test/kubernetes covers running nodes.
+// Upgrades from the charts of 0.3.0-rc.1, 0.3.0 and the last release to the current one, and back. No pod runs here; test/kubernetes
+// covers running nodes.
 
 import assert from 'node:assert/strict'
-import { RELEASE_0_3, RELEASE_0_3_RC } from '../../harness/released/releases.ts'
+import {
+  LAST_RELEASE,
+  type Release as ReleasedBuild,
+  RELEASE_0_3,
+  RELEASE_0_3_RC,
+} from '../../harness/released/releases.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { type HelmTestHarness, helmVersions } from './charts.ts'
@@ -16,10 +22,10 @@ export function upgradeTests(charts: HelmTestHarness): readonly ChartTest[] {
       name: `${version}: an upgrade from ${RELEASE_0_3_RC.version} closes /metrics, and a downgrade restores the pods`,
       run: () => upgradesAndDowngrades(charts, new Release(charts, version, `upgraded${index}`)),
     },
-    {
-      name: `${version}: an upgrade from ${RELEASE_0_3.version} forbids founding, and a downgrade restores the pods`,
-      run: () => forbidsFounding(charts, new Release(charts, version, `founded${index}`)),
-    },
+    ...[RELEASE_0_3, LAST_RELEASE].map((from, i) => ({
+      name: `${version}: an upgrade from ${from.version} forbids founding, and a downgrade restores the pods`,
+      run: () => forbidsFounding(charts, new Release(charts, version, `founded${index}${i}`), from),
+    })),
   ])
 }
 
@@ -44,9 +50,9 @@ async function upgradesAndDowngrades(charts: HelmTestHarness, release: Release):
   assert.equal(await scrapeSecret(), '')
 }
 
-async function forbidsFounding(charts: HelmTestHarness, release: Release): Promise<void> {
+async function forbidsFounding(charts: HelmTestHarness, release: Release, from: ReleasedBuild): Promise<void> {
   const { name } = release
-  const released = charts.released(RELEASE_0_3)
+  const released = charts.released(from)
   const template = () => release.get(`statefulset/${name}`, '{.spec.template}')
   await release.helm('install', VALUES, released)
   await release.untilPods(3)

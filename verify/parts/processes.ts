@@ -156,7 +156,7 @@ const UPGRADES = [
   'upgrade-from-0.1',
   'upgrade-in-zones',
 ]
-const LOADED_UPGRADE = node('verify/released/loaded/upgrade.ts')
+const LOADED_UPGRADES = ['', '--from 0.4.0'].map((from) => node(`verify/released/loaded/upgrade.ts ${from}`))
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)
@@ -170,7 +170,7 @@ function failuresPart(seed: number): Part {
       slot(320, ...FAILURE_HALVES.map((names) => scenarios('failures', names, `--rotate ${Math.floor(seed / 2)}`))),
       slot(60, idempotence(`--repeat 5 --rotate ${seed}`), consumers(`--faults 5 --seed ${seed}`)),
       slot(60, consumers('--bugs --faults 3')),
-      slot(330, ...UPGRADES.map(oneClient), LOADED_UPGRADE),
+      slot(330, ...UPGRADES.map(oneClient), ...LOADED_UPGRADES),
     ],
     soak: [
       kill(20),
@@ -181,7 +181,7 @@ function failuresPart(seed: number): Part {
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
       consumers(`--faults 200 --seed ${seed}`),
       consumers('--bugs --faults 3'),
-      LOADED_UPGRADE,
+      ...LOADED_UPGRADES,
       node(`verify/soak/main.ts --seed ${seed}`),
     ],
     sample: [task('kill', '--cycles 3 --seed 1'), task('failures', '--short')],

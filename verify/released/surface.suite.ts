@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_5 } from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { type Surface, SURFACES } from './surfaces.ts'
 
 function breaksOf(released: Surface, current: Surface): string[] {
@@ -26,8 +26,8 @@ function breaksOf(released: Surface, current: Surface): string[] {
 }
 
 for (const [name, surfaceOf] of Object.entries(SURFACES)) {
-  test(`the ${name} of ${RELEASE_0_5.version} remain`, { skip: whyReleasesMissing() ?? false }, async (t) => {
-    const released = await surfaceOf(buildRelease(RELEASE_0_5))
+  test(`the ${name} of ${LAST_RELEASE.version} remain`, { skip: whyReleasesMissing() ?? false }, async (t) => {
+    const released = await surfaceOf(buildRelease(LAST_RELEASE))
     assert.notEqual(released.offers.length, 0)
     t.diagnostic(`${released.offers.length} facts`)
     assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), [])

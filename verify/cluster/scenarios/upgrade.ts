@@ -10,10 +10,10 @@ import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
 import { buildRelease, whyReleasesMissing } from '../../../harness/released/checkout.ts'
 import {
   FIRST_RELEASE,
+  LAST_RELEASE,
   RELEASE_0_3,
   RELEASE_0_3_RC,
   RELEASE_0_4,
-  RELEASE_0_5,
   type Release,
   RELEASE_0_2,
 } from '../../../harness/released/releases.ts'
@@ -76,7 +76,7 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
   },
 })
 
-export const upgrade = upgradeFrom('upgrade', RELEASE_0_5)
+export const upgrade = upgradeFrom('upgrade', LAST_RELEASE)
 export const upgradeFromRelease04 = upgradeFrom('upgrade-from-0.4', RELEASE_0_4)
 export const upgradeFromRelease03 = upgradeFrom('upgrade-from-0.3', RELEASE_0_3)
 export const upgradeFromRelease03Rc = upgradeFrom('upgrade-from-0.3-rc', RELEASE_0_3_RC)

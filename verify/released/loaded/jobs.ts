@@ -21,10 +21,10 @@ export const JOBS_SETUP = [
   'user add jobs --allow read,write --topic * --group * --password-file password',
   'acl add --user jobs --allow create,describeConfigs,alterConfigs --topic *',
   'acl add --user jobs --allow describeConfigs,alterConfigs --group *',
-  `group alter ${PARKED} --config chronik.share.retry.backoff.max.ms=${HOUR_MS}`,
+  `group alter ${PARKED} --config chronik.share.retry.backoff.ms=${HOUR_MS} --config chronik.share.retry.backoff.max.ms=${HOUR_MS}`,
 ]
 
-function connectionTo(site: Site): QueueOptions {
+export function connectionTo(site: Site): QueueOptions {
   return {
     bootstrap: site.bootstrap,
     tls: { ca: readFileSync(site.file('secure/authority.pem'), 'utf8') },
@@ -40,7 +40,7 @@ const SLOW_MS = 1500
 /** Before the upgrade, jobs are scheduled at this interval for longer than any run, so that some are due in each of its steps. */
 const PLANNED = { intervalMs: 4000, count: 500 }
 /** A worker reports these while a node restarts. */
-const RESTART_ERRORS: readonly string[] = ['lock-lost', 'unknown-outcome', 'unavailable']
+export const RESTART_ERRORS: readonly string[] = ['lock-lost', 'unknown-outcome', 'unavailable']
 
 interface Email {
   readonly id: string
@@ -96,11 +96,15 @@ export class BusyQueue {
     await waitFor(what, WAIT_MS, () => open().length === 0)
   }
 
-  /** The first current client makes the topic a queue, under the released ones. */
-  async becomeQueue(): Promise<void> {
+  /** If the topic is no queue yet, the first current client makes it one, under the released clients. */
+  async addWithCurrentLibrary(): Promise<void> {
     const queue = new currentLibrary.Queue<Email>(BUSY, connectionTo(this.#site))
     await this.#add({ id: 'current', kind: 'flaky' }, queue)
     await queue.close()
+    await this.assertIsQueue()
+  }
+
+  async assertIsQueue(): Promise<void> {
     const { queues } = await this.#site.get<{ queues: { topic: string }[] }>('/api/v1/queues')
     assert.ok(queues.some(({ topic }) => topic === BUSY))
   }
@@ -160,7 +164,11 @@ async function untilNoLag(site: Site, group: string): Promise<void> {
 }
 
 /** Leaves a job that waits an hour for its retry, a finished and a dead one behind it, and one that no worker has taken. */
-export async function parkJobs(site: Site, { Queue, Worker, UnrecoverableError }: QueueLibrary): Promise<void> {
+export async function parkJobs(
+  site: Site,
+  { Queue, Worker, UnrecoverableError }: QueueLibrary,
+  hasQueues: boolean,
+): Promise<void> {
   const queue = new Queue<string>(PARKED, connectionTo(site))
   const taken = ['retrying', 'finished', 'dead']
   for (const data of taken) await queue.add(data)
@@ -168,7 +176,8 @@ export async function parkJobs(site: Site, { Queue, Worker, UnrecoverableError }
     if (data !== 'finished') throw data === 'dead' ? new UnrecoverableError('as planned') : new Error('as planned')
   }
   let outcomes = 0
-  const worker = new Worker(PARKED, handler, { ...connectionTo(site), backoff: HOUR_MS })
+  // The wait must be the group's, so that lowering it ends the wait. Before queues, a worker's back-off replaced the group's.
+  const worker = new Worker(PARKED, handler, { ...connectionTo(site), ...(!hasQueues && { backoff: HOUR_MS }) })
     .on('completed', () => outcomes++)
     .on('failed', () => outcomes++)
   await waitFor('the jobs to park', WAIT_MS, () => outcomes === taken.length)

@@ -1,9 +1,9 @@
 // A rolling upgrade of a secured, loaded cluster from the last release, as in docs/operations/upgrade.md: the nodes, then the backup and
 // the Iceberg writer, and then the feature level. The released build creates everything, and the applications run throughout.
 //
-//   node verify/released/loaded/upgrade.ts
+//   node verify/released/loaded/upgrade.ts [--from VERSION]
 //
-// A failed run keeps its directory, with the logs of all processes.
+// --from names an earlier release, from 0.4.0 on. A failed run keeps its directory, with the logs of all processes.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -11,28 +11,35 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { parseProgramArguments } from '../../../harness/command-line.ts'
+import { choiceOf, exitOnUsageError, parseProgramArguments } from '../../../harness/command-line.ts'
 import { Engine } from '../../../harness/iceberg/engine.ts'
 import { offsetOf, partitionOf } from '../../../harness/iceberg/rows.ts'
 import { listLiveFiles } from '../../../harness/live-files.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { killAll, type Program } from '../../../harness/program.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
-import { RELEASE_0_4 } from '../../../harness/released/releases.ts'
+import { findRelease, LAST_RELEASE, RELEASES } from '../../../harness/released/releases.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 import { s3Server } from '../../../harness/s3/server-commands.ts'
 import { waitFor } from '../../../harness/wait.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
+import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { checkCompacted, COMPACTED_SETUP, waitUntilCompacted } from './compacted.ts'
 import { BusyQueue, finishParkedJobs, JOBS_SETUP, parkJobs, type QueueLibrary } from './jobs.ts'
 import { Load, type NumberedRecord, type Seen } from './load.ts'
 import { breaksOfOutputs, recordCommands, recordRoutes } from './outputs.ts'
+import { RepeatingJobs } from './repeating-jobs.ts'
 import { PASSWORD, Site, WAIT_MS } from './site.ts'
 
-parseProgramArguments(import.meta.filename, {})
+const { values: options } = parseProgramArguments(import.meta.filename, {
+  options: { from: { type: 'string', default: LAST_RELEASE.version } },
+})
+const VERSIONS = RELEASES.filter(({ level }) => level >= FeatureLevel.SCHEDULES).map(({ version }) => version)
+const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from, VERSIONS)))!
+/** False for 0.4.0, whose jobs are in ordinary topics, and neither repeat nor deduplicate. */
+const HAS_QUEUES = RELEASE.level >= FeatureLevel.QUEUES
 
-const CHECKOUT = buildRelease(RELEASE_0_4)
+const CHECKOUT = buildRelease(RELEASE)
 const RELEASED = path.join(CHECKOUT, 'bin/chronik')
 const releasedLibrary = (await import(pathToFileURL(path.join(CHECKOUT, 'dist/lib/queue.mjs')).href)) as QueueLibrary
 const TOPICS = ['events', 'orders']
@@ -230,19 +237,29 @@ async function createData(site: Site): Promise<void> {
   await site.run(RELEASED, 'consume settings --group idle --from-beginning --max 2')
   await site.run(RELEASED, 'produce reminders --delay 720h --key-separator = --key-as-id', 'a=1\nb=2\nc=3\n')
   await site.run(RELEASED, 'schedule cancel reminders b')
-  await parkJobs(site, releasedLibrary)
+  await parkJobs(site, releasedLibrary, HAS_QUEUES)
 }
 
-/** The released version may be unable to read a backup that the current one has continued, so a rollback needs another. */
+/** Version 0.4.0 may be unable to read a backup that the current one has continued, so its rollback needs another. */
 const storesOf = ({ storeFlags }: Site) => ({
   store: `--store s3://backups ${storeFlags}`,
-  rollbackStore: `--store s3://rollback ${storeFlags}`,
+  rollbackStore: `--store s3://${RELEASE.version === '0.4.0' ? 'rollback' : 'backups'} ${storeFlags}`,
 })
 
+interface Applications {
+  readonly load: Load
+  readonly jobs: BusyQueue
+  readonly repeating: RepeatingJobs | undefined
+}
+
 /** Replaces the released build everywhere, and returns the new backup and writer. Every step must leave all applications running. */
-async function upgrade(site: Site, load: Load, jobs: BusyQueue, released: Program[]): Promise<Program[]> {
+async function upgrade(site: Site, { load, jobs, repeating }: Applications, released: Program[]): Promise<Program[]> {
   const { store, rollbackStore } = storesOf(site)
-  const applicationsCatchUp = () => load.catchUp(SOME_RECORDS).then(() => jobs.catchUp())
+  const applicationsCatchUp = async (): Promise<void> => {
+    await load.catchUp(SOME_RECORDS)
+    await jobs.catchUp()
+    await repeating?.catchUp()
+  }
   for (const id of site.nodes.ids) {
     await site.restart(id, CHRONIK)
     await applicationsCatchUp()
@@ -264,7 +281,7 @@ async function upgrade(site: Site, load: Load, jobs: BusyQueue, released: Progra
   const { level } = await site.get<{ level: { inForce: number } }>('/api/v1/cluster')
   assert.equal(level.inForce, SUPPORTED_FEATURE_LEVELS.max)
   say('the upgrade is finalized')
-  await jobs.becomeQueue()
+  await jobs.addWithCurrentLibrary()
   await site.restart(await site.leaderOf('emails'), CHRONIK)
   await applicationsCatchUp()
   await waitUntilCompacted(site, CHRONIK, load)
@@ -294,6 +311,8 @@ async function main(directory: string): Promise<void> {
   const load = await Load.start(site)
   const jobs = new BusyQueue(site, releasedLibrary)
   await jobs.start()
+  if (HAS_QUEUES) await jobs.assertIsQueue()
+  const repeating = HAS_QUEUES ? await RepeatingJobs.start(site, releasedLibrary) : undefined
   const released = startServices(site, RELEASED, store)
   await load.catchUp(SOME_RECORDS)
   const then = await load.ask('report')
@@ -302,12 +321,12 @@ async function main(directory: string): Promise<void> {
   await waitUntilTiered(site)
   await waitUntilCompacted(site, RELEASED, load)
   const [state, tableId] = [await stateOf(site, RELEASED), await tableIdOf(site)]
-  const [commands, routes] = [await recordCommands(site, RELEASED, store), await recordRoutes(site)]
-  say(`${RELEASE_0_4.version} runs the applications, tiering, compaction, a backup and an Iceberg writer`)
+  const [commands, routes] = [await recordCommands(site, RELEASED, store), await recordRoutes(site, HAS_QUEUES)]
+  say(`${RELEASE.version} runs the applications, tiering, compaction, a backup and an Iceberg writer`)
 
-  const services = await upgrade(site, load, jobs, released)
+  const services = await upgrade(site, { load, jobs, repeating }, released)
   await check('the routes return the same keys and types', async () =>
-    assert.deepEqual(breaksOfOutputs(routes, await recordRoutes(site)), []),
+    assert.deepEqual(breaksOfOutputs(routes, await recordRoutes(site, HAS_QUEUES)), []),
   )
   for (const [name, program, itsStore] of [
     ['released', RELEASED, rollbackStore],
@@ -321,6 +340,9 @@ async function main(directory: string): Promise<void> {
     assert.deepEqual(await stateOf(site, RELEASED), state),
   )
 
+  if (repeating !== undefined) {
+    await check('the schedulers are unchanged, and the deduplication window holds', () => repeating.finish())
+  }
   await jobs.stop()
   await check(`each of ${jobs.count} jobs ran, none early, and only the hopeless ones are dead letters`, () =>
     jobs.check(),
@@ -369,6 +391,9 @@ async function main(directory: string): Promise<void> {
     await checkCompacted(target, CHRONIK, end)
   })
   await check('the restored waiting, dead and retrying jobs run', () => finishParkedJobs(target))
+  if (repeating !== undefined) {
+    await check('the restored scheduler is due at the same time', () => repeating.checkScheduler(target))
+  }
   await check('the backup restores a time before the upgrade', () =>
     checkEarlierRestore(target, store, before.toMs, then, end),
   )
@@ -379,6 +404,9 @@ const directory = mkdtempSync(path.join(tmpdir(), 'chronik-upgrade-'))
 await check('the run reaches its end', () => main(directory))
 killAll()
 if (process.exitCode === undefined) rmSync(directory, { recursive: true, maxRetries: 3 })
-else console.error(`The logs are in ${directory}. To repeat: node verify/released/loaded/upgrade.ts`)
+else
+  console.error(
+    `The logs are in ${directory}. To repeat: node verify/released/loaded/upgrade.ts --from ${RELEASE.version}`,
+  )
 // After a failure, nodes may still be running. They end with this process.
 process.exit()
