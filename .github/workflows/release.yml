@@ -163,8 +163,8 @@ jobs:
           fi
           tag=latest
           if [[ $GITHUB_REF_NAME == *-* ]]; then tag=next; fi
-          registry=$(npm config get registry)
-          npm config set "${registry#*:}:_authToken" "$NPM_TOKEN"
+          url=$(npm config get registry)
+          npm config set "${url#*:}:_authToken" "$NPM_TOKEN"
           npm publish --tag "$tag" "./release/chronik-${GITHUB_REF_NAME#v}.tgz"
 
   site:

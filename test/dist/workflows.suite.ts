@@ -35,7 +35,7 @@ const { jobs } = parse(release) as { jobs: Record<string, WorkflowJob> }
 /** Each logs its call. The containers of `docker` return what was produced, and that of the image in BROKEN ends at once. */
 const STAND_INS = {
   gh: '',
-  npm: `[ "$*" != 'config get registry' ] || echo https://registry.example.com/`,
+  npm: `[ "$*" != 'config get registry' ] || echo https://npm.example.com/`,
   docker: `case "$*" in
     run*) echo "$7@$6" ;;
     "logs $BROKEN") echo 'exec format error' ;;
@@ -164,7 +164,7 @@ test('the package goes to npm only with a token, and a release candidate does no
   assert.deepEqual(await runStep('Publish to npm', 'v1.2.3'), { code: 0, stderr: '', calls: '' })
   const callsOf = async (tag: string) => (await runStep('Publish to npm', tag, { NPM_TOKEN: 'secret' })).calls
   assert.deepEqual((await callsOf('v1.2.3')).trim().split('\n').slice(1), [
-    'npm config set //registry.example.com/:_authToken secret',
+    'npm config set //npm.example.com/:_authToken secret',
     'npm publish --tag latest ./release/chronik-1.2.3.tgz',
   ])
   assert.match(await callsOf('v1.2.3-rc.1'), /publish --tag next /)
