@@ -6,6 +6,7 @@ import { NetError, type Connection, type NetAddress, type NetListener } from '..
 import type { ConnectTls, ListenTls, TlsTrust } from '../../tls.ts'
 import type { Destination } from '../network/host-names.ts'
 import { boundHandshakes, clientHostOf } from './handshakes.ts'
+import { isTrustedNamesake, namesakesIn } from './namesakes.ts'
 import { NodeConnection } from '../network/node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS, toNetError } from '../network/node-sockets.ts'
 import { connectOptionsOf, contextOf, rangeOf } from './tls-options.ts'
@@ -50,9 +51,15 @@ export function encryptingServer(
       pauseOnConnect: then.pauseOnConnect,
       handshakeTimeout: then.handshakeMs ?? HANDSHAKE_MS_MAX,
       requestCert: clientCertificates !== undefined,
-      rejectUnauthorized: clientCertificates === 'required',
     }),
   )
+  let namesakes: ReturnType<typeof namesakesIn> = []
+  const useNamesakes = (found: typeof namesakes): void => {
+    namesakes = found
+    // Node reads this for each connection. It tells a client that its certificate is missing, but would also drop the namesakes.
+    Object.assign(server, { rejectUnauthorized: clientCertificates === 'required' && found.length === 0 })
+  }
+  useNamesakes(orNetError(doing, () => namesakesIn(options.authorities)))
   server.on('secureConnection', boundHandshakes(server, HANDSHAKES_MAX))
   server.on('tlsClientError', (error: Error & { code?: string; reason?: string }, socket) => {
     // Node reports an untrusted client certificate as ECONNRESET, so use `authorizationError` to tell it from a real reset.
@@ -65,18 +72,25 @@ export function encryptingServer(
   // Destroy the socket explicitly, because Node leaves it open after a handshake timeout.
   server.on('tlsClientError', (_, socket) => void socket.destroy())
   server.on('secureConnection', (socket) => {
-    // Reject an untrusted client certificate here, because Node does not do so when certificates are optional.
-    if (peerCertificateOf(socket) !== undefined && !socket.authorized) {
-      onRefused?.(clientHostOf(socket), String(socket.authorizationError))
+    // Check the client here, because Node does not do so when certificates are optional or there are namesakes.
+    const hasCertificate = peerCertificateOf(socket) !== undefined
+    const isAdmitted = hasCertificate
+      ? socket.authorized || isTrustedNamesake(socket, namesakes)
+      : clientCertificates !== 'required'
+    if (!isAdmitted) {
+      const reason = hasCertificate ? String(socket.authorizationError) : 'peer did not return a certificate'
+      onRefused?.(clientHostOf(socket), reason)
       socket.destroy()
       return
     }
     then.onEncrypted(socket)
   })
   const renew = (trust: TlsTrust): void =>
-    orNetError(`new certificates for ${hostPort(address)}`, () =>
-      server.setSecureContext({ ...versions, ...contextOf(trust) }),
-    )
+    orNetError(`new certificates for ${hostPort(address)}`, () => {
+      const found = namesakesIn(trust.authorities)
+      server.setSecureContext({ ...versions, ...contextOf(trust) })
+      useNamesakes(found)
+    })
   return { server, renew }
 }
 
