@@ -37,7 +37,7 @@ const ROUTES = `acls chaos cluster cluster/balance cluster/losses cluster/metada
   topics/events topics/events/configs topics/settings/records?partition=0 topics/orders/transactions
   transactions transactions/pipeline users cluster/scrub groups/emails groups/reports/dead-letters schedule-topics
   topics/reminders/schedules`
-const QUEUE_ROUTES = 'queues groups/reports/jobs topics/digests/schedules'
+const QUEUE_ROUTES = 'queues groups/reports/jobs?topic=reports&state=retrying topics/digests/schedules'
 const OTHER_ROUTES = `/schema-registry/subjects/orders-value/versions/1 /schema-registry/config /iceberg/v1/config
   /iceberg/v1/namespaces/chronik/tables/orders`
 
