@@ -74,7 +74,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'unknown-progress-frees-id': from(1, 'job-not-unique'),
     'unknown-progress-drops-job': from(1, 'job-dropped'),
     'pending-holder-not-searched': from(1, 'job-dropped'),
-    'cleanup-frees-unfinished-id': from(1, 'job-not-unique'),
+    'cleanup-frees-unfinished-id': from(3, 'job-not-unique'),
   },
   registry: {
     'assertion-in-registry': PLANTED_ASSERTION,

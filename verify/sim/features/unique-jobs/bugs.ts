@@ -8,8 +8,6 @@ import { PackedBatches } from '../../../../src/share/state/packed-batches.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
-const FAILOVERS = { faults: ['kill-leader', 'kill-leader', 'depose-leader'] } as const
-
 const unknownCountsAs = (progress: 'gone' | 'waiting') => () =>
   replaceMethod(
     JobProgressReader.prototype,
@@ -21,27 +19,25 @@ export const UNIQUE_JOB_BUGS: readonly Bug[] = [
   {
     name: 'retry-frees-id',
     what: 'R14: a job that waits for a retry counts as finished',
+    nodes: 1,
     plant: () => replaceMethod(PackedBatches.prototype, 'has', () => false),
   },
   {
     name: 'unknown-progress-frees-id',
     what: "R14: an id is free when the target's leader can't tell whether its job has finished",
-    nodes: 3,
-    needs: FAILOVERS,
+    nodes: 1,
     plant: unknownCountsAs('gone'),
   },
   {
     name: 'unknown-progress-drops-job',
     what: "R14: a job is dropped when the target's leader can't tell whether the last one has finished",
-    nodes: 3,
-    needs: FAILOVERS,
+    nodes: 1,
     plant: unknownCountsAs('waiting'),
   },
   {
     name: 'pending-holder-not-searched',
     what: 'R14: a job counts as unfinished while its schedule is pending, although its copy may have run',
-    nodes: 3,
-    needs: FAILOVERS,
+    nodes: 1,
     plant: () =>
       replaceMethod(CopySender.prototype, 'find', () =>
         Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null, baseOffset: -1 }),
@@ -50,6 +46,7 @@ export const UNIQUE_JOB_BUGS: readonly Bug[] = [
   {
     name: 'cleanup-frees-unfinished-id',
     what: 'R14: the cleanup frees an id once its job is in the queue',
+    nodes: 1,
     plant: () =>
       replaceMethod(IdHolders.prototype, 'find', async (_self, original, [digests, query]) => {
         const holders = await original(digests, query)

@@ -1,20 +1,24 @@
 // Ids that stay unique until their job has finished. Producers keep adding a few of them, and so does a worker that has just finished one.
-// The queue's retention expires every job at once, and its schedule topic is compacted.
+// The schedule topic is compacted. After the faults, the queue's retention expires every job at once.
 
 import type { ReceivedRecord } from '../../../../src/admin/queues/receive.ts'
 import { QUEUE_CONFIG } from '../../../../src/base/features/queue-terms.ts'
 import { SCHEDULE_SOURCE_HEADER, scheduleTopicOf } from '../../../../src/base/features/schedule-terms.ts'
 import { listSchedules } from '../../../../src/client/admin/schedules.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
 import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowledge.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
+import { CopySender } from '../../../../src/schedule/copy-sender.ts'
 import { scheduleConfigs, scheduleWith } from '../../../../src/server/testing/schedules.ts'
+import { SharePartition } from '../../../../src/share/delivery/share-partition.ts'
 import { checkUniqueHistory, type UniqueAdd } from '../../../jobs/unique-history.ts'
-import { GROUP_RESOURCE_TYPE, setConfigs } from '../../client/admin.ts'
+import { GROUP_RESOURCE_TYPE, setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { type Client, ignoreTransientError } from '../../client/client.ts'
 import { listOffsetWithRetry } from '../../client/fetch.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { Feature, FeatureHooks } from '../../world/feature.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 import { JobWorker, textOf } from '../jobs/worker.ts'
 import { queues } from '../queues/feature.ts'
@@ -26,6 +30,7 @@ const PARTITIONS = 2
 const SCHEDULES = { topic: scheduleTopicOf(TOPIC), partition: 0 }
 const GROUP = 'workers'
 const PRODUCERS = 3
+const LOST_RESPONSE = { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null, baseOffset: -1 }
 /** The headers of each id. The last one names a group that does not exist. */
 const IDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   a: { 'deduplication-id': 'a', 'unique-group': GROUP },
@@ -48,7 +53,7 @@ class UniqueJobWorkload implements FeatureHooks {
       name: TOPIC,
       partitions: PARTITIONS,
       isScheduled: true as const,
-      configs: { [QUEUE_CONFIG]: 'true', 'retention.ms': '1' },
+      configs: { [QUEUE_CONFIG]: 'true', 'retention.ms': '-1' },
     },
     {
       name: SCHEDULES.topic,
@@ -65,6 +70,20 @@ class UniqueJobWorkload implements FeatureHooks {
 
   constructor(world: World) {
     this.#world = world
+    const chance = world.simulation.chance.split('unique jobs')
+    const strikes = (probability: number): boolean => world.isFaulty && chance.chance(probability)
+    // A job can finish before its schedule has ended, and a share coordinator can fail to respond. A plan seldom hits those moments.
+    world.instrument(
+      replaceMethod(CopySender.prototype, 'send', async (_self, original, args) => {
+        const outcome = await original(...args)
+        return strikes(0.4) ? outcome && LOST_RESPONSE : outcome
+      }),
+      replaceMethod(
+        SharePartition.prototype,
+        'verify',
+        async (_self, original) => (await original()) && !strikes(0.15),
+      ),
+    )
   }
 
   setUp(): Promise<unknown> {
@@ -158,6 +177,8 @@ class UniqueJobWorkload implements FeatureHooks {
       const before = this.#adds.size
       const list = await ignoreTransientError(listSchedules(client.cluster, SCHEDULES.topic, { limit: 0 }))
       isDrained = list?.pending === 0
+      // Not earlier, because a schedule is delivered again if its copy is deleted between two attempts.
+      if (isDrained) await setConfigs(client, TOPIC_RESOURCE_TYPE, TOPIC, { 'retention.ms': '1' })
       for (let partition = 0; partition < PARTITIONS && isDrained; partition++) {
         const end = await listOffsetWithRetry(client, { topic: TOPIC, partition }, 'end')
         isDrained = (await listOffsetWithRetry(client, { topic: TOPIC, partition }, 'start')) === end
