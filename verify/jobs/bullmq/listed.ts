@@ -144,6 +144,9 @@ export const LISTED: readonly ListedDifference[] = [
         )
       if (withData.some(({ key }) => key === repeat.key)) return true
       const { every, pattern } = repeat
+      // BullMQ keeps a stored interval beside the new pattern.
+      const stored = (await queue.getJobSchedulers()).find(({ key }) => key === repeat.key)
+      if (pattern !== undefined && stored?.every !== undefined) return true
       const next =
         pattern === undefined
           ? (Math.floor(nowMs / every!) + 1) * every!
