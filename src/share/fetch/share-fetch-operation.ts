@@ -236,6 +236,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
     const { session, caller, limits } = this.#options
     let { maxRecords } = limits
     let bytes = 0
+    let awaitedTopicId: string | undefined
     const admit = (batchBytes: number): boolean => {
       // KIP-74: the first batch goes out even if it exceeds the limit.
       if (bytes > 0 && bytes + batchBytes > limits.maxBytes) return false
@@ -249,6 +250,8 @@ export class ShareFetchOperation implements WaitingShareFetch {
     }
     for (const target of ready) {
       if (maxRecords <= 0 || limits.maxBytes <= 0) break
+      // Another busy topic would otherwise end every fetch before the limited partition whose turn it is gets a permit.
+      if (awaitedTopicId !== undefined && awaitedTopicId !== target.of.topicId) continue
       // ACLs may have changed while the request waited.
       const source = caller.access(target.of)
       if (typeof source === 'number') {
@@ -259,7 +262,10 @@ export class ShareFetchOperation implements WaitingShareFetch {
       const gate = target.attachment!.partition.gateFor(session.limiter)
       this.#hasAskedGate ||= gate !== undefined
       const allowed = gate?.ask(this, maxRecords, session.limiter) ?? maxRecords
-      if (allowed === 0) continue
+      if (allowed === 0) {
+        if (this.#fetched.length === 0 && gate?.isAskingFor(this) === true) awaitedTopicId = target.of.topicId
+        continue
+      }
       const isRecordLimit = limits.isRecordLimit || gate !== undefined
       const acquisition = new Acquisition(
         { ...limits, maxRecords: allowed, isRecordLimit, memberId: session.memberId, retry: session.retry },

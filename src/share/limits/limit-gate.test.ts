@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { PermitGrant, PermitRequest } from './limit-formats.ts'
 import { LimitGate } from './limit-gate.ts'
 
@@ -9,7 +10,9 @@ async function gateRig() {
   const time = new FakeClock()
   const sent: { request: PermitRequest; resolve: (grant: PermitGrant | undefined) => void }[] = []
   const limits = { concurrency: 5, rate: undefined }
-  const partition = { acquiredCount: 0, limits, lockMs: 1000, records: { backlog: () => 9 }, wakeSoon: () => undefined }
+  const source = { confirmLeadership: (): Promise<ErrorCode> => Promise.resolve(ErrorCode.NONE) }
+  const records = { backlog: (): number => 9 }
+  const partition = { acquiredCount: 0, limits, lockMs: 1000, records, source, wakeSoon: () => undefined }
   const gate = new LimitGate({
     env: time,
     partition,
@@ -68,6 +71,65 @@ test('without a response, a fetch is let go without permits, and the gate backs 
   await time.advance(400)
   assert.equal(requests().length, 1)
   await time.advance(200)
+  assert.equal(requests().length, 2)
+})
+
+test('no fetch waits for a ledger whose latest request has failed', async () => {
+  const { gate, respond } = await gateRig()
+  await respond(undefined)
+  const next = { wake: () => undefined }
+  assert.deepEqual([gate.ask(next, 1), gate.isAskingFor(next)], [0, false])
+})
+
+test('a starved partition asks for a worker that is away, and gives up if it does not return', async () => {
+  const { time, gate, asker, respond, requests } = await gateRig()
+  for (let i = 0; i < 3; i++) {
+    await respond(0)
+    await time.advance(1000)
+  }
+  await respond(0)
+  gate.withdraw(asker)
+  gate.reportSoon()
+  await time.advance(10)
+  await respond(1)
+  await time.advance(300)
+  assert.equal(gate.permitsFor(), 1)
+  await time.advance(300)
+  await respond(0)
+  await time.advance(10_000)
+  assert.deepEqual(requests().slice(4), ['wants 1, used 0, runs 0', 'wants 0, used 0, runs 0'])
+})
+
+test('locks are reported again without a probe', async () => {
+  const { time, gate, partition, asker, respond, requests } = await gateRig()
+  await respond(1)
+  gate.use((partition.acquiredCount = 1))
+  gate.withdraw(asker)
+  await time.advance(10)
+  await respond(0)
+  await time.advance(2000)
+  assert.deepEqual(requests().slice(1), Array(2).fill('wants 0, used 1, runs 1'))
+})
+
+test('a leader that was frozen uses neither its old permits, nor a late grant once it is deposed', async () => {
+  for (const isLeader of [true, false]) {
+    const { time, gate, partition, respond } = await gateRig()
+    if (!isLeader) partition.source.confirmLeadership = () => Promise.resolve(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    await time.advance(5000)
+    await respond(3)
+    assert.equal(gate.permitsFor(), isLeader ? 3 : 0)
+    time.stall(5000)
+    assert.equal(gate.permitsFor(), 0)
+  }
+})
+
+test('a demand for records that are gone is not repeated', async () => {
+  const { time, partition, respond, requests } = await gateRig()
+  await respond(0)
+  partition.records.backlog = () => 0
+  await time.advance(1000)
+  await respond(0)
+  await time.advance(1000)
   assert.equal(requests().length, 2)
 })
 

@@ -1,10 +1,14 @@
 // A share partition's side of rate and concurrency limits. It asks the ledger for permits on behalf of waiting fetches, and reports
 // how many it has used and how many records are locked. One request is in flight at a time, and sending it gives up all unused permits.
+//
+// A worker fetches from one node at a time, so its demand comes and goes. A partition that has long been refused keeps asking while its
+// worker is away. Otherwise the partitions whose workers always wait would get every permit.
 
 import { assert } from '../../base/assert.ts'
 import type { TopicLimits } from '../../base/config/limit-configs.ts'
 import type { RateLimit } from '../../base/features/queue-limits.ts'
 import type { Env, Timer } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { NO_RATE_LIMIT, type PermitGrant, type PermitRequest } from './limit-formats.ts'
 
 export interface GatedPartition {
@@ -12,6 +16,7 @@ export interface GatedPartition {
   readonly limits: TopicLimits | undefined
   readonly lockMs: number
   readonly records: { backlog(): number } | undefined
+  readonly source: { confirmLeadership(): Promise<ErrorCode> }
   wakeSoon(): void
 }
 
@@ -44,7 +49,16 @@ const RESPONSE_WAIT_MS = 500
 const RETRY_AFTER_FAILURE_MS = 500
 /** A partition counts as limited for this long after a refusal. It is above the interval at which a waiting one asks. */
 const LIMITED_MS = 3000
+/** After refusals for this long, a permit may stay idle until the partition's worker returns. */
+const STARVED_MS = 3000
+/** How long a starved partition asks on behalf of a worker that has left. */
+const ABSENCE_MS = 1000
+/** Locks are reported twice in a lock duration, so that the ledger keeps them even if its probes are lost. */
+const HEARTBEAT_MS_MIN = 2000
 const INT32_MAX = 2 ** 31 - 1
+
+/** Stands for the worker that has left a starved partition. */
+const ABSENT: PermitAsker = { wake: () => undefined }
 
 const keyOf = ({ max, durationMs }: RateLimit): string => `${max}/${durationMs}`
 
@@ -57,11 +71,16 @@ export class LimitGate {
   readonly #refused = new Set<string>()
   #retryAtMs = Infinity
   #refusedAtMs = -Infinity
+  /** The first of the refusals since a permit was last used. */
+  #waitingSinceMs = Infinity
+  #absentUntilMs = 0
+  /** -Infinity unless the latest request has failed. */
   #failedAtMs = -Infinity
   #permits = { count: 0, key: '', heldUntilMs: 0 }
   #used = 0
   #sequence = 0
   #reportedRunning = 0
+  #heartbeatAtMs = Infinity
   #owesReport: boolean
   #request: 'none' | 'sent' | 'overdue' = 'none'
   #timer: Timer | undefined
@@ -84,6 +103,7 @@ export class LimitGate {
   /** Notes that `asker` wants `count` records until it withdraws, and returns how many it may acquire now. */
   ask(asker: PermitAsker, count: number, limiter: RateLimit = NO_RATE_LIMIT): number {
     if (!this.#demands.has(asker)) {
+      this.#demands.delete(ABSENT)
       this.#demands.set(asker, { count, limiter, key: keyOf(limiter), isAnswered: false })
       this.#schedule()
     }
@@ -91,17 +111,27 @@ export class LimitGate {
   }
 
   permitsFor(limiter: RateLimit = NO_RATE_LIMIT): number {
-    return this.#permits.key === keyOf(limiter) ? this.#permits.count : 0
+    const { count, key, heldUntilMs } = this.#permits
+    // The timer is late if the process was frozen.
+    return key === keyOf(limiter) && this.#nowMs < heldUntilMs ? count : 0
   }
 
   /** Whether the ledger is about to respond to the asker's demand for the first time. The asker is woken then. */
   isAskingFor(asker: PermitAsker): boolean {
     const demand = this.#demands.get(asker)
-    return demand?.isAnswered === false && this.#request !== 'overdue' && !this.#refused.has(demand.key)
+    const isFailing = this.#request === 'overdue' || this.#failedAtMs > -Infinity
+    return demand?.isAnswered === false && !isFailing && !this.#refused.has(demand.key)
   }
 
   withdraw(asker: PermitAsker): void {
-    if (this.#demands.delete(asker)) this.#schedule()
+    const demand = this.#demands.get(asker)
+    if (demand === undefined) return
+    this.#demands.delete(asker)
+    if (this.#demands.size === 0 && this.isLimiting && this.#nowMs - this.#waitingSinceMs >= STARVED_MS) {
+      this.#demands.set(ABSENT, { ...demand, count: 1 })
+      this.#absentUntilMs = this.#nowMs + ABSENCE_MS
+    }
+    this.#schedule()
   }
 
   /** Call it in the same turn as `ask` or `permitsFor`, with the number of records that were acquired. */
@@ -109,6 +139,7 @@ export class LimitGate {
     assert(count <= this.#permits.count, 'records were acquired without a permit')
     this.#permits.count -= count
     this.#used += count
+    this.#waitingSinceMs = Infinity
     this.#schedule()
   }
 
@@ -166,7 +197,7 @@ export class LimitGate {
     const { count, key, heldUntilMs } = this.#permits
     if (count > 0 && [...this.#demands.values()].some((one) => one.key === key)) return heldUntilMs
     if (this.#nextDemand() !== undefined) return this.#nowMs
-    return Math.min(this.#retryAtMs, this.#isReportDue ? this.#nowMs + REPORT_DELAY_MS : Infinity)
+    return Math.min(this.#retryAtMs, this.#isReportDue ? this.#nowMs + REPORT_DELAY_MS : this.#heartbeatAtMs)
   }
 
   #schedule(): void {
@@ -182,10 +213,12 @@ export class LimitGate {
   }
 
   async #send(): Promise<void> {
-    const { env, partition, send } = this.#options
+    const { env, partition } = this.#options
     if (this.#timerDueMs >= this.#retryAtMs) this.#forgetRefusals()
     this.#timerDueMs = Infinity
     this.#request = 'sent'
+    const hasStayedAway = this.#permits.count > 0 || this.#nowMs >= this.#absentUntilMs
+    if (hasStayedAway && this.#demands.delete(ABSENT)) this.#waitingSinceMs = Infinity
     this.#permits.count = 0
     this.#timer = env.timers.after(RESPONSE_WAIT_MS, () => {
       this.#request = 'overdue'
@@ -196,27 +229,39 @@ export class LimitGate {
     const demands = [...this.#demands.values()].filter((one) => one.key === key)
     const total = demands.reduce((sum, { count }) => sum + count, 0)
     const wanted = Math.min(total, backlog, INT32_MAX)
-    const grant = await send(this.#nextRequest(wanted, limiter))
+    const grant = await this.#exchange(this.#nextRequest(wanted, limiter))
     if (this.#isClosed) return
     this.#timer.cancel()
     for (const demand of demands) demand.isAnswered = true
     this.#onResponse(grant, wanted > 0 ? key : undefined)
     this.#wakeAskers()
+    // An asker that waits for something else does not withdraw. It asks again when there are records.
+    if (backlog === 0 && (partition.records?.backlog() ?? 0) === 0) this.#demands.clear()
     partition.wakeSoon()
     this.#request = 'none'
     this.onLocksChanged()
   }
 
+  /** A late grant needs proof of leadership, because a successor may have counted its permits as used long ago. */
+  async #exchange(request: PermitRequest): Promise<PermitGrant | undefined> {
+    const { partition, send } = this.#options
+    const sentAtMs = this.#nowMs
+    const grant = await send(request)
+    if (grant === undefined || grant.permits === 0 || this.#nowMs - sentAtMs < RESPONSE_WAIT_MS) return grant
+    return (await partition.source.confirmLeadership()) === ErrorCode.NONE ? grant : undefined
+  }
+
   /** `key` is undefined if the request was only a report. */
   #onResponse(grant: PermitGrant | undefined, key: string | undefined): void {
     const nowMs = this.#nowMs
+    this.#failedAtMs = grant === undefined ? nowMs : -Infinity
     if (grant === undefined) {
-      this.#failedAtMs = nowMs
       this.#owesReport = true
     } else if (key !== undefined && grant.permits > 0) {
       this.#permits = { count: grant.permits, key, heldUntilMs: nowMs + HOLD_MS }
       this.#owesReport = true
     } else if (key !== undefined) {
+      this.#waitingSinceMs = this.isLimiting ? Math.min(this.#waitingSinceMs, nowMs) : nowMs
       this.#refusedAtMs = nowMs
       // The ledger has asked for a report meanwhile, so the refusal may be out of date.
       if (this.#owesReport) return
@@ -229,6 +274,8 @@ export class LimitGate {
     const { identity, partition } = this.#options
     this.#owesReport = false
     this.#reportedRunning = this.#running
+    const heartbeatMs = this.#reportedRunning > 0 ? Math.max(partition.lockMs / 2, HEARTBEAT_MS_MIN) : Infinity
+    this.#heartbeatAtMs = this.#nowMs + heartbeatMs
     return {
       ...identity,
       sequence: ++this.#sequence,

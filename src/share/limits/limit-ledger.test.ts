@@ -121,12 +121,36 @@ test("limiters share one count, each with its own maximum, and the topic's limit
   assert.equal(ask(2, { wanted: 9 }).permits, 3)
 })
 
-test('a limiter with a further duration waits until another is out of use', () => {
+test('a limiter with a new duration counts the earlier deliveries', () => {
   const rig = ledgerRig({})
-  const ask = (i: number, wanted: number) => rig.ask(i, { wanted, limiter: { max: 9, durationMs: 1000 * (i + 1) } })
-  for (let i = 0; i < LIMITER_WINDOWS_MAX; i++) assert.equal(ask(i, 1).permits, 1)
-  ask(0, 0)
-  assert.equal(ask(LIMITER_WINDOWS_MAX, 1).permits, 0)
-  rig.nowMs += 1100
-  assert.equal(ask(LIMITER_WINDOWS_MAX, 1).permits, 1)
+  const limiter = (durationMs: number) => ({ wanted: 9, limiter: { max: 5, durationMs } })
+  assert.equal(rig.ask(0, limiter(60_000)).permits, 5)
+  rig.ask(0, { used: 4 })
+  for (const durationMs of [30_000, 90_000]) assert.equal(rig.ask(1, limiter(durationMs)).permits, 1)
+})
+
+test('limiters with more durations than windows neither stop nor lose their counts', () => {
+  const rig = ledgerRig({})
+  const ask = (days: number, fields: Partial<PermitRequest>) =>
+    rig.ask(0, { limiter: { max: 9, durationMs: days * 86_400_000 }, ...fields })
+  for (let used = 0; used < 9; used++, rig.nowMs++) assert.equal(ask(1 + (used % 6), { wanted: 1, used }).permits, 1)
+  for (let days = 1; days <= 7; days++) assert.equal(ask(days, { wanted: 1, used: 9 }).permits, 0)
+  assert.equal(decodeLedger(rig.bytes).windows.length, LIMITER_WINDOWS_MAX)
+})
+
+test('a clock that goes back does not keep a partition last in line', () => {
+  const rig = ledgerRig({ concurrency: 1 })
+  rig.ask(0, { running: 1 })
+  rig.ask(1, { wanted: 1 })
+  rig.nowMs -= 500_000
+  rig.ask(0, { running: 1 })
+  rig.ask(1, { wanted: 1 })
+  rig.nowMs += 200
+  assert.partialDeepStrictEqual(rig.ask(0, { wanted: 1 }), { permits: 0, wake: [1] })
+})
+
+test('a partition that is refused because of open permits asks again when they can have expired', () => {
+  const { ask } = ledgerRig({ rate: { max: 2, durationMs: 100 } })
+  ask(0, { wanted: 2 })
+  assert.partialDeepStrictEqual(ask(1, { wanted: 1 }), { permits: 0, retryInMs: 110 })
 })

@@ -18,11 +18,19 @@ const SILENCE_MS = 2500
 const PROBE_INTERVAL_MS = 1000
 /** Further partitions poll without a place in line, so that the ledger stays small. */
 export const WAITERS_MAX = 32
-/** The different durations among the limiters of a group's workers. A worker with a further one waits until another is out of use. */
+/** The different durations among the limiters of a group's workers. A further one replaces another. */
 export const LIMITER_WINDOWS_MAX = 4
 
 const sum = <T>(items: Iterable<T>, of: (item: T) => number): number =>
   Array.from(items, of).reduce((total, one) => total + one, 0)
+
+/** Drops the window that was needed least recently, but never the longest. That has all its deliveries, and is kept in its place. */
+function withinWindowLimit(windows: readonly RateWindow[]): readonly RateWindow[] {
+  if (windows.length <= LIMITER_WINDOWS_MAX) return windows
+  const longest = windows.reduce((a, b) => (b.durationMs > a.durationMs ? b : a))
+  const [dropped, ...kept] = windows.filter((one) => one !== longest).sort((a, b) => a.neededAtMs - b.neededAtMs)
+  return [...kept, { ...longest, neededAtMs: Math.max(longest.neededAtMs, dropped!.neededAtMs) }]
+}
 
 /** Decides one request. `stored` is then the state to commit. */
 export class LimitLedger {
@@ -35,7 +43,10 @@ export class LimitLedger {
   constructor({ holders, windows, orphans }: StoredLedger, request: PermitRequest, nowMs: number) {
     this.#request = request
     this.#nowMs = nowMs
-    this.#holders = new Map(holders.map((one) => [one.partition, one]))
+    // A place in line that lies in the future, from a clock that has gone back, would be last until then.
+    this.#holders = new Map(
+      holders.map((one) => [one.partition, { ...one, waitingSinceMs: Math.min(one.waitingSinceMs, nowMs) }]),
+    )
     const { rate, lockMs } = request
     this.#windows = windows
       .map((one) => (one.isOfTopic && rate.max > 0 ? { ...one, durationMs: rate.durationMs } : one))
@@ -99,10 +110,8 @@ export class LimitLedger {
       room = concurrency - permits - sum(holders, (one) => one.running) - sum(this.#orphans, (one) => one.count)
     if (rate.max > 0) room = Math.min(room, rate.max - permits - deliveryCountOf(this.#topicWindow()))
     if (limiter.max > 0) {
-      const window = this.#limiterWindow(limiter)
-      if (window === undefined && !this.#hasRoomForWindow()) return 0
       const limited = sum(holders, (one) => (one.limiter.max > 0 ? one.permits : 0))
-      room = Math.min(room, limiter.max - limited - deliveryCountOf(window))
+      room = Math.min(room, limiter.max - limited - deliveryCountOf(this.#limiterWindow(limiter)))
     }
     return Math.max(0, room)
   }
@@ -154,23 +163,25 @@ export class LimitLedger {
   }
 
   #keepLimiterWindow(limiter: RateLimit): void {
-    const window = this.#limiterWindow(limiter)
-    if (limiter.max === 0 || (window === undefined && !this.#hasRoomForWindow())) return
-    const { durationMs } = limiter
-    const kept = { isOfTopic: false, durationMs, neededAtMs: this.#nowMs, deliveries: window?.deliveries ?? [] }
-    this.#windows = [...this.#windows.filter((one) => one !== window), kept]
+    if (limiter.max === 0) return
+    const others = this.#limiterWindows().filter(({ durationMs }) => durationMs !== limiter.durationMs)
+    const kept = [...others, { ...this.#limiterWindow(limiter), neededAtMs: this.#nowMs }]
+    this.#windows = [...this.#windows.filter(({ isOfTopic }) => isOfTopic), ...withinWindowLimit(kept)]
   }
 
   #topicWindow(): RateWindow | undefined {
     return this.#windows.find(({ isOfTopic }) => isOfTopic)
   }
 
-  #limiterWindow({ durationMs }: RateLimit): RateWindow | undefined {
-    return this.#windows.find((one) => !one.isOfTopic && one.durationMs === durationMs)
+  #limiterWindows(): RateWindow[] {
+    return this.#windows.filter(({ isOfTopic }) => !isOfTopic)
   }
 
-  #hasRoomForWindow(): boolean {
-    return this.#windows.filter((one) => !one.isOfTopic && this.#isInUse(one)).length < LIMITER_WINDOWS_MAX
+  /** A new duration begins with the deliveries of the next longer one, or else of the longest. */
+  #limiterWindow({ durationMs }: RateLimit): RateWindow {
+    const all = this.#limiterWindows().sort((a, b) => a.durationMs - b.durationMs)
+    const { deliveries = [] } = all.find((one) => one.durationMs >= durationMs) ?? all.at(-1) ?? {}
+    return advanceWindow({ isOfTopic: false, durationMs, neededAtMs: this.#nowMs, deliveries }, this.#nowMs)
   }
 
   #isInUse({ isOfTopic, durationMs, neededAtMs, deliveries }: RateWindow): boolean {
@@ -182,12 +193,15 @@ export class LimitLedger {
   /** Until time alone may make room. */
   #retryInMs(): number {
     const { rate, limiter } = this.#request
-    const full = [
-      deliveryCountOf(this.#topicWindow()) >= rate.max ? this.#topicWindow() : undefined,
-      deliveryCountOf(this.#limiterWindow(limiter)) >= limiter.max ? this.#limiterWindow(limiter) : undefined,
-    ]
+    // Open permits are about to become deliveries, and nobody is woken when they expire.
+    const permits = sum(this.#holders.values(), (one) => one.permits)
+    const roomAtMs = ({ max, durationMs }: RateLimit, window: RateWindow | undefined): number =>
+      max === 0 || deliveryCountOf(window) + permits < max
+        ? Infinity
+        : Math.min(window === undefined ? Infinity : nextExpiryMsOf(window), this.#nowMs + countedMsOf(durationMs))
     const timesMs = [
-      ...full.map((window) => (window === undefined ? Infinity : nextExpiryMsOf(window))),
+      roomAtMs(rate, this.#topicWindow()),
+      roomAtMs(limiter, this.#limiterWindow(limiter)),
       ...this.#orphans.map(({ untilMs }) => untilMs),
     ]
     return Math.max(1, Math.min(POLL_MS, ...timesMs.map((ms) => ms - this.#nowMs)))

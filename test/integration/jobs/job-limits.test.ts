@@ -5,6 +5,7 @@ import { before, test } from 'node:test'
 import { CONCURRENCY_LIMIT_CONFIG, isLimitConfig, RATE_LIMIT_CONFIG } from '../../../src/base/features/queue-limits.ts'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
 import type { JobQueue } from '../../../src/queue/queue.ts'
 import type { Job, WorkerOptions } from '../../../src/queue/types.ts'
@@ -38,6 +39,12 @@ async function queueOf(name: string, partitions: number): Promise<JobQueue> {
 
 const add = (queue: JobQueue, count: number, key?: string) =>
   app.settle(Promise.all(numbers(count).map((n) => queue.add(n, { key: key ?? `${n}` }))))
+
+function produce(topic: string, partition: number, count: number): Promise<unknown> {
+  const producer = new Producer(app.admin, {})
+  const send = (n: number) => producer.send({ topic, partition, key: null, value: Buffer.from(`${n}`) })
+  return app.settle(Promise.all(numbers(count).map(send)))
+}
 
 /** The shortest time in which one more than `max` jobs started. */
 const shortestSpanOf = (startsMs: readonly number[], max: number): number =>
@@ -111,6 +118,32 @@ test('a new limit counts the running jobs, and binds a consumer that takes whole
   assert.equal((await app.settle(consumer.poll(500))).length, 0)
   await app.settle(Promise.all([consumer.close(), queue.close()]))
   await close()
+})
+
+test('a partition is not starved while its worker also fetches from another node', async () => {
+  const configs = { 'chronik.queue.enable': 'true', [CONCURRENCY_LIMIT_CONFIG]: '1' }
+  await app.cluster.create('fair', { assignments: [[1], [2], [3]], configs })
+  for (const partition of numbers(3)) await produce('fair', partition, 40)
+  const { seen, close } = startWorkers('fair', 2, 500)
+  await app.until(/^completed/, 6)
+  seen.partitions.clear()
+  await app.until(/^completed/, 18)
+  assert.deepEqual([seen.peak, seen.partitions.size], [1, 3])
+  await close()
+})
+
+test('a busy topic without limits does not starve a limited one in the same fetch', async () => {
+  for (const [topic, limit] of Object.entries({ unlimited: '', slow: '100/1s' })) {
+    const configs = { 'chronik.queue.enable': 'true', [RATE_LIMIT_CONFIG]: limit }
+    await app.cluster.create(topic, { assignments: [[1]], configs })
+    await produce(topic, 0, 100)
+  }
+  const consumer = new ShareConsumer(app.admin, { groupId: 'both', topics: ['unlimited', 'slow'], exact: true })
+  await app.settle(consumer.poll(1000, 1))
+  const topics: string[] = []
+  while (topics.length < 40) for (const { topic } of await app.settle(consumer.poll(1000, 1))) topics.push(topic)
+  assert.deepEqual(new Set(topics.slice(-4)), new Set(['unlimited', 'slow']))
+  await app.settle(consumer.close())
 })
 
 test('a rolling restart neither exceeds the concurrency limit nor pauses the queue, and a crash does not exceed it', async () => {
