@@ -6,6 +6,7 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import { connect } from 'node:net'
 import { afterEach, test } from 'node:test'
+import { connect as connectTls } from 'node:tls'
 import { certificatesIn } from '../../certificates.ts'
 import type { HttpRequest } from '../../http.ts'
 import type { NetListener } from '../../network.ts'
@@ -114,4 +115,15 @@ test('bytes that are neither HTTP nor TLS close only their own connection', asyn
   silent.on('error', () => undefined)
   silent.resume()
   await Promise.all([once(silent, 'close'), listener!.close()])
+})
+
+test('renegotiation is refused, also after a renewal, because it could replace the certificate that was checked', async () => {
+  await serve({ clientCertificates: 'requested' })
+  for (const isRenewed of [false, true]) {
+    if (isRenewed) listener!.renew!(known)
+    const socket = connectTls({ ...listener!.address, ca: Buffer.from(authority.certificate), maxVersion: 'TLSv1.2' })
+    await once(socket, 'secureConnect')
+    socket.renegotiate({}, () => socket.write('GET / HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n'))
+    await assert.rejects(socket.toArray(), /no renegotiation/)
+  }
 })

@@ -1,5 +1,6 @@
 // The network port's TLS connections, over node:tls.
 
+import { constants } from 'node:crypto'
 import * as tls from 'node:tls'
 import { hostPort } from '../../../base/hosts.ts'
 import { NetError, type Connection, type NetAddress, type NetListener } from '../../network.ts'
@@ -41,12 +42,13 @@ export function encryptingServer(
   },
 ): { readonly server: tls.Server; readonly renew: (trust: TlsTrust) => void } {
   const { clientCertificates, onRefused } = options
-  const versions = rangeOf(options.versions)
+  // A client's certificate is checked after the first handshake, so no second one may replace it.
+  const protocol = { ...rangeOf(options.versions), secureOptions: constants.SSL_OP_NO_RENEGOTIATION }
   const doing = `listen on ${hostPort(address)}`
   const server = orNetError(doing, () =>
     tls.createServer({
       ...SOCKET_OPTIONS,
-      ...versions,
+      ...protocol,
       ...contextOf(options),
       pauseOnConnect: then.pauseOnConnect,
       handshakeTimeout: then.handshakeMs ?? HANDSHAKE_MS_MAX,
@@ -88,7 +90,7 @@ export function encryptingServer(
   const renew = (trust: TlsTrust): void =>
     orNetError(`new certificates for ${hostPort(address)}`, () => {
       const found = namesakesIn(trust.authorities)
-      server.setSecureContext({ ...versions, ...contextOf(trust) })
+      server.setSecureContext({ ...protocol, ...contextOf(trust) })
       useNamesakes(found)
     })
   return { server, renew }
