@@ -286,9 +286,13 @@ export class ScheduleResolver {
       this.#requireLevel(`without ${DEDUPLICATION_TTL_HEADER}, a deduplication id`, FeatureLevel.UNIQUE_JOBS)
     const groupId = this.#groupOf(headers)
     const jobKey = jobId && jobIdKeyOf(jobId)
-    // A delayed job can have the id without a window.
-    const isWaiting = jobId !== undefined && this.#certainlyWaiting(jobId)?.repeats === false
-    if (isWaiting || (jobKey && this.#isTaken(jobKey)) || (key && this.#isTaken(key))) return this.#dropped()
+    if ((jobKey && this.#isTaken(jobKey)) || (key && this.#isTaken(key))) return this.#dropped()
+    // A delayed job without a window was added to be replaced, so its id must not drop a job unnoticed.
+    if (jobId !== undefined && this.#certainlyWaiting(jobId)?.repeats === false) {
+      throw new InvalidScheduleError(
+        'a delayed job has this job id; remove it first, or replace it with a job that has a time, such as at: new Date()',
+      )
+    }
     const [ofJobId, window] = [jobKey ? [this.#open(jobKey, undefined)] : [], key && this.#open(key, ttlMs)]
     const stored = headers.with({
       ...WITHOUT_LEADER_HEADERS,

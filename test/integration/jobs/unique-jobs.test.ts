@@ -102,12 +102,15 @@ test('a job that is removed during its delivery either never runs, or keeps its 
   await app.settle(queue.close())
 })
 
-test('by default, a delayed jobId replaces its job as before, and keeps out an immediate one, which a scheduler does not', async () => {
+test('by default, a delayed jobId replaces its job as before, and an immediate one is refused beside it, but not beside a scheduler', async () => {
   const { app, queue, add, stateOf, stored } = await open('replaced')
   for (const data of ['x', 'replacement']) await add(data, { jobId: 'j', delay: 2000 })
-  await add('x', { jobId: 'j' })
   await app.settle(queue.upsertJobScheduler('s', { pattern: '0 0 29 2 *' }))
-  await add('beside', { jobId: 's' })
+  const refusal = { code: 'refused', message: /a delayed job has this job id.*at: new Date/ }
+  // These share a batch.
+  await app.settle(
+    Promise.all([assert.rejects(queue.add('x', { jobId: 'j' }), refusal), queue.add('beside', { jobId: 's' })]),
+  )
   assert.equal(await stateOf('j'), 'delayed')
   await app.cluster.pass(2000)
   assert.deepEqual([await stored(), await stateOf('j')], ['beside replacement', 'waiting'])
