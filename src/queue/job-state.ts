@@ -11,6 +11,8 @@ import type { Cluster } from '../client/cluster.ts'
 import { readStoredBatches } from '../client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '../client/partition-offsets.ts'
 import { type DeadLetterOrigin, parseDeadLetter } from '../client/redrive/dead-letter.ts'
+import type { RedriveProgress } from '../client/redrive/redrive-progress.ts'
+import { openDeadLetters } from '../client/redrive/redrive.ts'
 import { partitionOfKey } from '../records/partitioner.ts'
 import { dataRecordsIn, type LogRecord } from '../records/read.ts'
 import { needingAcls } from './errors.ts'
@@ -42,14 +44,20 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   const partitions = await groupProgressOf(of)
   const letters = await deadLetterTopicIn(cluster, partitions)
   const failed = new Set<number>()
-  const scan = async (): Promise<boolean> => {
-    for await (const { origin, timestampMs } of deadLettersOf(of, letters)) {
-      if (job === undefined ? isLetterOfId(origin, id) : isLetterOf(job, origin, timestampMs)) return true
+  const scan = async (): Promise<'failed' | 'unknown' | undefined> => {
+    let redrives: RedriveProgress | undefined
+    for await (const { origin, partition, offset, timestampMs } of deadLettersOf(of, letters)) {
+      if (job === undefined ? isLetterOfId(origin, id) : isLetterOf(job, origin, timestampMs)) {
+        redrives ??= (await openDeadLetters(cluster, groupId, letters!)).progress
+        if (redrives.skipDone(partition, offset) === offset) return 'failed'
+      }
       if (origin.partition === job?.partition) failed.add(origin.offset)
     }
-    return false
+    // The job was retried, as a record that has another id or was not found.
+    return redrives && 'unknown'
   }
-  if (await needingAcls(`Read on topic ${letters}`, scan())) return 'failed'
+  const byLetters = await needingAcls(`Read on topic ${letters} and on the topic of its redrives`, scan())
+  if (byLetters !== undefined) return byLetters
   const own = partitions.find(({ partitionIndex }) => partitionIndex === job?.partition)
   if (progress !== 'finished' || own === undefined || job!.offset < own.skippedBelow) return 'unknown'
   // If a failure has no dead letter, it may be this job's.
@@ -116,11 +124,12 @@ async function lastWithId(cluster: Cluster, range: OffsetRange, id: string): Pro
 async function* deadLettersOf(
   { cluster, topic, group }: QueueOfGroup,
   letters: string | undefined,
-): AsyncGenerator<{ readonly origin: DeadLetterOrigin; readonly timestampMs: number }> {
+): AsyncGenerator<StoredJob & { readonly origin: DeadLetterOrigin }> {
   for (const range of letters === undefined ? [] : await storedRangesOf(cluster, letters)) {
     for await (const record of recordsIn(cluster, range)) {
       const origin = parseDeadLetter(record)
-      if (origin?.topic === topic && origin.groups.includes(group)) yield { origin, timestampMs: record.timestampMs }
+      if (origin?.topic === topic && origin.groups.includes(group))
+        yield { ...record, partition: range.partition, origin }
     }
   }
 }
