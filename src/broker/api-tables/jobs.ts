@@ -1,5 +1,6 @@
 // The handlers that tell a single job's progress in a share group.
 
+import { SCHEDULE_TARGET_CONFIG } from '../../base/features/schedule-terms.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
 import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -55,6 +56,12 @@ function findScheduledJobsHandler(services: Services): HandlerOf<typeof findSche
       if (typeof partition === 'number') return failed(partition)
       const schedules = services.scheduler.get(partition)
       if (schedules === undefined) return failed(ErrorCode.INVALID_REQUEST, 'it is not a schedule topic')
+      const target = partition.config[SCHEDULE_TARGET_CONFIG]
+      if (!services.authorizer.allows(context, AclOperation.describe, AclResource.topic, target))
+        return failed(
+          ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+          'finding the jobs of a schedule topic also needs the Describe ACL on its target',
+        )
       if (!partition.isLeader) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       // The ids are views of the request's frame, which is reused once this handler waits.
       const [key, deduplicationId] = [new Uint8Array(ids.key), new Uint8Array(ids.deduplicationId)]

@@ -6,6 +6,7 @@ import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { SCHEDULE_ID_BYTES_MAX, SCHEDULE_TARGET_CONFIG } from '../../../src/base/features/schedule-terms.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { findScheduledJobs } from '../../../src/client/admin/jobs.ts'
 import { ensureScheduleTopic, findScheduleTopic, listSchedules } from '../../../src/client/admin/schedules.ts'
 import { createTopic, deleteRecordsBefore, increasePartitionCount } from '../../../src/client/admin/topics.ts'
 import { partitionOfKey } from '../../../src/records/partitioner.ts'
@@ -167,6 +168,12 @@ test('naming a target and scheduling need ACLs on both topics, and listing needs
   await assert.rejects(send(scheduleOf('b', laterMs)), /Write ACL on its target/)
   await assert.rejects(send(cancellationOf('a')), /Write ACL on its target/)
   await assert.rejects(cluster.settle(createTopic(client, { name: 's', configs: scheduleConfigs() })), /Write ACL/)
+  const ids = { key: Buffer.from('a'), deduplicationId: Buffer.from('a') }
+  const findJobs = () =>
+    cluster.settle(findScheduledJobs(client, { topic: SCHEDULED, partition: 0, groupId: 'g', ...ids }))
+  assert.equal((await findJobs()).length, 1)
+  await deny(JOBS, AclOperation.describe)
+  await assert.rejects(findJobs(), /Describe ACL on its target/)
   await deny(SCHEDULED, AclOperation.read)
   await assert.rejects(configure(SCHEDULED, { [SCHEDULE_TARGET_CONFIG]: 'mine' }), /Read ACL/)
   await assert.rejects(cluster.settle(listSchedules(client, SCHEDULED)), /needs the Read ACL/)
