@@ -87,9 +87,15 @@ export class IdHolders {
       await this.#locate(lookups.filter(isUnresolved), isCurrent)
     await this.#follow(lookups, query)
     return new Map(
-      lookups.map(({ digest, untilMs, progress, owner, schedule }) => [
+      lookups.map(({ digest, untilMs, progress, owner, schedule, copy }) => [
         digest.join(),
-        { untilMs, progress, key: owner?.key, isPending: schedule !== undefined },
+        {
+          untilMs,
+          progress,
+          key: owner?.key,
+          isPending: schedule !== undefined,
+          uncopiedAt: copy === undefined ? schedule?.ref.offset : undefined,
+        },
       ]),
     )
   }
@@ -112,7 +118,7 @@ export class IdHolders {
     const owners = wanted.flatMap(({ one, offset }) => {
       if (!read.has(one) || windows.newestOf(one.digest)?.offset !== offset) return []
       const record = read.get(one)
-      one.owner = record && (ownerIn(record) ?? ownerOfSchedule(record))
+      one.owner = record && (ownerOfSchedule(record) ?? ownerIn(record))
       const digest = one.owner && digestOfId(one.owner.key)
       const pending = digest && index.newestOf(digest)
       if (one.owner?.copy === undefined && undecided.has(one.name)) return []
@@ -163,19 +169,21 @@ export class IdHolders {
     const targetNow = (): TargetTopic | undefined => cluster.target(replica.config[SCHEDULE_TARGET_CONFIG])
     const lacksPartition = ({ copy }: Lookup): boolean =>
       copy !== undefined && copy.partition >= (targetNow()?.partitionCount ?? 0)
+    // An earlier leader, whose clock may have been ahead, can have copied the schedule without ending it.
+    const mayHaveRun = ({ schedule }: Lookup): boolean =>
+      !trustsPending && schedule !== undefined && schedule.ref.dueMs <= env.clock.nowMs() + LEADER_SKEW_MS_MAX
     // Only current metadata proves that a copy's partition does not exist.
-    if (lookups.some(lacksPartition) && !(await cluster.catchUp())) return
+    const mayBeStale = lookups.some(lacksPartition) || (targetNow() === undefined && lookups.some(mayHaveRun))
+    if (mayBeStale && !(await cluster.catchUp())) return
     const [target, nowMs] = [targetNow(), env.clock.nowMs()]
-    const doubtful: Lookup[] = []
+    const doubtful = lookups.filter(mayHaveRun)
     for (const one of lookups) {
       if (lacksPartition(one)) Object.assign(one, { copy: undefined, progress: 'gone' })
-      if (one.schedule === undefined) continue
-      const { dueMs } = one.schedule.ref
-      one.progress = dueMs > nowMs ? 'delayed' : 'waiting'
-      // An earlier leader, whose clock may have been ahead, can have copied the schedule without ending it.
-      if (!trustsPending && dueMs <= nowMs + LEADER_SKEW_MS_MAX) doubtful.push(one)
+      if (one.schedule !== undefined) one.progress = one.schedule.ref.dueMs > nowMs ? 'delayed' : 'waiting'
     }
-    if (target === undefined || target.problem !== undefined) return
+    if (target === undefined) return
+    // A restore or a link may still bring their copies.
+    if (target.problem !== undefined) return doubtful.forEach((one) => delete one.progress)
     await this.#search(doubtful, target)
     const copied = lookups.filter(({ copy }) => copy !== undefined)
     const calls = Map.groupBy(copied, ({ copy, owner }) => `${copy!.partition} ${groupId ?? owner!.groupId}`)

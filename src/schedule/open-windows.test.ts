@@ -28,6 +28,7 @@ const [WINDOW, JOB_WINDOW] = [windowKeyOf(Buffer.from('w')), jobIdKeyOf(Buffer.f
 const UNIQUE = { 'deduplication-id': 'w' }
 const BOTH = { ...UNIQUE, 'deduplication-job-id': 'j', 'unique-group': 'workers' }
 const CANCEL = {}
+const END = { ...UNIQUE }
 
 function partition(featureLevel: number = FeatureLevel.UNIQUE_JOBS, isTransactional = false) {
   const node = { rows: 0 }
@@ -38,14 +39,23 @@ function partition(featureLevel: number = FeatureLevel.UNIQUE_JOBS, isTransactio
     'segment.bytes': 1e6,
   } as TopicConfigs
   const replica = { topic: 't', index: 0, config } as ScheduleReplica
-  const rules = { replica, index, windows, featureLevel, nowMs: NOW_MS, partitionCount: 1, cron: new CronTimes() }
+  const rules = {
+    replica,
+    index,
+    windows,
+    featureLevel,
+    nowMs: NOW_MS,
+    partitionCount: 1,
+    cron: new CronTimes(),
+    ended: { untilMs: 0 },
+  }
   /** Resolves one batch, whose records all have one key. `holder` is what the check has found for `WINDOW`. */
   function batch(records: readonly Headers[], holder?: IdHolder | null) {
     const holders = holder === undefined ? undefined : new Map(holder ? [[digestOfId(WINDOW).join(), holder]] : [])
     const resolver = new ScheduleResolver({ ...rules, owners: new WindowOwners(node), holders }, isTransactional)
     const stored = records.map((named) => {
       const headers = Object.entries(named).map(([name, value]) => scheduleHeader(`chronik-${name}`, value))
-      const record = { key: KEY, value: named === CANCEL ? null : KEY, headers, timestampMs: NOW_MS }
+      const record = { key: KEY, value: named === CANCEL || named === END ? null : KEY, headers, timestampMs: NOW_MS }
       const resolved = resolver.resolve(record, new ScheduleHeaders(headers))
       resolver.onStored(resolved)
       return resolved
@@ -72,13 +82,29 @@ test('a taken id is decided only by a check of its very job', () => {
 })
 
 test('within a batch, an id is taken until its schedule is cancelled', () => {
-  const { windows, batch } = partition()
+  const { index, windows, batch } = partition()
   assert.deepEqual([batch([BOTH, UNIQUE]).verdict, batch([BOTH, CANCEL, BOTH]).verdict], ['dropped', 'added'])
   assert.equal(batch([BOTH]).counts.newWindows, 2)
   windows.apply(digestOfId(WINDOW), 0, UNTIL_MS)
   const holder = { untilMs: UNTIL_MS, progress: 'delayed', key: KEY } as const
-  assert.equal(batch([CANCEL, UNIQUE], { ...holder, isPending: true }).verdict, 'added')
+  const verdict = () => batch([CANCEL, UNIQUE], { ...holder, isPending: true, uncopiedAt: 0 }).verdict
+  index.apply(digestOfId(KEY), 0, NOW_MS)
+  assert.equal(verdict(), 'added')
+  index.take(NOW_MS)
+  assert.equal(verdict(), 'undecided', 'its copy may be on its way')
+  index.apply(digestOfId(KEY), 1, undefined)
+  assert.equal(verdict(), 'undecided', 'it may have been delivered')
   assert.equal(batch([CANCEL, UNIQUE], holder).verdict, 'dropped', 'its copy is in the queue')
+})
+
+test("a window's end differs from that of one which was ended in the same millisecond", () => {
+  const { windows, batch, ended } = partition()
+  windows.apply(digestOfId(WINDOW), 0, UNTIL_MS)
+  batch([END])
+  windows.apply(digestOfId(WINDOW), 1, undefined)
+  assert.equal(batch([UNIQUE]).windows[0]!.untilMs, UNTIL_MS + 1)
+  ended.untilMs = UNTIL_MS + 3_600_000
+  assert.equal(batch([UNIQUE]).windows[0]!.untilMs, UNTIL_MS, 'the clock was set back')
 })
 
 test('a schedule that is appended again takes the ids that no later job has, and is accepted at any level', () => {

@@ -12,7 +12,7 @@ import { scheduleHeader } from './schedule-headers.ts'
 
 type Headers = Readonly<Record<string, string | number>>
 
-const EMPTY = { newestOf: () => undefined, isTentative: () => false, repeats: () => false }
+const EMPTY = { get: () => undefined, newestOf: () => undefined, isTentative: () => false, repeats: () => false }
 const config = {
   'chronik.schedule.delay.max.ms': 1_000_000,
   'max.message.bytes': 1000,
@@ -27,6 +27,7 @@ const RULES: ScheduleRules = {
   index: EMPTY,
   windows: EMPTY,
   owners: { get: () => undefined },
+  ended: { untilMs: 0 },
   target: undefined,
 }
 const UNIQUE = { 'deduplication-id': 'a', 'deduplication-ttl': 1000 }

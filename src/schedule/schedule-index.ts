@@ -28,6 +28,9 @@ const REPEATS = 1 << 26
 const HOLDS_WINDOW = 1 << 27
 /** The id's newest record was noted within a transaction. It means nothing once that record is applied or skipped. */
 const TENTATIVE = 1 << 28
+/** Like `TENTATIVE`, for a record that repeats. */
+const NOTED_REPEATS = 1 << 29
+const NOTED = TENTATIVE | NOTED_REPEATS
 const KINDS = { plain: 0, repeating: REPEATS, 'holds-window': HOLDS_WINDOW }
 
 export type ScheduleKind = keyof typeof KINDS
@@ -83,8 +86,8 @@ export class ScheduleIndex {
   #buckets = new Int32Array(bucketsFor(ROWS_MIN))
   #size = 0
   #ending = 0
-  /** Leader only. By offset, the due times of unapplied newest records whose row holds that of an earlier one. */
-  readonly #notedDueMs = new Map<number, number>()
+  /** Leader only. By digest, the due times of unapplied newest records whose row holds that of an earlier one. */
+  readonly #notedDueMs = new Map<string, number>()
   readonly #wakeMsOf: (dueMs: number) => number
 
   /** A random `seed` keeps clients from choosing ids that collide. `wakeMsOf` gives the time at which a row is first taken. */
@@ -120,21 +123,20 @@ export class ScheduleIndex {
   newestOf(digest: Int32Array): { readonly offset: number; readonly dueMs: number } | undefined {
     if (!this.isLive(digest)) return undefined
     const at = this.#find(digest) * FLOATS
-    const offset = this.#floats[at + NEWEST]!
-    return { offset, dueMs: this.#notedDueMs.get(offset) ?? this.#floats[at + DUE]! }
+    const notedMs = this.#notedDueMs.size > 0 ? this.#notedDueMs.get(digest.join()) : undefined
+    return { offset: this.#floats[at + NEWEST]!, dueMs: notedMs ?? this.#floats[at + DUE]! }
   }
 
   /** Whether the id's newest record is in a transaction that may have aborted, or may still abort. */
   isTentative(digest: Int32Array): boolean {
     const row = this.#find(digest)
-    if (row === NONE || this.#floats[row * FLOATS + NEWEST] === this.#floats[row * FLOATS + OFFSET]) return false
-    return (this.#ints[row * INTS + STATUS]! & TENTATIVE) !== 0
+    return row !== NONE && !this.#isApplied(row) && (this.#ints[row * INTS + STATUS]! & TENTATIVE) !== 0
   }
 
-  /** Whether the id's applied schedule repeats. */
+  /** Whether the id's newest record repeats, applied or not. */
   repeats(digest: Int32Array): boolean {
     const row = this.#find(digest)
-    return row !== NONE && (this.#ints[row * INTS + STATUS]! & REPEATS) !== 0
+    return row !== NONE && (this.#ints[row * INTS + STATUS]! & (this.#isApplied(row) ? REPEATS : NOTED_REPEATS)) !== 0
   }
 
   /** The offset of the id's applied schedule, or -1. */
@@ -145,8 +147,9 @@ export class ScheduleIndex {
 
   /** Applies a committed record. `dueMs` is undefined for a tombstone. */
   apply(digest: Int32Array, offset: number, dueMs: number | undefined, kind: ScheduleKind = 'plain'): void {
-    this.#notedDueMs.delete(offset)
     let row = this.#find(digest)
+    const wasNoted = this.#notedDueMs.size > 0 && row !== NONE && this.#floats[row * FLOATS + NEWEST] === offset
+    if (wasNoted) this.#notedDueMs.delete(digest.join())
     if (dueMs === undefined) {
       if (row === NONE) return
       if (this.#floats[row * FLOATS + NEWEST]! <= offset) return this.#remove(row)
@@ -155,16 +158,16 @@ export class ScheduleIndex {
     this.#floats[at + OFFSET] = dueMs === undefined ? NONE : offset
     this.#floats[at + NEWEST] = Math.max(this.#floats[at + NEWEST]!, offset)
     if (dueMs !== undefined) this.#floats[at + DUE] = dueMs
-    this.#ints[row * INTS + STATUS]! &= ENDING | TENTATIVE
+    this.#ints[row * INTS + STATUS]! &= ENDING | NOTED
     this.#ints[row * INTS + STATUS]! |= KINDS[kind]
     this.#arm(row)
   }
 
   /** Passes over a record of an aborted transaction. */
   skip(digest: Int32Array, offset: number): void {
-    this.#notedDueMs.delete(offset)
     const row = this.#find(digest)
     if (row === NONE || this.#floats[row * FLOATS + NEWEST] !== offset) return
+    this.#notedDueMs.delete(digest.join())
     const applied = this.#floats[row * FLOATS + OFFSET]!
     if (applied === NONE) return this.#remove(row)
     this.#floats[row * FLOATS + NEWEST] = applied
@@ -172,20 +175,18 @@ export class ScheduleIndex {
   }
 
   /** Leader only. Notes a record that is not applied yet, which keeps its id from being delivered until it is (law R14). */
-  note(digest: Int32Array, offset: number, dueMs: number | undefined, isTransactional: boolean): void {
+  note(digest: Int32Array, offset: number, dueMs: number | undefined, isTentative: boolean, kind?: ScheduleKind): void {
     let row = this.#find(digest)
     if (row === NONE) {
       if (dueMs === undefined) return
       row = this.#add(digest)
       this.#floats[row * FLOATS + DUE] = dueMs
-    } else {
-      this.#notedDueMs.delete(this.#floats[row * FLOATS + NEWEST]!)
-      if (dueMs !== undefined) this.#notedDueMs.set(offset, dueMs)
-    }
+    } else if (dueMs !== undefined) this.#notedDueMs.set(digest.join(), dueMs)
+    else if (this.#notedDueMs.size > 0) this.#notedDueMs.delete(digest.join())
     this.#floats[row * FLOATS + NEWEST] = offset
-    this.#ints[row * INTS + STATUS] =
-      (this.#ints[row * INTS + STATUS]! & ~TENTATIVE) | (isTransactional ? TENTATIVE : 0)
-    this.#setEnding(row, dueMs === undefined && !isTransactional)
+    this.#ints[row * INTS + STATUS]! &= ~NOTED
+    this.#ints[row * INTS + STATUS]! |= (isTentative ? TENTATIVE : 0) | (kind === 'repeating' ? NOTED_REPEATS : 0)
+    this.#setEnding(row, dueMs === undefined && !isTentative)
     this.#arm(row)
   }
 
@@ -219,7 +220,7 @@ export class ScheduleIndex {
     if (failure !== undefined) {
       const failures = Math.min(ref.failures + 1, FAILURES_MAX)
       this.#ints[at] =
-        (this.#ints[at]! & (ENDING | TENTATIVE | REPEATS)) | (failures << FAILURES_SHIFT) | (failure.errorCode & 0xffff)
+        (this.#ints[at]! & (ENDING | NOTED | REPEATS)) | (failures << FAILURES_SHIFT) | (failure.errorCode & 0xffff)
     }
     this.#arm(row, failure?.retryAtMs)
   }
@@ -313,18 +314,21 @@ export class ScheduleIndex {
       .map((row) => this.#listed(row))
   }
 
+  #isApplied(row: number): boolean {
+    return this.#floats[row * FLOATS + NEWEST] === this.#floats[row * FLOATS + OFFSET]
+  }
+
   #isPending(row: number): boolean {
     return this.#floats[row * FLOATS + OFFSET] !== NONE && (this.#ints[row * INTS + STATUS]! & ENDING) === 0
   }
 
   #listed(row: number): ListedSchedule {
     const status = this.#ints[row * INTS + STATUS]!
-    const offset = this.#floats[row * FLOATS + OFFSET]!
     return {
-      offset,
+      offset: this.#floats[row * FLOATS + OFFSET]!,
       dueMs: this.#floats[row * FLOATS + DUE]!,
       isInFlight: (status & IN_FLIGHT) !== 0,
-      hasNewerRecord: this.#floats[row * FLOATS + NEWEST] !== offset,
+      hasNewerRecord: !this.#isApplied(row),
       errorCode: (status << 16) >> 16,
     }
   }
@@ -336,10 +340,8 @@ export class ScheduleIndex {
 
   /** Sets the row's wake time from its state, and moves it to its place in the heap. */
   #arm(row: number, notBeforeMs = 0): void {
-    const at = row * FLOATS
-    const isReady =
-      this.#floats[at + NEWEST] === this.#floats[at + OFFSET] && (this.#ints[row * INTS + STATUS]! & IN_FLIGHT) === 0
-    this.#floats[at + WAKE] = isReady ? Math.max(this.#readyMs(row), notBeforeMs) : Infinity
+    const isReady = this.#isApplied(row) && (this.#ints[row * INTS + STATUS]! & IN_FLIGHT) === 0
+    this.#floats[row * FLOATS + WAKE] = isReady ? Math.max(this.#readyMs(row), notBeforeMs) : Infinity
     this.#sift(row)
   }
 

@@ -31,6 +31,7 @@ function partition(featureLevel: number = FeatureLevel.JOB_RULES, isTransactiona
     index,
     windows,
     owners,
+    ended: { untilMs: 0 },
   }
   /** Resolves one batch, and returns its last record. A record without a time or a rule has a null value. */
   function batch(...records: readonly Headers[]) {

@@ -43,9 +43,11 @@ export interface ResolverRules {
   readonly featureLevel: number
   readonly nowMs: number
   readonly cron: CronTimes
-  readonly index: Pick<ScheduleIndex, 'newestOf' | 'isTentative' | 'repeats'>
+  readonly index: Pick<ScheduleIndex, 'get' | 'newestOf' | 'isTentative' | 'repeats'>
   readonly windows: Pick<ScheduleIndex, 'newestOf'>
   readonly owners: Pick<WindowOwners, 'get'>
+  /** The latest open end among the windows that producers have ended. The resolver raises it, and opens windows with later ends. */
+  readonly ended: { untilMs: number }
   /** The holders of the batch's open-ended windows, from a check that began after its arrival. */
   readonly holders?: ReadonlyMap<string, IdHolder> | undefined
 }
@@ -89,6 +91,8 @@ const WITHOUT_LEADER_HEADERS = {
 }
 /** The limit of a share group's id. */
 const GROUP_ID_BYTES_MAX = 1000
+/** Each window that a batch opens and ends moves the open ends a millisecond ahead of the clock. */
+const ENDS_AHEAD_MS_MAX = 60_000
 
 const latin1Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
 
@@ -224,6 +228,8 @@ export class ScheduleResolver {
   }
 
   #endWindow(key: Uint8Array): ScheduleRecord {
+    const { ended } = this.#rules
+    ended.untilMs = Math.max(ended.untilMs, this.#windowEndOf(key) ?? 0)
     this.#windowEnds.set(digestOfId(key).join(), 0)
     return windowTombstoneOf(key)
   }
@@ -317,15 +323,28 @@ export class ScheduleResolver {
     // Another job has taken the id since the check began, so it was unfinished during this request.
     if (holders !== undefined && holder?.untilMs !== untilMs) return true
     if (holder?.progress === undefined) return (this.isUndecided = true)
-    return isJobUnfinished(holder.progress) && !(holder.isPending && this.#newestInBatch(holder.key!) !== undefined)
+    return isJobUnfinished(holder.progress) && !this.#isCancelled(holder)
+  }
+
+  /** Whether this batch has cancelled or replaced the job in time. That is undecided if a copy may have been sent since the check. */
+  #isCancelled({ key, uncopiedAt }: IdHolder): boolean {
+    if (uncopiedAt === undefined || this.#newestInBatch(key!) === undefined) return false
+    const { index, nowMs } = this.#rules
+    const digest = digestOfId(key!)
+    const newest = index.newestOf(digest)
+    if (newest?.offset === uncopiedAt && (newest.dueMs > nowMs || index.get(digest)?.isInFlight !== true)) return true
+    this.isUndecided = true
+    return false
   }
 
   /** Without a TTL, the window stays open until its job has finished. */
   #open(key: Uint8Array, ttlMs: number | undefined): OwnedWindow {
-    const { windows, nowMs } = this.#rules
+    const { windows, ended, nowMs } = this.#rules
     const digest = digestOfId(key)
     const stored = windows.newestOf(digest)
-    const previousMs = this.#windowEndOf(key) || stored?.dueMs
+    // An end from a clock that was ahead must not put off the cleanup of other ids.
+    const endedMs = ended.untilMs < openEndAfter(undefined, nowMs + ENDS_AHEAD_MS_MAX) ? ended.untilMs : 0
+    const previousMs = Math.max(this.#windowEndOf(key) || (stored?.dueMs ?? 0), endedMs)
     const untilMs = ttlMs === undefined ? openEndAfter(previousMs, nowMs) : nowMs + Math.min(ttlMs, TTL_MS_MAX)
     this.#windowEnds.set(digest.join(), untilMs)
     if (stored === undefined) this.counts.newWindows++

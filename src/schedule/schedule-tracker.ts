@@ -220,8 +220,8 @@ export class ScheduleTracker {
   #note(leading: { notedTo: Offset }, batches: Uint8Array): void {
     for (const at of batchPositionsIn(batches)) {
       const isTransactional = isTransactionalAt(batches, at)
-      this.#visit(batches, at, leading.notedTo, (index, digest, offset, dueMs) =>
-        index.note(digest, offset, dueMs, isTransactional),
+      this.#visit(batches, at, leading.notedTo, (index, digest, offset, dueMs, kind) =>
+        index.note(digest, offset, dueMs, isTransactional, kind),
       )
       leading.notedTo = nextOffsetAt(batches, at)
     }

@@ -63,6 +63,7 @@ export class ScheduledPartition {
   readonly counts = { delivered: 0, failed: 0, duplicates: 0, skipped: 0 }
   readonly #owners: WindowOwners
   readonly #holders: IdHolders
+  readonly #ended = { untilMs: 0 }
   readonly #turn: KeylessTurn
   readonly #options: ScheduledPartitionOptions
   readonly #tracker: ScheduleTracker
@@ -159,6 +160,7 @@ export class ScheduledPartition {
       index,
       windows,
       owners: this.#owners,
+      ended: this.#ended,
       holders: ids !== undefined && ids.leaderEpoch === this.#tracker.leaderEpoch ? ids.holders : undefined,
     })
     if ('error' in checked)
@@ -226,7 +228,9 @@ export class ScheduledPartition {
     const { key, deduplicationId, groupId } = asked
     const { log } = this.replica
     if (!(await this.#tracker.caughtUp(LIST_WAIT_MS))) return undefined
-    const dueMs = this.index.get(digestOfId(key))?.dueMs
+    const digest = digestOfId(key)
+    // An open transaction holds back the records behind it too, which count already.
+    const dueMs = (this.index.isTentative(digest) ? this.index.get(digest) : this.index.newestOf(digest))?.dueMs
     const nowMs = this.#options.services.env.clock.nowMs()
     const digests = [jobIdKeyOf(key), windowKeyOf(deduplicationId)].map(digestOfId)
     const holders = [...(await this.#holders.find(digests, { groupId })).values()]

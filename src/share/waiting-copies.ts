@@ -9,9 +9,9 @@ import { defineRpc, type RpcRequestOf } from '../peers/define-rpc.ts'
 import { structBody } from '../peers/rpc-bodies.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { array, bool, bytes, field, int32, int64, nullable, struct, uuid } from '../protocol/schema.ts'
-import { batchPositionsIn, nextOffsetAt } from '../records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, nextOffsetAt } from '../records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
-import { BadBatchError, recordsOf, TooManyPartsError } from '../records/read.ts'
+import { BadBatchError, openRecordCursor } from '../records/read.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import type { SharePartitions } from './delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareSourceReplica } from './ports.ts'
@@ -42,8 +42,8 @@ export interface WaitingCopiesOptions {
 }
 
 const CALL_TIMEOUT_MS = 5000
-/** No batch of copies has more records and headers. */
-const BATCH_PARTS_MAX = 200_000
+/** No copy has more, because of the limit on a batch of schedules. A batch of copies can. */
+const HEADERS_MAX = 101_000
 
 export class WaitingCopies {
   readonly #options: WaitingCopiesOptions
@@ -109,13 +109,16 @@ export async function storedAmong(source: ShareSourceReplica, copies: readonly C
       for (const chunk of records?.chunks ?? []) {
         for (const at of batchPositionsIn(chunk)) {
           readTo = nextOffsetAt(chunk, at)
-          for (const { offset, headers } of recordsOf(chunk, at, STORED_UNCOMPRESSED_BYTES_MAX, BATCH_PARTS_MAX))
-            for (const one of byOffset.get(offset) ?? []) if (isCopy(headers, one)) stored.add(one)
+          const cursor = openRecordCursor(chunk, at, STORED_UNCOMPRESSED_BYTES_MAX)
+          while (cursor.next()) {
+            for (const one of byOffset.get(baseOffsetAt(chunk, at) + cursor.offsetDelta) ?? [])
+              if (cursor.headerCount <= HEADERS_MAX && isCopy(cursor.headers(), one)) stored.add(one)
+          }
         }
       }
     } catch (error) {
       // A batch that can't be decoded is no batch of copies.
-      if (!(error instanceof BadBatchError || error instanceof TooManyPartsError)) throw error
+      if (!(error instanceof BadBatchError)) throw error
     } finally {
       records?.release?.()
     }

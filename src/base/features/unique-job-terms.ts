@@ -26,6 +26,8 @@ export interface IdHolder {
   /** The key of its schedule, and whether that is still pending. */
   readonly key?: Uint8Array | undefined
   readonly isPending?: boolean
+  /** The offset of its schedule, if that is pending and has no known copy. */
+  readonly uncopiedAt?: number | undefined
 }
 
 /** What a leader has found out about the ids of a batch since that arrived. An id without a holder was free. */

@@ -1,0 +1,108 @@
+// Unique ids where calls share a batch or the leader has not applied them yet, and a job's state after a retry.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { UnrecoverableError } from '../../../src/queue/errors.ts'
+import type { Job, JobOptions, QueueOptions } from '../../../src/queue/types.ts'
+import { cancellationOf, readCopies } from '../../../src/server/testing/schedules.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { initTransactionalProducer } from '../../../src/server/testing/transaction-script.ts'
+import { App, CONFIG, numbers } from './app.ts'
+
+const ONCE = { deduplication: { id: 'a' } }
+const config = { ...CONFIG, 'transaction.state.log.num.partitions': '1' }
+let shared: Promise<App> | undefined
+
+async function open(name: string, options: Partial<QueueOptions> = {}) {
+  const app = await (shared ??= SimCluster.start({ nodes: 1, config }).then((cluster) => new App(cluster)))
+  const queue = app.queue(name, options)
+  const add = (data: string, given?: JobOptions) => app.settle(queue.add(data, given))
+  await add('never', { delay: 1e9 })
+  return {
+    app,
+    queue,
+    add,
+    stateOf: (id: string) => app.settle(queue.getJobState(id)),
+    /** Keeps the leader from applying later records, until the result is called. */
+    async holdBack(): Promise<() => Promise<void>> {
+      const producer = await app.settle(initTransactionalProducer(app.admin, name))
+      await app.settle(producer.begin())
+      await app.settle(producer.send({ ...cancellationOf('none'), topic: `${name}-scheduled` }))
+      return () => app.settle(producer.abort())
+    },
+    async stored(): Promise<string> {
+      await app.cluster.pass(100)
+      return (await app.settle(readCopies(app.admin, name))).map(({ value }) => JSON.parse(value)).join(' ')
+    },
+  }
+}
+
+test('a job that is removed and added in one batch during its delivery runs once', async () => {
+  const { app, queue, stored } = await open('batched', { compatibility: 'bullmq' })
+  for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
+    const jobId = `${waitMs}`
+    const race = () => app.sleep(waitMs).then(() => Promise.all([queue.remove(jobId), queue.add(jobId, { jobId })]))
+    await app.settle(Promise.all([queue.add(jobId, { jobId, delay: 20 }), race()]))
+  }
+  const values = (await stored()).split(' ')
+  assert.deepEqual([values.length, new Set(values).size], [40, 40])
+  await app.settle(queue.close())
+})
+
+test('a job whose key was removed in the same millisecond does not take the id from its successor', async () => {
+  const { app, queue, add, stored } = await open('same-time')
+  const first = { ...ONCE, delay: 1000 }
+  const second = { ...ONCE, delay: 1e6 }
+  await app.settle(
+    Promise.all([queue.add('first', first), queue.removeDeduplicationKey('a'), queue.add('second', second)]),
+  )
+  const worker = app.worker('same-time', () => undefined)
+  await app.until(/^completed first/)
+  await add('x', ONCE)
+  assert.equal(await stored(), 'first')
+  await app.settle(Promise.all([worker.close(), queue.close()]))
+})
+
+test('before it is applied, a scheduler keeps no job out, and a delayed job has its state', async () => {
+  const { app, queue, add, stateOf, stored, holdBack } = await open('unapplied')
+  const release = await holdBack()
+  await app.settle(queue.upsertJobScheduler('s', { pattern: '0 0 29 2 *' }))
+  await add('beside', { jobId: 's' })
+  await add('late', { jobId: 'j', delay: 1e6 })
+  const state = await stateOf('j')
+  await release()
+  assert.deepEqual([await stored(), state], ['beside', 'delayed'])
+  await app.settle(queue.close())
+})
+
+test("before it is applied, a job's two windows keep their own ends", async () => {
+  const { app, queue, add, stored, holdBack } = await open('two-ends', { compatibility: 'bullmq' })
+  const brief = { deduplication: { id: 'a', ttl: 1 } }
+  await add('first', brief)
+  await app.cluster.pass(100)
+  const release = await holdBack()
+  await add('second', { ...brief, jobId: 'j' })
+  await app.cluster.pass(100)
+  await add('x', { jobId: 'j' })
+  await release()
+  assert.equal(await stored(), 'first second')
+  await app.settle(queue.close())
+})
+
+test('a dead letter that was retried does not make its job failed', async () => {
+  const { app, queue, add, stateOf } = await open('retried')
+  const jobs = [await add('named', { jobId: 'j' }), await add('plain')]
+  const states = async () => (await app.settle(Promise.all(jobs.map(({ id }) => queue.getJobState(id))))).join(' ')
+  const handler = ({ offset }: Job) => (offset < 2 ? Promise.reject(new UnrecoverableError('bad')) : undefined)
+  const worker = app.worker('retried', handler)
+  await app.until(/^dead/, 2)
+  await app.cluster.pass(1000)
+  assert.equal(await states(), 'failed failed')
+  await app.settle(queue.retryJobs())
+  await app.until(/^completed/, 2)
+  assert.equal(await states(), 'completed unknown')
+  await app.cluster.pass(1000)
+  assert.ok((await app.settle(queue.clean(0))) >= 4)
+  assert.equal(await stateOf('j'), 'unknown')
+  await app.settle(Promise.all([worker.close(), queue.close()]))
+})
