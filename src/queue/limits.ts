@@ -13,9 +13,10 @@ import {
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../base/format-level.ts'
 import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
+import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
-import { needingAcls, QueueError } from './errors.ts'
+import { isMissingAcl, needingAcls, QueueError } from './errors.ts'
 import type { RateLimitOptions } from './types.ts'
 
 function rateLimitArgument(prefix: string, max: unknown, duration: unknown): RateLimit {
@@ -85,20 +86,32 @@ export class QueueLimits {
   }
 
   async #get(name: string): Promise<string> {
-    await this.#ensureTopic()
-    const describing = this.#retried(() => describeConfig(this.#cluster, { type: 'topic', name: this.#topic }))
-    const entries = await needingAcls(`DescribeConfigs on topic ${this.#topic}`, describing)
+    const entries = await this.#onTopic('DescribeConfigs', () =>
+      this.#retried(() => describeConfig(this.#cluster, { type: 'topic', name: this.#topic })),
+    )
     return entries.find((entry) => entry.name === name)?.value ?? ''
   }
 
   async #set(call: string, name: string, value: string | null): Promise<void> {
-    await this.#ensureTopic()
     const alter = async (): Promise<void> => {
       const { isChronik } = await this.#retried(() => this.#cluster.anyConnection())
       refuseLimitsBelowLevel(call, isChronik ? await fetchClusterFeatureLevel(this.#cluster) : 0)
       await alterConfig(this.#cluster, { type: 'topic', name: this.#topic }, { [name]: value })
     }
-    await needingAcls(`AlterConfigs on topic ${this.#topic}`, alter())
+    await this.#onTopic('AlterConfigs', alter)
+  }
+
+  /** The set-up needs ACLs that the configs of an existing topic don't, so its refusal counts only if the topic is missing. */
+  async #onTopic<T>(operation: string, request: () => Promise<T>): Promise<T> {
+    let refusal: unknown
+    await this.#ensureTopic().catch((error: unknown) => {
+      if (!isMissingAcl(error)) throw error
+      refusal = error
+    })
+    const requesting = request().catch((error: unknown) => {
+      throw error instanceof KafkaError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION' ? (refusal ?? error) : error
+    })
+    return needingAcls(`${operation} on topic ${this.#topic}`, requesting)
   }
 
   #retried<T>(request: () => Promise<T>): Promise<T> {
