@@ -5,7 +5,7 @@ import { jobStatesArgument, unfinishedJobsOf } from './job-counts.ts'
 test('a state that is not counted is refused', () => {
   assert.deepEqual([jobStatesArgument([]).length, jobStatesArgument(['failed'])], [4, ['failed']])
   assert.throws(() => jobStatesArgument(['waiting', 'completed']), /completed jobs are not counted/)
-  for (const state of ['paused', undefined]) assert.throws(() => jobStatesArgument([state]), /one of waiting, active/)
+  for (const state of ['stalled', undefined]) assert.throws(() => jobStatesArgument([state]), /one of waiting, active/)
 })
 
 test("a partition's unfinished jobs are split by state, and unknown ones are never taken for none", () => {

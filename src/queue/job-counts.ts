@@ -13,7 +13,7 @@ import { TransactionError } from '../client/transactions/transaction-error.ts'
 import { progressOf } from './clean.ts'
 import { needingAcls, QueueError, toQueueError } from './errors.ts'
 import { topicExists } from './topic-setup.ts'
-import type { JobState } from './types.ts'
+import type { CountedState, JobState } from './types.ts'
 
 export interface QueueOfGroup {
   readonly cluster: Cluster
@@ -29,14 +29,15 @@ interface PartitionProgress {
 }
 
 const STATES: readonly JobState[] = ['waiting', 'active', 'delayed', 'failed']
+const COUNTED: readonly CountedState[] = [...STATES, 'paused', 'prioritized', 'waiting-children']
 
 /** All states if none is given. Throws TypeError. */
-export function jobStatesArgument(given: readonly unknown[]): readonly JobState[] {
+export function jobStatesArgument(given: readonly unknown[]): readonly CountedState[] {
   // A group stores only where it is, and its count of failures begins again at a reset, a restore and a failover.
   if (given.includes('completed'))
     throw new TypeError("completed jobs are not counted; count the Worker's completed events, or ask getJobState(id)")
   const states = given.map(
-    (state) => STATES.find((one) => one === state) ?? refuseArgument('a state', state, `one of ${STATES.join(', ')}`),
+    (state) => COUNTED.find((one) => one === state) ?? refuseArgument('a state', state, `one of ${STATES.join(', ')}`),
   )
   return states.length === 0 ? STATES : states
 }
@@ -53,9 +54,12 @@ export function unfinishedJobsOf(
   return { waiting: Math.max(0, lag - active - delayed), active, delayed }
 }
 
-export async function countJobs(of: QueueOfGroup, states: readonly JobState[]): Promise<Record<JobState, number>> {
+export async function countJobs(
+  of: QueueOfGroup,
+  states: readonly CountedState[],
+): Promise<Record<CountedState, number>> {
   const { cluster, topic, group } = of
-  const counts = { waiting: 0, active: 0, delayed: 0, failed: 0 }
+  const counts = { waiting: 0, active: 0, delayed: 0, failed: 0, paused: 0, prioritized: 0, 'waiting-children': 0 }
   // In the order in which a job moves, so that one that moves meanwhile is counted twice rather than missed.
   if (states.includes('delayed') || states.includes('waiting')) {
     const acl = `Describe on topic ${scheduleTopicOf(topic)}`
@@ -86,7 +90,7 @@ export async function countJobs(of: QueueOfGroup, states: readonly JobState[]): 
     )
     await needingAcls(`Read on topic ${letters} and on the topic of its redrives`, counting)
   }
-  return Object.fromEntries(states.map((state) => [state, counts[state]])) as Record<JobState, number>
+  return Object.fromEntries(states.map((state) => [state, counts[state]])) as Record<CountedState, number>
 }
 
 /** Resolves with the number of jobs that are in the queue again. */

@@ -48,7 +48,7 @@ export function jobTimingOf(clock: Clock, fields: Record<string, unknown>): JobT
   }
   const given = optionsArgument('deduplication', deduplication, ['id', 'ttl', 'extend', 'replace'])
   const id = deduplicationIdArgument(given['id'])
-  const ttlMs = optionalIntegerArgument('deduplication.ttl', given['ttl'], 1, DURATION_MS_MAX)
+  const ttlMs = durationArgument('deduplication.ttl', given['ttl'], 1)
   const [extend, replace] = ['extend', 'replace'].map((name) => flagArgument(`deduplication.${name}`, given[name]))
   if (!extend && !replace) {
     if (ttlMs !== undefined) return { jobId, dueMs, deduplication: { id, ttlMs } }
@@ -72,7 +72,7 @@ function repeatTimingOf(clock: Clock, fields: Record<string, unknown>, jobId: un
   const optional = <T>(name: string, check: (name: string, value: unknown) => T): T | undefined =>
     fields[name] === undefined ? undefined : check(`repeat.${name}`, fields[name])
   const repeat = {
-    everyMs: optionalIntegerArgument('repeat.every', fields['every'], REPEAT_EVERY_MS_MIN, DURATION_MS_MAX),
+    everyMs: durationArgument('repeat.every', fields['every'], REPEAT_EVERY_MS_MIN),
     pattern: optional('pattern', textArgument),
     tz: optional('tz', textArgument),
     limit: optionalIntegerArgument('repeat.limit', fields['limit'], 1),
@@ -101,6 +101,16 @@ function dueMsOf(clock: Clock, { delay, at, jobId }: Record<string, unknown>): n
     refuseArgument('delay', delay, 'a number of milliseconds, 0 or more')
   }
   return delay === 0 && jobId === undefined ? undefined : timeArgument('delay', clock.nowMs() + delay)
+}
+
+function durationArgument(name: string, value: unknown, min: number): number | undefined {
+  if (value === undefined) return undefined
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= DURATION_MS_MAX) return value
+  return refuseArgument(
+    name,
+    value,
+    `an integer from ${min} to the schedule topic's limit, by default 366 days in milliseconds`,
+  )
 }
 
 function timeArgument(name: string, value: unknown): number {

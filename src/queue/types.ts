@@ -56,6 +56,9 @@ export interface QueueOptions extends CommonQueueOptions {
 /** A `delayed` job is not due yet, or awaits a retry. A `failed` one is a dead letter that has not been retried. */
 export type JobState = 'waiting' | 'active' | 'delayed' | 'failed'
 
+/** The further ones are BullMQ's. No job here has them, so they count 0. */
+export type CountedState = JobState | 'paused' | 'prioritized' | 'waiting-children'
+
 /** A job is `unknown` if the queue has none with its id, or no longer knows how it has ended. */
 export type JobStateOfId = JobState | 'completed' | 'unknown'
 
