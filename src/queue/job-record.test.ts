@@ -33,3 +33,22 @@ test('the records of jobs keep their keys and headers', () => {
   assert.deepEqual(written, JSON.parse(readFileSync(FILE, 'utf8')))
   assert.equal(jobIdOfSchedule(written[4]!.key!), 'once')
 })
+
+test('a jobId that is due at once but is not unique causes a warning, and a bad ttl names the real limit', () => {
+  const env = new Simulation(1).host('program').boot()
+  const recordOf = (options: object) => jobRecordOf(env, Buffer.from('1'), { jobId: 'a', ...options })
+  for (const options of [{ delay: 0 }, { deduplication: { id: 'd', ttl: 5 } }]) {
+    const { scheduleId, warning } = recordOf(options)
+    assert.equal(scheduleId, 'a')
+    assert.match(warning!, /is not unique/)
+  }
+  for (const options of [
+    {},
+    { delay: 1 },
+    { at: new Date(1.8e12) },
+    { repeat: { every: 100 } },
+    { deduplication: { id: 'd' } },
+  ])
+    assert.equal(recordOf(options).warning, undefined)
+  assert.throws(() => recordOf({ deduplication: { id: 'd', ttl: 0 } }), /by default 366 days/)
+})

@@ -64,6 +64,10 @@ const RANDOM_ID_BYTES = 16
 
 const headerOf = (name: string, value: string): RecordHeader => ({ key: Buffer.from(name), value: Buffer.from(value) })
 
+/** Whether the job holds an id until its group has finished it. */
+export const holdsUniqueId = (features: readonly JobFeature[]): boolean =>
+  features.includes('a unique jobId') || features.includes('deduplication without a ttl')
+
 /** The id of a job that was not scheduled. */
 export const jobIdAt = (at: { readonly partition: number; readonly offset: number }): string =>
   `${at.partition}:${at.offset}`
@@ -125,9 +129,24 @@ export function jobRecordOf(
     headers.push(headerOf(UNIQUE_JOB_ID_HEADER, cancellationOf(jobId, prefix).scheduleId!))
     if (timing.dueMs === undefined) stored = cancellationOf(jobId, immediatePrefixOf(env))
   }
-  if (defaults.group !== undefined && (timing.hasUniqueJobId || features.includes('deduplication without a ttl')))
+  if (defaults.group !== undefined && holdsUniqueId(features))
     headers.push(headerOf(UNIQUE_GROUP_HEADER, defaults.group))
-  return { ...stored, value, headers, features, warning: sent?.warning }
+  return {
+    ...stored,
+    value,
+    headers,
+    features,
+    warning: sent?.warning ?? (bullMq ? undefined : notUniqueWarning(timing, fields)),
+  }
+}
+
+/** These calls look like those with a unique `jobId`, but keep the meaning that they have in 0.5.0. */
+function notUniqueWarning(timing: JobTiming, { jobId, at, delay = 0 }: Record<string, unknown>): string | undefined {
+  if (jobId === undefined || timing.hasUniqueJobId || timing.repeat || at !== undefined || delay !== 0) return undefined
+  return (
+    'with delay: 0 or a deduplication.ttl, a jobId replaces a delayed job, and is not unique. For a unique one, leave them out, ' +
+    "or give the Queue compatibility: 'bullmq'; to replace without this warning, use at: new Date()"
+  )
 }
 
 const randomIdOf = (env: ClientEnv): string => Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex')

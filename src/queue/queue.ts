@@ -14,12 +14,14 @@ import { Limiter } from '../env/limiter.ts'
 import { JOB_ID_PREFIX, replacementWarning } from './bullmq-meanings.ts'
 import { deleteFinishedJobs } from './clean.ts'
 import { isMissingAcl, QueueError, toQueueError, withSecurityHint } from './errors.ts'
+import { GroupWatch } from './group-watch.ts'
 import { IdTurns } from './id-turns.ts'
 import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from './job-counts.ts'
 import { encodeJobData } from './job-data.ts'
 import {
   ADD_USAGE,
   cancellationOf,
+  holdsUniqueId,
   jobIdAt,
   jobIdOfSchedule,
   type JobRecord,
@@ -35,6 +37,7 @@ import type { QueueEnv } from './queue-env.ts'
 import { ensureJobTopic, ensureScheduledJobTopic, type JobTopic, unsupportedFeatureProblem } from './topic-setup.ts'
 import type {
   AddedJob,
+  CountedState,
   JobOptions,
   JobScheduler,
   JobState,
@@ -72,6 +75,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #settings: QueueSettings
   readonly #cluster: Cluster
   readonly #limits: QueueLimits
+  readonly #group: QueueOfGroup
+  readonly #watch: GroupWatch
   readonly #drained = new Condition()
   readonly #warnings = new Set<string>()
   /** Keeps a batch within the leader's limit on cron patterns. */
@@ -94,6 +99,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     this.#settings = queueSettingsOf(name, options)
     this.#cluster = new Cluster(env, this.#settings.connection)
     this.#limits = new QueueLimits(this.#cluster, name, () => this.waitUntilReady())
+    this.#group = { cluster: this.#cluster, topic: name, group: this.#settings.group }
+    this.#watch = new GroupWatch(this.#group, (message) => this.#warn(message))
     this.name = name
   }
 
@@ -207,7 +214,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   /** The number of jobs in each of these states, or in all. Counting the failed ones reads the dead-letter topic. */
-  async getJobCounts<State extends JobState = JobState>(...states: State[]): Promise<Record<State, number>> {
+  async getJobCounts<State extends CountedState = JobState>(...states: State[]): Promise<Record<State, number>> {
     const wanted = jobStatesArgument(states)
     return this.#withGroup('getJobCounts', (of) => countJobs(of, wanted))
   }
@@ -240,7 +247,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       const advice = level === 0 ? '' : ': upgrade all nodes, and run "chronik cluster upgrade"'
       throw new QueueError('unsupported', `${call} needs Chronik at feature level ${needed}${advice}`)
     }
-    return use({ cluster: this.#cluster, topic: this.name, group: this.#settings.group }).catch((error: unknown) => {
+    this.#watch.onUse({ holdsId: false })
+    return use(this.#group).catch((error: unknown) => {
       throw toQueueError(error)
     })
   }
@@ -303,6 +311,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
 
   async #close(): Promise<void> {
     await this.#drained.until(() => this.#bufferedBytes === 0)
+    await this.#watch.finish()
     this.#producer?.abort()
     this.#cluster.close()
   }
@@ -362,10 +371,15 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
         this.#forgetSetup(kind, setup)
         if (kind === 'schedules') await this.#confirmScheduleTopic()
       }
+      if (holdsUniqueId(features)) this.#watch.onUse({ holdsId: true })
       return stored
     } catch (cause) {
       const error = toQueueError(cause, `Write on topic ${topic}${kind === 'jobs' ? '' : ` and on topic ${this.name}`}`)
       if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) this.#forgetSetup(kind, setup)
+      if (kind === 'schedules' && cause instanceof ProduceError && cause.error === 'MESSAGE_TOO_LARGE') {
+        const advice = `this job must fit the max.message.bytes of both ${topic} and ${this.name}`
+        throw new QueueError(error.code, `${error.message}; ${advice}`, { cause })
+      }
       if (error.code !== 'unavailable') throw error
       // The topic may have been deleted, so the next call sets it up again.
       this.#forgetSetup(kind, setup)
@@ -419,7 +433,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     }
     const context = { cluster, warn: (message: string) => this.#warn(message) }
     const jobTopic = await ensureJobTopic(context, this.#settings, 'Write')
-    if (kind === 'schedules') await ensureScheduledJobTopic(context, this.name)
+    if (kind === 'schedules') await ensureScheduledJobTopic(context, this.name, jobTopic)
     const topic = this.#topicOf(kind)
     this.#topicIds.set(topic, cluster.topic(topic)?.topicId)
     const producer = (this.#producer ??= new Producer(cluster, {

@@ -43,7 +43,13 @@ export interface JobTopic {
   readonly level: number
   /** Whether the topic has the queue property. Undefined if this client may not know. */
   readonly isQueue: boolean | undefined
+  /** The topic's `max.message.bytes`, as far as this client knows. */
+  readonly jobBytesMax: number | undefined
 }
+
+const JOB_BYTES_CONFIG = 'max.message.bytes'
+const JOB_BYTES_DEFAULT = 1_048_588
+const jobBytesMaxIn = (configs: TopicConfig): number | undefined => Number(configs[JOB_BYTES_CONFIG]) || undefined
 
 const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
   retries: FeatureLevel.QUEUES,
@@ -73,13 +79,13 @@ export async function ensureJobTopic(
   const defaults = wantsQueue ? { ...newQueueDefaults(topicConfig), ...letters } : KEEP_RECORDS
   if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig }, operation)) {
     if (wantsQueue) warn((letters ? queueWarning : newQueueWarning)(topic, topicConfig))
-    return { level, isQueue: wantsQueue }
+    return { level, isQueue: wantsQueue, jobBytesMax: jobBytesMaxIn(topicConfig) }
   }
   const configs = await topicConfigsOf(cluster, topic)
   if (configs === undefined) {
     const risk = `can't check that the retention of topic ${topic} keeps waiting jobs`
     context.warn(`${risk}; this needs the ACL DescribeConfigs on the topic`)
-    return { level, isQueue: level >= FeatureLevel.QUEUES ? undefined : false }
+    return { level, isQueue: level >= FeatureLevel.QUEUES ? undefined : false, jobBytesMax: jobBytesMaxIn(topicConfig) }
   }
   let isQueue = configs[QUEUE_CONFIG] === 'true'
   if (isQueue) warn(queueWarning(topic, topicConfig))
@@ -95,7 +101,7 @@ export async function ensureJobTopic(
       ({ name, value }) => name === QUEUE_CONFIG && value !== 'true',
     )
   }
-  return { level, isQueue }
+  return { level, isQueue, jobBytesMax: jobBytesMaxIn(configs) }
 }
 
 /** Why a job with this feature would not be treated as its options say. */
@@ -166,8 +172,13 @@ export function topicExists(cluster: Cluster, name: string): Promise<boolean> {
 }
 
 /** Creates the schedule topic of `target` if it is missing, and caches its metadata. */
-export async function ensureScheduledJobTopic({ cluster, warn }: QueueSetupContext, target: string): Promise<void> {
-  const topic = await ensureScheduleTopic(cluster, target)
+export async function ensureScheduledJobTopic(
+  { cluster, warn }: QueueSetupContext,
+  target: string,
+  { jobBytesMax = 0 }: JobTopic,
+): Promise<void> {
+  const configs = jobBytesMax > JOB_BYTES_DEFAULT ? { [JOB_BYTES_CONFIG]: String(jobBytesMax) } : {}
+  const topic = await ensureScheduleTopic(cluster, target, configs)
   await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => describeTopics(cluster, [topic]))
   const scheduleTopic = await describeScheduleTopic(cluster, topic)
   if (scheduleTopic.isPaused) warn(noDeliveryWarning(topic, 'paused'))

@@ -225,7 +225,7 @@ export class IdHolders {
         topicId,
         partition: some[0]!.copy!.partition,
         groupId: onlyGroupId ?? some[0]!.owner!.groupId,
-        orAnyGroup: onlyGroupId === undefined,
+        orAnyGroup: onlyGroupId === undefined && some[0]!.owner!.groupId === '',
         jobs: some.map(({ copy, owner }) => ({ offset: copy!.offset, id: owner!.key, dueMs: copy!.dueMs })),
       })
       if (progress === undefined) return

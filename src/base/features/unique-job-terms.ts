@@ -2,7 +2,7 @@
 
 /** A schedule is dropped while an unfinished job has this id. Its value is the key that a delayed job with that id has. */
 export const UNIQUE_JOB_ID_HEADER = 'chronik-deduplication-job-id'
-/** The share group whose finish frees the job's ids. Without it, or if that group does not read the target, any group's does. */
+/** The share group whose finish frees the job's ids. Without it, any group's does. */
 export const UNIQUE_GROUP_HEADER = 'chronik-unique-group'
 /** Set by the leader: the further windows that a schedule opens. */
 export const UNIQUE_WINDOWS_HEADER = 'chronik-unique-windows'

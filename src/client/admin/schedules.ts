@@ -111,11 +111,16 @@ export async function findScheduleTopic(cluster: Cluster, target: string): Promi
 }
 
 /** Returns the conventional schedule topic of `target`, and creates it if it does not exist. It does not create `target`. */
-export async function ensureScheduleTopic(cluster: Cluster, target: string): Promise<string> {
+export async function ensureScheduleTopic(
+  cluster: Cluster,
+  target: string,
+  configsIfNew: Readonly<Record<string, string>> = {},
+): Promise<string> {
   const found = await findScheduleTopic(cluster, target)
   if (found !== undefined) return found
   const name = scheduleTopicOf(target)
   const configs = {
+    ...configsIfNew,
     'cleanup.policy': 'compact',
     'segment.bytes': String(SEGMENT_BYTES),
     'min.compaction.lag.ms': String(COMPACTION_LAG_MS),

@@ -6,6 +6,7 @@ import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { deleteTopic } from '../../../src/client/admin/topics.ts'
 import { UnrecoverableError } from '../../../src/queue/errors.ts'
+import { ABANDONED_AFTER_MS } from '../../../src/queue/group-watch.ts'
 import { FINISHED_JOBS_SEARCHED_MAX } from '../../../src/queue/job-state.ts'
 import type { Job, JobOptions, QueueOptions } from '../../../src/queue/types.ts'
 import { readCopies } from '../../../src/server/testing/schedules.ts'
@@ -117,24 +118,38 @@ test('by default, a delayed jobId replaces its job as before, and an immediate o
   await app.settle(queue.close())
 })
 
-test("the Queue's group frees an id, or any group if that one does not read the queue", async () => {
+test("only the Queue's group frees an id, and the Queue warns once if that has not started or is abandoned", async () => {
   const { app, queue, add, stored } = await open('groups')
-  const runOnce = async (group: string, count: number): Promise<void> => {
+  const [poller, later] = [app.queue('groups'), app.queue('groups')]
+  const warnings = [queue, poller, later].map((one) => {
+    const own: string[] = []
+    one.on('warning', (message) => own.push(message))
+    return own
+  })
+  const runOnce = async (group: string): Promise<void> => {
     const worker = app.worker('groups', () => undefined, { group })
-    await app.until(/^completed/, count)
+    await app.until(/^completed/)
     await app.settle(worker.close())
+    await app.cluster.pass(5000)
   }
   await add('first', ONCE)
-  await runOnce('abandoned', 1)
-  await add('second', ONCE)
-  await runOnce('other', 2)
-  await add('third', ONCE)
-  await runOnce('groups', 3)
-  await add('fourth', ONCE)
-  await runOnce('other', 2)
+  await runOnce('audit')
+  assert.deepEqual(warnings, [[], [], []])
   await add('x', ONCE)
-  assert.equal(await stored(), 'first second third fourth')
-  await app.settle(queue.close())
+  assert.equal(await app.settle(poller.getJobState('a')), 'waiting')
+  await app.settle(poller.close())
+  await runOnce('groups')
+  await add('second', ONCE)
+  await runOnce('audit')
+  await app.settle(later.add('x', ONCE))
+  await app.cluster.pass(ABANDONED_AFTER_MS)
+  assert.deepEqual(warnings[2], [])
+  for (const one of [queue, later]) await app.settle(Promise.all([one.add('x', ONCE), one.close()]))
+  assert.equal(await stored(), 'first second')
+  assert.deepEqual(
+    warnings.map((own) => own.map((message) => /group audit reads it|has no worker/.exec(message)?.[0])),
+    [['group audit reads it'], ['group audit reads it'], ['has no worker']],
+  )
 })
 
 test('an id stays taken in a paused topic and across a restart, and is free once its topic is deleted', async () => {
@@ -195,6 +210,19 @@ test('a job without a unique id has a state too, and none is called completed wi
   await app.settle(worker.close())
   await app.settle(deleteTopic(app.admin, 'dlq.states'))
   assert.equal(await states(), 'unknown unknown unknown unknown')
+  await app.settle(queue.close())
+})
+
+test("a job with an id can have the queue's size, and BullMQ's further states count 0", async () => {
+  const topicConfig = { 'retention.ms': -1, 'max.message.bytes': 1_500_000 }
+  const { app, queue, add, stored, configure } = await open('large', { topicConfig })
+  const data = 'x'.repeat(1_200_000)
+  await add(data, { jobId: 'a' })
+  await app.cluster.pass(1000)
+  assert.equal((await stored()).length, data.length)
+  assert.deepEqual(await app.settle(queue.getJobCounts('waiting', 'paused')), { waiting: 1, paused: 0 })
+  await configure({ 'max.message.bytes': null })
+  await assert.rejects(add(data, { jobId: 'b' }), { code: 'refused', message: /both large-scheduled and large$/ })
   await app.settle(queue.close())
 })
 

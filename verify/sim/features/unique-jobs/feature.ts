@@ -31,11 +31,11 @@ const SCHEDULES = { topic: scheduleTopicOf(TOPIC), partition: 0 }
 const GROUP = 'workers'
 const PRODUCERS = 3
 const LOST_RESPONSE = { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null, baseOffset: -1 }
-/** The headers of each id. The last one names a group that does not exist. */
+/** The headers of each id. The last one names no group. */
 const IDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   a: { 'deduplication-id': 'a', 'unique-group': GROUP },
   b: { 'deduplication-job-id': 'b', 'unique-group': GROUP },
-  c: { 'deduplication-id': 'c', 'deduplication-job-id': 'c', 'unique-group': 'absent' },
+  c: { 'deduplication-id': 'c', 'deduplication-job-id': 'c' },
 }
 
 export const uniqueJobs: Feature = {

@@ -1,0 +1,72 @@
+// The ACLs of a queue's limits, of its unique ids, and of the APIs behind a job's state, against a simulated node.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { addAcls } from '../../../src/client/admin/acls.ts'
+import { describeJob, findScheduledJobs } from '../../../src/client/admin/jobs.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { describeJobApi } from '../../../src/protocol/messages/jobs.ts'
+import { STANDARD_AUTHORIZER } from '../../../src/base/config/broker-configs.ts'
+import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { App, CONFIG } from './app.ts'
+
+let shared: Promise<App> | undefined
+
+/** Creates a queue with one job, and then takes all ACLs on its topics and its group from the client. */
+async function open(name: string) {
+  const config = { ...CONFIG, 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
+  const app = await (shared ??= SimCluster.start({ nodes: 1, config }).then((cluster) => new App(cluster)))
+  const allow = (operation: string, type: string, resourceName: string, principal = 'User:ANONYMOUS') => {
+    const pattern = { resourceType: ACL_RESOURCES[type]!, resourceName, patternType: PatternType.literal }
+    const rule = { principal, host: '*', operation: ACL_OPERATIONS[operation]!, permission: Permission.allow }
+    return app.settle(addAcls(app.admin, [{ ...pattern, ...rule }]))
+  }
+  const writer = app.queue(name)
+  await app.settle(writer.add(1, { jobId: 'a' }).then(() => writer.close()))
+  for (const topic of [name, `${name}-scheduled`]) await allow('all', 'topic', topic, 'User:other')
+  await allow('all', 'group', name, 'User:other')
+  return { app, allow }
+}
+
+test("a queue's limits need only the ACLs of its configs", async () => {
+  const { app, allow } = await open('limits')
+  const queue = app.queue('limits')
+  const lacks = (acl: string) => ({ code: 'unauthorized', message: new RegExp(`ACL ${acl} on topic limits$`) })
+  await assert.rejects(app.settle(queue.getGlobalConcurrency()), lacks('DescribeConfigs'))
+  await allow('describeConfigs', 'topic', 'limits')
+  assert.equal(await app.settle(queue.getGlobalConcurrency()), null)
+  await assert.rejects(app.settle(queue.setGlobalConcurrency(2)), lacks('AlterConfigs'))
+  await allow('alterConfigs', 'topic', 'limits')
+  await app.settle(queue.setGlobalRateLimit(5, 1000))
+  assert.deepEqual(await app.settle(queue.getGlobalRateLimit()), { max: 5, duration: 1000 })
+  await app.settle(queue.close())
+})
+
+test('a producer that may not describe its group adds unique jobs, and is told what it cannot check', async () => {
+  const { app, allow } = await open('blind')
+  for (const topic of ['blind', 'blind-scheduled']) await allow('write', 'topic', topic)
+  const queue = app.queue('blind')
+  await app.settle(queue.add(2, { jobId: 'b' }).then(() => queue.close()))
+  assert.equal(app.count(/can't check that group blind.*ACL Describe on the group/), 1)
+})
+
+test('DescribeJob and FindScheduledJobs each need their ACLs on the group and on the topics', async () => {
+  const { app, allow } = await open('q')
+  const [place, id] = [{ partition: 0, groupId: 'q' }, Buffer.from('a')]
+  const describe = () => app.settle(describeJob(app.admin, { ...place, topic: 'q', offset: 0 }))
+  const find = () =>
+    app.settle(findScheduledJobs(app.admin, { ...place, topic: 'q-scheduled', key: id, deduplicationId: id }))
+  // The client would stop at the metadata of a topic that it may not describe.
+  const connection = await app.settle(app.admin.anyConnection())
+  const request = { ...place, groupId: 'open', topic: 'q', offset: 0 }
+  const refused = await app.settle(connection.request(describeJobApi, () => request))
+  assert.deepEqual([refused.errorCode, refused.progress], [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ''])
+  for (const topic of ['q', 'q-scheduled']) await allow('describe', 'topic', topic)
+  for (const call of [describe, find]) await assert.rejects(call(), { error: 'GROUP_AUTHORIZATION_FAILED' })
+  await allow('describe', 'group', 'q')
+  assert.equal(await describe(), 'waiting')
+  await assert.rejects(find(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await allow('read', 'topic', 'q-scheduled')
+  assert.equal((await find())[0]?.progress, 'waiting')
+})
