@@ -7,7 +7,7 @@ import { baseSequenceAt, codecIdAt, producerIdAt } from '../records/batch-header
 import { type BatchOptions, buildBatch } from '../records/build.ts'
 import { recordsOf } from '../records/read.ts'
 import { CronTimes } from './cron-times.ts'
-import { checkSchedules, type ScheduleRules } from './schedule-check.ts'
+import { checkSchedules, restsOnIndex, type ScheduleRules } from './schedule-check.ts'
 import { scheduleHeader } from './schedule-headers.ts'
 
 type Headers = Readonly<Record<string, string | number>>
@@ -100,4 +100,15 @@ test('a batch keeps its producer, sequences and codec when a duplicate is droppe
     Array.from(recordsOf(batch, 0), ({ value }) => value !== null),
     [true, false, true],
   )
+})
+
+test('a refusal for a pending schedule does not hold while the index is loaded', () => {
+  const index = { ...EMPTY, newestOf: () => ({ offset: 0, dueMs: RULES.nowMs + 1 }) }
+  const verdicts = [{ 'deduplication-job-id': 'j' }, { redelivery: '' }, { 'deduplication-job-id': '' }].map(
+    (headers) => {
+      const checked = check([headers], { index, featureLevel: FeatureLevel.UNIQUE_JOBS })
+      return 'error' in checked ? restsOnIndex(checked) : 'accepted'
+    },
+  )
+  assert.deepEqual(verdicts, [true, true, false])
 })

@@ -39,7 +39,7 @@ import {
   type ScheduleRecord,
   targetKeyOf,
 } from './schedule-record.ts'
-import { type ResolverRules, ScheduleResolver } from './schedule-resolver.ts'
+import { ID_OF_DELAYED_JOB, type ResolverRules, ScheduleResolver } from './schedule-resolver.ts'
 
 export interface ScheduleRefusal {
   readonly error: ErrorCode
@@ -66,8 +66,12 @@ export interface CheckedSchedules {
   readonly isUndecided: boolean
 }
 
-/** The refusal of a redelivery. It holds only if the index is complete. */
-export const REUSED_ID = 'its id has been used again'
+/** The refusal of a redelivery. */
+const REUSED_ID = 'its id has been used again'
+
+/** Whether the refusal holds only if the index is complete. */
+export const restsOnIndex = ({ message, recordErrors }: ScheduleRefusal): boolean =>
+  [{ message }, ...recordErrors].some((one) => one.message === REUSED_ID || one.message === ID_OF_DELAYED_JOB)
 
 type RecordProblem = Omit<ScheduleRefusal, 'recordErrors'>
 

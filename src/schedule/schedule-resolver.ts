@@ -94,6 +94,9 @@ const GROUP_ID_BYTES_MAX = 1000
 /** Each window that a batch opens and ends moves the open ends a millisecond ahead of the clock. */
 const ENDS_AHEAD_MS_MAX = 60_000
 
+export const ID_OF_DELAYED_JOB =
+  'a delayed job has this job id; remove it first, or replace it with a job that has a time, such as at: new Date()'
+
 const latin1Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
 
 export class ScheduleResolver {
@@ -294,11 +297,8 @@ export class ScheduleResolver {
     const jobKey = jobId && jobIdKeyOf(jobId)
     if ((jobKey && this.#isTaken(jobKey)) || (key && this.#isTaken(key))) return this.#dropped()
     // A delayed job without a window was added to be replaced, so its id must not drop a job unnoticed.
-    if (jobId !== undefined && this.#certainlyWaiting(jobId)?.repeats === false) {
-      throw new InvalidScheduleError(
-        'a delayed job has this job id; remove it first, or replace it with a job that has a time, such as at: new Date()',
-      )
-    }
+    if (jobId !== undefined && this.#certainlyWaiting(jobId)?.repeats === false)
+      throw new InvalidScheduleError(ID_OF_DELAYED_JOB)
     const [ofJobId, window] = [jobKey ? [this.#open(jobKey, undefined)] : [], key && this.#open(key, ttlMs)]
     const stored = headers.with({
       ...WITHOUT_LEADER_HEADERS,

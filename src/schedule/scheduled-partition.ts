@@ -21,7 +21,7 @@ import { IdHolders } from './id-holders.ts'
 import { isOpenEnded, jobIdKeyOf, windowWakeMsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { readSchedules, type ScheduleRead } from './read-schedules.ts'
-import { checkSchedules, growthBy, REUSED_ID, type ScheduleRefusal } from './schedule-check.ts'
+import { checkSchedules, growthBy, restsOnIndex, type ScheduleRefusal } from './schedule-check.ts'
 import { type DeliveryServices, ScheduleDelivery } from './schedule-delivery.ts'
 import { ScheduleHeaders } from './schedule-headers.ts'
 import { digestOfId, type ListedSchedule, ScheduleIndex } from './schedule-index.ts'
@@ -163,8 +163,7 @@ export class ScheduledPartition {
       ended: this.#ended,
       holders: ids !== undefined && ids.leaderEpoch === this.#tracker.leaderEpoch ? ids.holders : undefined,
     })
-    if ('error' in checked)
-      return checked.message === REUSED_ID && this.#tracker.leaderEpoch === undefined ? LOADING : checked
+    if ('error' in checked) return restsOnIndex(checked) && this.#tracker.leaderEpoch === undefined ? LOADING : checked
     const { batch, schedules, duplicates, newWindows, endedRules, hasUsedIndex } = checked
     const onlyCancels = schedules + duplicates + endedRules === 0
     if ((hasUsedIndex || !onlyCancels) && this.#tracker.leaderEpoch === undefined) return LOADING
