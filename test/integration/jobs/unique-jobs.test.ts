@@ -103,7 +103,7 @@ test('a job that is removed during its delivery either never runs, or keeps its 
   await app.settle(queue.close())
 })
 
-test('by default, a delayed jobId replaces its job as before, and an immediate one is refused beside it, but not beside a scheduler', async () => {
+test('by default, a delayed jobId replaces its job, and refuses an immediate one, which a scheduler does not', async () => {
   const { app, queue, add, stateOf, stored } = await open('replaced')
   for (const data of ['x', 'replacement']) await add(data, { jobId: 'j', delay: 2000 })
   await app.settle(queue.upsertJobScheduler('s', { pattern: '0 0 29 2 *' }))
