@@ -145,7 +145,7 @@ function declareLeaderMetrics(metrics: Metrics, partitions: ShareMetricSources['
     'gauge',
     {
       name: 'chronik_share_limited',
-      help: '1 while a rate or concurrency limit holds back records of a share group',
+      help: 'Whether a rate or concurrency limit holds back records of a share group (1 or 0)',
       labels,
     },
     function* () {
