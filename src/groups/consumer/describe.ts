@@ -21,7 +21,7 @@ export async function describeConsumerGroup(
 ): Promise<ConsumerGroupDescription> {
   const result = await host.read(groupId, (group) => {
     if (group instanceof ConsumerGroup) return descriptionOf(group)
-    const message = group === undefined ? 'Group not found.' : 'The group is not a consumer group.'
+    const message = group === undefined ? `Group ${groupId} not found.` : 'The group is not a consumer group.'
     return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, message)
   })
   return result instanceof GroupError ? consumerGroupDescribeError(groupId, result) : result

@@ -38,6 +38,7 @@ test('a partition moves only after its owner has revoked it, and the epoch rises
     ['consumer'],
   )
   assert.equal(errorName((await rig.describe()).errorCode), 'GROUP_ID_NOT_FOUND')
+  assert.equal((await rig.coordinator.describeConsumerGroup('other')).errorMessage, 'Group other not found.')
 })
 
 test('heartbeats decide against pending writes, and are answered after the commit', async () => {
