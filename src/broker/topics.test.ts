@@ -219,3 +219,19 @@ test('topics are described in pages', async (t) => {
   )
   assert.equal(second.nextCursor, null)
 })
+
+test("a throttle rate is described only while it is set, except to Chronik's own tools", async (t) => {
+  const rig = await openBrokerRigForTest(t)
+  const [tool, own] = [await rig.connect(), await rig.connect('PLAINTEXT', 'chronik-cli')]
+  const broker = { resourceType: 4, resourceName: '1' }
+  const ratesFor = async (client: typeof tool) => {
+    const { results } = await client.send(APIS.DescribeConfigs, 4, {
+      resources: [{ ...broker, configurationKeys: null }],
+    })
+    return results[0]!.configs.filter(({ name }) => name.endsWith('.throttled.rate')).map(({ value }) => value)
+  }
+  assert.deepEqual([await ratesFor(tool), (await ratesFor(own)).length], [[], 2])
+  const configs = [{ name: 'leader.replication.throttled.rate', configOperation: 0, value: '2000' }]
+  await tool.send(APIS.IncrementalAlterConfigs, 1, { resources: [{ ...broker, configs }], validateOnly: false })
+  assert.deepEqual(await ratesFor(tool), ['2000'])
+})

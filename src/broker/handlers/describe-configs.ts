@@ -27,6 +27,9 @@ type Asked = Request['resources'][number]
 type Result = Response['results'][number]
 
 const BROKER_ID = 'broker.id'
+const THROTTLE_RATES = new Set(['leader.replication.throttled.rate', 'follower.replication.throttled.rate'])
+/** The client ids of the command line and the HTTP API begin with this. */
+const OWN_CLIENT_PREFIX = 'chronik'
 
 interface Refusal {
   readonly error: ErrorCode
@@ -44,6 +47,7 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'DescribeConfigs describes topics, groups, the responding broker (by its id) and the cluster-wide defaults (by an empty ' +
     'name), with synonyms and documentation. `broker.id` is reported with the value of `node.id`. ' +
+    'As in Kafka, the rates of the replication throttles are listed only while they are set. ' +
     'Its only logger is `root`. Client metrics have no configs.'
 
   handle(context: RequestContext, request: Request): Response {
@@ -59,7 +63,11 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
         const found = this.#find(resource)
         if ('error' in found) return refused(resource, found)
         const { resourceType, resourceName, configurationKeys: keys } = resource
-        const describe = (names?: readonly string[]) => found.describe(names).map((config) => entryOf(request, config))
+        const describe = (names?: readonly string[]) =>
+          found
+            .describe(names)
+            .filter((config) => isListed(context, config))
+            .map((config) => entryOf(request, config))
         const configs =
           keys !== null && keys.length > 0
             ? describe(keys)
@@ -119,6 +127,16 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
       message: `Broker ${id} was requested, but this is broker ${cluster.nodeId}; send the request to that broker.`,
     }
   }
+}
+
+/**
+ * Kafka lists a throttle rate only while it is set, so its tools take the entry for a throttle. Chronik's own tools list every config
+ * with its default.
+ */
+function isListed({ clientId }: RequestContext, { name, source }: DescribedConfig): boolean {
+  return (
+    !THROTTLE_RATES.has(name) || source !== ConfigSource.default || clientId?.startsWith(OWN_CLIENT_PREFIX) === true
+  )
 }
 
 /** Kafka also reports `node.id` by its older name, which tools read. */
