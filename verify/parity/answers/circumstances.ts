@@ -77,3 +77,15 @@ export function followsUnknownPartition(d: Observed): boolean {
   const from = d.state.unknownFrom.get(sequenceKey(batch, d.state.topicOf(d.inKafka)!, partitionOf(d)))
   return from !== undefined && from < batch.producer!.baseSequence
 }
+
+/** Whether an acknowledged batch has this batch's sequences, but other records. */
+export function reusesSequences(d: Observed): boolean {
+  const batch = batchOf(d)
+  const earlier = d.state.acknowledged.get(sequenceKey(batch, d.state.topicOf(d.inKafka)!, partitionOf(d))) ?? []
+  return earlier.some(
+    ({ producer, entries }) =>
+      producer!.baseSequence === batch.producer!.baseSequence &&
+      entries.length === batch.entries.length &&
+      JSON.stringify(entries) !== JSON.stringify(batch.entries),
+  )
+}

@@ -24,6 +24,7 @@ import {
   stopsInOldRecords,
   continuesSequence,
   followsUnknownPartition,
+  reusesSequences,
 } from './circumstances.ts'
 import type { Fields } from './compare.ts'
 
@@ -62,6 +63,13 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: ({ asked }) => asked['intent'] === 'late retry',
     what: 'A retry after five later batches gets `DUPLICATE_SEQUENCE_NUMBER`, not `OUT_OF_ORDER_SEQUENCE_NUMBER`.',
     why: "The batch is in the log. After Kafka's error, a client may write it again in a new epoch.",
+  },
+  {
+    apis: ['Produce'],
+    line: 'errorCode is REQUEST_TIMED_OUT, in Kafka OUT_OF_ORDER_SEQUENCE_NUMBER',
+    when: (d) => d.asked['intent'] === 'late retry' && logStartOf(d) > 0,
+    what: 'Such a retry gets `REQUEST_TIMED_OUT` if the stored records have been deleted.',
+    why: 'Nothing proves that it is the same batch, or that it is not.',
   },
   {
     apis: ['Produce'],
@@ -113,6 +121,13 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
       isRetry(d) && batchOf(d).transactional === true && batchOf(d).transaction! < d.state.transactional.transactions,
     what: 'A batch that repeats the sequences of an earlier transaction is refused. Kafka acknowledges it as a duplicate.',
     why: 'kafkajs reuses sequences after a failed send, so new records would be acknowledged and dropped.',
+  },
+  {
+    apis: ['Produce'],
+    line: 'errorCode is OUT_OF_ORDER_SEQUENCE_NUMBER, in Kafka NONE',
+    when: reusesSequences,
+    what: 'A batch with the sequences of a stored batch, but other records, is refused. Kafka acknowledges it as a duplicate.',
+    why: 'Its records would be acknowledged and dropped.',
   },
   {
     apis: ['Produce'],

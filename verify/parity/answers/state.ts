@@ -84,6 +84,8 @@ export class SequenceState {
   readonly transactional = new Producer()
   /** By `sequenceKey`: the lowest sequence that was refused because its topic or partition was unknown. */
   readonly unknownFrom = new Map<string, number>()
+  /** By `sequenceKey`: the batches that were acknowledged. */
+  readonly acknowledged = new Map<string, BatchPlan[]>()
   /** The version of the transaction protocol (KIP-890), or 0 in a sequence without transactions. */
   readonly transactionVersion: number
   /** Whether topics may use `LogAppendTime`. */
