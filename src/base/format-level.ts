@@ -107,16 +107,13 @@ export const FeatureLevel = {
   JOB_RULES: 24,
   /** A topic may record the former sources of its copies, whose Deny ACLs still cover it. */
   FORMER_SOURCES: 24,
-  /** A job's id may stay unique until the job has finished. */
+  /** A job's id may stay unique until the job has finished. A queue's share state and dead letters bound the offsets of failed jobs. */
   UNIQUE_JOBS: 25,
   /** A queue may limit the rate and the concurrency of its jobs across partitions. */
   QUEUE_LIMITS: 25,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
-  min: FeatureLevel.FIRST,
-  max: FeatureLevel.UNIQUE_JOBS,
-}
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.UNIQUE_JOBS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

@@ -1,6 +1,7 @@
 // Finds a job's state by its id, as one group sees it (decision 0171). It looks where a job can be, in the order in which one moves: the
 // schedule topic, the queue's topic, and the dead letters. Throws QueueError, or an error of the client.
 
+import { EARLIER_FAILURES_HEADER, parseEarlierFailures } from '../base/features/queue-terms.ts'
 import { scheduleTopicOf } from '../base/features/schedule-terms.ts'
 import { isJobUnfinished, type UnfinishedProgress } from '../base/features/unique-job-terms.ts'
 import { describeJob, findScheduledJobs } from '../client/admin/jobs.ts'
@@ -18,7 +19,8 @@ import { dataRecordsIn, type LogRecord } from '../records/read.ts'
 import { needingAcls } from './errors.ts'
 import { deadLetterTopicIn, groupProgressOf, type QueueOfGroup } from './job-counts.ts'
 import { utf8TextOf } from './job-data.ts'
-import { jobIdOfRecord, jobIdOfSchedule } from './job-record.ts'
+import { jobIdOfRecord, jobIdOfSchedule, textHeadersOf } from './job-record.ts'
+import { LostFailures } from './lost-failures.ts'
 import type { JobStateOfId } from './types.ts'
 
 type StoredJob = LogRecord & { readonly partition: number }
@@ -43,15 +45,16 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   // A group stores only that a job has finished. Its dead letters tell how.
   const partitions = await groupProgressOf(of)
   const letters = await deadLetterTopicIn(cluster, partitions)
-  const failed = new Set<number>()
+  const lost = new LostFailures()
   const scan = async (): Promise<'failed' | 'unknown' | undefined> => {
     let redrives: RedriveProgress | undefined
-    for await (const { origin, partition, offset, timestampMs } of deadLettersOf(of, letters)) {
+    for await (const { origin, partition, offset, timestampMs, headers } of deadLettersOf(of, letters)) {
       if (job === undefined ? isLetterOfId(origin, id) : isLetterOf(job, origin, timestampMs)) {
         redrives ??= (await openDeadLetters(cluster, groupId, letters!)).progress
         if (redrives.skipDone(partition, offset) === offset) return 'failed'
       }
-      if (origin.partition === job?.partition) failed.add(origin.offset)
+      if (origin.partition === job?.partition)
+        lost.noteLetter(origin.offset, parseEarlierFailures(textHeadersOf(headers)[EARLIER_FAILURES_HEADER] ?? ''))
     }
     // The job was retried, as a record that has another id or was not found.
     return redrives && 'unknown'
@@ -61,7 +64,7 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   const own = partitions.find(({ partitionIndex }) => partitionIndex === job?.partition)
   if (progress !== 'finished' || own === undefined || job!.offset < own.skippedBelow) return 'unknown'
   // If a failure has no dead letter, it may be this job's.
-  return failed.size < own.archived ? 'unknown' : 'completed'
+  return job!.offset < lost.below(own) ? 'unknown' : 'completed'
 }
 
 const isLetterOfId = (origin: DeadLetterOrigin, id: string): boolean =>

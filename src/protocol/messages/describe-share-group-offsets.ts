@@ -32,6 +32,8 @@ const responsePartition = struct([
   field('shareState', copiedShareState, { tag: 10_008 }),
   // The offset after the group's last failed record of which no dead letter has a copy.
   field('uncopiedBelow', int64Clamped, { tag: 10_009, default: 0 }),
+  // All records that count as `archived` are below this offset. 0 if that is not known.
+  field('failedBelow', int64Clamped, { tag: 10_010, default: 0 }),
 ])
 
 const responseTopic = struct([

@@ -87,6 +87,13 @@ const sharePartition = {
 pin(describeShareGroupOffsets.response, 1, {
   groups: [{ groupId: 'g', errorCode: 0, topics: [{ topicName: 't', topicId, partitions: [sharePartition] }] }],
 })
+const withFailures = [{ topicName: 't', topicId, partitions: [{ ...sharePartition, failedBelow: 12 }] }]
+pin(
+  describeShareGroupOffsets.response,
+  1,
+  { groups: [{ groupId: 'g', errorCode: 0, topics: withFailures }] },
+  ' with failures',
+)
 
 pin(describeSchedulesApi.request, 0, {
   topic: 't',

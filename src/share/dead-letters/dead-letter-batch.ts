@@ -1,6 +1,11 @@
 // Builds a record batch of dead letters as Kafka 4.4 defines them: headers that say where the record was and why it failed, and, if the
 // group asks for it, the record's key and value. Those of a queue also have the record's headers.
 
+import {
+  EARLIER_FAILURES_HEADER,
+  type EarlierFailures,
+  formatEarlierFailures,
+} from '../../base/features/queue-terms.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../../records/build.ts'
@@ -15,6 +20,8 @@ export interface DeadLetterRequest {
   readonly source: ShareSourceReplica
   /** Ascending; at least one. */
   readonly ranges: readonly DeliveryRange[]
+  /** For the first dead letter. Without it, none gets that header. */
+  readonly earlier: EarlierFailures | undefined
   readonly copiesRecords: boolean
   readonly copiesHeaders: boolean
   /** The maximum batch size. A record that exceeds it on its own gets a dead letter without its key and value. */
@@ -90,23 +97,30 @@ function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content
   const fits = (letter: RecordToAppend): boolean => builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
   const uncopied: number[] = []
   let lastOffset = -1
+  let { earlier } = request
   ranges: for (const range of request.ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
       const { key, value, headers = [] } = contents.get(offset) ?? NO_CONTENT
-      const bare = { ...NO_CONTENT, timestampMs: request.nowMs, headers: headersOf(request, range, offset) }
+      const bare = { ...NO_CONTENT, timestampMs: request.nowMs, headers: headersOf(request, range, offset, earlier) }
       const letter = { ...bare, key, value, headers: [...headers, ...bare.headers] }
       const isFull = offset >= below || builder.bytes >= BATCH_BYTES_TARGET || !fits(letter)
       if (isFull && builder.count > 0) break ranges
       if (request.copiesRecords && !(contents.has(offset) && fits(letter))) uncopied.push(offset)
       builder.append(fits(letter) ? letter : bare)
       lastOffset = offset
+      earlier &&= { count: earlier.count + 1, below: Math.max(earlier.below, offset + 1) }
     }
   }
   return { batch: builder.build(), lastOffset, uncopied }
 }
 
 /** Header names and default messages match Kafka's, because consumers of dead letters match on them. */
-function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRange, offset: number) {
+function headersOf(
+  { id, source }: DeadLetterRequest,
+  { delivery }: DeliveryRange,
+  offset: number,
+  earlier?: EarlierFailures,
+) {
   const headers = {
     '__dlq.errors.topic': source.topic,
     '__dlq.errors.partition': id.partition,
@@ -114,6 +128,7 @@ function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRang
     '__dlq.errors.group': id.groupId,
     '__dlq.errors.delivery.count': delivery.count,
     '__dlq.errors.message': delivery.error || defaultJobError(delivery.isRejected),
+    ...(earlier && { [EARLIER_FAILURES_HEADER]: formatEarlierFailures(earlier) }),
   }
   return Object.entries(headers).map(([key, value]) => ({ key: utf8.encode(key), value: utf8.encode(String(value)) }))
 }

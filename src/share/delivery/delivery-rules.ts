@@ -5,6 +5,7 @@ import type { ShareConfigs } from '../../base/config/queue-configs.ts'
 import { InternPool } from '../../base/collections/intern-pool.ts'
 import { JOB_BACKOFF_MS_MAX, type JobBackoff, parseBackoff } from '../../base/features/queue-terms.ts'
 import { backoffMs } from '../../env/retry.ts'
+import type { ShareCluster } from '../ports.ts'
 
 export interface ShareDeliveryConfig {
   readonly lockMs: number
@@ -21,6 +22,8 @@ export interface ShareDeliveryConfig {
   readonly isQueue: boolean
   /** Whether the state may have the formats of `FeatureLevel.QUEUES`. */
   readonly hasQueueFormats: boolean
+  /** Whether the state and the dead letters bound the offsets of failed records. */
+  readonly boundsFailures: boolean
 }
 
 /** The options of a job or a worker. Equal ones are usually the same object. */
@@ -66,7 +69,10 @@ export function combineRetryOptions(job: RetryOptions | undefined, worker: Retry
   return job === undefined ? worker : retryOptionsOf(job.attempts || worker.attempts, job.backoff || worker.backoff)
 }
 
-export function deliveryRulesOf(configs: ShareConfigs, hasQueueFormats: boolean): ShareDeliveryConfig {
+export function deliveryRulesOf(
+  configs: ShareConfigs,
+  cluster: Pick<ShareCluster, 'hasQueueFormats' | 'hasQueueLimits'>,
+): ShareDeliveryConfig {
   return {
     lockMs: configs['share.record.lock.duration.ms'],
     attempts: configs.attempts ?? 0,
@@ -77,7 +83,9 @@ export function deliveryRulesOf(configs: ShareConfigs, hasQueueFormats: boolean)
     backoffMs: configs['chronik.share.retry.backoff.ms'],
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
     isQueue: configs.queue !== undefined,
-    hasQueueFormats,
+    hasQueueFormats: cluster.hasQueueFormats(),
+    // It came with the feature level of the limits.
+    boundsFailures: configs.queue !== undefined && cluster.hasQueueLimits(),
   }
 }
 

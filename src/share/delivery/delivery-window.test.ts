@@ -22,6 +22,7 @@ const RULES: ShareDeliveryConfig = {
   attempts: 0,
   isQueue: false,
   hasQueueFormats: true,
+  boundsFailures: false,
   deliveryLimit: 5,
   locksMax: 100,
   mayRenew: true,
@@ -269,4 +270,13 @@ test('inherited locks keep their holder, lose to a stored outcome, and cost no a
   acknowledge(window, [1, 1, RENEW])
   window.tick(at(1000))
   assert.equal(text(acquire(window, 4)), '0-0#1 1-1#2')
+})
+
+test('failures from before the bound on them get one that is above all delivered records', () => {
+  const now = { monotonicMs: 0, wallMs: 0 }
+  const totals = { ...NO_DELIVERY_TOTALS, archived: 2 }
+  const window = new DeliveryWindow(packed({ ...EMPTY, startOffset: 7, totals }), RULES, now)
+  assert.deepEqual([window.earlierFailures, window.takeUpdate().totals], [undefined, totals])
+  window.changeRules({ ...RULES, boundsFailures: true }, now)
+  assert.deepEqual(window.earlierFailures, { count: 2, below: 7 })
 })

@@ -10,6 +10,7 @@
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 
 import { assert } from '../../base/assert.ts'
+import type { EarlierFailures } from '../../base/features/queue-terms.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'
 import {
@@ -81,6 +82,7 @@ export class DeliveryWindow {
     this.#waiting = waiting
     this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = { ...stored.totals }
+    this.#boundEarlierFailures()
     this.tick(now)
   }
 
@@ -105,6 +107,11 @@ export class DeliveryWindow {
   /** True if no new record is delivered because too many wait for a retry. */
   get isFullOfRetries(): boolean {
     return this.#load >= this.rules.locksMax && this.#ranges.unfinishedCount < this.rules.locksMax
+  }
+
+  /** For the next dead letter. */
+  get earlierFailures(): EarlierFailures | undefined {
+    return this.rules.boundsFailures ? { count: this.#totals.archived, below: this.#totals.failedBelow } : undefined
   }
 
   /** Whether `takeUpdate` has something new. */
@@ -311,6 +318,7 @@ export class DeliveryWindow {
       this.#waiting = this.#waiting.map((batch) => dueAfter(batch, batch.retryAtMs - nowMs, rules, nowMs))
     }
     this.rules = rules
+    this.#boundEarlierFailures()
     this.tick(now)
   }
 
@@ -432,7 +440,16 @@ export class DeliveryWindow {
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }
 
+  /** Failures from before `boundsFailures` can be anywhere among the delivered records. */
+  #boundEarlierFailures(): void {
+    if (this.rules.boundsFailures && this.#totals.archived > 0)
+      this.#totals.failedBelow ||= this.#ranges.all.at(-1)!.firstOffset
+  }
+
   #archived(part: DeliveryRange): RecordDelivery {
+    // A stored bound must stay true, whatever the rules are now.
+    if (this.rules.boundsFailures || this.#totals.failedBelow > 0)
+      this.#totals.failedBelow = Math.max(this.#totals.failedBelow, part.lastOffset + 1)
     this.#totals.archived += spanSize(part)
     return this.#record(part, { ...SKIPPED, count: part.delivery.count })
   }

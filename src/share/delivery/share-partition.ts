@@ -40,7 +40,7 @@ import { ShareStateWriter } from './state-writer.ts'
 
 /** The dependencies shared by all share partitions of a node. */
 export interface SharePartitionContext extends DeliverableRecordsContext, Pick<ShareStateLoadOptions, 'awaitHandOver'> {
-  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'source'>
+  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'hasQueueLimits' | 'source'>
   readonly client: Pick<ShareStateClient, 'send'>
   readonly deadLetters: DeadLetterTopics
   readonly gates: Pick<LimitGates, 'open'>
@@ -342,7 +342,7 @@ export class SharePartition {
   }
 
   get #rules(): ShareDeliveryConfig {
-    return deliveryRulesOf(this.#configs, this.#context.cluster.hasQueueFormats())
+    return deliveryRulesOf(this.#configs, this.#context.cluster)
   }
 
   #now(): MonotonicAndWallTime {

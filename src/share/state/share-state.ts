@@ -51,6 +51,8 @@ export interface DeliveryTotals {
   readonly skippedBelow: number
   /** The offset after the last failed record of which no dead letter has a copy. */
   readonly uncopiedBelow: number
+  /** All archived records are below this offset. 0 unless the topic has been a queue at feature level 25. */
+  readonly failedBelow: number
 }
 
 export const NO_DELIVERY_TOTALS: DeliveryTotals = {
@@ -59,6 +61,7 @@ export const NO_DELIVERY_TOTALS: DeliveryTotals = {
   deadLettered: 0,
   skippedBelow: 0,
   uncopiedBelow: 0,
+  failedBelow: 0,
 }
 
 export interface DeliveryProgress {
@@ -117,6 +120,7 @@ export function mergeTotals(a: DeliveryTotals, b: DeliveryTotals): DeliveryTotal
     deadLettered: Math.max(a.deadLettered, b.deadLettered),
     skippedBelow: Math.max(a.skippedBelow, b.skippedBelow),
     uncopiedBelow: Math.max(a.uncopiedBelow, b.uncopiedBelow),
+    failedBelow: Math.max(a.failedBelow, b.failedBelow),
   }
 }
 

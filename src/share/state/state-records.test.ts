@@ -27,7 +27,7 @@ const update = {
   startOffset: 10,
   deliveryCompleteCount: 3,
   stateBatches: [batch(10, 11, 0, 1_700_000_060_000), batch(12, 13, 2), batch(14, 14, 3), batch(20, 20, 4)],
-  totals: { redelivered: 9, archived: 2, deadLettered: 1, skippedBelow: 0, uncopiedBelow: 0 },
+  totals: { redelivered: 9, archived: 2, deadLettered: 1, skippedBelow: 0, uncopiedBelow: 0, failedBelow: 0 },
   locks: [],
 }
 const times = { createTimestamp: 1_700_000_000_000, writeTimestamp: 1_700_000_001_000 }
@@ -114,6 +114,11 @@ test('the ledger of feature level 25 is unchanged', () => {
   ]
   checkRecords('share-limits', records, true)
   assert.deepEqual(decodeLedger(ledger), stored)
+})
+
+test('the bound on failures of feature level 25 is unchanged', () => {
+  const value = { ...update, totals: { ...update.totals, failedBelow: 8 } }
+  checkRecords('share-failures', [{ id, type: 'update', value }], true)
 })
 
 test('a copied state keeps its format, ends with the copied log, and owes no dead letter', () => {

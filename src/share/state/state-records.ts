@@ -40,6 +40,7 @@ export const deliveryTotalsSchema = struct([
   field('deadLettered', int64),
   field('skippedBelow', int64, { tag: 0 }),
   field('uncopiedBelow', int64, { tag: 1 }),
+  field('failedBelow', int64, { tag: 2 }),
 ])
 
 const keyFormat = defineVersionedRecord({

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
-import { deleteTopic } from '../../../src/client/admin/topics.ts'
+import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { UnrecoverableError } from '../../../src/queue/errors.ts'
 import { ABANDONED_AFTER_MS } from '../../../src/queue/group-watch.ts'
 import { FINISHED_JOBS_SEARCHED_MAX } from '../../../src/queue/job-state.ts'
@@ -223,6 +223,30 @@ test("a job with an id can have the queue's size, and BullMQ's further states co
   assert.deepEqual(await app.settle(queue.getJobCounts('waiting', 'paused')), { waiting: 1, paused: 0 })
   await configure({ 'max.message.bytes': null })
   await assert.rejects(add(data, { jobId: 'b' }), { code: 'refused', message: /both large-scheduled and large$/ })
+  await app.settle(queue.close())
+})
+
+test('a job that is newer than the failures without a dead letter is completed, also after further failures and a restart', async () => {
+  const { app, queue, add } = await open('expired')
+  const ids: string[] = []
+  const states = async () => (await app.settle(Promise.all(ids.map((id) => queue.getJobState(id))))).join(' ')
+  const handler = ({ data }: Job) => (data === 'bad' ? Promise.reject(new UnrecoverableError('bad')) : undefined)
+  const run = async (jobs: string[], options = {}): Promise<void> => {
+    for (const data of jobs) ids.push((await add(data)).id)
+    const worker = app.worker('expired', handler, options)
+    await app.until(/^(completed|dead)/, jobs.length)
+    await app.settle(worker.close())
+    await app.cluster.pass(500)
+  }
+  await run(['bad', 'good'])
+  await app.settle(deleteRecordsBefore(app.admin, [{ topic: 'dlq.expired', partition: 0, offset: 1 }]))
+  assert.equal(await states(), 'unknown completed')
+  await run(['bad', 'bad', 'good'], { concurrency: 3 })
+  await app.cluster.stop(1)
+  await app.cluster.boot(1)
+  assert.equal(await states(), 'unknown completed failed failed completed')
+  await run(['bad', 'good'], { deadLetterTopic: null })
+  assert.match(await states(), / unknown unknown completed$/)
   await app.settle(queue.close())
 })
 
