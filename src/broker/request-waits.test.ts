@@ -75,6 +75,20 @@ test('a partition that does not open delays only the first request', async (t) =
   assert.deepEqual(await write(batches()), ['NONE', 'NONE'])
 })
 
+test('DescribeTopicPartitions waits for the first leader of a new partition', async (t) => {
+  const { time, rig, client } = await start(t)
+  const disk = Promise.withResolvers<void>()
+  rig.host.opening = disk.promise
+  await rig.controller.autoCreateTopics(['new'])
+  const expedite = t.mock.method(rig.host, 'expediteElection')
+  const described = client.send(APIS.DescribeTopicPartitions, 0, { topics: [{ name: 'new' }], cursor: null })
+  await eventually(() => expedite.mock.callCount() > 0)
+  disk.resolve()
+  await rig.broker.partitions.whenOpen(['new'])
+  await time.advance(10)
+  assert.equal((await described).topics[0]!.partitions[0]!.leaderId, 1)
+})
+
 test('a batch that is rejected while its partition opens is not overtaken', async (t) => {
   const { time, rig, client, write } = await start(t)
   const disk = Promise.withResolvers<void>()

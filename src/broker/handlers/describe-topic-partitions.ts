@@ -12,6 +12,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { describePartition } from './topic-description.ts'
+import { waitForElections, watchPendingElections } from './wait-for-elections.ts'
 
 type Request = RequestOf<typeof describeTopicPartitions>
 type Response = ResponseInputOf<typeof describeTopicPartitions>
@@ -23,9 +24,16 @@ const PARTITIONS_MAX = 2000
 export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'A DescribeTopicPartitions response has 1 to 2000 partitions and a cursor for the next page. Eligible leader ' +
-    'replicas (ELR) are not used.'
+    'replicas (ELR) are not used. Like Metadata, it waits briefly for a leader that is being elected.'
 
-  handle(context: RequestContext, request: Request): Response {
+  handle(context: RequestContext, request: Request): Response | Promise<Response> {
+    const now = this.#describe(context, request)
+    const elected = watchPendingElections(this.services, now.topics)
+    if (elected === undefined) return now
+    return waitForElections(this.services, context, elected).then(() => this.#describe(context, request))
+  }
+
+  #describe(context: RequestContext, request: Request): Response {
     const { cursor } = request
     const all = request.topics.length === 0
     const asked = this.#names(request)

@@ -1,4 +1,4 @@
-// Delays a Metadata response while a leader is being elected, provided that the election can succeed. Clients request metadata as
+// Delays a topic's description while a leader is being elected, provided that the election can succeed. Clients request metadata as
 // soon as a leader dies, and if told that there is none they back off for 100 ms or more, far longer than an election takes.
 
 import type { NodeId } from '../../base/brand.ts'
