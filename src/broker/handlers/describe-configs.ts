@@ -27,7 +27,10 @@ type Asked = Request['resources'][number]
 type Result = Response['results'][number]
 
 const BROKER_ID = 'broker.id'
-const THROTTLE_RATES = new Set(['leader.replication.throttled.rate', 'follower.replication.throttled.rate'])
+const THROTTLE_RATES: ReadonlySet<string> = new Set([
+  'leader.replication.throttled.rate',
+  'follower.replication.throttled.rate',
+])
 /** The client ids of the command line and the HTTP API begin with this. */
 const OWN_CLIENT_PREFIX = 'chronik'
 
