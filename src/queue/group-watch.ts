@@ -65,7 +65,8 @@ export class GroupWatch {
     if (other !== undefined)
       return `group ${other} reads it, but the Queue's group ${group} does not, so ${CONSEQUENCE}. ${advice}`
     if (!this.#holdsIds || !(await this.#hasOldJob(progress)) || (await this.#hasMembers())) return undefined
-    return `the Queue's group ${group} has had a job for ${ABANDONED_AFTER_MS / 60_000} minutes and has no worker, so ${CONSEQUENCE}. ${advice}`
+    const minutes = ABANDONED_AFTER_MS / 60_000
+    return `the Queue's group ${group} has had a job for ${minutes} minutes and has no worker, so ${CONSEQUENCE}. ${advice}`
   }
 
   /** Among the groups that this client may describe. */
