@@ -1,5 +1,5 @@
-// host.ts CHECKOUT: runs the nodes of one cluster after another for java/Host.java, so that a new cluster costs no start of Node.
-// It reads a line `[verb, argument]`, and answers with a line `{ notes, error }`.
+// host.ts CHECKOUT KAFKA_VERSION: runs the nodes of one cluster after another for java/Host.java, so that a new cluster costs no
+// start of Node. It reads a line `[verb, argument]`, and answers with a line `{ notes, error }`.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
@@ -16,8 +16,10 @@ interface HostedNode extends Required<Pick<serverOptions.ChronikOptions, 'nodeId
   readonly config: Readonly<Record<string, string>>
 }
 
+const [checkout = '', kafkaVersion] = process.argv.slice(2)
 const DEFAULTS = {
-  // As in Kafka.
+  // As in Kafka, which had no assignment interval before 4.3.
+  ...(kafkaVersion === '4.0.2' && { 'group.consumer.assignment.interval.ms': '0' }),
   'default.replication.factor': '1',
   'leader.imbalance.check.interval.seconds': '300',
   'chronik.health.demotion.enable': 'false',
@@ -34,7 +36,7 @@ const START_MS_MAX = 30_000
 const STOP_MS_MAX = 8_000
 
 enableCompileCache(cachePath('kafka-suite-code'))
-const sourceOf = (file: string): string => path.join(process.argv[2]!, 'src/server', file)
+const sourceOf = (file: string): string => path.join(checkout, 'src/server', file)
 const { Chronik } = (await import(sourceOf('chronik.ts'))) as typeof server
 const { checkOptions, OptionsError } = (await import(sourceOf('options.ts'))) as typeof serverOptions
 

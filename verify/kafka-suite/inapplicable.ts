@@ -5,7 +5,7 @@ import { matcherOf } from './test-names.ts'
 export const RULES = {
   internals: "it uses a broker's Java objects, metrics or files for what no request offers",
   plugin: 'it loads a Java class of its own into the broker',
-  'older-kafka': 'it needs a lower feature level, or a preview of a protocol that Kafka 4.4 has dropped',
+  'older-kafka': 'it needs a lower feature level, or something that Kafka 4.4 has dropped',
   'no-node': 'it passes or fails without a request to any broker',
   disabled: 'it skips itself',
 } as const

@@ -34,8 +34,13 @@ class Jvm {
   readonly #removeFiles = (): void => rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 })
 
   constructor(release: Release, { system, checkout, logFile, clientLogLevel }: LaneOptions) {
-    const host = system === 'kafka' ? [] : [process.execPath, path.join(import.meta.dirname, 'host.ts'), checkout]
-    const properties = [`java.io.tmpdir=${this.#directory}`, `org.slf4j.simpleLogger.defaultLogLevel=${clientLogLevel}`]
+    const host = system === 'kafka' ? [] : [process.execPath, path.join(import.meta.dirname, 'host.ts'), checkout, release.version]
+    const properties = [
+      `java.io.tmpdir=${this.#directory}`,
+      `org.slf4j.simpleLogger.defaultLogLevel=${clientLogLevel}`,
+      // Otherwise each TLS handshake also computes a key that it does not use.
+      'jdk.tls.namedGroups=x25519',
+    ]
     const java = ['java', ...JVM_OPTIONS, ...properties.map((one) => `-D${one}`), '-cp', release.classPath(system)]
     const inNetwork = ['--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
     this.release = release

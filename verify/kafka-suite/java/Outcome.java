@@ -10,8 +10,6 @@ import org.opentest4j.AssertionFailedError;
 final class Outcome {
     private static final int DIFFERENCES_MAX = 8;
     private static final Pattern ERROR_MESSAGE_FIELD = Pattern.compile("(\\w*[eE]rrorMessage)=(null|'.*?')(?=, \\w+=|\\))");
-    /** Methods that catch a failed comparison and try again, or would repeat it for each record. */
-    private static final String CATCHING_METHODS = "(?i)retry.*|wait(For|Until).*|tryUntil.*|assertThrows|(send|consume).*Records.*";
     private static volatile Outcome current = new Outcome();
 
     final long startedMs = System.currentTimeMillis();
@@ -68,7 +66,7 @@ final class Outcome {
             notes.add("wording " + linesOf(error) + (expected.equals(actual) ? "" : " " + error.getMessage()));
             return true;
         }
-        if (Stream.of(error.getStackTrace()).anyMatch(frame -> frame.getMethodName().matches(CATCHING_METHODS))) return false;
+        if (Retries.isInsideOne()) return false;
         differences.putIfAbsent(linesOf(error), differingFields(expected, actual).orElse(error.getMessage()));
         return true;
     }

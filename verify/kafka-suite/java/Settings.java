@@ -33,6 +33,8 @@ final class Settings {
             if (isPlugin || name.equals(AUTHORIZER) && !value.isEmpty() && !AUTHORIZERS.containsKey(value))
                 throw Outcome.inapplicable("plugin", name);
         });
+        if ("false".equals(settings.get("group.coordinator.new.enable")))
+            throw Outcome.inapplicable("older-kafka", "the group coordinator that Kafka 4.1 has removed");
         return settings;
     }
 
