@@ -38,7 +38,11 @@ const libraries = {
   connect: [...['kafka-clients', 'connect-runtime', 'connect-file'].map((name) => kafka(name, '4.3.1')), ...LOG4J],
   mirror: [...['kafka-clients', 'connect-runtime', 'connect-mirror'].map((name) => kafka(name, '4.3.0')), ...LOG4J],
   'oldest-kafka': [kafka('kafka_2.13', '2.8.2'), 'org.slf4j:slf4j-simple:1.7.30'],
-  'kafka-tests-4.4.0': [...kafkaTests('4.4.0', 'test-fixtures', '14.5'), kafka('kafka-server', '4.4.0:test-fixtures')],
+  'kafka-tests-4.4.0': [
+    ...kafkaTests('4.4.0', 'test-fixtures', '14.5'),
+    ...['kafka-server', 'kafka-group-coordinator'].map((name) => kafka(name, '4.4.0:test-fixtures')),
+    'no.nav.security:mock-oauth2-server:2.2.1',
+  ],
   'kafka-tests-4.0.2': kafkaTests('4.0.2', 'test', '10.2'),
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),

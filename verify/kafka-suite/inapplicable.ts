@@ -18,6 +18,11 @@ const NAMED: readonly (readonly [rule: keyof typeof RULES, detail: string, patte
     'version 0 of the share APIs',
     '4.0.2:ShareConsumerTest 4.0.2:ShareFetchAcknowledgeRequestTest 4.0.2:ShareGroup*RequestTest',
   ],
+  ['plugin', 'a remote storage manager', 'ListOffsetsRequestWithRemoteStoreTest RemoteTopicCrudTest'],
+  ['plugin', 'its authorizer decides by the type of the request', '*UserScramCredentialsRequestNotAuthorizedTest'],
+  ['internals', 'JMX beans in its own JVM', 'MetricsTest#testJMXFilter'],
+  ['internals', "the broker's checkpoint and segment files", 'LogRecoveryTest ServerShutdownTest#test*CleanShutdown*'],
+  ['internals', "the controller's objects and files", 'KRaftClusterTest#testSnapshotCount KRaftClusterTest#testTimedOutHeartbeats'],
   [
     'plugin',
     'it blocks or watches its own authorizer',

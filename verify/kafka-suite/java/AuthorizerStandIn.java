@@ -22,7 +22,8 @@ record AuthorizerStandIn(Node node) {
         if (!node.hasAuthorizer()) return call.optional(null);
         Object authorizer = StandIn.of(Authorizer.class, (ofAuthorizer, method) -> new AuthorizerStandIn(node).answer(ofAuthorizer));
         if (call.name().equals("authorizer")) return call.optional(authorizer);
-        var wrap = Class.forName("org.apache.kafka.common.internals.Plugin").getMethod("wrapInstance", Object.class, Metrics.class, String.class);
+        var wrap = Class.forName("org.apache.kafka.common.internals.Plugin")
+            .getMethod("wrapInstance", Object.class, Metrics.class, String.class);
         return call.optional(wrap.invoke(null, authorizer, null, "authorizer.class.name"));
     }
 
@@ -53,14 +54,16 @@ record AuthorizerStandIn(Node node) {
     private AclCreateResult create(AclBinding binding) throws IOException {
         var request = new CreateAclsRequestData().setCreations(List.of(CreateAclsRequest.aclCreation(binding)));
         var result = ((CreateAclsResponseData) Wire.ask(node, request, VERSION)).results().get(0);
-        return result.errorCode() == 0 ? AclCreateResult.SUCCESS : new AclCreateResult(Errors.forCode(result.errorCode()).exception(result.errorMessage()));
+        if (result.errorCode() == 0) return AclCreateResult.SUCCESS;
+        return new AclCreateResult(Errors.forCode(result.errorCode()).exception(result.errorMessage()));
     }
 
     private AclDeleteResult delete(AclBindingFilter filter) throws IOException {
         var request = new DeleteAclsRequestData().setFilters(List.of(DeleteAclsRequest.deleteAclsFilter(filter)));
         var result = ((DeleteAclsResponseData) Wire.ask(node, request, VERSION)).filterResults().get(0);
         if (result.errorCode() != 0) return new AclDeleteResult(Errors.forCode(result.errorCode()).exception(result.errorMessage()));
-        return new AclDeleteResult(
-            result.matchingAcls().stream().map(acl -> new AclDeleteResult.AclBindingDeleteResult(DeleteAclsResponse.aclBinding(acl))).toList());
+        return new AclDeleteResult(result.matchingAcls().stream()
+            .map(acl -> new AclDeleteResult.AclBindingDeleteResult(DeleteAclsResponse.aclBinding(acl)))
+            .toList());
     }
 }

@@ -53,6 +53,7 @@ record BrokerStandIn(BrokerServer broker, Cluster cluster, Node node) {
     private Object answerOfBroker(Call call) throws Exception {
         return switch (call.name()) {
             case "boundPort" -> node.port((ListenerName) call.args()[0]);
+            case "brokerId" -> node.id;
             case "config" -> broker.config();
             case "metadataCache" -> broker.metadataCache();
             case "logManager" -> part(call.returnType(), null);
@@ -100,7 +101,8 @@ record BrokerStandIn(BrokerServer broker, Cluster cluster, Node node) {
 
     private MetadataResponsePartition partition(TopicPartition at) throws Exception {
         var topic = cluster.metadata(node).topics().find(at.topic());
-        return topic == null ? null : topic.partitions().stream().filter(one -> one.partitionIndex() == at.partition()).findAny().orElse(null);
+        if (topic == null) return null;
+        return topic.partitions().stream().filter(one -> one.partitionIndex() == at.partition()).findAny().orElse(null);
     }
 
     private Node leader(TopicPartition at) throws Exception {

@@ -8,6 +8,7 @@ import java.util.function.Function;
 import kafka.server.ControllerServer;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.controller.ResultOrError;
+import org.apache.kafka.raft.LeaderAndEpoch;
 
 /** A controller that a test starts does not run. Any Chronik node answers for it. */
 final class ControllerStandIn {
@@ -27,16 +28,21 @@ final class ControllerStandIn {
             case "clusterId" -> cluster.metadata(node).clusterId();
             case "metadataCache" -> MetadataStandIn.of(call.returnType(), cluster, node);
             case "authorizer", "authorizerPlugin" -> AuthorizerStandIn.answer(call, node);
-            default -> StandIn.of(call.returnType(), (ofPart, method) -> answerOfPart(ofPart, cluster));
+            default -> part(call.returnType(), cluster);
         };
     }
 
     private static void start(ControllerServer controller, Cluster cluster) {
         FEATURE_LEVELS.forEach((feature, level) -> {
-            if (controller.bootstrapMetadata().featureLevel(feature) < level) throw Outcome.inapplicable("older-kafka", feature + " below " + level);
+            if (controller.bootstrapMetadata().featureLevel(feature) < level)
+                throw Outcome.inapplicable("older-kafka", feature + " below " + level);
         });
         cluster.startController(controller.config());
         controller.socketServerFirstBoundPortFuture().complete(Node.newPort());
+    }
+
+    static Object part(Class<?> type, Cluster cluster) {
+        return StandIn.of(type, (call, method) -> answerOfPart(call, cluster));
     }
 
     private static Object answerOfPart(Call call, Cluster cluster) throws Exception {
@@ -46,6 +52,9 @@ final class ControllerStandIn {
                 Outcome.current().note("asks a controller");
                 yield cluster.anyNode().ports.values().iterator().next();
             }
+            case "client" -> part(call.returnType(), cluster);
+            // Tests only wait until there is a leader.
+            case "leaderAndEpoch" -> new LeaderAndEpoch(OptionalInt.of(cluster.metadata(cluster.anyNode()).controllerId()), 1);
             case "waitForReadyBrokers" -> completedFuture(null);
             case "findAllTopicIds" -> completedFuture(topicIds(cluster, id -> id));
             case "findTopicIds" -> completedFuture(topicIds(cluster, ResultOrError::of));

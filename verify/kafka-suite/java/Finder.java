@@ -52,11 +52,13 @@ public final class Finder {
     /** Other classes get a cluster only for the methods that ask for one with an annotation. */
     private static boolean startsClusterItself(ClassFile type) {
         return type.getName().endsWith(".QuorumTestHarness")
-            || type.getConstPool().getClassNames().stream().anyMatch(name -> name.matches(".*/(KafkaClusterTestKit|EmbeddedKafkaCluster)"));
+            || type.getConstPool().getClassNames().stream()
+                .anyMatch(name -> name.matches(".*/(KafkaClusterTestKit|EmbeddedKafkaCluster)"));
     }
 
     private static boolean isAnnotated(MethodInfo method, String pattern) {
         var annotations = (AnnotationsAttribute) method.getAttribute(AnnotationsAttribute.visibleTag);
-        return annotations != null && Stream.of(annotations.getAnnotations()).map(Annotation::getTypeName).anyMatch(name -> name.matches(pattern));
+        return annotations != null
+            && Stream.of(annotations.getAnnotations()).map(Annotation::getTypeName).anyMatch(name -> name.matches(pattern));
     }
 }

@@ -4,7 +4,9 @@ import static suite.Call.PROCEED;
 
 import java.security.KeyPair;
 import java.util.*;
+import kafka.raft.KafkaRaftManager;
 import org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredJws;
+import org.apache.kafka.common.test.KafkaClusterTestKit;
 import org.apache.kafka.common.test.api.Type;
 import org.junit.jupiter.api.AssertionFailureBuilder;
 
@@ -23,6 +25,14 @@ public final class Hooks {
         return ControllerStandIn.answer(call);
     }
 
+    public static Object raftManagers(Call call) {
+        KafkaClusterTestKit kit = (KafkaClusterTestKit) call.self();
+        Object manager = ControllerStandIn.part(KafkaRaftManager.class, Cluster.current());
+        Map<Integer, Object> managers = new HashMap<>();
+        for (var servers : List.of(kit.brokers(), kit.controllers())) servers.keySet().forEach(id -> managers.put(id, manager));
+        return managers;
+    }
+
     public static Object skip(Call call) {
         return null;
     }
@@ -31,7 +41,7 @@ public final class Hooks {
         return false;
     }
 
-    /** A test's cases with separate and with combined controllers would be the same on Chronik, so only the first one runs. */
+    /** The order of this set, and so the numbers of a template's cases, would differ between runs. {@link Runner} skips twins anyway. */
     public static Object clusterTypes(Call call) throws Exception {
         var field = call.self().getClass().getDeclaredField("types");
         field.setAccessible(true);
@@ -46,7 +56,8 @@ public final class Hooks {
     public static Object metricsRegistry(Call call) {
         var caller = StackWalker.getInstance().walk(frames -> frames.skip(2).findFirst()).orElseThrow();
         boolean isTest = caller.getClassName().matches(".*Test(Utils|Clients)?(\\$.*)?");
-        if (isTest && !caller.getMethodName().matches("(?i).*(clea[nr]|teardown).*")) throw Outcome.inapplicable("internals", "the registry of metrics");
+        if (isTest && !caller.getMethodName().matches("(?i).*(clea[nr]|teardown).*"))
+            throw Outcome.inapplicable("internals", "the registry of metrics");
         return PROCEED;
     }
 

@@ -11,8 +11,8 @@ public final class Instrumenter {
     private record Hook(String type, String methods, String handler) {}
 
     private static final String SERVER_PARTS = "startup|shutdown|awaitShutdown|isShutdown|brokerState|boundPort|clusterId|socketServer"
-        + "|metadataCache|controller|authorizer.*|.*Manager(s|Opt)?|.*Coordinator|dataPlane.*|brokerTopicStats|credentialProvider|tokenCache"
-        + "|.*Publishers?|controllerApis|metrics|kafkaScheduler|logDirFailureChannel";
+        + "|metadataCache|controller|authorizer.*|.*Manager(s|Opt)?|.*Coordinator|dataPlane.*|brokerTopicStats|credentialProvider"
+        + "|tokenCache|.*Publishers?|controllerApis|metrics|kafkaScheduler|logDirFailureChannel|dynamicConfigHandlers";
     private static final String TEST_KIT = "org.apache.kafka.common.test.";
     private static final Hook CASES = new Hook(TEST_KIT + "api.ClusterConfig", "clusterTypes", "clusterTypes");
     private static final Hook[] HOOKS = {
@@ -38,6 +38,7 @@ public final class Instrumenter {
         new Hook(TEST_KIT + "KafkaClusterTestKit$Builder", "build", "buildCluster"),
         new Hook(TEST_KIT + "KafkaClusterTestKit", "format", "skip"),
         new Hook(TEST_KIT + "KafkaClusterTestKit", "close", "closeCluster"),
+        new Hook(TEST_KIT + "KafkaClusterTestKit", "raftManagers", "raftManagers"),
         new Hook(TEST_KIT + "SslManager", "createSslConfig", "certificates"),
         new Hook(TEST_KIT + "junit.ClusterTestExtensions", "afterEach", "skip"),
         new Hook("org.junit.jupiter.api.AssertionFailureBuilder", "buildAndThrow", "assertionFailed"),
@@ -63,7 +64,7 @@ public final class Instrumenter {
 
     private static void divert(CtMethod method, String handler) throws CannotCompileException {
         String self = Modifier.isStatic(method.getModifiers()) ? "null" : "$0";
-        method.insertBefore("{ Object result = suite.Hooks.%s(new suite.Call(%s, \"%s\", $args, $type));".formatted(handler, self, method.getName())
-            + " if (result != suite.Call.PROCEED) return ($r) result; }");
+        String call = "suite.Hooks.%s(new suite.Call(%s, \"%s\", $args, $type))".formatted(handler, self, method.getName());
+        method.insertBefore("{ Object result = " + call + "; if (result != suite.Call.PROCEED) return ($r) result; }");
     }
 }

@@ -55,7 +55,8 @@ final class Logins {
     /** Returns further options of the listener: the users of PLAIN, which Kafka reads from JAAS. */
     Map<String, Object> acceptSasl(KafkaConfig kafkaConfig) throws Exception {
         if (builder != null) throw Outcome.inapplicable("plugin", BUILDER);
-        List<String> mechanisms = Settings.list(config.getOrDefault(prefix + "sasl.enabled.mechanisms", config.get("sasl.enabled.mechanisms")));
+        List<String> mechanisms =
+            Settings.list(config.getOrDefault(prefix + "sasl.enabled.mechanisms", config.get("sasl.enabled.mechanisms")));
         if (mechanisms.contains("OAUTHBEARER") && config.keySet().stream().noneMatch(name -> name.endsWith("jwks.endpoint.url")))
             config.put(prefix + "sasl.oauthbearer.jwks.endpoint.url", Tokens.jwksUrl());
         if (!mechanisms.contains("PLAIN")) return Map.of();

@@ -29,9 +29,14 @@ final class MetadataStandIn {
 
     private static MetadataImage imageOf(MetadataResponseData response, Cluster cluster) {
         MetadataDelta delta = new MetadataDelta.Builder().setImage(MetadataImage.EMPTY).build();
-        delta.replay(new FeatureLevelRecord().setName("metadata.version").setFeatureLevel(MetadataVersion.latestProduction().featureLevel()));
+        delta.replay(new FeatureLevelRecord()
+            .setName("metadata.version")
+            .setFeatureLevel(MetadataVersion.latestProduction().featureLevel()));
         for (Node node : cluster.nodes()) {
-            var broker = new RegisterBrokerRecord().setBrokerId(node.id).setFenced(response.brokers().find(node.id) == null).setRack(node.rack());
+            var broker = new RegisterBrokerRecord()
+                .setBrokerId(node.id)
+                .setFenced(response.brokers().find(node.id) == null)
+                .setRack(node.rack());
             node.ports.forEach((name, port) ->
                 broker.endPoints().add(new RegisterBrokerRecord.BrokerEndpoint().setName(name).setHost("localhost").setPort(port)));
             delta.replay(broker);

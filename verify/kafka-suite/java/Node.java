@@ -72,7 +72,8 @@ final class Node {
 
     boolean isSecured() {
         return hasAuthorizer()
-            || protocols.entrySet().stream().anyMatch(one -> one.getValue() != SecurityProtocol.PLAINTEXT || Logins.builderOf(settings, one.getKey()) != null);
+            || protocols.values().stream().anyMatch(protocol -> protocol != SecurityProtocol.PLAINTEXT)
+            || protocols.keySet().stream().anyMatch(listener -> Logins.builderOf(settings, listener) != null);
     }
 
     /** Where {@link Wire} connects. */
@@ -92,13 +93,25 @@ final class Node {
             if (entry.getValue() == SecurityProtocol.PLAINTEXT && logins.builder != null) {
                 Gateway gateway = new Gateway(entry.getKey(), port, logins.acceptGateway());
                 gateways.add(gateway);
-                listener.putAll(Map.of("securityProtocol", SecurityProtocol.SASL_PLAINTEXT, "port", gateway.nodePort, "advertisedPort", port));
+                listener.putAll(
+                    Map.of("securityProtocol", SecurityProtocol.SASL_PLAINTEXT, "port", gateway.nodePort, "advertisedPort", port));
             } else if (entry.getValue() == SecurityProtocol.SSL) logins.mapCertificates();
             else if (entry.getValue() != SecurityProtocol.PLAINTEXT) listener.putAll(logins.acceptSasl(kafkaConfig));
+            listener.putAll(advertisedAddress(entry.getKey()));
             listeners.add(listener);
         }
         if (isSecured()) listeners.add(suiteListener(config));
         return Map.of("nodeId", id, "raftPort", raftPort, "listeners", listeners, "config", config, "initialUsers", initialUsers);
+    }
+
+    /** Empty unless the test advertises another address than the listener's. */
+    private Map<String, Object> advertisedAddress(String listener) {
+        for (String advertised : Settings.list(settings.get("advertised.listeners"))) {
+            String[] parts = advertised.split(":(//)?");
+            if (parts[0].equalsIgnoreCase(listener) && !parts[2].equals("0"))
+                return Map.of("advertisedHost", parts[1], "advertisedPort", Integer.parseInt(parts[2]));
+        }
+        return Map.of();
     }
 
     private Map<String, Object> suiteListener(Map<String, String> config) {
@@ -110,7 +123,8 @@ final class Node {
     }
 
     private static Map<String, Object> listener(String name, SecurityProtocol protocol, int port) {
-        return new HashMap<>(Map.of("name", name, "securityProtocol", protocol, "host", "127.0.0.1", "port", port, "advertisedHost", "localhost"));
+        return new HashMap<>(
+            Map.of("name", name, "securityProtocol", protocol, "host", "127.0.0.1", "port", port, "advertisedHost", "localhost"));
     }
 
     void closeGateways() {

@@ -75,7 +75,9 @@ final class Outcome {
     synchronized List<String> verdict(Throwable error) {
         StringBuilder failure = new StringBuilder(differences.isEmpty() ? "" : differences + " ");
         if (whyInapplicable != null)
-            return differences.isEmpty() ? List.of("inapplicable", whyInapplicable) : List.of("failed", failure + "then " + whyInapplicable);
+            return differences.isEmpty()
+                ? List.of("inapplicable", whyInapplicable)
+                : List.of("failed", failure + "then " + whyInapplicable);
         for (Throwable cause = error; cause != null; cause = cause.getCause()) failure.append(cause + " at " + linesOf(cause) + " ");
         if (!failure.isEmpty()) return List.of("failed", failure.toString());
         return hasUsedNode ? List.of("passed", "") : List.of("inapplicable", "no-node: it passes without one");

@@ -11,8 +11,8 @@ import org.junit.platform.launcher.*;
 import org.junit.platform.launcher.core.*;
 
 /**
- * Runner LOG [NODE HOST_SCRIPT CHECKOUT]: runs test classes as lane.ts directs, on Chronik or else on Kafka's own brokers.
- * It reads a line "class method…" for each class, and writes lines whose fields are separated by tabs:
+ * Runner LOG [HOST_COMMAND...]: runs test classes as lane.ts directs, on Chronik or else on Kafka's own brokers.
+ * It reads a line "class method..." for each class, and writes lines whose fields are separated by tabs:
  *
  *   ask TEST                                    and then reads "run" or "skip"
  *   result TEST VERDICT SECONDS NOTES DETAIL
@@ -26,6 +26,7 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
 
     private static final BufferedReader FROM_LANE = new BufferedReader(new InputStreamReader(System.in));
     private static final PrintStream TO_LANE = System.out;
+    private static final Set<String> HAVE_SEPARATE_CONTROLLERS = new HashSet<>();
     private static boolean isControl;
     private static String className;
     private static Set<String> methods;
@@ -93,6 +94,7 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
         nextTest = className + "#" + method;
         if (id.contains("invocation:")) nextTest += id.substring(id.lastIndexOf('#'), id.length() - 1);
         else if (id.contains("[test-template:")) return ConditionEvaluationResult.enabled("a template");
+        if (isTwin(className + "#" + method, context.getDisplayName())) return ConditionEvaluationResult.disabled("a twin");
         send("ask", nextTest);
         try {
             if (!"run".equals(FROM_LANE.readLine())) return ConditionEvaluationResult.disabled("skipped");
@@ -100,6 +102,12 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
             throw new UncheckedIOException(error);
         }
         return ConditionEvaluationResult.enabled("selected");
+    }
+
+    /** A case with combined controllers would only repeat the one with separate controllers, because Chronik has one kind of node. */
+    private static boolean isTwin(String method, String displayName) {
+        if (displayName.contains("Raft-Isolated")) HAVE_SEPARATE_CONTROLLERS.add(method);
+        return displayName.contains("Raft-Combined") && HAVE_SEPARATE_CONTROLLERS.contains(method);
     }
 
     @Override

@@ -16,13 +16,16 @@ final class Settings {
         "kafka.server.AlterCredentialsTest$TestStandardAuthorizer", Map.of("super.users", "User:ANONYMOUS"));
     private static final String PLUGIN = ".*\\.class(\\.name)?|.*metrics?\\.reporters|remote.log.storage.system.enable";
     /** What only the client's side of a broker uses, and what {@link Logins} translates. */
-    private static final String NO_PLUGIN = ".*(principal.builder|sasl.(client|login).callback.handler|sasl.login).class|authorizer.class.name";
-    private static final String BUILT_IN = "|false|.*\\.(RackAwareReplicaSelector|JmxReporter|OAuthBearerValidatorCallbackHandler)";
+    private static final String NO_PLUGIN =
+        ".*(principal.builder|sasl.(client|login).callback.handler|sasl.login).class|authorizer.class.name";
+    private static final String BUILT_IN =
+        "|false|org.apache.kafka.*\\.(RackAwareReplicaSelector|JmxReporter|OAuthBearerValidatorCallbackHandler|\\w+StatePersister)";
     /** Addresses, directories, threads and the brokers' own connections. Chronik has options for some, and no need of the others. */
-    private static final String PLUMBING = String.join("|", ".* .*", "(advertised\\.)?listeners", "listener.security.protocol.map",
-        ".*\\.listener.names?", "(node|broker)\\.id", ".*log\\.dirs?", "process.roles", "controller.(quorum|socket).*", "unstable.*", "server.max.*",
-        ".*threads", ".*dedupe.*", "replica.socket.*", "controlled.*", ".*inter.broker.protocol", "sasl.mechanism.*", ".*sasl.jaas.config",
-        ".*principal.builder.class", ".*callback.handler.class");
+    private static final String PLUMBING = String.join("|",
+        "(advertised\\.)?listeners", "listener.security.protocol.map", ".*\\.listener.names?", "(node|broker)\\.id", ".*log\\.dirs?",
+        "process.roles", "controller.(quorum|socket).*", "unstable.*", "server.max.*", ".*threads", ".*dedupe.*", "replica.socket.*",
+        "controlled.*", ".*inter.broker.protocol", "sasl.mechanism.*", ".*sasl.jaas.config", ".*principal.builder.class",
+        ".*callback.handler.class", ".* .*");
 
     /** All that the test has set. Ends the test if it loads a class of its own into the broker. */
     static Map<String, String> of(KafkaConfig config) {

@@ -53,7 +53,8 @@ final class Tokens {
     }
 
     static String sign(Map<String, Object> claims) throws Exception {
-        String signed = encode(Host.JSON.writeValueAsBytes(Map.of("alg", "RS256", "kid", Node.SUITE))) + "." + encode(Host.JSON.writeValueAsBytes(claims));
+        var header = Map.of("alg", "RS256", "kid", Node.SUITE);
+        String signed = encode(Host.JSON.writeValueAsBytes(header)) + "." + encode(Host.JSON.writeValueAsBytes(claims));
         Signature signature = Signature.getInstance("SHA256withRSA");
         signature.initSign(keys().getPrivate());
         signature.update(signed.getBytes(UTF_8));

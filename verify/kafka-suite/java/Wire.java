@@ -42,12 +42,14 @@ final class Wire {
 
     static List<DescribeProducersResponseData.ProducerState> producers(Node node, TopicPartition at) throws IOException {
         var request = new DescribeProducersRequestData();
-        request.topics().add(new DescribeProducersRequestData.TopicRequest().setName(at.topic()).setPartitionIndexes(List.of(at.partition())));
+        request.topics().add(
+            new DescribeProducersRequestData.TopicRequest().setName(at.topic()).setPartitionIndexes(List.of(at.partition())));
         return ((DescribeProducersResponseData) ask(node, request, 0)).topics().get(0).partitions().get(0).activeProducers();
     }
 
     static boolean hasUser(Node node, String name) throws IOException {
-        var response = (DescribeUserScramCredentialsResponseData) ask(node, new DescribeUserScramCredentialsRequestData().setUsers(null), 0);
+        var request = new DescribeUserScramCredentialsRequestData().setUsers(null);
+        var response = (DescribeUserScramCredentialsResponseData) ask(node, request, 0);
         return response.results().stream().anyMatch(result -> result.user().equals(name));
     }
 
@@ -66,7 +68,8 @@ final class Wire {
 
     static void logIn(Socket socket, String mechanism, String token) throws IOException {
         exchange(socket, new SaslHandshakeRequestData().setMechanism(mechanism), 1);
-        var response = (SaslAuthenticateResponseData) exchange(socket, new SaslAuthenticateRequestData().setAuthBytes(token.getBytes(UTF_8)), 2);
+        var request = new SaslAuthenticateRequestData().setAuthBytes(token.getBytes(UTF_8));
+        var response = (SaslAuthenticateResponseData) exchange(socket, request, 2);
         // OAUTHBEARER reports a refusal as a challenge.
         if (response.errorCode() != 0 || response.authBytes().length > 0) throw new IOException("the node refuses a login: " + response);
     }
