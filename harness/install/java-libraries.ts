@@ -40,7 +40,7 @@ const libraries = {
   'oldest-kafka': [kafka('kafka_2.13', '2.8.2'), 'org.slf4j:slf4j-simple:1.7.30'],
   'kafka-tests-4.4.0': [
     ...kafkaTests('4.4.0', 'test-fixtures', '14.5'),
-    ...['kafka-server', 'kafka-group-coordinator'].map((name) => kafka(name, '4.4.0:test-fixtures')),
+    ...['kafka-server', 'kafka-group-coordinator', 'kafka-streams'].map((name) => kafka(name, '4.4.0:test-fixtures')),
     'no.nav.security:mock-oauth2-server:2.2.1',
   ],
   'kafka-tests-4.0.2': kafkaTests('4.0.2', 'test', '10.2'),

@@ -20,6 +20,11 @@ const NAMED: readonly (readonly [rule: keyof typeof RULES, detail: string, patte
   ],
   ['plugin', 'a remote storage manager', 'ListOffsetsRequestWithRemoteStoreTest RemoteTopicCrudTest'],
   ['plugin', 'its authorizer decides by the type of the request', '*UserScramCredentialsRequestNotAuthorizedTest'],
+  [
+    'internals',
+    "it waits for a change in the broker's KafkaConfig object",
+    'DynamicBrokerReconfigurationTest#testConsecutiveConfigChange DynamicBrokerReconfigurationTest#testDefaultTopicConfig',
+  ],
   ['internals', 'JMX beans in its own JVM', 'MetricsTest#testJMXFilter'],
   ['internals', "the broker's checkpoint and segment files", 'LogRecoveryTest ServerShutdownTest#test*CleanShutdown*'],
   ['internals', "the controller's objects and files", 'KRaftClusterTest#testSnapshotCount KRaftClusterTest#testTimedOutHeartbeats'],

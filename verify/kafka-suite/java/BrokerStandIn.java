@@ -5,6 +5,7 @@ import static suite.StandIn.INTERNAL;
 
 import java.lang.reflect.Method;
 import java.util.*;
+import java.util.concurrent.CompletableFuture;
 import kafka.server.BrokerServer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
@@ -54,6 +55,7 @@ record BrokerStandIn(BrokerServer broker, Cluster cluster, Node node) {
         return switch (call.name()) {
             case "boundPort" -> node.port((ListenerName) call.args()[0]);
             case "brokerId" -> node.id;
+            case "initialUnfenceFuture" -> CompletableFuture.completedFuture(null);
             case "config" -> broker.config();
             case "metadataCache" -> broker.metadataCache();
             case "logManager" -> part(call.returnType(), null);

@@ -55,6 +55,10 @@ public final class Instrumenter {
             type.writeFile(args[0] + "/chronik");
             if (hook == CASES) type.writeFile(args[0] + "/kafka");
         }
+        // Its stand-in must be a subclass.
+        CtClass raftClient = ClassPool.getDefault().get("org.apache.kafka.raft.KafkaRaftClient");
+        raftClient.setModifiers(Modifier.clear(raftClient.getModifiers(), Modifier.FINAL));
+        raftClient.writeFile(args[0] + "/chronik");
     }
 
     /** The flag of a volatile field marks a method as a compiler's bridge. */

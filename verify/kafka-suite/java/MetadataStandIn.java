@@ -27,15 +27,17 @@ final class MetadataStandIn {
         });
     }
 
-    private static MetadataImage imageOf(MetadataResponseData response, Cluster cluster) {
+    private static MetadataImage imageOf(MetadataResponseData response, Cluster cluster) throws Exception {
         MetadataDelta delta = new MetadataDelta.Builder().setImage(MetadataImage.EMPTY).build();
         delta.replay(new FeatureLevelRecord()
             .setName("metadata.version")
             .setFeatureLevel(MetadataVersion.latestProduction().featureLevel()));
         for (Node node : cluster.nodes()) {
+            boolean isFenced = response.brokers().find(node.id) == null;
+            if (isFenced && !cluster.running().isEmpty() && !Wire.isRegistered(cluster.anyNode(), node.id)) continue;
             var broker = new RegisterBrokerRecord()
                 .setBrokerId(node.id)
-                .setFenced(response.brokers().find(node.id) == null)
+                .setFenced(isFenced)
                 .setRack(node.rack());
             node.ports.forEach((name, port) ->
                 broker.endPoints().add(new RegisterBrokerRecord.BrokerEndpoint().setName(name).setHost("localhost").setPort(port)));

@@ -28,7 +28,7 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
     private static final PrintStream TO_LANE = System.out;
     private static final Set<String> HAVE_SEPARATE_CONTROLLERS = new HashSet<>();
     private static boolean isControl;
-    private static String className;
+    static volatile String className;
     private static Set<String> methods;
     private static String nextTest;
     private static volatile String runningTest;

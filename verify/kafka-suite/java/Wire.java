@@ -22,6 +22,11 @@ final class Wire {
         return (MetadataResponseData) ask(node, new MetadataRequestData().setTopics(null), 12);
     }
 
+    static boolean isRegistered(Node asked, int id) throws IOException {
+        var response = (DescribeClusterResponseData) ask(asked, new DescribeClusterRequestData().setIncludeFencedBrokers(true), 2);
+        return response.brokers().find(id) != null;
+    }
+
     static long offset(Node leader, TopicPartition at, long timestamp) throws IOException {
         var partition = new ListOffsetsRequestData.ListOffsetsPartition().setPartitionIndex(at.partition()).setTimestamp(timestamp);
         var topic = new ListOffsetsRequestData.ListOffsetsTopic().setName(at.topic()).setPartitions(List.of(partition));
