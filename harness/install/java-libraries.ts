@@ -43,7 +43,7 @@ const libraries = {
     ...['kafka-server', 'kafka-group-coordinator', 'kafka-streams'].map((name) => kafka(name, '4.4.0:test-fixtures')),
     'no.nav.security:mock-oauth2-server:2.2.1',
   ],
-  'kafka-tests-4.0.2': kafkaTests('4.0.2', 'test', '10.2'),
+  'kafka-tests-4.0.2': [...kafkaTests('4.0.2', 'test', '10.2'), 'org.apache.logging.log4j:log4j-core:2.25.1'],
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),
     'org.apache.flink:flink-connector-kafka:5.0.0-2.2',

@@ -8,6 +8,7 @@ export const RULES = {
   'older-kafka': 'it needs a lower feature level, or something that Kafka 4.4 has dropped',
   'no-node': 'it passes or fails without a request to any broker',
   disabled: 'it skips itself',
+  unpublished: 'it needs a jar that Kafka does not publish',
 } as const
 
 /** The Java code sees most of these as they happen (`Outcome.inapplicable`). These tests give no such sign. */
@@ -25,6 +26,8 @@ const NAMED: readonly (readonly [rule: keyof typeof RULES, detail: string, patte
     "it waits for a change in the broker's KafkaConfig object",
     'DynamicBrokerReconfigurationTest#testConsecutiveConfigChange DynamicBrokerReconfigurationTest#testDefaultTopicConfig',
   ],
+  ['internals', 'the registry of metrics', '4.0.2:ProduceRequestTest'],
+  ['unpublished', "the cluster of Kafka Streams' tests", '4.0.2:ResetIntegration*Test'],
   ['internals', 'JMX beans in its own JVM', 'MetricsTest#testJMXFilter'],
   ['internals', "the broker's checkpoint and segment files", 'LogRecoveryTest ServerShutdownTest#test*CleanShutdown*'],
   ['internals', "the controller's objects and files", 'KRaftClusterTest#testSnapshotCount KRaftClusterTest#testTimedOutHeartbeats'],

@@ -89,7 +89,12 @@ const toRepeat = new Set(
   selectedResults().flatMap(({ test, verdict }) => (values.failed && verdict === 'failed' ? [test] : [])),
 )
 
-function onResult(result: Result): void {
+const whyInapplicable = (test: string) => (system === 'chronik' ? whyNamedInapplicable(test) : undefined)
+
+/** A class that does not apply may fail before it has asked to run a test. */
+function onResult(reported: Result): void {
+  const detail = whyInapplicable(reported.test)
+  const result: Result = detail === undefined ? reported : { ...reported, verdict: 'inapplicable', detail }
   file.add(result)
   toRepeat.delete(result.test)
   console.log(`${result.verdict.padEnd(12)} ${result.seconds.padStart(5)} s  ${result.test}`)
@@ -97,7 +102,7 @@ function onResult(result: Result): void {
 
 function shouldRun(test: string): boolean {
   if (!isSelected(test) || (values.failed ? !toRepeat.has(test) : file.byTest.has(test))) return false
-  const detail = system === 'chronik' ? whyNamedInapplicable(test) : undefined
+  const detail = whyInapplicable(test)
   if (detail !== undefined) onResult({ test, verdict: 'inapplicable', seconds: '0.0', notes: '', detail })
   return detail === undefined
 }

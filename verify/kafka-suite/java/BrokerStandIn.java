@@ -75,6 +75,7 @@ record BrokerStandIn(BrokerServer broker, Cluster cluster, Node node) {
             case "isLeader" -> partition(at).leaderId() == node.id;
             case "getLeaderEpoch" -> partition(at).leaderEpoch();
             case "leaderReplicaIdOpt" -> call.optional(partition(at).leaderId());
+            case "leaderIdIfLocal" -> call.optional(partition(at).leaderId() == node.id ? (Object) node.id : null);
             case "logEndOffset", "highWatermark" -> Wire.offset(leader(at), at, ListOffsetsRequest.LATEST_TIMESTAMP);
             case "logStartOffset" -> Wire.offset(leader(at), at, ListOffsetsRequest.EARLIEST_TIMESTAMP);
             case "activeProducers" -> call.returnType() == Map.class ? producers(StandIn.elementTypeOf(method), at) : INTERNAL;
