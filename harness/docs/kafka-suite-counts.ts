@@ -6,11 +6,19 @@ export interface VerdictCounts {
   readonly inapplicable: number
 }
 
-/** `4.0.2` has only the tests that 4.4.0 lacks, and `clients` has the producer, consumer, transaction and authorizer tests of both. */
-export type KafkaSuiteCounts = Readonly<Record<'4.4.0' | '4.0.2' | 'clients', VerdictCounts>>
+export interface KafkaSuiteCounts {
+  readonly '4.4.0': VerdictCounts
+  /** Only the tests that 4.4.0 lacks. */
+  readonly '4.0.2': VerdictCounts
+  /** The producer, consumer, transaction and authorizer tests of both releases. */
+  readonly clients: VerdictCounts
+  /** How many of those fail because they need a feature that Chronik refuses. */
+  readonly clientsRefused: number
+}
 
 export const kafkaSuiteCounts: KafkaSuiteCounts = {
-  '4.4.0': { passed: 0, failed: 0, inapplicable: 0 },
-  '4.0.2': { passed: 0, failed: 0, inapplicable: 0 },
-  clients: { passed: 0, failed: 0, inapplicable: 0 },
+  '4.4.0': { passed: 1000, failed: 457, inapplicable: 278 },
+  '4.0.2': { passed: 370, failed: 34, inapplicable: 292 },
+  clients: { passed: 733, failed: 118, inapplicable: 177 },
+  clientsRefused: 104,
 }

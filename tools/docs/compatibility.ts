@@ -5,6 +5,7 @@ import type { ServedApi } from '../../src/broker/dispatcher.ts'
 import { API_KEYS } from '../../src/protocol/api-keys.ts'
 import { anchorOf } from '../tidy-docs.ts'
 import { clients } from './clients.ts'
+import { kafkaSuiteSection } from './kafka-suite.ts'
 import { clientDefects } from '../../harness/docs/client-defects.ts'
 import { type ClientAuthSupport, clientAuthSupport, CLIENT_AUTH_METHODS } from '../../harness/docs/client-logins.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
@@ -35,6 +36,8 @@ export function compatibilityPage(): string {
     ...sections.map(({ heading, text }) => `### ${heading}\n\n${text}`),
     '## Unsupported APIs',
     notServed(apis.map(({ key }) => key)),
+    "## Kafka's own tests",
+    ...kafkaSuiteSection(),
     '## Clients',
     clientsIntro,
     markdownTable(

@@ -12,34 +12,50 @@ export const RULES = {
 } as const
 
 /** The Java code sees most of these as they happen (`Outcome.inapplicable`). These tests give no such sign. */
-const NAMED: readonly (readonly [rule: keyof typeof RULES, detail: string, patterns: string])[] = [
+const NAMED: readonly (readonly [rule: keyof typeof RULES, detail: string, ...patterns: string[]])[] = [
   ['no-node', "it calls Kafka's authorizer directly", 'kafka.security.authorizer.AuthorizerTest'],
   [
     'older-kafka',
     'version 0 of the share APIs',
-    '4.0.2:ShareConsumerTest 4.0.2:ShareFetchAcknowledgeRequestTest 4.0.2:ShareGroup*RequestTest',
+    '4.0.2:ShareConsumerTest',
+    '4.0.2:ShareFetchAcknowledgeRequestTest',
+    '4.0.2:ShareGroup*RequestTest',
   ],
-  ['plugin', 'a remote storage manager', 'ListOffsetsRequestWithRemoteStoreTest RemoteTopicCrudTest'],
+  ['plugin', 'a remote storage manager', 'ListOffsetsRequestWithRemoteStoreTest', 'RemoteTopicCrudTest'],
   ['plugin', 'its authorizer decides by the type of the request', '*UserScramCredentialsRequestNotAuthorizedTest'],
   [
     'internals',
     "it waits for a change in the broker's KafkaConfig object",
-    'DynamicBrokerReconfigurationTest#testConsecutiveConfigChange DynamicBrokerReconfigurationTest#testDefaultTopicConfig',
+    'DynamicBrokerReconfigurationTest#testConsecutiveConfigChange',
+    'DynamicBrokerReconfigurationTest#testDefaultTopicConfig',
   ],
   ['internals', 'the registry of metrics', '4.0.2:ProduceRequestTest'],
   ['unpublished', "the cluster of Kafka Streams' tests", '4.0.2:ResetIntegration*Test'],
   ['internals', 'JMX beans in its own JVM', 'MetricsTest#testJMXFilter'],
-  ['internals', "the broker's checkpoint and segment files", 'LogRecoveryTest ServerShutdownTest#test*CleanShutdown*'],
-  ['internals', "the controller's objects and files", 'KRaftClusterTest#testSnapshotCount KRaftClusterTest#testTimedOutHeartbeats'],
+  [
+    'internals',
+    "the broker's checkpoint and segment files",
+    'LogRecoveryTest',
+    'ServerShutdownTest#test*CleanShutdown*',
+  ],
+  [
+    'internals',
+    "the controller's objects and files",
+    'KRaftClusterTest#testSnapshotCount',
+    'KRaftClusterTest#testTimedOutHeartbeats',
+    'KRaftClusterTest#testControllerFailover',
+    'RaftClusterSnapshotTest',
+  ],
   [
     'plugin',
     'it blocks or watches its own authorizer',
-    'SslAdminIntegrationTest#testAclUpdatesUsing* SslAdminIntegrationTest#test*ynchronousAuthorizer*',
+    'SslAdminIntegrationTest#testAclUpdatesUsing*',
+    'SslAdminIntegrationTest#test*ynchronousAuthorizer*',
   ],
 ]
 
-const MATCHERS = NAMED.flatMap(([rule, detail, patterns]) =>
-  patterns.split(' ').map((pattern) => ({ matcher: matcherOf(pattern), why: `${rule}: ${detail}` })),
+const MATCHERS = NAMED.flatMap(([rule, detail, ...patterns]) =>
+  patterns.map((pattern) => ({ matcher: matcherOf(pattern), why: `${rule}: ${detail}` })),
 )
 
 export const whyNamedInapplicable = (test: string): string | undefined =>

@@ -38,6 +38,24 @@ test('an unlisted failure and a listed pass are surprises', () => {
   )
 })
 
+test('a test that passes only at times is no surprise, and counts as failed', () => {
+  const list = parseFailures('By chance.\n  ?ATest#one\n')
+  for (const verdict of ['passed', 'failed'] as const) {
+    const results = [result('4.4.0:a.ATest#one', verdict)]
+    assert.deepEqual(surprisesOf(results, list, true), [])
+    assert.deepEqual(countsOf(results, list)['4.4.0'], { passed: 0, failed: 1, inapplicable: 0 })
+  }
+})
+
+test('a refused feature counts as failed, and is also counted apart', () => {
+  const list = parseFailures(
+    '## Refused features\n\nOne.\n  ConsumerTest#one\n\n## Others\n\nTwo.\n  ConsumerTest#two\n',
+  )
+  const results = ['one', 'two'].map((method) => result(`4.4.0:kafka.api.ConsumerTest#${method}`, 'failed'))
+  const { clients, clientsRefused } = countsOf(results, list)
+  assert.deepEqual([clients.failed, clientsRefused], [2, 1])
+})
+
 test('every listed failure has a reason', () => {
   assert.equal(LIST[1]?.reason, 'A reason of two lines.')
   assert.throws(() => parseFailures('  ATest#one\n'), /needs both a reason and tests/)
@@ -54,9 +72,11 @@ test('a test that both releases have counts once, even if its class has moved', 
   ] as const
   assert.deepEqual(methodsOf(releases, true), ['4.0.2:kafka.server.ProducerTest#one'])
   const once = { passed: 1, failed: 0, inapplicable: 0 }
-  assert.deepEqual(countsOf(methodsOf(releases, false).map((name) => result(name, 'passed'))), {
-    '4.4.0': once,
-    '4.0.2': once,
-    clients: once,
-  })
+  assert.deepEqual(
+    countsOf(
+      methodsOf(releases, false).map((name) => result(name, 'passed')),
+      [],
+    ),
+    { '4.4.0': once, '4.0.2': once, clients: once, clientsRefused: 0 },
+  )
 })

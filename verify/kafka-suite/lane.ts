@@ -34,7 +34,8 @@ class Jvm {
   readonly #removeFiles = (): void => rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 })
 
   constructor(release: Release, { system, checkout, logFile, clientLogLevel }: LaneOptions) {
-    const host = system === 'kafka' ? [] : [process.execPath, path.join(import.meta.dirname, 'host.ts'), checkout, release.version]
+    const host =
+      system === 'kafka' ? [] : [process.execPath, path.join(import.meta.dirname, 'host.ts'), checkout, release.version]
     const properties = [
       `java.io.tmpdir=${this.#directory}`,
       `org.slf4j.simpleLogger.defaultLogLevel=${clientLogLevel}`,

@@ -7,7 +7,7 @@
 //   --lanes N        how many tests run at once (default 3)
 //   --results FILE   appends the results to this file, and does not repeat the tests that it has
 //   --failed         with --results, runs only the tests that have failed, again
-//   --superseded     runs the tests of Kafka 4.0.2 that 4.4.0 also has, instead of all others
+//   --superseded     runs the tests of Kafka 4.0.2 that 4.4.0 also has, instead of all others; the list does not cover them
 //   --system NAME    `kafka` runs Kafka's own brokers as a control, where every failure counts
 //   --checkout DIR   runs the nodes from the sources of another checkout
 //   --log LEVEL      the log level of Kafka's clients (default error)
@@ -59,7 +59,8 @@ const { share, lanes, system, clientLogLevel, matchers } = exitOnUsageError(() =
     matchers: positionals.map(matcherOf),
   }
 })
-const list = parseFailures(readFileSync(path.join(import.meta.dirname, 'failures.txt'), 'utf8'))
+const list =
+  system === 'kafka' ? [] : parseFailures(readFileSync(path.join(import.meta.dirname, 'failures.txt'), 'utf8'))
 const whyNot = whyNoNamespaces()
 if (whyNot !== undefined) process.exit(reportNotRunnable(whyNot))
 // The lanes are killed on `exit`, which a signal alone would skip.
@@ -117,11 +118,12 @@ await Promise.all(
 )
 
 const isWhole = system === 'chronik' && matchers.length === 0 && share.count === 1 && !values.superseded
-const surprises = surprisesOf(selectedResults(), system === 'chronik' ? list : [], isWhole)
-const counts = countsOf(selectedResults())
+const surprises = surprisesOf(selectedResults(), list, isWhole)
+const counts = countsOf(selectedResults(), list)
 if (isWhole && !isDeepStrictEqual(counts, kafkaSuiteCounts))
   surprises.push('the counts differ from those that the manual has: change harness/docs/kafka-suite-counts.ts')
-console.table(counts)
+console.table({ '4.4.0': counts['4.4.0'], '4.0.2': counts['4.0.2'], clients: counts.clients })
+console.log(`${counts.clientsRefused} of the failed tests of clients need a refused feature`)
 for (const surprise of surprises) console.log(surprise)
 if (surprises.length === 0) rmSync(directory, { recursive: true })
 else {

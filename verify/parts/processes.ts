@@ -240,6 +240,16 @@ function parityPart(seed: number): Part {
   }
 }
 
+const KAFKA_SUITE = node('verify/kafka-suite/main.ts')
+
+const KAFKA_TESTS: Part = {
+  name: 'kafka-suite',
+  what: "Apache Kafka's own integration tests pass, except for the listed ones",
+  gate: [slot(240, ...shares(KAFKA_SUITE, 24))],
+  soak: [KAFKA_SUITE],
+  sample: [],
+}
+
 function applyPart(seed: number): Part {
   const search = (args: string): Command => node(`verify/apply/main.ts --from ${seed} ${args}`)
   const [bugs, starts] = [node('verify/apply/main.ts --bugs'), node('verify/apply/starts.suite.ts')]
@@ -305,6 +315,7 @@ export const processParts = (seed: number): Part[] => [
   SSO,
   applyPart(seed),
   parityPart(seed),
+  KAFKA_TESTS,
   icebergPart(seed),
   failuresPart(seed),
   chaosPart(seed),

@@ -28,7 +28,8 @@ record BrokerStandIn(BrokerServer broker, Cluster cluster, Node node) {
             case "shutdown": cluster.stopBroker(node); return null;
             case "awaitShutdown": return null;
             case "isShutdown": return !isStarted;
-            case "brokerState": return isStarted ? BrokerState.RUNNING : BrokerState.NOT_RUNNING;
+            // A stopped broker of Kafka stays in its last state.
+            case "brokerState": return isStarted ? BrokerState.RUNNING : node == null ? BrokerState.NOT_RUNNING : BrokerState.SHUTTING_DOWN;
         }
         if (node == null) return PROCEED;
         if (call.name().equals("metrics")) throw Outcome.inapplicable("internals", "the broker's metrics");
@@ -54,6 +55,7 @@ record BrokerStandIn(BrokerServer broker, Cluster cluster, Node node) {
     private Object answerOfBroker(Call call) throws Exception {
         return switch (call.name()) {
             case "boundPort" -> node.port((ListenerName) call.args()[0]);
+            case "clusterId" -> broker.clusterId();
             case "brokerId" -> node.id;
             case "initialUnfenceFuture" -> CompletableFuture.completedFuture(null);
             case "config" -> broker.config();

@@ -7,6 +7,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.extension.*;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.*;
 import org.junit.platform.launcher.core.*;
 
@@ -28,7 +29,7 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
     private static final PrintStream TO_LANE = System.out;
     private static final Set<String> HAVE_SEPARATE_CONTROLLERS = new HashSet<>();
     private static boolean isControl;
-    static volatile String className;
+    private static String className;
     private static Set<String> methods;
     private static String nextTest;
     private static volatile String runningTest;
@@ -144,9 +145,9 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
 
     /** A class that can't be set up, or a template that can't list its cases. */
     private static void reportFailedContainer(TestIdentifier id, Throwable error) {
-        boolean isTemplate = id.getUniqueId().contains("[test-template:");
-        for (String test : isTemplate ? List.of(nextTest) : methods.stream().map(method -> className + "#" + method).toList())
-            report(test, Outcome.begin().verdict(error));
+        Set<String> affected = id.getSource().orElse(null) instanceof MethodSource source ? Set.of(source.getMethodName()) : methods;
+        for (String method : affected)
+            if (methods.contains(method)) report(className + "#" + method, Outcome.begin().verdict(error));
     }
 
     private static void report(String test, List<String> verdict) {

@@ -56,8 +56,6 @@ final class Settings {
     static Map<String, String> forChronik(Map<String, String> settings) {
         Map<String, String> config = new HashMap<>(settings);
         config.keySet().removeIf(name -> name.matches(PLUMBING));
-        // host.ts saves time with no delay. This class expects that a group stores nothing in its first second.
-        if (Runner.className.endsWith(".GetOffsetShellTest")) config.putIfAbsent("group.initial.rebalance.delay.ms", "3000");
         Map<String, String> ofAuthorizer = AUTHORIZERS.get(config.getOrDefault(AUTHORIZER, ""));
         if (ofAuthorizer != null) {
             config.put(AUTHORIZER, STANDARD_AUTHORIZER);
