@@ -245,7 +245,7 @@ const KAFKA_SUITE = node('verify/kafka-suite/main.ts')
 const KAFKA_TESTS: Part = {
   name: 'kafka-suite',
   what: "Apache Kafka's own integration tests pass, except for the listed ones",
-  gate: [slot(240, ...shares(KAFKA_SUITE, 24))],
+  gate: [slot(360, ...shares(KAFKA_SUITE, 24))],
   soak: [KAFKA_SUITE],
   sample: [],
 }
