@@ -79,7 +79,7 @@ async function commandsOf(root: string): Promise<Surface> {
       const flag = `${of} ${option.long}`
       offers.push(`${flag}${option.required ? ' VALUE' : ''}`)
       offers.push(...(option.argChoices ?? []).map((choice) => `${flag} ${choice}`))
-      if (option.short !== undefined) offers.push(`${flag}, short ${option.short}`)
+      if (option.short !== undefined) offers.push(`${of} ${option.short}, sets ${option.attributeName()}`)
       if (option.defaultValue !== undefined) offers.push(`${flag}, default ${JSON.stringify(option.defaultValue)}`)
       if (option.mandatory) demands.push({ of, what: `${option.long}` })
     }
