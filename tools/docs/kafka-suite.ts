@@ -17,7 +17,7 @@ export function kafkaSuiteSection(): string[] {
   return [
     [
       '`node verify/kafka-suite/main.ts` runs every test that starts a cluster in the test jars of Kafka 4.4.0, with a Chronik',
-      'node for each broker ([method](../../verify/kafka-suite/README.md)). It adds the tests of 4.0.2 that 4.4.0 no longer has,',
+      'node for each broker ([method](../../verify/kafka-suite/README.md)). It adds the tests of 4.0.2 that 4.4.0 lacks,',
       'which include most consumer and transaction tests. Each case of a parameterized test counts as one test.',
     ].join('\n'),
     markdownTable(
