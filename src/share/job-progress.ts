@@ -41,7 +41,7 @@ export interface JobProgressOptions {
 
 const CALL_TIMEOUT_MS = 4000
 
-/** Of several groups, the first to finish a job ends it, so that an abandoned group blocks no id. Skipping it does not count. */
+/** For a job that names no group, the first group to finish it ends it. Skipping it does not count. */
 export function furthestProgress(ofGroups: readonly JobProgress[]): JobProgress {
   const counted = ofGroups.filter((one) => one !== 'gone')
   return counted.find((one) => !isJobUnfinished(one)) ?? counted[0] ?? ofGroups[0] ?? 'waiting'
