@@ -6,11 +6,13 @@
 //   --directory D, --port P  the server's data directory and port; other servers of the suites use the following ports
 //   --list                   print the names of the suites
 // The last line is `N passed, N failed`; the exit code is 0 only if tests ran and none failed. With CI=true a skip is a failure.
+// If none failed but a test needs a host that this machine can't reach, a last line gives the reason and the exit code is 77.
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { exitOnUsageError, parseProgramArguments } from '../../harness/command-line.ts'
+import { reportNotRunnable } from '../../harness/not-runnable.ts'
 import { parseShare, testsOfShare } from '../../harness/share.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { supportedApis, createServerOfKind } from '../../harness/kafka/kafka-server.ts'
@@ -40,6 +42,7 @@ class Tally {
   passed = 0
   failed = 0
   readonly failures: string[] = []
+  readonly notRunnable: string[] = []
 
   pass(line: string): void {
     this.passed++
@@ -56,6 +59,12 @@ class Tally {
   skip(line: string): void {
     if (process.env['CI'] === 'true') this.fail(line, 'skipped, which CI does not allow')
     else console.log(`skipped ${line}`)
+  }
+
+  /** Reports a test that needs more than the package registries. Even in CI this is no failure, but the run does not pass. */
+  cannotRun(line: string, why: string): void {
+    this.notRunnable.push(`${line}: ${why}`)
+    console.log(`skipped ${line}: ${why}`)
   }
 }
 
@@ -93,7 +102,10 @@ async function main(): Promise<number> {
   else console.log(`data and logs are in ${directory}`)
   for (const failure of tally.failures) console.log(`failed: ${failure}`)
   console.log(`${tally.passed} passed, ${tally.failed} failed`)
-  return tally.failed === 0 && tally.passed > 0 ? 0 : 1
+  if (tally.failed > 0) return 1
+  const { passed, notRunnable } = tally
+  if (notRunnable.length === 0) return passed > 0 ? 0 : 1
+  return reportNotRunnable(`${passed} passed, ${notRunnable.length} can't run here: ${notRunnable.join('; ')}`)
 }
 
 /** Installs the dependencies of the chosen suites, and returns those that are unavailable. */
@@ -135,6 +147,8 @@ async function runSuite(suite: Suite, context: SuiteContext, tally: Tally): Prom
 }
 
 async function runTest(line: string, test: Test, context: SuiteContext, tally: Tally): Promise<void> {
+  const lacking = await test.prepare?.()
+  if (lacking !== undefined) return tally.cannotRun(line, lacking)
   const startedMs = Date.now()
   const timeoutMs = test.timeoutMs ?? 60_000
   let timer: NodeJS.Timeout | undefined

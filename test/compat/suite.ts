@@ -17,6 +17,8 @@ export interface Test {
   readonly timeoutMs?: number
   /** The API keys that the test requires. If the server does not list one, the test is reported as not offered. */
   readonly apis?: readonly number[]
+  /** Fetches what no package registry has. Returns the reason if this machine can't, which makes the test not runnable. */
+  prepare?(): Promise<string | undefined>
   run(): Promise<void>
 }
 

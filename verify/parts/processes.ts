@@ -76,7 +76,9 @@ const CLIENT_SUITES = [
   'groups compaction packages schedules',
   'tools share-tools image-tools reassignments responses codec configs access acls delegation-tokens quotas logins',
   'transactions consumer-protocol share-consumers redrive',
-  'registry sql sql-kafka',
+  // Alone, because it is not runnable without GitHub, which would hide the results of other suites.
+  'registry',
+  'sql sql-kafka',
   'objects tiering store-versitygw store-seaweedfs store-rclone',
   'store-azurite',
   'console iceberg-dev',

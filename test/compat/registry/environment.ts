@@ -3,6 +3,7 @@
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { fillCacheDirectory } from '../../../harness/install/cache.ts'
+import { rejectionMessage } from '../../../harness/install/provide.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { installPythonPackages } from '../../../harness/install/python.ts'
 
@@ -16,7 +17,7 @@ const PYTHON_PACKAGES = [
 ]
 const NODE_PACKAGE = '@confluentinc/schemaregistry@1.10.1'
 const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python'
-/** The commit of confluent-kafka-python 2.15.0. Its tests are fetched from git, because the PyPI packages do not include them. */
+/** The commit of confluent-kafka-python 2.15.0. Its tests are fetched from git, because neither its wheels nor its source distribution have them. */
 const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
 const patient = { timeoutMs: 600_000 }
 
@@ -43,4 +44,11 @@ export function installConfluentTests(): Promise<string> {
     await runOrThrow('git', ['fetch', '-q', '--depth=1', repository, TESTS_COMMIT], { cwd, ...patient })
     await runOrThrow('git', ['checkout', '-q', TESTS_COMMIT, '--', 'tests', 'pyproject.toml'], { cwd })
   })
+}
+
+/** Fetches those tests. Returns undefined on success, or the reason for the failure. */
+export async function whyNoConfluentTests(): Promise<string | undefined> {
+  const why = await rejectionMessage(installConfluentTests())
+  if (why === undefined) return undefined
+  return `it needs GitHub, or a clone in CONFLUENT_KAFKA_PYTHON_GIT (${/^fatal: (.*)/m.exec(why)?.[1] ?? why})`
 }

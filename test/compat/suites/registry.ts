@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
-import { installConfluentTests, installPython } from '../registry/environment.ts'
+import { installConfluentTests, installPython, whyNoConfluentTests } from '../registry/environment.ts'
 import { serializerTests } from '../registry/serializers.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
@@ -21,6 +21,7 @@ export const registrySuite: Suite = {
       {
         name: 'the integration tests of confluent-kafka-python',
         timeoutMs: 900_000,
+        prepare: whyNoConfluentTests,
         run: () => runConfluentTests(context, url),
       },
     ]
