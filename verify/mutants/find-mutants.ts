@@ -9,6 +9,8 @@ export interface Mutant {
   /** The source file, relative to the repository's root. */
   readonly path: string
   readonly line: number
+  /** Where the mutated text begins in the source. */
+  readonly position: number
   readonly kind: string
   /** The source text that is mutated. */
   readonly text: string
@@ -49,6 +51,7 @@ export function findMutants(path: string, source: string, rules: MutationRules):
     found.push({
       path,
       line: source.slice(0, start).split('\n').length,
+      position: start,
       kind,
       text,
       key: times === 1 ? name : `${name} #${times}`,

@@ -9,6 +9,7 @@
 //   --sample N          only N of those, drawn by --sample-seed (default: 1)
 //   --new               and of those, only the ones without a recorded result; with --write, repeating the command resumes it
 //   --skip N            leave out the first N
+//   --test NAME         run only this test file, such as raft.test.ts, and record only kills; may be repeated
 //   --write             record each result at once in the target's killers-*.txt
 //   --jobs N            mutants at once (default: 2)
 //   --seeds N           the seeds of the storage fuzzer (default: 400)
@@ -34,10 +35,12 @@ import { describeKiller, readKillers, writeKillers } from './killers.ts'
 import { readMutants } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { TARGETS } from './targets.ts'
-import { copyTree, type TestResult, tryIntact, tryMutant } from './try-mutant.ts'
+import { copyTree, type Effort, type TestResult, testsOf, tryIntact, tryMutant } from './try-mutant.ts'
 
 const OUTCOMES = ['killed', 'equivalent', 'survived', 'undecided', 'equivalent, yet killed'] as const
 type Outcome = (typeof OUTCOMES)[number]
+/** Measuring which tests run which code takes as long as trying this many mutants with all tests. */
+const PROFILED_MUTANTS_MIN = 10
 
 const { values } = parseProgramArguments(import.meta.filename, {
   options: {
@@ -53,6 +56,7 @@ const { values } = parseProgramArguments(import.meta.filename, {
     known: { type: 'boolean', default: false },
     survivors: { type: 'boolean', default: false },
     new: { type: 'boolean', default: false },
+    test: { type: 'string', multiple: true, default: [] },
     write: { type: 'boolean', default: false },
     counts: { type: 'boolean', default: false },
     prune: { type: 'boolean', default: false },
@@ -62,8 +66,13 @@ const { name, seeds, jobs, skip, sample } = exitOnUsageError(() => {
   if ([values.known, values.survivors, values.new].filter(Boolean).length > 1) {
     throw new UsageError('no mutant is more than one of --known, --survivors and --new; choose one')
   }
+  const name = choiceOf('target', values.target, Object.keys(TARGETS))
+  const isInStage = (test: string): boolean =>
+    TARGETS[name]!.stages.some((stage) => stage.kind === 'unit' && testsOf(ROOT, stage, [test]).length > 0)
+  const unknown = values.test.find((test) => !isInStage(test))
+  if (unknown !== undefined) throw new UsageError(`--test: no stage of ${name} has a file ${unknown}; see targets.ts`)
   return {
-    name: choiceOf('target', values.target, Object.keys(TARGETS)),
+    name,
     seeds: wholeNumberOf('seeds', values.seeds),
     jobs: wholeNumberOf('jobs', values.jobs),
     skip: wholeNumberOf('skip', values.skip, 0),
@@ -75,7 +84,6 @@ const { name, seeds, jobs, skip, sample } = exitOnUsageError(() => {
 })
 const target = TARGETS[name]!
 const known = readKillers(name)
-const effort = { target, seeds, known }
 
 function select(all: readonly Mutant[]): Mutant[] {
   const changed = values.since === undefined ? undefined : linesChangedSince(values.since)
@@ -106,7 +114,7 @@ function report(mutant: Mutant, result: TestResult, seconds: number): void {
 
 /** Reads the file again, because a commit or another run may have changed it since this run began. */
 function record(all: readonly Mutant[], { key }: Mutant, result: TestResult): void {
-  if (result.kind === 'undecided') return
+  if (result.kind === 'undecided' || (result.kind === 'passed' && values.test.length > 0)) return
   const killer = result.kind === 'failed' ? result.killer : ({ kind: 'nobody' } as const)
   const killers = new Map(readKillers(name)).set(key, killer)
   writeKillers(name, new Set([...all.map((mutant) => mutant.key), ...killers.keys()]), killers)
@@ -131,6 +139,9 @@ async function tryAll(): Promise<boolean> {
   // There may well be no new mutants or survivors. Any other empty selection is a mistake in the arguments.
   if (mutants.length === 0) return values.new || values.survivors || values.since !== undefined
   const paths = mutants.map(({ path }) => path)
+  const isProfiled =
+    mutants.filter(({ key }) => stateOf(key, known, target) !== 'killed').length >= PROFILED_MUTANTS_MIN
+  const effort: Effort = { target, seeds, known, onlyTests: values.test, ...(isProfiled && { profiles: new Map() }) }
   const control = await tryIntact(intact, paths, effort)
   if (control.kind === 'failed') throw new Error(`the tests fail without any mutant: ${describeKiller(control.killer)}`)
   if (control.kind === 'undecided')

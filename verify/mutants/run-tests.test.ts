@@ -3,12 +3,13 @@ import { test } from 'node:test'
 import { HANG_MS } from '../../src/env/node/testing/event-loop.ts'
 import { failedFileOf, runTests } from './run-tests.ts'
 
-const run = (script: string, limits: { timeoutMs?: number; patienceMs?: number } = {}) =>
+const run = (script: string, limits: { cpuLimitMs?: number; sleepLimitMs?: number; patienceMs?: number } = {}) =>
   runTests({
     command: ['sh', '-c', script],
     cwd: '.',
     env: process.env,
-    timeoutMs: HANG_MS,
+    cpuLimitMs: HANG_MS,
+    sleepLimitMs: HANG_MS,
     patienceMs: HANG_MS,
     ...limits,
   })
@@ -28,16 +29,16 @@ test('a run ends at its first failed test, and a crash is a failure too', async 
 })
 
 test('a process hangs if it reaches its limit of CPU time', async () => {
-  assert.equal((await run('ulimit -S -t', { timeoutMs: 90_000 })).output, '90\n')
+  assert.equal((await run('ulimit -S -t', { cpuLimitMs: 90_000 })).output, '90\n')
   assert.equal(await endingOf('kill -XCPU $$'), 'hung')
 })
 
-test('a process hangs if it sleeps for as long', { skip: process.platform !== 'linux' }, async () => {
-  assert.equal(await endingOf('exec sleep 100', { timeoutMs: 30 }), 'hung')
+test('a process hangs if it sleeps too long', { skip: process.platform !== 'linux' }, async () => {
+  assert.equal(await endingOf('exec sleep 100', { sleepLimitMs: 30 }), 'hung')
 })
 
 test('a process that gets no CPU, is killed from outside, or may have starved into a timeout, kills no mutant', async () => {
-  assert.equal(await endingOf('kill -STOP $$', { timeoutMs: 30, patienceMs: 150 }), 'undecided')
+  assert.equal(await endingOf('kill -STOP $$', { sleepLimitMs: 30, patienceMs: 150 }), 'undecided')
   assert.equal(await endingOf('kill -KILL $$'), 'undecided')
   assert.equal(await endingOf(failAfter(HANG_MS)), 'undecided')
 })

@@ -1,5 +1,5 @@
 // Runs the tests of one mutant. A busy machine must never look like a kill, so no limit that kills counts wall-clock time: a process
-// hangs if it has used up its CPU time, or has slept as long with nothing to run. Any other end leaves the mutant undecided.
+// hangs if it has used up its CPU time, or has slept too long with nothing to run. Any other end leaves the mutant undecided.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { Program } from '../../harness/program.ts'
@@ -11,8 +11,8 @@ export interface TestProcess {
   readonly command: readonly string[]
   readonly cwd: string
   readonly env: NodeJS.ProcessEnv
-  /** The limit of its CPU time, and of its sleep. */
-  readonly timeoutMs: number
+  readonly cpuLimitMs: number
+  readonly sleepLimitMs: number
   /** The wall-clock time after which the run is given up. */
   readonly patienceMs: number
 }
@@ -27,16 +27,16 @@ export const failedFileOf = (output: string): string | undefined => FAILED_TEST.
 
 /** Stops at the first failed test. */
 export async function runTests(options: TestProcess): Promise<{ readonly ending: Ending; readonly output: string }> {
-  const { command, cwd, env, timeoutMs, patienceMs } = options
+  const { command, cwd, env, cpuLimitMs, sleepLimitMs, patienceMs } = options
   // The soft limit sends SIGXCPU, which nothing else does.
-  const limited = ['-c', 'ulimit -c 0; ulimit -S -t "$0"; exec "$@"', String(Math.ceil(timeoutMs / 1000))]
+  const limited = ['-c', 'ulimit -c 0; ulimit -S -t "$0"; exec "$@"', String(Math.ceil(cpuLimitMs / 1000))]
   const tests = new Program('sh', [...limited, ...command], { cwd, env })
   tests.child.stdout?.on('data', () => FAILED_TEST.test(tests.output) && tests.signal('SIGKILL'))
-  const intervalMs = Math.min(SAMPLE_INTERVAL_MS_MAX, timeoutMs / 10)
+  const intervalMs = Math.min(SAMPLE_INTERVAL_MS_MAX, sleepLimitMs / 10)
   let sleptMs = 0
   const sampler = setInterval(() => {
     if (isAsleep(tests.pid)) sleptMs += intervalMs
-    if (sleptMs >= timeoutMs) tests.signal('SIGKILL')
+    if (sleptMs >= sleepLimitMs) tests.signal('SIGKILL')
   }, intervalMs)
   await tests.killUnless(tests.ended, patienceMs)
   clearInterval(sampler)
@@ -50,7 +50,7 @@ export async function runTests(options: TestProcess): Promise<{ readonly ending:
     const mayHaveStarved = Number(failedAfterMs) >= HANG_MS && sleptMs < HANG_MS / 2
     return { ending: mayHaveStarved ? 'undecided' : 'failed', output }
   }
-  if (signal === 'SIGXCPU' || sleptMs >= timeoutMs) return { ending: 'hung', output }
+  if (signal === 'SIGXCPU' || sleptMs >= sleepLimitMs) return { ending: 'hung', output }
   return { ending: signal === null || CRASH_SIGNALS.includes(signal) ? 'failed' : 'undecided', output }
 }
 
