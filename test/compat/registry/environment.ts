@@ -17,7 +17,7 @@ const PYTHON_PACKAGES = [
 ]
 const NODE_PACKAGE = '@confluentinc/schemaregistry@1.10.1'
 const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python'
-/** The commit of confluent-kafka-python 2.15.0. Its tests are fetched from git, because neither its wheels nor its source distribution have them. */
+/** The commit of confluent-kafka-python 2.15.0. Its tests are fetched from git, because even its source distribution lacks them. */
 const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
 const patient = { timeoutMs: 600_000 }
 
