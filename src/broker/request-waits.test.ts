@@ -7,9 +7,11 @@ import { FakeClock } from '../env/testing/fake-clock.ts'
 import { AWAITED_MS } from '../partition/producers/missing-batches.ts'
 import { APIS } from '../protocol/apis.ts'
 import { errorName } from '../protocol/error-codes.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
 import { CONTROLLER_WAIT_MS_MAX } from './controller-waits.ts'
 import { CREATING_TOPICS_MAX, CREATING_TOPICS_WITHOUT_CONTROLLER_MAX } from './handlers/auto-topic-creation.ts'
 import { LOAD_WAIT_MS_MAX } from './load-waits.ts'
+import { EARLY_BATCHES_MAX } from './produce/early-batches.ts'
 import { RecordingAuthorizer } from './testing/access-rig.ts'
 import { batchOf, fetchValues, openBrokerRigForTest, produce } from './testing/requests.ts'
 import type { RigOptions } from './testing/rig.ts'
@@ -146,6 +148,24 @@ test("a batch with a deleted topic's id keeps its place in the successor, if its
   assert.equal(await send(oldId, 3, 5), 'UNKNOWN_TOPIC_ID')
   const later = [await send(newId, 1, 6), await send(newId, 2, 6), await send(newId, 3, 6)]
   assert.deepEqual(later, ['NONE', 'NONE', 'NOT_LEADER_OR_FOLLOWER'])
+})
+
+test("a client without ACLs can't evict a rejected batch with unknown topic ids", async (t) => {
+  let isAllowed = true
+  const { rig, client, write } = await start(t, { authorizer: { allows: () => isAllowed, allowsAny: () => isAllowed } })
+  const batchAt = (baseSequence: number) =>
+    batchOf(['v'], { producer: { producerId: 7, producerEpoch: 0, baseSequence } })
+  assert.deepEqual(await write({ late: batchAt(5) }), ['UNKNOWN_TOPIC_OR_PARTITION'])
+  isAllowed = false
+  const records = batchAt(0)
+  const partitionData = Array.from({ length: EARLY_BATCHES_MAX }, (_, index) => ({ index, records }))
+  const topicData = [{ topicId: `1${ZERO_UUID.slice(1)}`, partitionData }]
+  const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }
+  const { responses } = await client.send(APIS.Produce, 13, request)
+  assert.equal(errorName(responses[0]!.partitionResponses.at(-1)!.errorCode), 'UNKNOWN_TOPIC_ID')
+  isAllowed = true
+  await rig.createTopic('late')
+  assert.deepEqual(await write({ late: batchAt(6) }), ['NOT_LEADER_OR_FOLLOWER'])
 })
 
 test('a partition that loads its transactions does not keep ListOffsets from reporting the others', async (t) => {

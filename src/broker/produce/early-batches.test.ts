@@ -26,6 +26,22 @@ test('a partition gets the batches that named its topic or its id, once', () => 
   assert.deepEqual(early.take(orders, 2, 0), [batch(1)])
 })
 
+test('only a sender that may write can add a batch, and so evict another', () => {
+  const early = new EarlyBatches()
+  early.onTopicDeleted({ id: 'old', name: 'orders' })
+  early.add(byName('orders'), batch(0))
+  const toOwnTopic = (topic: string | undefined): boolean => topic === undefined || topic === 'own'
+  for (let i = 0; i < EARLY_BATCHES_MAX; i++) {
+    early.add({ topic: '', topicId: 'unknown' }, { ...batch(0, i), mayWrite: () => false })
+    early.add({ topic: '', topicId: 'old' }, { ...batch(0, i), mayWrite: toOwnTopic })
+  }
+  const allowed = { ...batch(0, 1), mayWrite: toOwnTopic }
+  early.add({ topic: '', topicId: 'new' }, allowed)
+  const taken = early.take(orders, 1, 0)
+  assert.equal(taken.length, 2)
+  assert.deepEqual(taken, [batch(0), allowed])
+})
+
 test('the oldest batches and deleted ids are forgotten at the limit, and a retry counts once', () => {
   const early = new EarlyBatches()
   for (let i = 0; i <= EARLY_BATCHES_MAX; i++) early.onTopicDeleted({ id: `old${i}`, name: 'orders' })

@@ -16,8 +16,11 @@ export interface RejectedBatch {
   readonly producerEpoch: number
   readonly sequence: number
   readonly sinceMs: number
-  /** A batch with an unknown topic id is rejected before any ACL is checked, and must not hold up the topic's producers. */
-  readonly mayWrite: (topic: string) => boolean
+  /**
+   * Whether the sender may write to the topic, or to any if its name is unknown. A batch with an unknown topic id is rejected before any
+   * ACL is checked, and must neither hold up the topic's producers nor evict their batches.
+   */
+  readonly mayWrite: (topic: string | undefined) => boolean
 }
 
 export class EarlyBatches {
@@ -38,7 +41,9 @@ export class EarlyBatches {
 
   add({ topic, topicId }: { readonly topic: string; readonly topicId: string }, batch: RejectedBatch): void {
     if (topicId === ZERO_UUID && topicNameProblem(topic) !== undefined) return
-    const topicKey = topicId === ZERO_UUID ? topic : (this.nameOfDeleted(topicId) ?? idKey(topicId))
+    const name = topicId === ZERO_UUID ? topic : this.nameOfDeleted(topicId)
+    if (!batch.mayWrite(name)) return
+    const topicKey = name ?? idKey(topicId)
     const batches = this.#byTopic.get(topicKey) ?? new Map<string, RejectedBatch>()
     const key = `${batch.index} ${batch.producerId} ${batch.producerEpoch} ${batch.sequence}`
     if (!batches.delete(key)) this.#size++

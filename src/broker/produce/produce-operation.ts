@@ -275,8 +275,11 @@ export class ProduceOperation {
 /** The result keeps no reference to the request or its connection. */
 function writeCheckOf(authorizer: Authorizer, { principal, clientHost, listener }: Requester) {
   const requester = { principal, clientHost, listener }
-  return (topic: string): boolean =>
-    withoutDenialLogging(authorizer).allows(requester, AclOperation.write, AclResource.topic, topic)
+  const quiet = withoutDenialLogging(authorizer)
+  return (topic: string | undefined): boolean =>
+    topic === undefined
+      ? quiet.allowsAny(requester, AclOperation.write, AclResource.topic)
+      : quiet.allows(requester, AclOperation.write, AclResource.topic, topic)
 }
 
 const batchesOf = (topic: ProduceTopic): readonly ProduceEntry[] => topic.partitionResponses
