@@ -95,9 +95,14 @@ export function connected<S extends Socket>(
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : '')
 
+/** OpenSSL tries only one of such CAs (decision 0170). */
+const NAMESAKE_CA_HINT =
+  ' (if several CAs have the same subject, the certificate needs an authority key identifier that names its CA)'
+
 export function toNetError(error: Error, doing: string): NetError {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : 'OTHER'
   // If a host name has several addresses, Node throws an `AggregateError` with one error per address.
   const each = error instanceof AggregateError ? error.errors.map(messageOf).join(', ') : ''
-  return new NetError(code, `${doing}: ${error.message || each || code}`)
+  const hint = code === 'CERT_SIGNATURE_FAILURE' ? NAMESAKE_CA_HINT : ''
+  return new NetError(code, `${doing}: ${error.message || each || code}${hint}`)
 }

@@ -24,6 +24,8 @@ export function connectOptionsOf(tls: ConnectTls): ConnectionOptions {
     ...rangeOf(versions),
     ...(identity === undefined ? {} : identityOf(identity)),
     ...caOf(authorities),
+    // With this, OpenSSL also looks for the server's very certificate. Otherwise it tries only one entry of a subject (decision 0170).
+    ...(authorities === undefined ? {} : { allowPartialTrustChain: true }),
     ...(serverName === undefined ? {} : { servername: serverName }),
     ...(anyName === true ? { checkServerIdentity: () => undefined } : {}),
   }
