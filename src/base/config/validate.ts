@@ -52,8 +52,14 @@ export function validateBrokerConfigs(
   )
 }
 
+/** The log level is a setting of the process, not a broker config. */
+export const LOG_LEVEL_ADVICE =
+  "logging.level is set at startup; to change a running node's level, use Kafka's " +
+  '"kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type broker-loggers --entity-name NODE_ID --add-config root=DEBUG"'
+
 /** Returns an error message if the config cannot be updated dynamically. `forAll` is true for a cluster-wide update. */
 export function dynamicBrokerConfigProblem(name: string, forAll: boolean): string | undefined {
+  if (name === 'logging.level') return LOG_LEVEL_ADVICE
   const definition = configDefinitionOf(allBrokerConfigs, name)
   if (definition === undefined && staticConfigDefinition(name) === undefined) {
     return unknownName('broker', name)

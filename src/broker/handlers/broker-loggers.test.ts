@@ -45,6 +45,17 @@ test('the level changes for existing loggers, and never hides an audit record', 
   }
 })
 
+test('the errors of likely attempts say what works', async (t) => {
+  const { client } = await start(t)
+  const messageOf = async (resource: ReturnType<typeof loggers>) => {
+    const request = { resources: [resource], validateOnly: false }
+    return (await client.send(APIS.IncrementalAlterConfigs, 1, request)).responses[0]!.errorMessage ?? ''
+  }
+  assert.match(await messageOf(loggers(set('debug'))), /in upper case: TRACE, DEBUG/)
+  const asBrokerConfig = { ...loggers(set('debug', 'logging.level')), resourceType: 4 }
+  assert.match(await messageOf(asBrokerConfig), /at startup.*--entity-type broker-loggers/)
+})
+
 test("an invalid change gets Kafka's error and changes nothing", async (t) => {
   const { lines, alter, describe } = await start(t)
   for (const [resource, error] of [

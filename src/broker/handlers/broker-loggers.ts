@@ -106,6 +106,8 @@ export class BrokerLoggers {
     }
     if (value === null) return invalidRequest(`The level of ${ROOT} is null.`)
     if (LEVELS.has(value)) return undefined
-    return invalidConfig(`${truncateForAudit(value)} is not a log level; use ${[...LEVELS.keys()].join(', ')}.`)
+    // Kafka refuses lower case too.
+    const levels = [...LEVELS.keys()].join(', ')
+    return invalidConfig(`${truncateForAudit(value)} is not a log level; use one of these, in upper case: ${levels}.`)
   }
 }

@@ -3,6 +3,7 @@
 
 import { Command } from 'commander'
 import { configNameHint } from '../../base/config/name-hint.ts'
+import { LOG_LEVEL_ADVICE } from '../../base/config/validate.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { alterConfig, type ConfigOrigin, describeConfigWithSynonyms } from '../../client/admin/configs.ts'
@@ -72,6 +73,7 @@ function describe(world: World): Command {
       const all = await withCluster(here, given, (cluster) => readRows(here, cluster, node))
       const known = [...new Set(all.map(({ name }) => name))]
       const unknown = names.find((name) => !known.includes(name))
+      if (unknown === 'logging.level') throw new Failure(LOG_LEVEL_ADVICE)
       if (unknown !== undefined) {
         throw new Failure(`there is no config ${unknown}; ${configNameHint(unknown, known) ?? '--all lists them'}`)
       }
