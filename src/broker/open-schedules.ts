@@ -6,11 +6,13 @@ import { type MemoryBudget, schedulesMaxOf } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { isLinked } from '../base/features/topic-link.ts'
 import { activeFeatureLevelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
+import { QuietLog } from '../env/quiet-log.ts'
 import { commitErrorCode } from '../partition/errors.ts'
 import { onProduceCommitOutcome } from '../partition/produce.ts'
+import { readLocalOrRemote, seekTimestampLocalOrRemote } from '../partition/whole-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
-import { CopySearch } from '../schedule/copy-search.ts'
+import { CopySearch, type SearchMemory } from '../schedule/copy-search.ts'
 import { COPY_COMMIT_TIMEOUT_MS } from '../schedule/copy-sender.ts'
 import type {
   CopyBatch,
@@ -18,10 +20,12 @@ import type {
   CopySearchRange,
   CopySearchResult,
   ScheduleCluster,
+  SearchTarget,
   TargetTopic,
 } from '../schedule/ports.ts'
 import { ScheduleService } from '../schedule/schedule-service.ts'
 import { SearchedRanges } from '../schedule/searched-ranges.ts'
+import { TieredReads } from '../schedule/tiered-reads.ts'
 import { coalesceCalls } from './controller-waits.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
 import { SchemaIdChecks, schemaIdValidationError } from './produce/schema-ids.ts'
@@ -37,11 +41,20 @@ export interface ScheduleServiceOptions extends Pick<
   readonly metrics?: Metrics | undefined
 }
 
+interface Searches extends SearchMemory {
+  readonly log: QuietLog
+}
+
+const LOG_INTERVAL_MS = 60_000
+const UNSEARCHED =
+  'the search for earlier copies of schedules left out records, because over a million follow them; a job may run twice'
+
 /** Call this before the partitions are opened. */
 export function openScheduleService(options: ScheduleServiceOptions): ScheduleService {
   const { env, host, controller, partitions, memory } = options
   const configured = controller.brokerConfigs()['chronik.schedule.node.pending.max']
-  const ranges = new SearchedRanges()
+  const log = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
+  const searches = { ranges: new SearchedRanges(), tiered: new TieredReads(), log }
   const cluster: ScheduleCluster = {
     nodeId: host.nodeId,
     calls: options.calls,
@@ -54,8 +67,8 @@ export function openScheduleService(options: ScheduleServiceOptions): ScheduleSe
       const topic = controller.image.topicsById.get(topicId)
       return topic && host.leaderOf(logIdOf(topic, partition))?.nodeId
     },
-    append: (copy) => appendCopies(options, ranges, copy),
-    find: (copy) => findCopies(options, ranges, copy),
+    append: (copy) => appendCopies(options, searches, copy),
+    find: (copy) => findCopies(options, searches, copy),
     catchUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     progressOf: (request) => options.share.jobProgress.ask(request),
     areWaiting: (request) => options.share.waitingCopies.ask(request),
@@ -90,19 +103,19 @@ const failed = (errorCode: ErrorCode, errorMessage: string | null = null): CopyO
 /** A deposed leader would miss the copies of its successor, so the leadership is confirmed first. */
 async function findCopies(
   options: ScheduleServiceOptions,
-  ranges: SearchedRanges,
+  searches: Searches,
   copy: CopyBatch & { readonly search: CopySearchRange },
 ): Promise<CopyOutcome> {
   const target = options.partitions.getById(copy.topicId, copy.partition)
   const unconfirmed = (await target?.confirmLeadership()) ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
   return unconfirmed === ErrorCode.NONE
-    ? appendCopies(options, ranges, copy, { onlySearches: true })
+    ? appendCopies(options, searches, copy, { onlySearches: true })
     : failed(unconfirmed)
 }
 
 async function appendCopies(
   options: ScheduleServiceOptions,
-  ranges: SearchedRanges,
+  searches: Searches,
   { topicId, partition, batch, search }: CopyBatch,
   { onlySearches = false } = {},
 ): Promise<CopyOutcome> {
@@ -139,9 +152,19 @@ async function appendCopies(
     return { errorCode, errorMessage: null, baseOffset: result.baseOffset ?? -1 }
   }
   if (search === undefined) return conclude()
-  return new CopySearch(log, batch, ranges, `${topicId} ${partition} ${epoch}`)
+  const searchTarget: SearchTarget = {
+    name: `${topicId} ${partition} ${epoch}`,
+    log,
+    whole: {
+      read: (request) => readLocalOrRemote(target, request),
+      seekTimestamp: (timestampMs, below) => seekTimestampLocalOrRemote(target, timestampMs, below),
+    },
+    onUnsearched: ({ from, below }) =>
+      searches.log.warn(UNSEARCHED, { topic: target.topic, partition, firstOffset: from, lastOffset: below - 1 }),
+  }
+  return new CopySearch(searchTarget, batch, searches)
     .run(env.timers, search, conclude)
     .catch((error: unknown) =>
-      failed(ErrorCode.KAFKA_STORAGE_ERROR, `the search for earlier copies failed: ${messageOfError(error)}`),
+      failed(ErrorCode.KAFKA_STORAGE_ERROR, `the copies could not be appended: ${messageOfError(error)}`),
     )
 }

@@ -1,19 +1,24 @@
 // Appends a batch of copies to its target only if no earlier attempt has (law R14). The target's log is the only evidence, so this
-// holds across leader changes on both sides.
+// holds across leader changes on both sides. The log includes its part in tiered storage.
 
-import { asOffset } from '../base/brand.ts'
+import { asOffset, type Offset } from '../base/brand.ts'
+import { messageOfError } from '../base/error-text.ts'
 import type { Timers } from '../env/env.ts'
 import { STEP_BYTES, Turns } from '../env/turns.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import { baseOffsetAt, batchPositionsIn, isControlAt, maxTimestampAt, producerIdAt } from '../records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { BadBatchError, openRecordCursor, recordsOf } from '../records/read.ts'
-import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { CopySearchRange, CopySearchResult, FoundCopy } from './ports.ts'
+import type { LogReadResult } from '../storage/store.ts'
+import type { CopyOutcome, CopySearchRange, CopySearchResult, FoundCopy, SearchTarget } from './ports.ts'
 import { copyIdentityOf } from './schedule-record.ts'
 import type { DueRange, SearchedRanges } from './searched-ranges.ts'
+import { type TieredReads, TieredWait } from './tiered-reads.ts'
 
-/** How far back a search goes. A copy behind more records is appended again. */
-const SEARCHED_OFFSETS_MAX = 1_000_000
+/** How far back a search goes. A copy behind more records may be appended again, with a warning. */
+export const SEARCHED_OFFSETS_MAX = 1_000_000
+/** That limit advances in steps, so that a retry begins where the late read of the last attempt did. */
+const LIMIT_STEP = 100_000
 /** One call reads this much, so that it ends well within its timeout. */
 const BYTES_MAX = { call: 8 * 1024 * 1024, read: 256 * 1024 }
 /** So few records are read faster than the time index. */
@@ -21,7 +26,23 @@ const UNINDEXED_OFFSETS_MAX = 200
 /** No copy has more, because of the limit on a batch of schedules. */
 const HEADERS_MAX = 101_000
 
-type SearchedLog = Pick<ReplicatedLog, 'read' | 'seekTimestamp' | 'observe' | 'logEnd' | 'logStart' | 'localStart'>
+/** What the searches of a node share. */
+export interface SearchMemory {
+  readonly ranges: SearchedRanges
+  readonly tiered: TieredReads
+}
+
+const FAILURE = 'the search for earlier copies failed'
+
+const searchFailureOf = (error: unknown): CopyOutcome => ({
+  errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
+  errorMessage: `${FAILURE}: ${messageOfError(error)}`,
+  baseOffset: -1,
+})
+
+/** An append can fail with the same code, and may be in the log then. */
+export const isSearchFailure = ({ errorCode, errorMessage }: CopyOutcome): boolean =>
+  errorCode === ErrorCode.KAFKA_STORAGE_ERROR && errorMessage?.startsWith(FAILURE) === true
 
 const noDueTimes = (): DueRange => ({ earliestMs: Infinity, latestMs: -Infinity })
 
@@ -32,19 +53,16 @@ function include(range: DueRange, identity: string | undefined): void {
 }
 
 export class CopySearch {
-  readonly #log: SearchedLog
+  readonly #target: SearchTarget
   /** The indexes of the copies that have not been found, by identity. */
   readonly #wanted = new Map<string | undefined, number>()
   readonly #found: FoundCopy[] = []
   readonly #dueTimes = noDueTimes()
-  readonly #ranges: SearchedRanges
-  readonly #name: string
+  readonly #memory: SearchMemory
 
-  /** `name` stands for this log in its current leader epoch. */
-  constructor(log: SearchedLog, batch: Uint8Array, ranges: SearchedRanges, name: string) {
-    this.#ranges = ranges
-    this.#name = name
-    this.#log = log
+  constructor(target: SearchTarget, batch: Uint8Array, memory: SearchMemory) {
+    this.#target = target
+    this.#memory = memory
     for (const { offset, headers } of recordsOf(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX)) {
       this.#wanted.set(copyIdentityOf(headers), offset)
     }
@@ -53,44 +71,96 @@ export class CopySearch {
 
   /**
    * Calls `conclude` in the same step as the last look at the log, with undefined if the batch may be appended. The caller must check
-   * that it has led all the time. Throws if the log can't be read.
+   * that it has led all the time. If the log can't be read, the outcome is a search failure.
    */
-  async run<T>(
+  async run(
     timers: Timers,
     range: CopySearchRange,
-    conclude: (result: CopySearchResult | undefined) => T,
-  ): Promise<T> {
-    const log = this.#log
+    conclude: (result: CopySearchResult | undefined) => Promise<CopyOutcome>,
+  ): Promise<CopyOutcome> {
+    const { log } = this.#target
     const below = log.logEnd.offset
+    if (range.fromOffset > below) return conclude({ found: [], nextOffset: below })
     const stopObserving = log.observe({ onAppended: (batches) => this.#visit(batches) })
-    let result: CopySearchResult | undefined
+    const wait = new TieredWait(timers)
+    let next: number
     try {
-      let from = Math.max(range.fromOffset, below - SEARCHED_OFFSETS_MAX)
-      if (below - from > UNINDEXED_OFFSETS_MAX)
-        from = Math.max(from, (await log.seekTimestamp(range.sinceMs, below)) ?? below)
-      const turns = new Turns(timers)
-      for (let bytes = 0; bytes < BYTES_MAX.call;) {
-        from = this.#ranges.skip(this.#name, Math.max(from, log.logStart, log.localStart), this.#dueTimes)
-        if (from >= below || this.#wanted.size === 0) break
-        const read = await log.read({ from: asOffset(from), below, maxBytes: BYTES_MAX.read })
-        try {
-          if (read.next <= from) throw new Error(`there is nothing to read at offset ${from}, below ${below}`)
-          const seen = noDueTimes()
-          for (const chunk of read.chunks) this.#visit(chunk, seen)
-          if (read.next < below) this.#ranges.add(this.#name, { ...seen, from, to: read.next })
-        } finally {
-          read.release?.()
-        }
-        from = read.next
-        bytes += read.bytes
-        await turns.take(read.bytes / STEP_BYTES)
-      }
-      const isAbsent = from >= below && this.#found.length === 0
-      result = isAbsent ? undefined : { found: this.#found, nextOffset: Math.min(from, below) }
+      const from = await this.#startOf(range, below, wait)
+      next = await this.#scan({ from, below }, new Turns(timers), wait)
+    } catch (error) {
+      return searchFailureOf(error)
     } finally {
       stopObserving()
+      wait.cancel()
     }
-    return conclude(result)
+    const isAbsent = next >= below && this.#found.length === 0
+    return conclude(isAbsent ? undefined : { found: this.#found, nextOffset: Math.min(next, below) })
+  }
+
+  async #startOf({ fromOffset, sinceMs }: CopySearchRange, below: Offset, wait: TieredWait): Promise<number> {
+    const target = this.#target
+    let from = this.#skip(fromOffset)
+    if (!this.#isTiered(from) && below - from > UNINDEXED_OFFSETS_MAX) {
+      const first = (await target.log.seekTimestamp(sinceMs, below)) ?? below
+      // The local index says nothing of the records that have left the disk meanwhile.
+      if (!this.#isTiered(from)) from = Math.max(from, first)
+    }
+    if (this.#isTiered(from)) from = Math.max(from, await this.#memory.tiered.seek(target, wait, sinceMs, below))
+    from = this.#skip(from)
+    const limit = Math.floor((below - SEARCHED_OFFSETS_MAX) / LIMIT_STEP) * LIMIT_STEP
+    if (from < limit) target.onUnsearched({ from, below: limit })
+    return Math.max(from, limit)
+  }
+
+  /** Returns the offset that it has reached. */
+  async #scan(range: { from: number; below: Offset }, turns: Turns, wait: TieredWait): Promise<number> {
+    const { below } = range
+    let { from } = range
+    for (let bytes = 0; bytes < BYTES_MAX.call;) {
+      from = this.#skip(from)
+      if (from >= below || this.#wanted.size === 0) break
+      let read: LogReadResult
+      try {
+        read = await this.#read(asOffset(from), below, wait)
+      } catch (error) {
+        // Report the progress first. The next call begins with this read, and fails if that does.
+        if (bytes > 0) break
+        throw error
+      }
+      try {
+        if (read.next <= from) throw new Error(`there is nothing to read at offset ${from}, below ${below}`)
+        const seen = noDueTimes()
+        for (const chunk of read.chunks) this.#visit(chunk, seen)
+        if (read.next < below) this.#memory.ranges.add(this.#target.name, { ...seen, from, to: read.next })
+      } finally {
+        read.release?.()
+      }
+      from = read.next
+      bytes += read.bytes
+      await turns.take(read.bytes / STEP_BYTES)
+    }
+    return from
+  }
+
+  async #read(from: Offset, below: Offset, wait: TieredWait): Promise<LogReadResult> {
+    const request = { from, below, maxBytes: BYTES_MAX.read }
+    try {
+      if (!this.#isTiered(from)) return await this.#target.log.read(request)
+    } catch (error) {
+      if (!this.#isTiered(from)) throw error
+    }
+    return this.#memory.tiered.read(this.#target, wait, request)
+  }
+
+  /** The first offset from `from` on that is in the log, and that earlier searches have not ruled out. */
+  #skip(from: number): number {
+    const { name, log } = this.#target
+    return this.#memory.ranges.skip(name, Math.max(from, log.logStart), this.#dueTimes)
+  }
+
+  #isTiered(from: number): boolean {
+    const { logStart, localStart } = this.#target.log
+    return Math.max(from, logStart) < localStart
   }
 
   #visit(batches: Uint8Array, seen = noDueTimes()): void {

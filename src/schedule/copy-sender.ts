@@ -6,7 +6,7 @@ import { partitionOfKey } from '../records/partitioner.ts'
 import type { Clock } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { RecordToAppend } from '../records/build.ts'
+import { buildBatch, type RecordToAppend } from '../records/build.ts'
 import type { CopyBatch, CopyOutcome, CopySearchRange, ScheduleCluster, TargetTopic } from './ports.ts'
 import { batchBytesMaxOf, splitBySize } from './schedule-record.ts'
 import { SCHEDULE_COPY_ONCE_RPC, SCHEDULE_COPY_RPC, SCHEDULE_FIND_COPIES_RPC } from './schedule-rpc.ts'
@@ -44,6 +44,8 @@ export class CopySender {
   readonly #peers = new Map<NodeId, { readonly calls: Limiter; readonly large: Limiter }>()
   /** Only the partitions that have a batch in flight, or have stalled. */
   readonly #loads = new Map<string, TargetLoad>()
+  /** The calls of `committedEndOf` that are under way. */
+  readonly #askedEnds = new Map<string, Promise<number | undefined>>()
 
   constructor(clock: Clock, cluster: ScheduleCluster) {
     this.#clock = clock
@@ -112,6 +114,17 @@ export class CopySender {
     if (leader === nodeId || dataCalls === undefined) return this.#cluster.find(copy)
     const outcome = await SCHEDULE_FIND_COPIES_RPC.tryCall(dataCalls, leader, copy, CALL_TIMEOUT_MS)
     return (outcome as CopyOutcome | undefined) ?? unknown
+  }
+
+  /** A recent offset below which the partition is committed. Undefined if its leader does not tell. */
+  committedEndOf({ topicId, partition }: TargetPartition): Promise<number | undefined> {
+    const key = keyOf({ topicId, partition })
+    return getOrInsert(this.#askedEnds, key, () => {
+      const batch = buildBatch([{ key: null, value: null, timestampMs: 0 }])
+      return this.find({ topicId, partition, batch, search: { fromOffset: Number.MAX_SAFE_INTEGER, sinceMs: 0 } })
+        .then(({ errorCode, searched }) => (errorCode === ErrorCode.NONE ? searched?.nextOffset : undefined))
+        .finally(() => this.#askedEnds.delete(key))
+    })
   }
 
   async #sendToLeader(

@@ -7,7 +7,7 @@ import type { RpcTransport } from '../peers/rpc.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { AbortedRange } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { LogReadResult } from '../storage/store.ts'
+import type { LogReadResult, ReadRequest } from '../storage/store.ts'
 
 /** A local replica of a schedule topic. */
 export interface ScheduleReplica {
@@ -42,7 +42,21 @@ export interface CopyBatch {
   readonly search?: CopySearchRange | undefined
 }
 
-/** Where an earlier attempt may have put a copy. Both bounds hold. */
+/** A partition that this node leads, as a search for copies sees it. */
+export interface SearchTarget {
+  /** Stands for the log in its current leader epoch. */
+  readonly name: string
+  readonly log: Pick<ReplicatedLog, 'read' | 'seekTimestamp' | 'observe' | 'logEnd' | 'logStart' | 'localStart'>
+  /** The log with its part in tiered storage. Both methods fail if they need that part and can't read it. */
+  readonly whole: {
+    read(request: ReadRequest): Promise<LogReadResult>
+    seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined>
+  }
+  /** The search leaves out these offsets, which may hold a copy, because too many records follow them. */
+  onUnsearched(range: { readonly from: number; readonly below: number }): void
+}
+
+/** Where an earlier attempt may have put a copy. Both bounds hold. A search from beyond the log's end only reports that end. */
 export interface CopySearchRange {
   readonly fromOffset: number
   readonly sinceMs: number

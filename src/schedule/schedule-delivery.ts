@@ -12,15 +12,15 @@ import {
   SCHEDULE_TARGET_CONFIG,
   type SchedulePartitionState,
 } from '../base/features/schedule-terms.ts'
-import type { Env, Timer } from '../env/env.ts'
-import type { QuietLog } from '../env/quiet-log.ts'
+import type { Timer } from '../env/env.ts'
 import { backoffMs } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../protocol/error-codes.ts'
 import { buildBatch } from '../records/build.ts'
 import { type AppenderOptions, ConditionalAppender } from './conditional-appender.ts'
-import type { CopySender, KeylessTurn } from './copy-sender.ts'
-import type { CronTimes } from './cron-times.ts'
+import { isSearchFailure } from './copy-search.ts'
+import type { KeylessTurn } from './copy-sender.ts'
+import type { DeliveryServices } from './delivery-services.ts'
 import {
   type ConditionalRecord,
   conditionalRecord,
@@ -32,8 +32,8 @@ import {
   windowsAfterCopy,
 } from './due-schedule.ts'
 import { backlogOf } from './last-copy.ts'
-import { CLOCK_SKEW_MS_MAX, type PeerStatus } from './peer-status.ts'
-import type { CopySearchRange, FoundCopy, ScheduleCluster, TargetTopic } from './ports.ts'
+import { CLOCK_SKEW_MS_MAX } from './peer-status.ts'
+import type { CopySearchRange, FoundCopy, TargetTopic } from './ports.ts'
 import { readSchedules } from './read-schedules.ts'
 import { InvalidScheduleError } from './schedule-headers.ts'
 import type { ScheduleIndex, ScheduleRef } from './schedule-index.ts'
@@ -59,17 +59,6 @@ const RECORD_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.MESSAGE_TOO_LARGE,
   ErrorCode.RECORD_LIST_TOO_LARGE,
 ])
-
-/** What the deliveries of a node share. */
-export interface DeliveryServices {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
-  readonly log: QuietLog
-  readonly cluster: ScheduleCluster
-  readonly peers: PeerStatus
-  readonly sender: CopySender
-  readonly cron: CronTimes
-  readonly inFlight: { bytes: number }
-}
 
 export interface DeliveryOptions extends AppenderOptions {
   readonly services: DeliveryServices
@@ -198,7 +187,7 @@ export class ScheduleDelivery {
         .catch((error: unknown) => this.#logBug(error))
         .finally(() => this.wake())
     }
-    this.#bounds ??= new SearchBounds({ logEnd: replica.log.logEnd.offset, nowMs: env.clock.nowMs() })
+    this.#bounds ??= new SearchBounds(this.#services, replica.log)
     const name = replica.config[SCHEDULE_TARGET_CONFIG]
     const target = cluster.target(name)
     this.#endBackoffsIfChanged(target)
@@ -249,7 +238,9 @@ export class ScheduleDelivery {
       for (const { ref } of items) this.#retryLater(ref, ErrorCode.REQUEST_TIMED_OUT, reason)
       this.#settle(items)
       if (sent.length === 0) continue
-      void this.#options.holders.whileSending(sent, () => this.#deliver(sent, to)).finally(() => this.#settle(sent))
+      const asksEnd = target.config['remote.storage.enable'] && this.#bounds!.isOutdated(sent, to)
+      const deliver = (): Promise<void> => this.#deliver(sent, to, { asksEnd })
+      void this.#options.holders.whileSending(sent, deliver).finally(() => this.#settle(sent))
     }
   }
 
@@ -363,14 +354,17 @@ export class ScheduleDelivery {
   }
 
   /** Resolves when no schedule of the batch is in flight any more. */
-  async #deliver(batch: readonly DueSchedule[], to: Destination): Promise<void> {
+  async #deliver(batch: readonly DueSchedule[], to: Destination, { asksEnd = false } = {}): Promise<void> {
     const { sender, env } = this.#services
+    const bounds = this.#bounds!
     const fail = (failed: readonly DueSchedule[], errorCode: ErrorCode, message: string | null): void => {
       const reason = `${to.topic}-${to.partition}: ${message ?? errorMessage(errorCode)}`
+      bounds.noteFailed(failed, to)
       for (const { ref } of failed) this.#retryLater(ref, errorCode, reason)
     }
     let [items, timestampMs] = [batch, 0]
     try {
+      if (asksEnd) to = await bounds.fromCurrentEnd(to)
       const outcome = await sender.send(to, bytesOf(batch), () => {
         timestampMs = env.clock.nowMs()
         items = this.#stillDue(batch, to.topic, timestampMs)
@@ -379,7 +373,7 @@ export class ScheduleDelivery {
       if (outcome === undefined) return
       if (outcome.errorCode === ErrorCode.NONE) {
         const { searched, baseOffset } = outcome
-        if (to.search !== undefined) this.#bounds!.noteCommitted(to, searched?.nextOffset ?? baseOffset + items.length)
+        if (to.search !== undefined) bounds.noteCommitted(to, searched?.nextOffset ?? baseOffset + items.length)
         const copies = searched?.found ?? items.map((_, index) => ({ index, offset: baseOffset + index, timestampMs }))
         await this.#finish(items, to, copies)
         if (!searched || copies.length === items.length) return
@@ -389,6 +383,14 @@ export class ScheduleDelivery {
           items.filter((_, index) => !found.has(index)),
           { ...to, search },
         )
+      }
+      const stuck = items.filter((one) => bounds.needsHistory(one))
+      if (isSearchFailure(outcome) && stuck.length < items.length && !asksEnd) {
+        // The other copies need none of the records that can't be read.
+        fail(stuck, outcome.errorCode, outcome.errorMessage)
+        items = items.filter((one) => !bounds.needsHistory(one))
+        const search = items.some(({ route }) => route !== undefined) ? to.search : undefined
+        return await this.#deliver(items, { ...to, search }, { asksEnd: true })
       }
       if (items.length === 1 || !RECORD_ERRORS.has(outcome.errorCode))
         return fail(items, outcome.errorCode, outcome.errorMessage)

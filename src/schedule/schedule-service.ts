@@ -6,9 +6,9 @@ import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { CopySender } from './copy-sender.ts'
 import { CronTimes } from './cron-times.ts'
+import type { DeliveryServices } from './delivery-services.ts'
 import { PeerStatus } from './peer-status.ts'
 import type { ScheduleCluster, ScheduleReplica } from './ports.ts'
-import type { DeliveryServices } from './schedule-delivery.ts'
 import {
   SCHEDULE_COPY_ONCE_RPC,
   SCHEDULE_COPY_RPC,

@@ -1,33 +1,74 @@
 // Tells the target where an earlier copy of a schedule can be, so that the search for it is short (law R14). One per leadership.
 
+import { FeatureLevel } from '../base/format-level.ts'
+import type { Env } from '../env/env.ts'
+import { raceTimeout } from '../env/retry.ts'
+import type { CopySender } from './copy-sender.ts'
 import type { DueSchedule } from './due-schedule.ts'
 import { CLOCK_SKEW_MS_MAX } from './peer-status.ts'
-import type { CopySearchRange, TargetTopic } from './ports.ts'
+import type { CopySearchRange, ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
 
 /** Two clocks that each agree with a majority, with the error of their samples. */
 export const LEADER_SKEW_MS_MAX = 2 * CLOCK_SKEW_MS_MAX + 1000
+/** An end that was noted this long ago may be in tiered storage by now. */
+const END_AGE_MS_MAX = 5000
+const END_TIMEOUT_MS = 1000
+/** The most failed schedules whose search is resumed. That of the others begins again. */
+export const RESUMED_MAX = 10_000
 
 /** A copy's timestamp is never before its due time, unless the target's leader sets it. */
 export const earliestCopyMsOf = ({ config }: TargetTopic, dueMs: number): number =>
   dueMs - (config['message.timestamp.type'] === 'LogAppendTime' ? LEADER_SKEW_MS_MAX : 0)
 
+export interface BoundsSources {
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly cluster: Pick<ScheduleCluster, 'featureLevel'>
+  readonly sender: Pick<CopySender, 'committedEndOf'>
+}
+
+interface SearchedPartition {
+  readonly topicId: string
+  readonly partition: number
+  readonly search: CopySearchRange | undefined
+}
+
+type ScheduleLog = Pick<ScheduleReplica['log'], 'logEnd' | 'readBarrier'>
+
 export class SearchBounds {
+  readonly #sources: BoundsSources
+  readonly #log: ScheduleLog
   readonly #inheritedBelow: number
   readonly #inheritedUntilMs: number
   #topicId = ''
   /** By partition of the target: an offset below which it is committed. */
-  readonly #committedEnds = new Map<number, number>()
+  readonly #committedEnds = new Map<number, { readonly offset: number; readonly notedAtMs: number }>()
+  /** By the offset of a schedule that has failed, oldest first: the committed part of its partition that has no copy of it. */
+  readonly #searched = new Map<number, { readonly partition: number; readonly below: number }>()
 
-  /** `nowMs` must agree with the majority's clocks. */
-  constructor(start: { readonly logEnd: number; readonly nowMs: number }) {
-    this.#inheritedBelow = start.logEnd
-    this.#inheritedUntilMs = start.nowMs + LEADER_SKEW_MS_MAX
+  /** The clock must agree with the majority's. */
+  constructor(sources: BoundsSources, log: ScheduleLog) {
+    this.#sources = sources
+    this.#log = log
+    this.#inheritedBelow = log.logEnd.offset
+    this.#inheritedUntilMs = sources.env.clock.nowMs() + LEADER_SKEW_MS_MAX
   }
 
-  noteCommitted({ topicId, partition }: { readonly topicId: string; readonly partition: number }, end: number): void {
-    if (topicId !== this.#topicId) this.#committedEnds.clear()
-    this.#topicId = topicId
-    this.#committedEnds.set(partition, Math.max(end, this.#committedEnds.get(partition) ?? 0))
+  noteCommitted({ topicId, partition }: Omit<SearchedPartition, 'search'>, end: number): void {
+    this.#follow(topicId)
+    const offset = Math.max(end, this.#committedEnds.get(partition)?.offset ?? 0)
+    this.#committedEnds.set(partition, { offset, notedAtMs: this.#sources.env.clock.monotonicMs() })
+  }
+
+  /** An attempt has failed. Its copies can't be below the start of its search, so the next search may begin there. */
+  noteFailed(batch: readonly DueSchedule[], { topicId, partition, search }: SearchedPartition): void {
+    if (search === undefined || search.fromOffset === 0) return
+    this.#follow(topicId)
+    for (const one of batch) {
+      if (one.route === undefined) continue
+      const below = Math.max(search.fromOffset, this.#searchedBelow(one, topicId, partition))
+      this.#searched.set(one.ref.offset, { partition, below })
+      if (this.#searched.size > RESUMED_MAX) this.#searched.delete(this.#searched.keys().next().value!)
+    }
   }
 
   /**
@@ -39,16 +80,55 @@ export class SearchBounds {
     return (batch, partition) => {
       const unique = batch.filter(({ route }) => route !== undefined)
       if (unique.length === 0) return undefined
+      const startOf = (one: DueSchedule): number =>
+        this.mayHaveCopy(one) ? this.#searchedBelow(one, target.topicId, partition) : (ends.get(partition)?.offset ?? 0)
       return {
-        fromOffset: unique.some((one) => this.mayHaveCopy(one)) ? 0 : (ends.get(partition) ?? 0),
+        fromOffset: Math.min(...unique.map(startOf)),
         sinceMs: earliestCopyMsOf(target, Math.min(...unique.map(({ ref }) => ref.dueMs))),
       }
     }
+  }
+
+  /** True if the batch could spare its target a look at tiered storage with `fromCurrentEnd`. */
+  isOutdated(batch: readonly DueSchedule[], { topicId, partition, search }: SearchedPartition): boolean {
+    if (search === undefined || batch.some((one) => this.needsHistory(one))) return false
+    const end = topicId === this.#topicId ? this.#committedEnds.get(partition) : undefined
+    if (end === undefined || search.fromOffset === 0) return true
+    return this.#sources.env.clock.monotonicMs() - end.notedAtMs > END_AGE_MS_MAX
+  }
+
+  /**
+   * For a batch of which nothing `needsHistory`. Only a later leader can have copied it, and that one appends above an end that was
+   * committed before a read barrier. Returns `to` if either step fails.
+   */
+  async fromCurrentEnd<To extends SearchedPartition>(to: To): Promise<To> {
+    const { env, cluster, sender } = this.#sources
+    if (to.search === undefined || cluster.featureLevel() < FeatureLevel.UNIQUE_JOBS) return to
+    const end = await raceTimeout(env.timers, sender.committedEndOf(to), END_TIMEOUT_MS)
+    if (end === undefined || (await this.#log.readBarrier()).kind !== 'committed') return to
+    return { ...to, search: { ...to.search, fromOffset: end } }
+  }
+
+  /** True if the schedule must be copied once, and may have been copied before this attempt. */
+  needsHistory(one: DueSchedule): boolean {
+    return one.route !== undefined && this.mayHaveCopy(one)
   }
 
   /** A client's record may have replaced the same occurrence during its delivery. */
   mayHaveCopy({ ref, occurrence }: DueSchedule): boolean {
     const isInherited = ref.offset < this.#inheritedBelow && ref.dueMs <= this.#inheritedUntilMs
     return isInherited || ref.failures > 0 || occurrence?.count === 1
+  }
+
+  #searchedBelow({ ref }: DueSchedule, topicId: string, partition: number): number {
+    const searched = topicId === this.#topicId ? this.#searched.get(ref.offset) : undefined
+    return searched?.partition === partition ? searched.below : 0
+  }
+
+  #follow(topicId: string): void {
+    if (topicId === this.#topicId) return
+    this.#topicId = topicId
+    this.#committedEnds.clear()
+    this.#searched.clear()
   }
 }

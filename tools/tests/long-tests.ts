@@ -87,6 +87,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/schedules/other-clusters.test.ts',
   'test/integration/schedules/refusals.test.ts',
   'test/integration/schedules/repeating.test.ts',
+  'test/integration/schedules/tiered-target.test.ts',
   'test/integration/schedules/unique-ids-elsewhere.test.ts',
   'test/integration/security/access.test.ts',
   'test/integration/security/http-security.test.ts',

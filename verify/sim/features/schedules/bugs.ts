@@ -7,6 +7,7 @@ import { CopySender } from '../../../../src/schedule/copy-sender.ts'
 import { PeerStatus } from '../../../../src/schedule/peer-status.ts'
 import { ScheduleIndex } from '../../../../src/schedule/schedule-index.ts'
 import { SearchBounds } from '../../../../src/schedule/search-bounds.ts'
+import { TieredReads } from '../../../../src/schedule/tiered-reads.ts'
 import { WaitingCopies } from '../../../../src/share/waiting-copies.ts'
 import { assertionBug } from '../../world/assertion-bug.ts'
 import type { Bug } from '../../world/bug.ts'
@@ -73,6 +74,13 @@ export const SCHEDULE_BUGS: readonly Bug[] = [
     needs: { isScheduleProfile: true },
     plant: () =>
       replaceMethod(CopySearch.prototype, 'run', async (_self, _original, [, , conclude]) => conclude(undefined)),
+  },
+  {
+    name: 'tiered-copy-not-searched',
+    what: 'a target looks for an earlier copy only on its disk',
+    nodes: 3,
+    needs: { isScheduleProfile: true, tiers: true, losesResponses: true },
+    plant: () => replaceMethod(TieredReads.prototype, 'seek', async (_self, _original, [{ log }]) => log.localStart),
   },
   {
     name: 'uncommitted-window-ignored',

@@ -27,6 +27,8 @@ export const REPEAT_LIMIT = 4
 export const WINDOW_MS = 200
 /** Longer than an election, and shorter than a leader trusts its peers' clocks. */
 const STALE_MS = 1900
+/** Longer than the call that sends a copy, and than a copy takes to leave the disk. */
+const UNHEARD_MS = 5500
 
 /** The choices that a profile fixes. */
 export interface ForcedScheduleChoices {
@@ -34,6 +36,8 @@ export interface ForcedScheduleChoices {
   readonly isScheduleProfile?: true
   /** The leader is replaced while it is paused, and resumes after a cancellation. */
   readonly staleLeader?: true
+  /** The responses of the target's leader are lost until their copies are in tiered storage. */
+  readonly losesResponses?: true
   /** Some rules skip their occurrences while one waits. */
   readonly skipsWaiting?: true
 }
@@ -114,6 +118,28 @@ export class ScheduleClients {
     }
     if (isCancelled) world.count('cancellations past a deposed leader')
     await resumed
+  }
+
+  /** A scripted fault: the leader's copies arrive, but it hears nothing from the target's leader, and so it retries them much later. */
+  async loseResponses(client: Client): Promise<void> {
+    const world = this.#world
+    const { network } = world.simulation
+    const hostOf = async (place: typeof SCHEDULES): Promise<string | undefined> =>
+      world.cluster.machines[((await client.locate(place)) ?? 0) - 1]?.host.name
+    const leader = await hostOf(SCHEDULES)
+    const targets = [await hostOf({ topic: TARGET, partition: 0 }), await hostOf({ topic: TARGET, partition: 1 })]
+    const target = targets.find((name) => name !== undefined && name !== leader)
+    if (leader === undefined || target === undefined) return
+    world.note(`fault: ${leader} hears nothing from ${target}`)
+    world.featureFaults += 1
+    network.block(target, leader)
+    const unblocked = world.sleep(UNHEARD_MS).then(() => network.unblock(target, leader))
+    const rule = { 'repeat-every': EVERY_MS, 'repeat-limit': REPEAT_LIMIT }
+    await this.#send(
+      client,
+      Array.from({ length: 4 }, () => scheduleWith(`${ONCE} unheard ${++this.#serial}`, rule)),
+    )
+    await unblocked
   }
 
   #newId(): string {

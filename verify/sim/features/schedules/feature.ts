@@ -78,9 +78,12 @@ class ScheduleWorkload implements FeatureHooks {
 
   disturb(): Promise<unknown> {
     const world = this.#world
-    const { isScheduleProfile, staleLeader } = world.spec.needs
+    const { isScheduleProfile, staleLeader, losesResponses } = world.spec.needs
     const mayDepose = this.#exists && world.plan.nodes > 1 && isScheduleProfile === true
     const deposes = mayDepose && (staleLeader ?? world.simulation.chance.split('stale leader').chance(0.15))
+    const mayLose = mayDepose && world.plan.tiering !== undefined && world.plan.builds === undefined
+    if (mayLose && (losesResponses ?? (!deposes && world.simulation.chance.split('lost responses').chance(0.3))))
+      return world.sleep(100).then(() => world.spawn('unheard', (client) => this.#clients.loseResponses(client)))
     if (!deposes) return this.#jumpClocks()
     return world.sleep(100).then(() => world.spawn('canceller', (client) => this.#clients.deposeLeader(client)))
   }

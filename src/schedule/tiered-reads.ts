@@ -1,0 +1,80 @@
+// The reads from tiered storage of a node's searches for copies. A call waits only briefly for them, so that an object store that hangs
+// holds up no other copy. A read that takes longer goes on, and a later call gets its result, so a slow store is searched too.
+
+import type { Offset } from '../base/brand.ts'
+import type { Timer, Timers } from '../env/env.ts'
+import type { LogReadResult, ReadRequest } from '../storage/store.ts'
+import type { SearchTarget } from './ports.ts'
+
+/** For all reads of one call. It is below the time after which the sender takes a partition for stalled. */
+export const TIERED_WAIT_MS = 750
+/** Of a whole node. */
+export const LATE_RESULTS_MAX = 64
+
+/** The time that one call may spend waiting. It starts with the first wait. */
+export class TieredWait {
+  readonly #timers: Timers
+  #timer: Timer | undefined
+  #ended: Promise<undefined> | undefined
+
+  constructor(timers: Timers) {
+    this.#timers = timers
+  }
+
+  get ended(): Promise<undefined> {
+    return (this.#ended ??= new Promise((resolve) => {
+      this.#timer = this.#timers.after(TIERED_WAIT_MS, () => resolve(undefined))
+    }))
+  }
+
+  cancel(): void {
+    this.#timer?.cancel()
+  }
+}
+
+export class TieredReads {
+  /** The results that came too late for their call, oldest first. */
+  readonly #lateResults = new Map<string, unknown>()
+  /** By target: the last read that its call has left behind, until it ends. No other begins meanwhile, so they don't pile up. */
+  readonly #overdue = new Map<string, Promise<unknown>>()
+
+  /** No record below the result has a timestamp of `sinceMs` or later. That stays true, because the log only grows. */
+  seek(target: SearchTarget, wait: TieredWait, sinceMs: number, below: Offset): Promise<number> {
+    const seek = async (): Promise<number> => (await target.whole.seekTimestamp(sinceMs, below)) ?? below
+    return this.#resultOf(target, wait, `${target.name} since ${sinceMs}`, seek)
+  }
+
+  async read(target: SearchTarget, wait: TieredWait, request: ReadRequest): Promise<LogReadResult> {
+    const key = `${target.name} from ${request.from}`
+    const read = await this.#resultOf(target, wait, key, async (): Promise<LogReadResult> => {
+      const pooled = await target.whole.read(request)
+      // Nobody may come back for a late result, so it must not hold the pool's buffers.
+      const chunks = pooled.chunks.map((chunk) => new Uint8Array(chunk))
+      pooled.release?.()
+      return { chunks, bytes: pooled.bytes, next: pooled.next }
+    })
+    this.#lateResults.delete(key)
+    return read
+  }
+
+  async #resultOf<T>({ name }: SearchTarget, wait: TieredWait, key: string, start: () => Promise<T>): Promise<T> {
+    if (this.#lateResults.has(key)) return this.#lateResults.get(key) as T
+    if (!this.#overdue.has(name)) {
+      const work = start()
+      const result = await Promise.race([work, wait.ended])
+      if (result !== undefined) return result
+      this.#overdue.set(name, work)
+      void work
+        // The tiered reader logs a failure, and the next attempt reads again.
+        .then((late) => this.#keep(key, late))
+        .catch(() => undefined)
+        .finally(() => this.#overdue.get(name) === work && this.#overdue.delete(name))
+    }
+    throw new Error(`tiered storage has not responded within ${TIERED_WAIT_MS} ms`)
+  }
+
+  #keep(key: string, result: unknown): void {
+    this.#lateResults.set(key, result)
+    if (this.#lateResults.size > LATE_RESULTS_MAX) this.#lateResults.delete(this.#lateResults.keys().next().value!)
+  }
+}
