@@ -111,6 +111,8 @@ export const FeatureLevel = {
   UNIQUE_JOBS: 25,
   /** A queue may limit the rate and the concurrency of its jobs across partitions. */
   QUEUE_LIMITS: 25,
+  /** No format: a node that supports this level refuses a worker's acknowledgement without a lock, whatever level is active. */
+  CHECKED_LOCKS: 25,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.UNIQUE_JOBS }

@@ -114,7 +114,7 @@ export class BrokerConnection {
   /** The monotonic time after which the SASL session must be renewed. */
   #reauthenticateAtMs = Infinity
   /** While true, only SASL requests are sent. */
-  #isChronik = false
+  #levelMax = 0
   #isAuthenticating = false
   #closed: RequestError | undefined
   readonly #closeListeners: (() => void)[] = []
@@ -180,7 +180,12 @@ export class BrokerConnection {
 
   /** False for Apache Kafka and other brokers. */
   get isChronik(): boolean {
-    return this.#isChronik
+    return this.#levelMax > 0
+  }
+
+  /** The highest feature level that the node's build supports. 0 for other brokers. */
+  get levelMax(): number {
+    return this.#levelMax
   }
 
   get isClosed(): boolean {
@@ -273,11 +278,10 @@ export class BrokerConnection {
       throw new Error(`ApiVersions: ${errorName(body.errorCode)}: ${errorMessage(body.errorCode)}`)
     }
     const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
-    const level = levels?.maxVersion ?? 0
-    this.#isChronik = levels !== undefined
+    this.#levelMax = levels?.maxVersion ?? 0
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),
-      ...unlistedApisAt(level).map(({ key }) => [key, { min: 0, max: 0 }] as const),
+      ...unlistedApisAt(this.#levelMax).map(({ key }) => [key, { min: 0, max: 0 }] as const),
     ])
   }
 

@@ -222,7 +222,7 @@ export interface QueueEventMap {
 }
 
 export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueEventMap {
-  /** The job's completion is durable. */
+  /** This worker has completed the job, and that is durable. */
   completed: [job: Job<Data>, result: Result]
   /** An attempt failed. `willRetry` is false if the job was rejected. The data of a record that can't be decoded is undefined. */
   failed: [job: Job<Data>, error: Error, willRetry: boolean]

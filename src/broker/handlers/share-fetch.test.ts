@@ -62,6 +62,23 @@ async function queue(
   }
 }
 
+test("below the start offset, a Kafka client's acknowledgement succeeds, and a worker's is refused", async (t) => {
+  const { send, member } = await queue(t)
+  await send('a')
+  const [holder, java, worker] = [await member('holder'), await member('java'), await member('worker')]
+  await holder.acquire()
+  assert.equal(await holder.acknowledge([[0, 0, ACCEPT]]), 'NONE')
+  await java.acquire(AT_ONCE)
+  await worker.acquire({ ...AT_ONCE, keepsLocks: true })
+  for (const type of [ACCEPT, RELEASE, REJECT, RENEW]) {
+    const late = (one: ShareMember) => one.acknowledge([[0, 0, type]], { isRenewAck: type === RENEW })
+    assert.deepEqual([await late(java), await late(worker)], ['NONE', 'INVALID_RECORD_STATE'])
+  }
+  const deferring = { ...AT_ONCE, keepsLocks: true, mayDeferAcknowledgements: true }
+  const { acknowledgeError } = await worker.fetch({ ...deferring, acks: [[0, 0, ACCEPT]] })
+  assert.equal(acknowledgeError, 'INVALID_RECORD_STATE')
+})
+
 test('consumers share a partition, and only the holder of a lock acknowledges', async (t) => {
   const { send, member, figures } = await queue(t)
   await send('a', 'b')

@@ -110,6 +110,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
   readonly notes =
     'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
     '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`. ' +
+    "As in Kafka, offsets below the start offset are ignored, except for Chronik's own workers. " +
     'Locks survive a planned leader change, and a former leader forwards acknowledgements to the new one.'
 
   handle(context: RequestContext, request: AcknowledgeRequest): SyncOrAsyncHandlerOutcome<AcknowledgeResponse> {

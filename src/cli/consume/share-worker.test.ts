@@ -56,6 +56,25 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
   assert.match(said, /\n2 records accepted, 1 released, 1 rejected$/)
 })
 
+test('a verdict that comes after another worker has finished the record is not reported as done', async () => {
+  await chronik.out('produce once', { input: 'a\n' })
+  await chronik.out(
+    'group alter late --config share.record.lock.duration.ms=1000 -c share.renew.acknowledge.enable=false',
+  )
+  await chronik.out('group reset-offsets late --share --topic once --to-earliest --execute')
+  const exit = Promise.withResolvers<{ code: number; signal: null }>()
+  const started = Promise.withResolvers<void>()
+  const startJob = () => (started.resolve(), { exit: exit.promise, kill: () => undefined })
+  const slow = chronik.start('consume once --share late --max 1 --exec handle', { startJob })
+  await cluster.settle(started.promise)
+  assert.equal(await chronik.out('consume once --share late --max 1'), 'a\n')
+  exit.resolve({ code: 65, signal: null })
+  assert.match(
+    (await slow.result()).said,
+    /\ntried to reject once-0 at offset 0 .*\n0 records accepted, 1 not confirmed$/,
+  )
+})
+
 test('records produced after a worker has announced its start are delivered', async () => {
   await cluster.create('late', { partitions: 2 })
   await chronik.out('produce late', { input: 'old\n' })

@@ -142,20 +142,22 @@ export class ShareWorker {
     const how = exit.code === null ? `was ended by ${exit.signal}` : `exited with ${exit.code}`
     // The signal that stops this worker is not the record's fault.
     const isInterrupted = exit.code === null && this.#stoppedAtMs !== undefined
-    await this.#acknowledge(
+    const isConfirmed = await this.#acknowledge(
       task,
       isInterrupted ? 'hand-back' : verdict,
       verdict === 'accept' ? undefined : `${command.program} ${how}`,
     )
     if (verdict === 'accept' || plan.quiet) return
-    world.say(`${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`)
+    const done = isConfirmed ? PAST[verdict] : `tried to ${verdict}`
+    world.say(`${done} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`)
   }
 
+  /** Returns whether it was confirmed for all records. */
   async #acknowledge(
     { records, acknowledge }: ShareTask,
     verdict: ShareVerdict | 'hand-back',
     error?: string,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const outcomes = await acknowledge(verdict, error)
     const failed = outcomes.flatMap((outcome, i) =>
       outcome.kind === 'confirmed' ? [] : [{ record: records[i]!, message: outcome.message }],
@@ -163,11 +165,12 @@ export class ShareWorker {
     this.#counts[verdict === 'hand-back' ? 'release' : verdict] += records.length - failed.length
     this.#unconfirmed += failed.length
     const [first] = failed
-    if (first === undefined) return
+    if (first === undefined) return true
     const more = failed.length > 1 ? ` and ${plural(failed.length - 1, 'other record')}` : ''
     this.#options.world.say(
       `warning: ${placeOf(first.record)}${more} may be delivered again, because the acknowledgement was not confirmed: ${first.message}`,
     )
+    return false
   }
 
   /** Whether the share group has no lag. Records that other workers have acquired, or that await redelivery, count as lag. */

@@ -3,6 +3,9 @@
 //
 //   locked → lost            the broker has refused a renewal, or none was confirmed for a lock's duration
 //   locked, lost → accepting, returning → forgotten, once the acknowledgement has an outcome
+//
+// Kafka, and Chronik before 0.6.0, report success for any offset below the start offset, although another consumer may have finished the
+// record. Their success counts only while the lock is certain (decision 0177).
 
 import type { Timer } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
@@ -11,7 +14,7 @@ import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import type { ClientEnv } from '../client-env.ts'
 import type { ConsumedRecord } from '../consumer/consumer.ts'
 import type { OwnedPartition } from '../consumer/server-assigned-member.ts'
-import type { AcknowledgementDetail, AcknowledgeOutcome } from './acknowledgements.ts'
+import type { AcknowledgedRange, AcknowledgementDetail, AcknowledgeOutcome } from './acknowledgements.ts'
 import type { ClientShareSession } from './share-session.ts'
 
 export interface ShareConsumerRecord extends ConsumedRecord {
@@ -36,6 +39,8 @@ export interface LeaderSessions {
   refresh(): void
   /** Undefined while the partition has no known leader. */
   sessionOf(partition: OwnedPartition): ClientShareSession | undefined
+  /** The group's start offset, read after this call. Undefined if that fails. */
+  startOffsetOf(partition: OwnedPartition, timeoutMs: number): Promise<number | undefined>
 }
 
 interface HeldRecord {
@@ -48,6 +53,8 @@ interface HeldRecord {
   redeliveries: number
   /** The checks since the lock was acquired or a renewal was confirmed. Unlike the clock, they stand still while this process does. */
   silentChecks: number
+  /** Until this monotonic time, nothing suggests that `session` has lost the lock. */
+  certainUntilMs: number
   /** A renewal is being retried. */
   isRecovering: boolean
 }
@@ -63,12 +70,22 @@ const RENEWALS_PER_LOCK = 3
 /** Renewals also detect a failed leader, whose locks are lost long before they would expire. */
 const RENEWAL_INTERVAL_MS_MAX = 3000
 const RETRY_MS = 100
+const UNPROVEN: AcknowledgeOutcome = {
+  kind: 'unknown',
+  message:
+    'the lock may have been lost, and this broker reports success even if another consumer has finished the record',
+}
 
 const placeOf = ({ topic, partition, offset }: ShareConsumerRecord): string => `${topic} ${partition} ${offset}`
 
+const rangeOf = ({ record }: HeldRecord): AcknowledgedRange => ({
+  firstOffset: record.offset,
+  lastOffset: record.offset,
+})
+
 /** Whether another session or leader may still take the acknowledgement. */
 function mayBeRetried(outcome: AcknowledgeOutcome): boolean {
-  if (outcome.kind === 'confirmed') return false
+  if (outcome.kind === 'confirmed' || outcome === UNPROVEN) return false
   return outcome.error === undefined || outcome.error === 'FENCED_STATE_EPOCH' || isRetriable(ErrorCode[outcome.error])
 }
 
@@ -91,13 +108,14 @@ export class HeldRecords {
     this.#leaders = leaders
   }
 
-  /** Returns false if the consumer is still working on the record, and has only got its lock back. */
-  add(record: ShareConsumerRecord, partition: OwnedPartition, session: ClientShareSession): boolean {
+  /** Returns false if the consumer is still working on the record, and has only got its lock back. The fetch was sent at `sentMs`. */
+  add(record: ShareConsumerRecord, partition: OwnedPartition, session: ClientShareSession, sentMs: number): boolean {
     this.#lockMs = session.lockTimeoutMs ?? Infinity
     this.#keepsLocks = session.keepsLocks
     if (this.#held.size === 0) this.#renewedMs = this.#env.clock.monotonicMs()
     this.#scheduleCheck()
     const place = placeOf(record)
+    const certainUntilMs = sentMs + this.#lockMs
     const earlier = this.#held.get(place)
     if (earlier !== undefined) {
       const isSame =
@@ -107,6 +125,7 @@ export class HeldRecords {
         earlier.session = session
         earlier.redeliveries++
         earlier.silentChecks = 0
+        earlier.certainUntilMs = certainUntilMs
         return false
       }
       this.#lose(earlier, 'the record was delivered again')
@@ -119,6 +138,7 @@ export class HeldRecords {
       state: 'locked',
       redeliveries: 0,
       silentChecks: 0,
+      certainUntilMs,
       isRecovering: false,
     })
     return true
@@ -171,6 +191,10 @@ export class HeldRecords {
     return silentChecks > this.#lockMs / this.#intervalMs
   }
 
+  #isCertain(held: HeldRecord): boolean {
+    return this.#env.clock.monotonicMs() < held.certainUntilMs && !this.#hasExpired(held)
+  }
+
   #scheduleCheck(): void {
     if (!this.#options.renewLocks && this.#options.onLockLost === undefined && !this.#keepsLocks) return
     this.#check ??= this.#env.timers.after(this.#intervalMs, () => {
@@ -188,6 +212,8 @@ export class HeldRecords {
     this.#renewedMs = this.#env.clock.monotonicMs()
     const sessions = new Set<ClientShareSession>()
     for (const held of this.#held.values()) {
+      // The record's renewal or acknowledgement leaves now, although a busy event loop may read the response much later.
+      if (this.#options.renewLocks && this.#isCertain(held)) held.certainUntilMs = this.#renewedMs + this.#lockMs
       if (held.state === 'locked' && this.#options.renewLocks) void this.#renew(held)
       sessions.add(held.session)
     }
@@ -199,19 +225,20 @@ export class HeldRecords {
     const outcome = await this.#send(held, AcknowledgeType.RENEW)
     held.isRecovering = false
     if (outcome.kind === 'confirmed') held.silentChecks = 0
-    // After a timeout the lock may still be held. If no later renewal is confirmed, it expires.
-    else if (outcome.error !== 'REQUEST_TIMED_OUT') this.#lose(held, outcome.message)
+    // In these two cases the lock may still be held. If no later renewal is confirmed, it expires.
+    else if (outcome.error !== 'REQUEST_TIMED_OUT' && outcome !== UNPROVEN) this.#lose(held, outcome.message)
   }
 
   /** Retries while the record's state stays, and its lock may still be held. */
   async #send(held: HeldRecord, type: AcknowledgeType, detail?: AcknowledgementDetail): Promise<AcknowledgeOutcome> {
-    const { state, record, partition } = held
-    const range = { firstOffset: record.offset, lastOffset: record.offset }
+    const { state, partition } = held
     let outcome: AcknowledgeOutcome
     let mayBeApplied = false
     do {
-      const { redeliveries } = held
-      outcome = await held.session.acknowledge(partition, range, type, detail)
+      const { redeliveries, session } = held
+      outcome = await (session.checksLocks
+        ? session.acknowledge(partition, rangeOf(held), type, detail)
+        : this.#sendUnchecked(held, type, detail))
       mayBeApplied ||= outcome.kind === 'unknown'
       if (outcome.kind === 'confirmed' || !this.#keepsLocks || !this.#isHeld(held)) break
       if (redeliveries === held.redeliveries && !mayBeRetried(outcome)) break
@@ -222,9 +249,38 @@ export class HeldRecords {
     return outcome.kind === 'refused' && mayBeApplied ? { ...outcome, kind: 'unknown' } : outcome
   }
 
+  /** One attempt at a broker whose success may prove nothing. A lock that was handed over is first proven with a renewal. */
+  async #sendUnchecked(
+    held: HeldRecord,
+    type: AcknowledgeType,
+    detail?: AcknowledgementDetail,
+  ): Promise<AcknowledgeOutcome> {
+    const mayProve = this.#keepsLocks && this.#options.renewLocks && held.state !== 'lost'
+    // A hand-back does not wait, because the consumer may be closing.
+    if (type !== AcknowledgeType.RENEW && detail?.isUnattempted !== true && mayProve && !this.#isCertain(held)) {
+      const renewal = await this.#sendUnchecked(held, AcknowledgeType.RENEW)
+      if (renewal.kind !== 'confirmed' && mayBeRetried(renewal)) return { ...renewal, kind: 'refused' }
+    }
+    const { session, partition, record } = held
+    const sentMs = this.#env.clock.monotonicMs()
+    const outcome = await session.acknowledge(partition, rangeOf(held), type, detail)
+    // A session that has only just connected did not know its node before.
+    if (outcome.kind !== 'confirmed' || session.checksLocks) return outcome
+    if (type !== AcknowledgeType.RENEW) return this.#isCertain(held) ? outcome : UNPROVEN
+    if (!this.#isCertain(held)) {
+      // Chronik stores the start offset with each renewal. If it has not passed the record since, the renewal was not ignored.
+      const startOffset = mayProve ? await this.#leaders.startOffsetOf(partition, this.#intervalMs) : undefined
+      if (startOffset === undefined || startOffset > record.offset || held.session !== session) return UNPROVEN
+    }
+    held.certainUntilMs = Math.max(held.certainUntilMs, sentMs + this.#lockMs)
+    held.silentChecks = 0
+    return outcome
+  }
+
   async #findLeader(held: HeldRecord): Promise<void> {
     this.#leaders.refresh()
     await (this.#retryDelay ??= sleepFor(this.#env.timers, RETRY_MS).then(() => (this.#retryDelay = undefined)))
+    held.certainUntilMs = -Infinity
     if (this.#isHeld(held)) held.session = this.#leaders.sessionOf(held.partition) ?? held.session
   }
 
@@ -236,6 +292,7 @@ export class HeldRecords {
   #lose(held: HeldRecord, reason: string): void {
     if (held.state !== 'locked' || !this.#isHeld(held)) return
     held.state = 'lost'
+    held.certainUntilMs = -Infinity
     this.#options.onLockLost?.(held.record, reason)
   }
 }

@@ -23,6 +23,7 @@ import {
   type ShareSessionFetchResult,
   type ShareWorkerTerms,
 } from './share-session.ts'
+import { StartOffsets } from './start-offsets.ts'
 
 export type { ShareAcknowledgeAction, ShareConsumerRecord }
 
@@ -80,14 +81,16 @@ export class ShareConsumer {
   ) {
     this.#cluster = cluster
     this.#options = { ...DEFAULTS, ...options }
+    const { groupId, topics } = options
+    const startOffsets = new StartOffsets(cluster, groupId)
     this.#held = new HeldRecords(cluster.env, this.#options, {
       refresh: () => this.#refresh(),
       sessionOf: ({ topic, partition }) => {
         const node = cluster.leaderOf(topic, partition)?.node
         return node && this.#sessionWith(node)
       },
+      startOffsetOf: (partition, timeoutMs) => startOffsets.find(partition, timeoutMs),
     })
-    const { groupId, topics } = options
     this.#member = new ServerAssignedMember(
       cluster,
       { kind: 'share', groupId, topics, rebalanceTimeoutMs: cluster.requestTimeoutMs },
@@ -218,10 +221,11 @@ export class ShareConsumer {
   async #fetch([node, partitions]: [NodeInfo, OwnedPartition[]], waitMs: number, recordsMax: number): Promise<void> {
     const { exact, mayDefer, fetchBytesMax: bytesMax } = this.#options
     const session = this.#sessionWith(node)
+    const sentMs = this.#cluster.env.clock.monotonicMs()
     this.#fetching.add(node.id)
     try {
       const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact, mayDefer })
-      for (const one of fetched) this.#take(node, session, one)
+      for (const one of fetched) this.#take(node, session, one, sentMs)
     } catch (error) {
       this.#backOff(node)
       this.#onError(error)
@@ -243,7 +247,12 @@ export class ShareConsumer {
     return session
   }
 
-  #take(node: NodeInfo, session: ClientShareSession, { partition, response }: ShareSessionFetchResult): void {
+  #take(
+    node: NodeInfo,
+    session: ClientShareSession,
+    { partition, response }: ShareSessionFetchResult,
+    sentMs: number,
+  ): void {
     const { errorCode, errorMessage } = response
     if (errorCode !== ErrorCode.NONE) {
       this.#backOff(node)
@@ -258,7 +267,7 @@ export class ShareConsumer {
     for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
     for (const one of records) {
       const record = Object.assign(one, { topic: partition.topic, partition: partition.partition })
-      if (this.#held.add(record, partition, session)) this.#arrived.push(record)
+      if (this.#held.add(record, partition, session, sentMs)) this.#arrived.push(record)
     }
   }
 

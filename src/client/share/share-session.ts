@@ -4,6 +4,7 @@
 
 import { messageOfError } from '../../base/error-text.ts'
 import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
@@ -112,6 +113,11 @@ export class ClientShareSession {
 
   get hasEnded(): boolean {
     return this.#hasEnded
+  }
+
+  /** Whether the node is known to refuse every acknowledgement without a lock. Others ignore those below the start offset. */
+  get checksLocks(): boolean {
+    return this.#member.keepsLocks === true && (this.#connected?.levelMax ?? 0) >= FeatureLevel.CHECKED_LOCKS
   }
 
   /**

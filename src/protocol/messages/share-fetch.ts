@@ -72,7 +72,8 @@ export const shareFetch = defineApi({
     field('forgottenTopicsData', array(forgottenTopic)),
     // Chronik's own: the fetch need not wait for its acknowledgements. A later ShareAcknowledge asks for their outcome.
     field('mayDeferAcknowledgements', bool, { tag: 10_000, default: false }),
-    // Chronik's own: the consumer takes its renewals and acknowledgements to a partition's next leader.
+    // Chronik's own: the consumer takes its renewals and acknowledgements to a partition's next leader. They are refused without
+    // a lock, also below the start offset.
     field('keepsLocks', bool, { tag: 10_001, default: false }),
     // Chronik's own: the retry options of the acquired records that have no such header (`queue-terms.ts`).
     field('attempts', int16, { tag: 10_002, default: 0 }),

@@ -20,12 +20,14 @@ export interface AcknowledgementBatch extends AcknowledgedSpan {
 
 export interface Acknowledgement extends AcknowledgedSpan {
   readonly type: number
+  /** Refuses it also below the start offset, where another consumer may have finished the records (decision 0177). */
+  readonly needsLock?: boolean
 }
 
 /** Returns the parsed acknowledgements, or an error message. `mayRenew` is the request's `isRenewAck` flag. */
 export function parseAcknowledgements(
   batches: readonly AcknowledgementBatch[],
-  mayRenew: boolean,
+  { mayRenew, needsLock }: { readonly mayRenew: boolean; readonly needsLock: boolean },
 ): Acknowledgement[] | string {
   const parsed: Acknowledgement[] = []
   let next = 0
@@ -48,7 +50,7 @@ export function parseAcknowledgements(
       }
       while (types[to] === type) to++
       const last = to === types.length ? lastOffset : firstOffset + to - 1
-      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type, error, isUnattempted })
+      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type, error, isUnattempted, needsLock })
     }
   }
   return parsed

@@ -16,7 +16,7 @@ import { DeliveryRanges, UNDELIVERED } from './delivery-ranges.ts'
 import { NO_RETRY_OPTIONS, retryOptionsOf, type ShareDeliveryConfig } from './delivery-rules.ts'
 import { DeliveryWindow } from './delivery-window.ts'
 
-const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
+const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
 const RULES: ShareDeliveryConfig = {
   lockMs: 1000,
   attempts: 0,
@@ -66,6 +66,20 @@ test('the acquire modes end at a batch boundary, or at the record limit', () => 
   assert.equal(text(acquire(windowOf(), 50, { maxRecords: 25, isRecordLimit: true })), '0-24#1')
 })
 
+test('below the start offset, an acknowledgement is ignored, or refused if it needs its lock', () => {
+  const window = windowOf()
+  acquire(window, 10)
+  acknowledge(window, [0, 4, ACCEPT])
+  const send = (type: number, firstOffset: number, lastOffset: number) =>
+    window.acknowledge('m', [{ firstOffset, lastOffset, type, needsLock: true }], at(0))
+  for (const type of [ACCEPT, RELEASE, REJECT, RENEW]) {
+    acknowledge(window, [4, 4, type])
+    for (const lastOffset of [4, 5]) assert.match(send(type, 4, lastOffset)!, /no lock on offset 4\./)
+  }
+  assert.equal(window.startOffset, 5)
+  assert.deepEqual([send(GAP, 4, 4), send(ACCEPT, 5, 5), window.startOffset], [undefined, undefined, 6])
+})
+
 test('the lock limit counts unfinished records, and does not stop redeliveries', () => {
   const window = windowOf({ locksMax: 20 })
   assert.equal(text(acquire(window, 100)), '0-19#1')
@@ -99,7 +113,11 @@ test('malformed acknowledgements are refused', () => {
     [batch(0, 0, 5)],
     [batch(0, 1, 1), batch(1, 2, 1)],
   ]) {
-    assert.equal(typeof parseAcknowledgements(batches, true), 'string', JSON.stringify(batches))
+    assert.equal(
+      typeof parseAcknowledgements(batches, { mayRenew: true, needsLock: false }),
+      'string',
+      JSON.stringify(batches),
+    )
   }
 })
 

@@ -249,13 +249,16 @@ export class DeliveryWindow {
     return isBegun
   }
 
-  /** Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are ignored. */
+  /**
+   * Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are ignored, unless
+   * the acknowledgement has `needsLock`.
+   */
   acknowledge(
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
     now: MonotonicAndWallTime,
   ): string | undefined {
-    for (const { firstOffset, lastOffset, type } of acknowledgements) {
+    for (const { firstOffset, lastOffset, type, needsLock } of acknowledgements) {
       if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
         return 'The group does not allow renewing locks (share.renew.acknowledge.enable).'
       }
@@ -264,10 +267,10 @@ export class DeliveryWindow {
         lastOffset,
         (of) => of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
       )
-      const from = Math.max(firstOffset, this.startOffset)
-      const isSetAside = from <= lastOffset && from < this.#ranges.startOffset && type !== AcknowledgeType.GAP
-      if (foreign === undefined && !isSetAside) continue
-      const offset = isSetAside ? from : Math.max(firstOffset, foreign!.firstOffset)
+      const from = needsLock === true ? firstOffset : Math.max(firstOffset, this.startOffset)
+      const isBelowRanges = from <= lastOffset && from < this.#ranges.startOffset && type !== AcknowledgeType.GAP
+      if (foreign === undefined && !isBelowRanges) continue
+      const offset = isBelowRanges ? from : Math.max(firstOffset, foreign!.firstOffset)
       return `The member holds no lock on offset ${offset}. The lock may have expired, or the partition's leader may have changed.`
     }
     this.#update(acknowledgements, (part, acknowledgement) =>

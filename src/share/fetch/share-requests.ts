@@ -172,7 +172,7 @@ export class ShareRequestHandler {
     const outcomes = new Map<string, Promise<ShareErrorStatus>>()
     for (const [key, { of, batches }] of named) {
       if (batches.length === 0) continue
-      const parsed = parseAcknowledgements(batches, isRenewAck)
+      const parsed = parseAcknowledgements(batches, { mayRenew: isRenewAck, needsLock: session.keepsLocks })
       outcomes.set(key, this.#acknowledgeOne(session, of, caller.access(of), parsed, mayDeferAcknowledgements))
     }
     this.#lastAttempts.endReservationIfObsolete(session)

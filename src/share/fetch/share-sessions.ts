@@ -48,7 +48,10 @@ export class ShareSession {
   epoch = 1
   /** The principal that last opened the session, whose limits it counts against. */
   principal = ''
-  /** As of the latest fetch: whether the member claims its locks at a new leader, its retry options and its rate limit. */
+  /**
+   * As of the latest fetch: whether the member is a worker that claims its locks at a new leader, and needs them for every
+   * acknowledgement; its retry options; and its rate limit.
+   */
   keepsLocks = false
   retry = NO_RETRY_OPTIONS
   limiter: RateLimit | undefined

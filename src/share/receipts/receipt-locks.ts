@@ -196,7 +196,7 @@ export class ReceiptLocks implements ReceiptLockService {
     const id = { groupId, topicId, partition: record.partition }
     if ((cluster.source(id)?.leaderEpoch ?? -1) < leaderEpoch) return SHARE_NOT_LEADER
     return partitions.withState(id, async (partition) => {
-      // Unlike ShareAcknowledge, this also refuses an offset below the start offset: another holder may have finished that record.
+      // Like `needsLock`, this also refuses an offset below the start offset: another holder may have finished that record.
       if (!partition.isHeldBy(holder, offset)) return NOT_HELD
       const acknowledgements = [{ firstOffset: offset, lastOffset: offset, type, error, isUnattempted }]
       const outcome = await partition.acknowledge(holder, acknowledgements)

@@ -27,12 +27,12 @@ export class App {
   readonly #bootstrap: string[]
   readonly admin
 
-  constructor(cluster: SimCluster) {
+  constructor(cluster: SimCluster, host = 'app') {
     this.cluster = cluster
-    const env = cluster.simulation.host('app').boot()
+    const env = cluster.simulation.host(host).boot()
     this.#env = { ...env, warn: (text: string) => void this.events.push(`unheard ${text}`) }
     this.#bootstrap = cluster.ids.map((id) => `node-${id}:9092`)
-    this.admin = cluster.client()
+    this.admin = cluster.client(host === 'app' ? undefined : env)
   }
 
   queue(name: string, options: Partial<QueueOptions> = {}): JobQueue {

@@ -1,0 +1,143 @@
+// Tests that a worker reports a job as completed only if its own acknowledgement took effect, and that planned maintenance costs no
+// such report. Each case also runs on nodes that ignore acknowledgements below the start offset, as 0.5.0 and Kafka do.
+
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
+import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { DeliveryWindow } from '../../../src/share/delivery/delivery-window.ts'
+import { App, CONFIG, numbers } from './app.ts'
+
+const JOBS = { topic: 'jobs', partition: 0 }
+const LOCK_MS = 30_000
+/** The highest feature level of each kind of node. Below `QUEUES`, as on Kafka, no lock outlives its leader. */
+const LEVELS = { current: undefined, '0.5.0': FeatureLevel.QUEUES, '0.4.0': FeatureLevel.QUEUES - 1 }
+type Brokers = keyof typeof LEVELS
+
+async function start(t: TestContext, brokers: Brokers, nodes = 3) {
+  const cluster = SimCluster.off({ nodes, config: { ...CONFIG, 'auto.leader.rebalance.enable': 'false' } })
+  const max = LEVELS[brokers]
+  if (max !== undefined) {
+    for (const id of cluster.ids) cluster.levels.set(id, { min: 1, max })
+    // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+    const { acknowledge } = DeliveryWindow.prototype
+    const lenient: typeof acknowledge = function (this: DeliveryWindow, member, all, now) {
+      const asKafkaClient = all.map((one) => ({ ...one, needsLock: false }))
+      return acknowledge.call(this, member, asKafkaClient, now)
+    }
+    t.mock.method(DeliveryWindow.prototype, 'acknowledge', lenient)
+  }
+  await cluster.boot(...cluster.ids)
+  return { cluster, app: new App(cluster), other: new App(cluster, 'other') }
+}
+
+/** Starts a worker, and resolves when its only slot runs a job. The job ends when the test says so. */
+async function runJob(app: App) {
+  const { promise, resolve: finish, reject: fail } = Promise.withResolvers<void>()
+  let running: AbortSignal | undefined
+  await app.add('jobs', 'a')
+  const worker = app.worker('jobs', (_, signal) => ((running = signal), promise), { attempts: 1 })
+  await app.cluster.until('the job runs', () => running !== undefined)
+  return { worker, finish, fail, signal: running! }
+}
+
+function isolate({ ids, simulation: { network } }: SimCluster, host: string): void {
+  for (const id of ids) network.block(host, `node-${id}`)
+}
+
+async function finishElsewhere(other: App): Promise<void> {
+  const worker = other.worker('jobs', () => undefined)
+  await other.until(/^completed a/)
+  await other.settle(worker.close())
+}
+
+for (const brokers of ['current', '0.5.0'] as const) {
+  for (const end of ['finish', 'fail'] as const) {
+    test(`${brokers} brokers: after a crash, a worker can't ${end} a job that another has finished`, async (t) => {
+      const { cluster, app, other } = await start(t, brokers)
+      const job = await runJob(app)
+      isolate(cluster, 'app')
+      cluster.kill(cluster.leaderOf('jobs')!)
+      job[end]()
+      await finishElsewhere(other)
+      cluster.simulation.network.heal()
+      await app.until(/^completed|^error (unknown-outcome|lock-lost) job/)
+      assert.equal(app.count(/^completed/), 0)
+      assert.equal(app.count(/^error (unknown-outcome|lock-lost) job/), 1)
+      await app.settle(job.worker.close())
+    })
+  }
+
+  test(`${brokers} brokers: a job that another worker has finished loses its lock`, async (t) => {
+    const { cluster, app, other } = await start(t, brokers)
+    const { worker, signal, finish } = await runJob(app)
+    isolate(cluster, 'app')
+    cluster.kill(cluster.leaderOf('jobs')!)
+    await finishElsewhere(other)
+    cluster.simulation.network.heal()
+    await cluster.until('the job is aborted', () => signal.aborted, brokers === 'current' ? 15_000 : 2 * LOCK_MS)
+    finish()
+    await app.settle(worker.close())
+    assert.equal(app.count(/^completed/), 0)
+  })
+
+  test(`${brokers} brokers: a job that runs during a leader move and a restart is completed`, async (t) => {
+    const { cluster, app } = await start(t, brokers)
+    for (const delayMs of [0, 2 * LOCK_MS]) {
+      const { worker, finish } = await runJob(app)
+      await cluster.settle(cluster.node(1).admin.transferLeader(JOBS))
+      await cluster.pass(delayMs)
+      const leader = cluster.leaderOf('jobs')!
+      await cluster.stop(leader)
+      finish()
+      await app.until(/^completed a|^error \S+ job/)
+      assert.deepEqual([app.count(/^completed a/), app.count(/^error \S+ job/)], [1, 0])
+      await cluster.boot(leader)
+      await app.settle(worker.close())
+    }
+  })
+}
+
+for (const brokers of ['current', '0.5.0', '0.4.0'] as const) {
+  test(`${brokers} brokers: a worker that wakes after its lock has expired does not complete the job`, async (t) => {
+    const { cluster, app, other } = await start(t, brokers, 1)
+    const { worker, finish } = await runJob(app)
+    const host = cluster.simulation.host('app')
+    host.pause()
+    await finishElsewhere(other)
+    finish()
+    host.resume()
+    await app.until(/^completed|^error \S+ job/)
+    assert.equal(app.count(/^completed/), 0)
+    assert.equal(app.count(brokers === 'current' ? /^error lock-lost job/ : /^error unknown-outcome job/), 1)
+    await app.settle(worker.close())
+  })
+
+  test(`${brokers} brokers: a long job is completed, although its record was deleted meanwhile`, async (t) => {
+    const { cluster, app } = await start(t, brokers, 1)
+    const { worker, finish } = await runJob(app)
+    await app.settle(deleteRecordsBefore(app.admin, [{ ...JOBS, offset: 1 }]))
+    const idle = new App(cluster, 'idle').worker('jobs', () => undefined)
+    await cluster.pass(2 * LOCK_MS)
+    finish()
+    await app.until(/^completed a/)
+    await app.settle(Promise.all([worker.close(), idle.close()]))
+  })
+}
+
+test('every job of a stream is completed once, although leaders move and nodes restart', async (t) => {
+  const { cluster, app } = await start(t, 'current')
+  await app.add('jobs', ...numbers(600))
+  let runs = 0
+  const worker = app.worker('jobs', () => (runs++, app.sleep(5)), { concurrency: 4 })
+  for (const step of numbers(4)) {
+    await cluster.until('more runs', () => runs >= 20 + 150 * step, 60_000)
+    const leader = cluster.leaderOf('jobs')!
+    if (step % 2 === 0) await cluster.settle(cluster.node(1).admin.transferLeader(JOBS))
+    else await cluster.stop(leader).then(() => cluster.boot(leader))
+  }
+  await app.until(/^completed 599/)
+  await app.settle(worker.close())
+  assert.deepEqual([runs, app.count(/^completed/)], [600, 600])
+})
