@@ -70,6 +70,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'uncommitted-window-ignored': from(1, 'job-lost', 'job-repeated'),
     'unknown-backlog-delivered': from(7, 'job-repeated'),
   },
+  jobs: { 'finished-job-confirmed': from(10, 'finished-twice') },
   'unique-jobs': {
     'retry-frees-id': from(1, 'job-not-unique'),
     'unknown-progress-frees-id': from(1, 'job-not-unique'),

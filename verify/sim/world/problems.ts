@@ -82,6 +82,8 @@ export const problemMeanings = {
   'too-many-deliveries': "A record's delivery count exceeded the group's limit.",
   'attempt-lost': "A record's delivery count included an attempt that reached no consumer and was not lost on the way.",
   'stale-receipt': 'A node confirmed a receipt whose record had already been acknowledged.',
+  'finished-twice':
+    "A worker's acceptance of a job was confirmed, although another's was too, or the job has a dead letter.",
   'lock-lost': 'A planned leader move or a graceful restart ended the lock of a running job.',
   'limit-exceeded': 'A share group got more records than its rate or concurrency limit allows.',
   'record-dropped': 'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',

@@ -1,4 +1,4 @@
-// Planted bugs of queues: retention, retry options, and the hand-over of locks.
+// Planted bugs of queues: retention, retry options, confirmations, and the hand-over of locks.
 
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { DeliveryWindow } from '../../../../src/share/delivery/delivery-window.ts'
@@ -62,6 +62,18 @@ export const JOB_BUGS: readonly Bug[] = [
         original(
           member,
           all.map((one) => ({ ...one, isUnattempted: false })),
+          now,
+        ),
+      ),
+  },
+  {
+    name: 'finished-job-confirmed',
+    what: "R9: a worker's acknowledgement succeeds below the start offset, although another worker has finished the job",
+    plant: () =>
+      replaceMethod(DeliveryWindow.prototype, 'acknowledge', (_self, original, [member, all, now]) =>
+        original(
+          member,
+          all.map((one) => ({ ...one, needsLock: false })),
           now,
         ),
       ),

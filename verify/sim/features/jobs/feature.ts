@@ -1,7 +1,6 @@
 // A queue whose retention expires every job at once, with two groups that have no config but their lock duration. Jobs have their own
 // attempts and back-off. After the faults, the cluster is maintained under running jobs.
 
-import type { ReceivedRecord } from '../../../../src/admin/queues/receive.ts'
 import { getOrInsert } from '../../../../src/base/collections/get-or-insert.ts'
 import { ATTEMPTS_HEADER, BACKOFF_HEADER, QUEUE_CONFIG } from '../../../../src/base/features/queue-terms.ts'
 import { resetShareOffsets } from '../../../../src/client/share/admin-share-offsets.ts'
@@ -18,7 +17,8 @@ import type { World } from '../../world/world.ts'
 import { queues } from '../queues/feature.ts'
 import { JOB_BUGS } from './bugs.ts'
 import { maintainUnderJobs } from './maintenance.ts'
-import { JobWorker, QUEUE, textOf } from './worker.ts'
+import { SessionWorker } from './session-worker.ts'
+import { JobWorker, QUEUE, type TakenJob, textOf } from './worker.ts'
 
 const { ACCEPT, RELEASE } = AcknowledgeType
 /** With the time at which their workers start. */
@@ -28,6 +28,7 @@ const GROUPS = new Map([
 ])
 const DEAD_LETTERS = { topic: `dlq.${QUEUE.topic}`, partition: 0 }
 const LOCK_CONFIG = 'share.record.lock.duration.ms'
+const LOCK_MS = 1_000
 /** Rounding, and the difference between two leaders' clocks. */
 const EARLY_MS_MAX = 50
 
@@ -42,6 +43,8 @@ interface Job {
 /** What one group has done with one job. */
 interface Progress {
   mayBeAccepted?: true
+  /** The worker whose acceptance was confirmed. */
+  completedBy?: string
   /** The latest release that was confirmed. */
   release?: { readonly count: number; readonly sentMs: number }
   deadLetter?: { readonly count: number; readonly message: string }
@@ -78,7 +81,7 @@ class JobWorkload implements FeatureHooks {
   setUp(): Promise<unknown> {
     return this.#world.spawn('operator', async (client) => {
       for (const group of GROUPS.keys()) {
-        await setConfigs(client, GROUP_RESOURCE_TYPE, group, { [LOCK_CONFIG]: '1000' })
+        await setConfigs(client, GROUP_RESOURCE_TYPE, group, { [LOCK_CONFIG]: `${LOCK_MS}` })
         await resetShareOffsets(client.cluster, group, [{ ...QUEUE, offset: -1 }])
       }
     })
@@ -89,15 +92,17 @@ class JobWorkload implements FeatureHooks {
     this.#producer = world.spawn('producer', async (client) => {
       for (; world.isFaulty; await client.sleep(client.chance.between(20, 200))) await this.#add(client)
     })
-    this.#workers = [...GROUPS, ...GROUPS].map(([group, delayMs]) =>
-      world.spawn(group, async (client) => {
-        const worker = new JobWorker(client, group)
-        await client.sleep(delayMs)
-        while (!this.#isDrained) {
-          const records = await worker.receive(client.chance.pick([1, 10]))
-          await Promise.all(records.map((record) => this.#run(client, worker, group, record)))
-        }
-      }),
+    this.#workers = [JobWorker, JobWorker, SessionWorker].flatMap((Worker) =>
+      Array.from(GROUPS, ([group, delayMs]) =>
+        world.spawn(group, async (client) => {
+          const worker = new Worker(client, group)
+          await client.sleep(delayMs)
+          while (!this.#isDrained) {
+            const taken = await worker.take(client.chance.pick([1, 10]))
+            await Promise.all(taken.map((one) => this.#run(client, group, one)))
+          }
+        }),
+      ),
     )
   }
 
@@ -148,24 +153,29 @@ class JobWorkload implements FeatureHooks {
     if (job.isAdded) this.#world.acknowledged += 1
   }
 
-  async #run(client: Client, worker: JobWorker, group: string, record: ReceivedRecord): Promise<void> {
+  async #run(client: Client, group: string, taken: TakenJob): Promise<void> {
     const world = this.#world
-    const [token, count, sentMs] = [textOf(record.value), record.deliveryCount, world.nowMs]
+    const { token, count } = taken
     const [job, progress] = [this.#jobs.get(token)!, this.#progressOf(group, token)]
     const { release } = progress
     if (release !== undefined && count > release.count) {
       world.count('retries of jobs')
       if (release.count >= job.attempts) this.#report('too-many-deliveries', group, token)
-      if (sentMs < release.sentMs + job.backoffMs - EARLY_MS_MAX) this.#report('delivered-early', group, token)
+      if (world.nowMs < release.sentMs + job.backoffMs - EARLY_MS_MAX) this.#report('delivered-early', group, token)
     }
     if (client.misbehaves(0.03)) return
+    // Another worker may finish the job meanwhile.
+    if (client.misbehaves(0.05)) await client.sleep(client.chance.between(LOCK_MS / 2, 2 * LOCK_MS))
+    const sentMs = world.nowMs
     if (client.misbehaves(0.1)) {
-      if ((await worker.acknowledge(record, { type: RELEASE, isUnattempted: true })) === 'done')
-        world.count('jobs handed back')
+      if ((await taken.acknowledge({ type: RELEASE, isUnattempted: true })) === 'done') world.count('jobs handed back')
     } else if (count > job.failures) {
-      const status = await worker.acknowledge(record, { type: ACCEPT })
+      const status = await taken.acknowledge({ type: ACCEPT })
       if (status === 'done' || status === 'unknown') progress.mayBeAccepted = true
-    } else if ((await worker.acknowledge(record, { type: RELEASE, error: `${token} failed` })) === 'done') {
+      if (status !== 'done') return
+      if (progress.completedBy !== undefined) this.#report('finished-twice', group, token)
+      progress.completedBy = client.name
+    } else if ((await taken.acknowledge({ type: RELEASE, error: `${token} failed` })) === 'done') {
       progress.release = { count, sentMs }
     }
   }
@@ -192,9 +202,11 @@ class JobWorkload implements FeatureHooks {
   }
 
   #checkEnd(group: string, token: string, { attempts, isAdded }: Job): void {
-    const { mayBeAccepted, deadLetter } = this.#progressOf(group, token)
+    const { mayBeAccepted, completedBy, deadLetter } = this.#progressOf(group, token)
     if (deadLetter === undefined) {
       if (isAdded && mayBeAccepted !== true) this.#report('record-dropped', group, token)
+    } else if (completedBy !== undefined) {
+      this.#report('finished-twice', group, token)
     } else if (deadLetter.message === `${token} failed` && deadLetter.count >= attempts) {
       this.#world.count('dead letters with errors')
     } else if (deadLetter.count !== attempts + 3) {

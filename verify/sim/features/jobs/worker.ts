@@ -1,6 +1,6 @@
 // A worker that takes jobs as the HTTP API does, each time through another node.
 
-import type { AcknowledgedReceipt } from '../../../../src/admin/queues/acknowledge.ts'
+import type { AcknowledgedReceipt, AcknowledgeResult } from '../../../../src/admin/queues/acknowledge.ts'
 import { decodeReceipt } from '../../../../src/admin/queues/receipt.ts'
 import type { ReceivedRecord } from '../../../../src/admin/queues/receive.ts'
 import type { Client } from '../../client/client.ts'
@@ -10,6 +10,15 @@ export const QUEUE = { topic: 'tasks', partition: 0 }
 
 export const textOf = (bytes: ReceivedRecord['value'] | undefined): string =>
   bytes && 'text' in bytes ? bytes.text : ''
+
+type Verdict = Pick<AcknowledgedReceipt, 'type' | 'error' | 'isUnattempted'>
+
+/** One delivery, to either kind of worker. */
+export interface TakenJob {
+  readonly token: string
+  readonly count: number
+  acknowledge(how: Verdict): Promise<AcknowledgeResult['status']>
+}
 
 export class JobWorker {
   readonly #client: Client
@@ -36,10 +45,15 @@ export class JobWorker {
     return result?.records ?? []
   }
 
-  async acknowledge(
-    { receipt, value, deliveryCount }: ReceivedRecord,
-    how: Pick<AcknowledgedReceipt, 'type' | 'error' | 'isUnattempted'>,
-  ) {
+  async take(limit: number): Promise<TakenJob[]> {
+    return (await this.receive(limit)).map((record) => ({
+      token: textOf(record.value),
+      count: record.deliveryCount,
+      acknowledge: (how) => this.acknowledge(record, how),
+    }))
+  }
+
+  async acknowledge({ receipt, value, deliveryCount }: ReceivedRecord, how: Verdict) {
     const records = [{ ...decodeReceipt(receipt)!, ...how }]
     const results = await callHttpQueues(this.#client, 'acknowledge done', (queues) =>
       queues.acknowledge(this.#groupId, records),
