@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { asLocalLogStartOffset, asNodeId, asOffset } from '../base/brand.ts'
 import { Cluster } from './testing/cluster.ts'
 import { tickUntilLeader, electFirstNode } from './testing/scripts.ts'
-import { APPEND, at, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
+import { ACK, APPEND, at, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Node 1 has all records, node 2 leads epoch 2 with only the latest records on disk, and node 3 has none. */
 function apart(): Cluster {
@@ -109,4 +109,18 @@ test('a new leader with no known commit still sends the epoch at its log start o
   const single = new SingleReplicaHarness().lead()
   assert.ok(single.raft.commit.epoch < 1)
   assert.deepEqual(single.raft.startPlan(single.local).keep, at(1, 0))
+})
+
+test('an install that only brings a snapshot has every committed epoch up to the local start, and no other', () => {
+  const single = new SingleReplicaHarness({ localStart: 6 }).lead()
+  const plan = (localStart: number): unknown[] => {
+    const { epochs, keep } = single.raft.startPlan({ ...single.local, localStart: asLocalLogStartOffset(localStart) })
+    return [epochs.map(({ epoch }) => epoch), keep]
+  }
+  assert.deepEqual(plan(6), [[1], at(1, 6)])
+  single.step({ kind: 'appended', end: at(2, 9) })
+  single.sync()
+  single.send(2)
+  single.receive(2, { ...ACK, durable: at(2, 9), accepted: at(2, 9) })
+  assert.deepEqual(plan(8), [[1, 2], at(2, 8)])
 })

@@ -100,3 +100,26 @@ test("R10: a late message from a dead process does not make its successor's resp
   assert.equal(progress.recordReset(asOffset(3)), true)
   assert.equal(progress.recordReset(asOffset(0)), false, 'said before')
 })
+
+test('R16: a short log means a rollback only until the follower has acknowledged on its new connection', () => {
+  const progress = new Progress({ isVoter: true, up: true, next: at(2, 6) })
+  progress.sent(at(2, 6), sentWith)
+  progress.accepted(at(2, 6))
+  progress.durable(ACK)
+  const { term, logStart } = ACK
+  const short = { kind: 'mismatch', term, prev: at(2, 6), end: at(1, 2), epochs: [], logStart } as const
+  assert.equal(progress.mayHaveRolledBack(short), false)
+  progress.down()
+  progress.up()
+  assert.equal(progress.mayHaveRolledBack(short), true)
+})
+
+test('an empty log voids the acknowledgements of a learner; those of a voter stand until it reports a loss', () => {
+  const matches = [false, true].map((isVoter) => {
+    const progress = new Progress({ isVoter, up: true, next: at(2, 6) })
+    progress.durable(ACK)
+    progress.emptied()
+    return progress.match
+  })
+  assert.deepEqual(matches, [at(-1, 0), at(2, 6)])
+})

@@ -263,3 +263,26 @@ test('R8: a replica that was long ineligible campaigns soon after it recovers, w
   single.step({ kind: 'fitness', fit: true })
   assert.ok(single.raft.deadlineMs - nowMs <= 2 * TIMING.retryMs, 'no attempt was made')
 })
+
+test('R16: the claim of a second leader of one epoch is reported once, and changes no role', () => {
+  const follower = new SingleReplicaHarness()
+  claim(follower, 2)
+  assert.deepEqual([claim(follower, 3).conflictWith, follower.raft.leader], [3, 2])
+  assert.equal(follower.receive(2, APPEND).conflictWith, undefined)
+  const leader = new SingleReplicaHarness().lead()
+  assert.deepEqual([claim(leader, 3, 2).conflictWith, leader.raft.role], [3, 'leader'])
+})
+
+test('R5: a healthy replica refuses to accept a loss', () => {
+  const event = { kind: 'accept-loss', term: term(1_000_000), nowMs: NOW } as const
+  assert.throws(() => new SingleReplicaHarness().step(event), /loss accepted where there is none/)
+})
+
+test('a replica that reaches no majority retries its election only once another voter comes up', () => {
+  const single = new SingleReplicaHarness({ up: false })
+  single.tick()
+  assert.equal(single.raft.deadlineMs, Infinity)
+  single.up(2)
+  single.tick()
+  assert.notEqual(single.raft.deadlineMs, Infinity)
+})

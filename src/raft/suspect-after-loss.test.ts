@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
-import type { AppendRequest, BatchOffsetRange } from './messages.ts'
-import { APPEND, at, batch, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
+import type { AppendRequest, BatchOffsetRange, InstallRequest } from './messages.ts'
+import { APPEND, at, batch, INSTALL, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Returns a replica whose log the leader of epoch 1 has committed up to offset 6. */
 function committedUpTo6({ suspect }: { readonly suspect: boolean }): SingleReplicaHarness {
@@ -42,6 +42,26 @@ test('committed entries are never discarded by a healthy replica, or by a suspec
     const { conflictWith, log, send } = committedUpTo6({ suspect }).receive(3, shorter(epoch))
     assert.deepEqual([conflictWith, log, send], [3, [], []])
   }
+})
+
+/** An install from a leader whose `epoch` began at offset 2, and whose records on disk begin at offset 5. */
+const installAt5 = (epoch: number): InstallRequest => ({
+  ...INSTALL,
+  term: term(epoch),
+  begin: asOffset(5),
+  epochs: [...INSTALL.epochs, { epoch: term(epoch), start: asOffset(2) }],
+  logStart: asOffset(0),
+  keep: at(epoch, 5),
+})
+
+test('R16: an install below the commit replaces only the log of a suspect after accepted loss', () => {
+  const outcome = (suspect: boolean, epoch: number): unknown[] => {
+    const { conflictWith, log } = committedUpTo6({ suspect }).receive(3, installAt5(epoch))
+    return [conflictWith, log.map(({ kind }) => kind)]
+  }
+  assert.deepEqual(outcome(false, 1_000_001), [3, []])
+  assert.deepEqual(outcome(true, 2), [3, []])
+  assert.deepEqual(outcome(true, 1_000_001), [undefined, ['install']])
 })
 
 test('R16: a second leader of one epoch is reported, and not followed', () => {

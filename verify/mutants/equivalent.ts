@@ -23,6 +23,8 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'elections.ts /Elections/newTerm unset: this.#grant = undefined':
     'a grant of an earlier term is to one whom this replica did not vote for in this one, so that `hasVoted` holds it ' +
     'back, or it is replaced when the vote is given',
+  'elections.ts /Elections/addVote never: this.#votes.includes(voter)':
+    'the quorum counts the voters that are in the list, so a voter that is listed twice counts once',
   "roles.ts /RaftRoleTransitions/onVoteRequest never: this.#role === 'leader'":
     'a leader has voted for itself in its term',
   'follower.ts /Follower/newTerm unset: this.#lastAck = undefined':
@@ -89,6 +91,15 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     'saves a copy: the filter keeps every batch if it keeps the first',
   'progress-tracker.ts /ProgressTracker/healedSuspects never: this.#round === 0':
     'saves a loop: every suspicion raises the round, so in round 0 the loop finds none',
+  'progress-tracker.ts /ProgressTracker/confirmedWithout never: node === suspect':
+    "`markSuspect` empties a follower's match position, and nothing raises it while the follower is a suspect",
+  'voter-change.ts /VoterChange/isReady never: progress.suspect':
+    "a suspect's match position is empty, so the next line finds that it is not in this epoch",
+  'voter-change.ts /VoterChange/mayFinish always: this.#replica.isJointCommitted()':
+    'it is asked only in a joint epoch whose start is committed, which commits the joint configuration too',
+  'voter-change.ts /VoterChange/progressed always: this.#tracker.voters.isJoint':
+    '`mayFinish` is false outside a joint epoch',
+  'replica.ts /Replica/isJointCommitted always: voters.isJoint': 'every caller asks only in a joint epoch',
   'raft.ts /Raft/step always: ops.some(mayChangeVoters)':
     'saves a comparison: the voters change only with a log operation other than an append',
   "raft.ts  always: kind !== 'append'": 'saves a comparison: an append leaves the voters as they were last reported',

@@ -44,6 +44,8 @@ export class SingleReplicaHarness {
   hardState: HardState
   /** The bounds of the local log. A test may change them at any time. */
   local: LocalLogBounds
+  /** The other nodes that may not lead. A test may change them at any time. */
+  readonly ineligible = new Set<number>()
 
   constructor(options: SingleOptions = {}) {
     const { voters = 3, end = 6, logStart = 0, suspect = false, self = 1, up = true } = options
@@ -58,7 +60,7 @@ export class SingleReplicaHarness {
       hardState: this.hardState,
       log: { logStart: asOffset(logStart), localStart, end: at(1, end), epochs },
       timing: TIMING,
-      mayLead: () => true,
+      mayLead: (voter) => !this.ineligible.has(voter),
       random: () => HALF,
       nowMs: NOW,
     })
