@@ -64,10 +64,13 @@ const REFERRING = {
 /** The registered schemas. Their ids start at 2, because id 1 belongs to a deleted version. */
 const SCHEMAS = { orders: ORDER_2, protobuf: PROTOBUF, json: JSON_SCHEMA, invoices: REFERRING }
 
-/** Sends a request to the schema registry. `line` is an HTTP method and a path, separated by a space. */
-async function registry({ http }: FixtureEndpoints, line: string, body?: object): Promise<unknown> {
+const registry = (nodes: FixtureEndpoints, line: string, body?: object): Promise<unknown> =>
+  requestJson(nodes, line.replace(' ', ' /schema-registry'), body)
+
+/** `line` is an HTTP method and a path, separated by a space. */
+export async function requestJson({ http }: FixtureEndpoints, line: string, body?: object): Promise<unknown> {
   const [method = '', path = ''] = line.split(' ')
-  const response = await fetch(`http://${http}/schema-registry${path}`, {
+  const response = await fetch(`http://${http}${path}`, {
     method,
     headers: { authorization: `Bearer ${HTTP_TOKEN}`, 'content-type': 'application/json' },
     body: body === undefined ? null : JSON.stringify(body),

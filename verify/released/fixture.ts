@@ -67,9 +67,16 @@ export interface FixtureSecurityState {
   readonly quotas: readonly ListedQuotas[]
 }
 
+export interface FixtureRevocation {
+  readonly user: string
+  readonly notBeforeMs: number
+}
+
 /** The additional state of a fixture that has a bucket and a backup (`stores.ts`). */
 export interface FixtureObjectStoreState {
   readonly security: FixtureSecurityState
+  /** From feature level 24 (`protection.ts`). */
+  readonly revocations?: readonly FixtureRevocation[]
   /** The log end offsets at the time of the backup. */
   readonly backedUp: readonly CommittedOffset[]
 }
@@ -90,6 +97,10 @@ export interface FixtureState {
   /** The nodes in `nodes` that joined after the cluster was formed. */
   readonly joined?: readonly number[]
   readonly draining: readonly number[]
+  /** By node id, from feature level 23. */
+  readonly racks?: Readonly<Record<string, string>>
+  /** The nodes that report a rollback, from feature level 23. */
+  readonly rolledBack?: readonly number[]
   readonly topics: readonly FixtureTopic[]
   /** By node id. The key '' holds the cluster-wide defaults. */
   readonly brokerConfigs: Readonly<Record<string, Readonly<Record<string, string>>>>

@@ -1,7 +1,8 @@
 // Data of released builds must always open. Current nodes start on the directories that released nodes left when they were stopped,
 // or killed under load, and must serve everything that was acknowledged. Then they write more, stop, and open the data again. If a
 // fixture has a bucket, its tiered records are read and its backup is restored. Its open transactions, groups, schemas and link must
-// continue to work (`features.ts`), and so must its schedules and its queue. `CHRONIK_FIXTURES` names another directory of fixtures.
+// continue to work (`features.ts`), and so must its schedules, its queues and its deletion protection.
+// `CHRONIK_FIXTURES` names another directory of fixtures.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -32,7 +33,9 @@ import {
   readFixture,
   unpackFixtureDataDirs,
 } from './fixture.ts'
+import { checkJobRules, resumeJobRules, UNIQUE_QUEUE, unpauseJobRules } from './job-rules.ts'
 import { ProduceRecorder, sendRawBatch } from './notes.ts'
+import { checkProtectedTopic, checkRevocationAndFormerSource, PROTECTED_TOPIC } from './protection.ts'
 import { checkResumedQueue, QUEUE, resumeQueue } from './queues.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
@@ -80,6 +83,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
     await started(place, { ...fixture, records }, async (nodes) => {
       if (features !== undefined) await checkStateAfterSecondStart(nodes)
       if (hasTopic(fixture.state, QUEUE)) await checkResumedQueue(nodes.cluster)
+      if (hasTopic(fixture.state, UNIQUE_QUEUE)) await resumeJobRules(nodes, 'disk')
     })
     if (stores !== undefined) await checkBackup(place, fixture, stores)
   } finally {
@@ -112,9 +116,10 @@ async function started<T>(
 
 async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
   const { cluster } = nodes
-  const { clusterId, topics, brokerConfigs, draining, groups, batches } = fixture.state
+  const { clusterId, topics, brokerConfigs, draining, rolledBack = [], groups, batches } = fixture.state
   assert.deepEqual(await describeCluster(cluster), { clusterId, topics, brokerConfigs })
   assert.deepEqual(nodes.draining, draining)
+  assert.deepEqual(nodes.rolledBack, rolledBack)
   const { stores } = fixture.state
   if (stores !== undefined) assert.deepEqual(await describeSecurity(cluster), stores.security)
   const listed = await listAllGroups(cluster)
@@ -129,6 +134,7 @@ async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
   }
   const read = await readAll(cluster, partitionsOf(fixture.state))
   assert.deepEqual(diffFixtureRecords(fixture, read), { missing: [], strange: [] })
+  await checkProtectionAndJobRules(nodes, fixture.state)
 }
 
 const hasTopic = ({ topics }: FixtureState, topic: string): boolean => topics.some(({ name }) => name === topic)
@@ -137,6 +143,13 @@ async function checkSchedulesAndExpiry(cluster: Cluster, state: FixtureState, fr
   await checkSchedules(cluster, state, from)
   if (hasTopic(state, REPEATED_TARGET)) await checkRepeatingSchedules(cluster, from)
   if (hasTopic(state, EXPIRED_TOPIC)) await checkExpiredProducers(cluster, from)
+}
+
+async function checkProtectionAndJobRules(nodes: FixtureCluster, state: FixtureState): Promise<void> {
+  const revocations = state.stores?.revocations
+  if (revocations !== undefined) await checkRevocationAndFormerSource(nodes.cluster, revocations)
+  if (hasTopic(state, PROTECTED_TOPIC)) await checkProtectedTopic(nodes.cluster)
+  if (hasTopic(state, UNIQUE_QUEUE)) await checkJobRules(nodes)
 }
 
 /** Restores the fixture's backup into an empty node with an empty bucket. */
@@ -166,6 +179,9 @@ async function checkBackup(
     if (state.features !== undefined) await checkRestoredFeatureState(node)
     await checkSchedulesAndExpiry(node.cluster, state, 'backup')
     if (hasTopic(state, QUEUE)) await resumeQueue(node.cluster)
+    if (hasTopic(state, UNIQUE_QUEUE)) await unpauseJobRules(node.cluster)
+    await checkProtectionAndJobRules(node, state)
+    if (hasTopic(state, UNIQUE_QUEUE)) await resumeJobRules(node, 'backup')
   } finally {
     await node.stop()
   }

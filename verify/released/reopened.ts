@@ -30,7 +30,7 @@ export class FixtureCluster {
   /** Starts the nodes, on different addresses than they had when the fixture was written. */
   static async start(
     { root, raftPort }: FixtureLocation,
-    { nodes, joined = [], endedMs }: Pick<FixtureState, 'nodes' | 'joined' | 'endedMs'>,
+    { nodes, joined = [], racks, endedMs }: Pick<FixtureState, 'nodes' | 'joined' | 'racks' | 'endedMs'>,
     config: Readonly<Record<string, string>>,
   ): Promise<FixtureCluster> {
     const complaints: string[] = []
@@ -45,10 +45,15 @@ export class FixtureCluster {
       Chronik.start({
         env,
         nodeId: raft.nodeId,
+        ...(racks && { rack: racks[raft.nodeId]! }),
         dataDir: path.join(root, String(raft.nodeId)),
         ...(nodes.length > 1 ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } } : {}),
         http: { host: '127.0.0.1', port: 0 },
-        config: { 'group.initial.rebalance.delay.ms': '0', ...config },
+        config: {
+          'group.initial.rebalance.delay.ms': '0',
+
+          ...config,
+        },
         // Use small journal files, which are faster to preallocate.
         storage: { journalFileBytes: 1 << 20 },
       }),
@@ -69,6 +74,14 @@ export class FixtureCluster {
     const [first] = this.#nodes
     const views = first?.admin.view().nodes ?? []
     return views.filter(({ draining }) => draining).map(({ nodeId }) => nodeId)
+  }
+
+  /** The ids of the nodes that report a rollback of their own data directory. */
+  get rolledBack(): number[] {
+    const reporting = this.#nodes.filter(({ admin, nodeId }) =>
+      admin.view().nodes.some((view) => view.nodeId === nodeId && view.rollback !== undefined),
+    )
+    return reporting.map(({ nodeId }) => nodeId)
   }
 
   async stop(): Promise<void> {

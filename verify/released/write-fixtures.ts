@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { ROOT } from '../../harness/paths.ts'
 import { waitFor } from '../../harness/wait.ts'
+import { ROLLED_BACK_FILE } from '../../src/base/features/rollback-terms.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '../../src/base/format-level.ts'
 import { addAcls } from '../../src/client/admin/acls.ts'
 import { listReassignments, reassignPartitions } from '../../src/client/admin/reassignments.ts'
@@ -34,9 +35,17 @@ import {
   writeFixture,
 } from './fixture.ts'
 import { appendIndexPages } from './index-pages.ts'
+import { writeJobRules } from './job-rules.ts'
 import { copyTopicWithReleasedLink } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
+import {
+  describeRevocations,
+  PROTECTED_DEFAULTS,
+  writeProtectedTopic,
+  writeRevocationAndFormerSource,
+} from './protection.ts'
 import { writeQueue } from './queues.ts'
+import { rackOf, writeAroundRollback } from './rollback.ts'
 import { findRelease } from '../../harness/released/releases.ts'
 import {
   leaveRepeatingSchedulePending,
@@ -117,17 +126,22 @@ class Nodes {
   }
 
   static async start(
-    program: string,
+    { checkout, level }: Build,
     root: string,
     ids: readonly number[],
     configs: Readonly<Record<string, string>>,
   ): Promise<Nodes> {
+    const program = programOf(checkout)
     const tokenFile = path.join(root, 'token')
     writeFileSync(tokenFile, HTTP_TOKEN, { mode: 0o600 })
     const settings = [
       ...SETTINGS,
       `http.token.file=${tokenFile}`,
       ...Object.entries(configs).map((config) => config.join('=')),
+    ]
+    const flagsOf = (nodeId: number): string[] => [
+      ...settings.flatMap((setting) => ['--set', setting]),
+      ...(level >= FeatureLevel.RACKS ? ['--rack', rackOf(nodeId)] : []),
     ]
     const base = await freePorts(3 * ids.length + 3)
     const raft = ids.map((id, i) => `${id}@${RAFT_HOST}:${base + 2 * ids.length + i}`)
@@ -139,10 +153,7 @@ class Nodes {
           nodeId,
           port: base + 2 * i,
           httpPort: base + 2 * i + 1,
-          settings: [
-            ...settings.flatMap((setting) => ['--set', setting]),
-            ...(ids.length > 1 ? ['--peers', raft.join()] : []),
-          ],
+          settings: [...flagsOf(nodeId), ...(ids.length > 1 ? ['--peers', raft.join()] : [])],
         }),
     )
     const port = base + 3 * ids.length
@@ -151,11 +162,7 @@ class Nodes {
       program: [program],
       nodeId: JOINED,
       port,
-      settings: [
-        ...settings.flatMap((setting) => ['--set', setting]),
-        `--raft=${RAFT_HOST}:${port + 2}`,
-        `--join=${RAFT_HOST}:${base + 2 * ids.length}`,
-      ],
+      settings: [...flagsOf(JOINED), `--raft=${RAFT_HOST}:${port + 2}`, `--join=${RAFT_HOST}:${base + 2 * ids.length}`],
     })
     const nodes = new Nodes(program, tokenFile, servers, joining)
     await nodes.all((server) => server.start())
@@ -199,6 +206,15 @@ class Nodes {
     await first?.start()
   }
 
+  /** Restarts the last node with a declared rollback, and waits until it has recovered. Its data stays as it is. */
+  async rollBackLast(root: string): Promise<void> {
+    const last = this.#servers.at(-1)!
+    await last.stop()
+    writeFileSync(path.join(root, String(this.#servers.length), 'data', ROLLED_BACK_FILE), '')
+    await last.start()
+    await runOrThrow(this.#program, ['cluster', 'wait', '--bootstrap', this.bootstrap, ...this.#http])
+  }
+
   async drain(nodeId: number): Promise<void> {
     await runOrThrow(this.#program, ['cluster', 'drain', String(nodeId), ...this.#http])
   }
@@ -224,7 +240,8 @@ class Nodes {
 }
 
 /** Backs up the cluster and notes its end offsets. No client may write meanwhile. */
-async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise<FixtureObjectStoreState> {
+async function noteStores({ level }: Build, nodes: Nodes, root: string): Promise<FixtureObjectStoreState> {
+  const { cluster } = nodes
   await nodes.untilTiered()
   await nodes.backUp(root)
   const places = partitionsOf(await describeCluster(cluster))
@@ -234,6 +251,7 @@ async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise
   )
   return {
     security: await describeSecurity(cluster),
+    ...(level >= FeatureLevel.REVOCATIONS && { revocations: await describeRevocations(cluster) }),
     backedUp: ends.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
   }
 }
@@ -248,10 +266,13 @@ async function fill(
 ): Promise<void> {
   const { cluster } = nodes
   if (level >= FeatureLevel.EARLY_EXPIRY) await writeExpiredProducers(cluster)
+  if (level >= FeatureLevel.ROLLBACKS)
+    await writeAroundRollback(cluster, notes, ids.length, () => nodes.rollBackLast(root))
   await fillTopics(cluster, notes, ids)
   if (existsSync(bucketPath(root))) {
     await writeTieredAndSecurityData(cluster, notes, ids.length)
     if (level >= FeatureLevel.USER_GROUPS) await addAcls(cluster, USER_GROUP_ACLS)
+    if (level >= FeatureLevel.REVOCATIONS) await writeRevocationAndFormerSource(cluster, ids.length)
   }
   if (level >= FeatureLevel.LINK) {
     await writeFeatureFixtureData(nodes, ids.length)
@@ -260,6 +281,8 @@ async function fill(
   if (level >= FeatureLevel.SCHEDULES) await writeDeliveredSchedule(cluster, ids.length)
   if (level >= FeatureLevel.REPEATING_JOBS) await writeRepeatingSchedules(cluster, ids.length)
   if (level >= FeatureLevel.QUEUES) await writeQueue(cluster, ids.length)
+  if (level >= FeatureLevel.DELETION_PROTECTION) await writeProtectedTopic(cluster, ids.length)
+  if (level >= FeatureLevel.UNIQUE_JOBS) await writeJobRules(nodes, ids.length)
 }
 
 const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')
@@ -271,9 +294,10 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
   if (hasStores) mkdirSync(bucketPath(root))
   const hasFeatures = level >= FeatureLevel.LINK
   const joined = hasFeatures && ids.length > 1 ? [JOINED] : []
-  const nodes = await Nodes.start(programOf(checkout), root, ids, {
+  const nodes = await Nodes.start(build, root, ids, {
     ...(hasStores ? storeConfigs(root) : {}),
     ...(hasFeatures ? FEATURE_SETTINGS : {}),
+    ...(level >= FeatureLevel.DELETION_PROTECTION ? PROTECTED_DEFAULTS : {}),
   })
   const { cluster } = nodes
   const notes = new ProduceRecorder(cluster)
@@ -287,7 +311,7 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
     await nodes.all((server) => server.stop())
     await nodes.all((server) => server.start())
     await untilCompacted(cluster)
-    const stores = hasStores ? { stores: await noteStores(nodes, cluster, root) } : {}
+    const stores = hasStores ? { stores: await noteStores(build, nodes, root) } : {}
     if (level >= FeatureLevel.QUEUES) {
       const isSaved = (id: number) => existsSync(path.join(root, String(id), 'data', CLEANER_CHECKPOINT))
       await waitFor('the cleaner checkpoints', 120_000, () => ids.every(isSaved))
@@ -324,7 +348,20 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
     const { records, batches } = notes
     const all = [...ids, ...joined]
     const later = features === undefined ? {} : { joined, features: features.noted }
-    const whole = { endedMs, nodes: all, draining, ...state, groups, batches, ...stores, ...later }
+    const racks = level >= FeatureLevel.RACKS ? { racks: Object.fromEntries(all.map((id) => [id, rackOf(id)])) } : {}
+    const rollback = level >= FeatureLevel.ROLLBACKS ? { rolledBack: ids.slice(-1) } : {}
+    const whole = {
+      endedMs,
+      nodes: all,
+      draining,
+      ...racks,
+      ...rollback,
+      ...state,
+      groups,
+      batches,
+      ...stores,
+      ...later,
+    }
     writeFixture(target, { state: whole, records }, gathered(root, all))
     console.log(`${name}: ${records.length} records`)
   } finally {
