@@ -27,6 +27,7 @@ import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { checkCompacted, COMPACTED_SETUP, waitUntilCompacted } from './compacted.ts'
 import { BusyQueue, finishParkedJobs, JOBS_SETUP, parkJobs, type QueueLibrary } from './jobs.ts'
 import { Load, type NumberedRecord, type Seen } from './load.ts'
+import { runAdministration, runNewQueue } from './new-programs.ts'
 import { breaksOfOutputs, recordCommands, recordRoutes } from './outputs.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import { PASSWORD, Site, WAIT_MS } from './site.ts'
@@ -336,6 +337,8 @@ async function main(directory: string): Promise<void> {
       assert.deepEqual(breaksOfOutputs(commands, await recordCommands(site, program, itsStore)), []),
     )
   }
+  await check('the released command line creates, changes and deletes', () => runAdministration(site, RELEASED))
+  await check('the released library creates a queue, and runs its jobs', () => runNewQueue(site, releasedLibrary))
   await check('users, ACLs, quotas, configs, schemas, offsets, schedules and dead letters are unchanged', async () =>
     assert.deepEqual(await stateOf(site, RELEASED), state),
   )
