@@ -219,3 +219,31 @@ test("elections wait for a slot, a leader's deadline does not, and an election t
   await time.advance(100)
   assert.deepEqual(trace, [String(groups.length - 1)])
 })
+
+test('a group whose tick leaves its deadline as it is gets another tick', async () => {
+  const time = new FakeClock()
+  const wakeups = newScheduler(time)
+  const group = new Group('stuck', time.monotonicMs(), [])
+  let ticks = 0
+  group.tick = () => void ticks++
+  wakeups.deadlineMoved(group)
+  await time.advance(20)
+  assert.equal(ticks, 2)
+})
+
+test("a bulk client's group is pumped at the end of the round, unless the scheduler has closed", async (t) => {
+  const time = new FakeClock()
+  const wakeups = newScheduler(time)
+  const trace: string[] = []
+  t.mock.getter(time.scheduler, 'isBulk', () => true)
+  const afterRound = t.mock.method(time.scheduler, 'afterRound', () => {})
+  const endRound = (): void => afterRound.mock.calls.at(-1)!.arguments[0]!()
+  wakeups.markDirty(new Group('first', Infinity, trace))
+  await time.advance(1)
+  assert.equal(trace.length, 0)
+  endRound()
+  wakeups.markDirty(new Group('second', Infinity, trace))
+  wakeups.close()
+  endRound()
+  assert.deepEqual(trace, ['pump first'])
+})

@@ -66,6 +66,8 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     'what is settled is looked at once a snapshot was written, in a later turn',
   'group.ts /RaftGroup/append always: error instanceof StoreError': 'no other error has such a code',
   'group.ts /RaftGroup/step always: this.#raft.deadlineMs !== before': 'the node hears again what it knows',
+  'group-peers.ts /GroupPeers/changeIfReady always: raft.canChangeVoters(to)':
+    'the Raft core makes the same check, and ignores a change that fails it',
   'snapshot-receiver.ts /SnapshotReceiver/addChunk unset: this.#partial = undefined #2':
     'what is whole is continued by no piece; until the next begins only its memory is held',
   'read-index-batcher.ts /ReadIndexBatcher/advanced always: waiter.voters.has(node)':

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { RawRpcHandler, RpcTransport } from '../../peers/rpc.ts'
-import { CATCH_UP_CREDIT_RPC, CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
+import { CATCH_UP_CREDIT_RPC, CatchUpThrottle, type CatchUpThrottleOptions, UNTHROTTLED } from './catch-up-throttle.ts'
 import { LearnerProgressReporter } from './learner-progress.ts'
 import { TieredRangeVerifier } from './remote-starts.ts'
 import { fixedDistances } from '../testing/distances.ts'
@@ -29,6 +29,16 @@ function loopback() {
   return { calls, sent }
 }
 
+const newThrottle = (time: FakeClock, options: Partial<CatchUpThrottleOptions> = {}): CatchUpThrottle =>
+  new CatchUpThrottle({
+    env: { clock: time, timers: time },
+    calls: loopback().calls,
+    distances: fixedDistances(time),
+    grantsCredit: () => true,
+    failed: (what) => assert.fail(what),
+    ...options,
+  })
+
 test('CATCH_UPS', async () => {
   const { calls, sent } = loopback()
   const learner = { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }
@@ -41,13 +51,7 @@ test('CATCH_UPS', async () => {
 test('CATCH_UP_CREDIT', async () => {
   const { calls, sent } = loopback()
   const time = new FakeClock()
-  const throttle = new CatchUpThrottle({
-    env: { clock: time, timers: time },
-    calls,
-    distances: fixedDistances(time),
-    grantsCredit: () => true,
-    failed: (what) => assert.fail(what),
-  })
+  const throttle = newThrottle(time, { calls })
   const acquire = () => throttle.acquire(four, { ...UNTHROTTLED, follower: true }, retry)
   const retry = (): void => {}
   await time.advance(1_000)
@@ -67,14 +71,7 @@ test('CATCH_UP_CREDIT', async () => {
 
 test('a permit that is released unused returns its credit', async () => {
   const time = new FakeClock()
-  const env = { clock: time, timers: time }
-  const throttle = new CatchUpThrottle({
-    env,
-    calls: loopback().calls,
-    distances: fixedDistances(time),
-    grantsCredit: () => true,
-    failed: (what) => assert.fail(what),
-  })
+  const throttle = newThrottle(time)
   const acquire = () => throttle.acquire(four, { ...UNTHROTTLED, follower: true }, retry)
   const retry = (): void => {}
   await time.advance(1_000)
@@ -99,18 +96,48 @@ test('VERIFY_REMOTE', async () => {
   ])
 })
 
+test("a learner's start lies within the range that it was asked to verify, whatever it responds", async () => {
+  for (const [verified, start] of [
+    [1, 2],
+    [12, 9],
+  ] as const) {
+    const verify = () => Promise.resolve(asOffset(verified))
+    const starts = new TieredRangeVerifier({ calls: loopback().calls, verify })
+    assert.equal(await starts.ask(four, log, { from: asOffset(2), to: asOffset(9) }), start)
+  }
+})
+
+for (const side of ['leader', 'follower', 'reassignment'] as const) {
+  test(`a copy that waits for the ${side} rate resumes by itself, and keeps to that rate`, async () => {
+    const time = new FakeClock()
+    const throttle = newThrottle(time)
+    throttle.config = { ...throttle.config, rate: () => 100_000 }
+    const pump = (): void => {
+      for (let i = 0; i < 100; i++) {
+        const permit = throttle.acquire(four, { ...UNTHROTTLED, [side]: true }, pump)
+        if (permit === undefined) return
+        permit.sent(permit.maxBytes)
+        permit.release()
+      }
+    }
+    pump()
+    await time.advance(500)
+    throttle.close()
+    assert.ok(throttle.sentBytes >= 40_000 && throttle.sentBytes <= 60_000, `${throttle.sentBytes} bytes`)
+  })
+}
+
+test('a follower whose build grants no credit is not asked for any', () => {
+  const time = new FakeClock()
+  const throttle = newThrottle(time, { grantsCredit: () => false })
+  assert.ok(throttle.acquire(four, { ...UNTHROTTLED, follower: true }, () => {}) !== undefined)
+})
+
 test('a distant leader gets the credit of a whole round trip', async () => {
   const { calls } = loopback()
   const time = new FakeClock()
   const distances = fixedDistances(time, { 1: 300 })
-  const env = { clock: time, timers: time }
-  const throttle = new CatchUpThrottle({
-    env,
-    calls,
-    distances,
-    grantsCredit: () => true,
-    failed: (what) => assert.fail(what),
-  })
+  const throttle = newThrottle(time, { calls, distances })
   throttle.config = { ...throttle.config, rate: () => 1_000_000 }
   const askAfter = (ms: number) => time.advance(ms).then(() => CATCH_UP_CREDIT_RPC.call(calls, four, 0, 1_000))
   assert.deepEqual([await askAfter(0), await askAfter(300), await askAfter(200)], [300_000, 300_000, 0])

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
+import { VoterSet } from '../../base/voter-set.ts'
 import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import type { InstallRequest, SnapshotPart } from '../../raft/messages.ts'
 import { SNAPSHOT_BYTES_MAX } from '../group/group-codec.ts'
@@ -118,6 +119,13 @@ test('a log may begin above its log start, in a directory whose feature level al
   assert.deepEqual([older.log.adopted, older.takeKinds()], [undefined, ['deferred to 2']])
   receive(older, 'abcd', {})
   assert.ok(older.log.adopted !== undefined)
+})
+
+test("only a snapshot's first chunk decides its feature level", () => {
+  const group = new RaftGroupHarness({ level: FeatureLevel.TRANSACTIONS - 1 })
+  receive(group, 'ab', {})
+  receive(group, String.fromCharCode(TRANSACTIONAL_SNAPSHOT_VERSION, 0), REST)
+  assert.ok(group.log.adopted !== undefined)
 })
 
 test('R5: if the leader has released a range that is damaged here, this replica releases it too and keeps the rest', async () => {
@@ -261,6 +269,35 @@ test('if no snapshot is known to be committed yet, the oldest is sent, because i
   const group = leading()
   group.log.saved.push(snapshot(14, 4, 2), snapshot(16, 4, 2))
   assert.deepEqual(await pumped(group), ['14: 0 + 4 of 4'])
+})
+
+test("the oldest snapshot also serves the leader's local start, and a log start that is not stored yet", async () => {
+  const released = leading()
+  released.log.release(asOffset(7))
+  const moving = leading()
+  moving.keeps = new Promise(() => {})
+  void moving.group.advanceLogStart(asOffset(7))
+  for (const group of [released, moving]) {
+    group.log.saved.push(snapshot(14, 4, 2))
+    assert.deepEqual(await pumped(group), ['14: 0 + 4 of 4'])
+  }
+})
+
+test('the oldest build is sent an install, unless that has a voter configuration', async () => {
+  const plain = leading()
+  plain.knows.set(3, FeatureLevel.FIRST)
+  assert.deepEqual(await pumped(plain), ['install'])
+
+  const group = new RaftGroupHarness()
+  group.append({ starts: [{ epoch: term(2), start: asOffset(6), voters: new VoterSet(group.group.voters) }] })
+  group.goesDown(2)
+  group.established()
+  void group.group.advanceLogStart(asOffset(6))
+  for (const level of [FeatureLevel.MEMBERSHIP - 1, FeatureLevel.MEMBERSHIP]) {
+    group.knows.set(3, level)
+    group.group.sendSnapshot(asNodeId(3))
+    assert.equal((await pumped(group)).includes('install'), level === FeatureLevel.MEMBERSHIP)
+  }
 })
 
 test("if the leader's local start is above its log start, a build without support for that is deferred", async () => {

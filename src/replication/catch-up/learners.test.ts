@@ -92,6 +92,83 @@ test('a change that the new set could not commit does not pause appends', () => 
   assert.ok(lone.raft.acceptsAppends)
 })
 
+test('R7: a configuration is reported only once it is committed, and never in the middle of a change', () => {
+  const lone = withLearner()
+  const { peers } = lone.group
+  assert.deepEqual(peers.committed, { epoch: 2, startOffset: 6, voters: voters(1, 2, 3) })
+  lone.ack(4)
+  lone.established()
+  assert.deepEqual([String(lone.raft.voters), lone.raft.changingVoters], ['1,2,3 -> 1,2,4', false])
+  assert.equal(peers.committed, undefined)
+  lone.lead()
+  assert.deepEqual([String(lone.raft.voters), lone.raft.changingVoters], ['1,2,4', false])
+  assert.equal(peers.committed, undefined)
+  lone.sync()
+  lone.group.pump()
+  lone.ack(4)
+  assert.deepEqual(peers.committed, { epoch: 4, startOffset: 6, voters: voters(1, 2, 4) })
+})
+
+test('a step that only reorders the voters begins no change', () => {
+  const lone = new RaftGroupHarness().established()
+  lone.group.peers.setStep({ id: 1, voters: voters(3, 2, 1) })
+  assert.equal(lone.raft.changingVoters, false)
+})
+
+test('a directory below the feature level begins no change', () => {
+  const lone = new RaftGroupHarness({ level: FeatureLevel.MEMBERSHIP - 1 }).established()
+  lone.group.peers.setStep({ id: 1, voters: voters(1, 2) })
+  assert.equal(lone.raft.changingVoters, false)
+})
+
+test('a change waits for a voter that runs an older build, but not for one that is down', () => {
+  const lone = withLearner((one) => one.knows.set(3, FeatureLevel.MEMBERSHIP - 1))
+  lone.ack(4)
+  assert.equal(lone.raft.changingVoters, false)
+  lone.goesDown(3)
+  lone.ack(4)
+  assert.equal(lone.raft.changingVoters, true)
+})
+
+test('a change waits for a lagging new member, even if the others are a majority without it', () => {
+  const lone = withLearner()
+  lone.write()
+  lone.sync()
+  lone.ack(2)
+  lone.nowMs += 5_000
+  lone.group.pump()
+  lone.ack(4, { durable: at(2, 6) })
+  assert.equal(lone.raft.changingVoters, false)
+  lone.ack(4)
+  assert.equal(lone.raft.changingVoters, true)
+})
+
+test('a step lasts as long as the leadership in which it was set', () => {
+  const lone = new RaftGroupHarness().lead()
+  const { peers } = lone.group
+  peers.setStep({ id: 1, voters: voters(1, 2, 4) })
+  lone.sync()
+  lone.group.pump()
+  lone.ack(2)
+  assert.deepEqual([lone.raft.established, peers.learners], [true, voters(4)])
+  lone.receive(2, { kind: 'higher-term', term: asLeaderEpoch(9) })
+  assert.deepEqual(peers.learners, [])
+})
+
+test('the voters of a step stay in sync when the step is withdrawn', () => {
+  const lone = withLearner()
+  lone.write()
+  lone.group.peers.setStep(undefined)
+  assert.deepEqual(lone.group.followers.lagging(30_000), [])
+})
+
+test('a node that opened its replica before it became a learner is not presumed to be up', () => {
+  const lone = new RaftGroupHarness().established()
+  lone.group.peerOpened(four)
+  lone.group.peers.setStandingLearners(voters(4))
+  assert.equal(lone.raft.followers.get(four)?.state, 'down')
+})
+
 test('R10: tombstones stay for a learner that is catching up', () => {
   const lone = withLearner()
   lone.ack(4, { durable: at(1, 2) })
@@ -125,6 +202,13 @@ test('a directory below the feature level defers an append with a configuration,
   lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 2, 4)) }] })
   assert.ok(lone.takeTrace().includes(`raise level to ${FeatureLevel.MEMBERSHIP}`))
   assert.deepEqual([lone.takeKinds().at(-1), String(lone.raft.voters)], ['deferred to 2', '1,2,3'])
+})
+
+test('a follower that receives a new configuration tracks the liveness of its new voters', () => {
+  const lone = new RaftGroupHarness({ up: [2, 4, 5] })
+  lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 4, 5)) }] })
+  assert.equal(String(lone.raft.voters), '1,4,5')
+  assert.ok(nodes(4, 5).every((node) => lone.group.peers.isTracked(node)))
 })
 
 test('min.insync.replicas counts in each set, and a complete set satisfies any minimum', () => {

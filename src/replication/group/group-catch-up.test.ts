@@ -10,6 +10,7 @@ import { CallError } from '../../peers/rpc.ts'
 import { CatchUpThrottle, type ApplicableThrottles, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
 import { RateMeter } from '../catch-up/learner-progress.ts'
 import { TieredRangeVerifier } from '../catch-up/remote-starts.ts'
+import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 import { fixedDistances } from '../testing/distances.ts'
 
@@ -39,13 +40,15 @@ test('a lagging voter is throttled only if a throttle names it and commits do no
   const throttled = { leader: true, follower: false }
   assert.deepEqual(throttlesOfLaggard(throttled, true), [throttled])
   assert.deepEqual(throttlesOfLaggard(throttled, false), [])
+  const receiving = { leader: false, follower: true }
+  assert.deepEqual(throttlesOfLaggard(receiving, true), [receiving])
   assert.deepEqual(throttlesOfLaggard(UNTHROTTLED, true), [])
 })
 
 /** Node 4 is a learner of a tiered partition. `answers` has one entry for each request to verify the bucket. */
 function withTieredLearner() {
   const lone = new RaftGroupHarness().established()
-  const answers: ((start: undefined) => void)[] = []
+  const answers: ((start: Offset | undefined) => void)[] = []
   lone.remoteEnd = asOffset(4)
   lone.remoteStart = () => new Promise((resolve) => answers.push(resolve))
   lone.up.add(4)
@@ -64,6 +67,73 @@ test('a learner whose replica is not open yet is asked again only after a pause'
   lone.group.pump()
   assert.equal(answers.length, 2)
 })
+
+/** The learner answers the probe with an empty log. Returns the offset and the snapshot of the install that follows, if any. */
+async function installOfEmptyLearner(lone: RaftGroupHarness) {
+  await nextTurn()
+  lone.group.pump()
+  const empty = { end: at(-1, 0), epochs: [], logStart: asOffset(0) }
+  lone.receive(4, { kind: 'mismatch', term: lone.raft.term, prev: lone.raft.end, ...empty })
+  lone.group.pump()
+  await nextTurn()
+  lone.group.pump()
+  const install = lone.takeSent().find(({ message }) => message.kind === 'install')?.message
+  return install?.kind === 'install' ? { begin: install.begin, snapshotAt: install.snapshot?.at } : undefined
+}
+
+test('R10: a learner skips only records that are still in tiered storage', async () => {
+  const { lone, answers } = withTieredLearner()
+  lone.log.release(asOffset(1))
+  lone.remoteEnd = asOffset(2)
+  answers[0]!(asOffset(4))
+  assert.equal((await installOfEmptyLearner(lone))?.begin, 1)
+})
+
+test("a learner that has verified less than the leader has released begins at the leader's local start", async () => {
+  const { lone, answers } = withTieredLearner()
+  lone.log.release(asOffset(3))
+  answers[0]!(asOffset(2))
+  assert.equal((await installOfEmptyLearner(lone))?.begin, 3)
+})
+
+test('R10: a learner that skips tiered records is sent only a committed snapshot', async () => {
+  for (const [position, expected] of [
+    [at(1, 5), { begin: 4, snapshotAt: at(1, 5) }],
+    [at(2, 7), undefined],
+  ] as const) {
+    const { lone, answers } = withTieredLearner()
+    lone.write()
+    lone.snapshotComes = true
+    lone.log.saved.push({ at: position, bytes: new Uint8Array(4) })
+    answers[0]!(asOffset(4))
+    assert.deepEqual(await installOfEmptyLearner(lone), expected)
+  }
+})
+
+const RETURNS: Record<string, (lone: RaftGroupHarness) => void> = {
+  'its node has restarted': (lone) => {
+    lone.goesDown(4)
+    lone.group.pump()
+    lone.comesUp(4)
+  },
+  'it was removed and added again': (lone) => {
+    lone.group.peers.setStandingLearners([])
+    lone.group.peers.setStandingLearners(voters(4))
+  },
+}
+
+for (const [name, comeBack] of Object.entries(RETURNS)) {
+  test(`R10: a learner verifies tiered storage once, and again after ${name}`, async () => {
+    const { lone, answers } = withTieredLearner()
+    lone.group.pump()
+    answers[0]!(asOffset(4))
+    await nextTurn()
+    comeBack(lone)
+    assert.equal(answers.length, 1)
+    lone.group.pump()
+    assert.equal(answers.length, 2)
+  })
+}
 
 const ENDS: Record<string, (lone: RaftGroupHarness) => void> = {
   'its group is closed': (lone) => lone.group.close(),

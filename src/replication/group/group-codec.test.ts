@@ -286,6 +286,9 @@ test('appends and installs with configurations keep their bytes, and a malformed
   }
   const changed = (from: string, to: string) => () => decoded(Buffer.from(APPEND_WITH_VOTERS.replace(from, to), 'hex'))
   assert.throws(changed('00000002000162', '00000001000162'), /names a node twice/)
+  for (const nodeId of ['00000001', 'ffffffff']) {
+    assert.throws(changed('00000002000162', `${nodeId}000162`), ProtocolError)
+  }
   assert.throws(changed('0000000803', '0000000804'), /of form 4/)
   assert.throws(changed('0000000803', '0000000801'), /without a first/)
 })

@@ -3,13 +3,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
+import { VoterSet } from '../../base/voter-set.ts'
+import { buildMarker } from '../../records/markers.ts'
 import { StoreError } from '../../storage/store.ts'
 import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/group-harness.ts'
+import { APPEND, RaftGroupHarness } from '../testing/group-harness.ts'
 
 const term = asLeaderEpoch
 /** Lets the callbacks of settled promises run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+/** The epoch starts of an append from leader 2 that changes the voters. */
+function startsWithVoters(...ids: number[]) {
+  const voters = new VoterSet(ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` })))
+  return [{ ...APPEND.starts[0]!, voters }]
+}
 
 // The order within a step
 
@@ -58,6 +66,27 @@ test('R2: a step that did not reach storage sends no messages and notifies nobod
   group.receive(2, request)
   assert.match(group.takeTrace().join(), /a step of .* failed: .*storage is in term 1, consensus in 2/)
   assert.deepEqual(group.takeSent(), [])
+})
+
+test("a storage error during a step is thrown, and not reported as the group's defect", () => {
+  const group = new RaftGroupHarness()
+  group.log.failure = new StoreError('closed', 'closed')
+  assert.throws(() => group.append({}, [buildSingleRecordBatch(2, 6)]), StoreError)
+})
+
+test('votes and vote requests are withheld from a peer that the rollback guard names, and nothing else is', () => {
+  const candidate = new RaftGroupHarness()
+  candidate.mayVoteWith = (peer) => peer !== 2
+  candidate.campaign()
+  candidate.sync()
+  assert.deepEqual(candidate.takeKinds(), ['pre-vote to 2', 'pre-vote to 3', 'vote to 3'])
+  const voter = new RaftGroupHarness()
+  voter.mayVoteWith = (peer) => peer !== 2
+  for (const peer of [2, 3]) {
+    voter.receive(peer, { kind: 'vote', term: term(peer), candidacy: 7, end: at(1, 6) })
+    voter.sync()
+  }
+  assert.deepEqual(voter.takeKinds(), ['vote-grant to 3'])
 })
 
 test('after an election, the epoch start is appended before the leadership is announced', () => {
@@ -138,6 +167,23 @@ test('a sole voter leads at once, and one of several waits for its election time
   const several = new RaftGroupHarness()
   assert.equal(several.raft.role, 'follower')
   assert.deepEqual(several.takeSent(), [])
+})
+
+test('the learner of a group with one voter is not a sole voter', () => {
+  const group = new RaftGroupHarness()
+  group.append({ starts: startsWithVoters(2) })
+  assert.deepEqual([group.group.voterSet.nodes, group.group.isSoleVoter], [[2], false])
+})
+
+test('R7: a replica whose log was reset is not a sole voter until the log has reached its floor', () => {
+  const group = new RaftGroupHarness({ voters: 1, up: [2], started: false })
+  const none = asOffset(0)
+  const reset = { logStart: none, begin: none, keep: at(2, 1), tombstonesRemovedBelow: asOffset(1) }
+  const epochs = [{ epoch: term(2), start: none }]
+  group.receive(2, { kind: 'install', term: term(2), ...reset, epochs, snapshot: undefined })
+  assert.deepEqual([group.raft.floor, group.group.isSoleVoter], [at(2, 1), false])
+  group.append({ prev: at(2, 0), starts: [] }, [buildSingleRecordBatch(2, 0)])
+  assert.equal(group.group.isSoleVoter, true)
 })
 
 test("the node is notified when the group's deadline moves", () => {
@@ -229,6 +275,16 @@ test('a sole voter leads even if its node is stopping or its disk stalls, becaus
   assert.equal(group.raft.role, 'leader')
 })
 
+test('R8: a former sole voter whose disk stalls does not campaign', () => {
+  const group = new RaftGroupHarness({ voters: 1, started: false })
+  group.group.setDiskHealthy(false)
+  group.append({ starts: startsWithVoters(1, 2, 3) })
+  assert.ok(!group.trace.includes('heal'))
+  group.goesDown(2)
+  group.tick()
+  assert.deepEqual(group.takeSent(), [])
+})
+
 // Damage
 
 test('R5: a damaged replica is repaired, and until then neither campaigns nor acknowledges past the damage', () => {
@@ -289,6 +345,32 @@ test('R5: a sole voter cannot be repaired, so it leads and commits with what it 
   assert.deepEqual(group.raft.commit, at(2, 7))
 })
 
+test('R5: a damaged sole voter that gains other voters is repaired, and no longer acknowledges past the damage', () => {
+  const group = new RaftGroupHarness({ voters: 1, started: false })
+  group.log.damaged(3, 4)
+  group.takeTrace()
+  group.append({ starts: startsWithVoters(1, 2, 3) })
+  assert.ok(group.trace.includes('heal'))
+  group.sync()
+  const ack = group.takeSent().at(-1)?.message
+  assert.deepEqual(ack?.kind === 'ack' && ack.durable, at(1, 3))
+})
+
+test('R5: a replica whose repair is stuck does only what the node tolerates', () => {
+  for (const activity of ['acknowledging', 'leading'] as const) {
+    const group = new RaftGroupHarness({ damage: [3, 4] })
+    group.tolerated.add(activity)
+    group.group.repairChanged()
+    group.append()
+    group.sync()
+    const ack = group.takeSent().at(-1)?.message
+    assert.deepEqual(ack?.kind === 'ack' && ack.durable, activity === 'acknowledging' ? at(2, 6) : at(1, 3))
+    group.goesDown(2)
+    group.tick()
+    assert.equal(group.takeKinds().includes('pre-vote to 3'), activity === 'leading')
+  }
+})
+
 test('R5: a repaired leader resumes sending to its followers at once', () => {
   const group = new RaftGroupHarness().established()
   group.log.damaged(3, 4)
@@ -302,6 +384,18 @@ test('R5: a leader does not discard its log', () => {
   const group = new RaftGroupHarness().established()
   group.group.distrust()
   assert.deepEqual([group.raft.suspect, group.takeTrace()], [false, []])
+})
+
+test('R5: a follower discards its log only if the other voters are a majority without it', () => {
+  const outcomes = [2, 3].map((voters) => {
+    const group = new RaftGroupHarness({ voters })
+    group.group.distrust()
+    return [group.raft.suspect, group.log.end.offset]
+  })
+  assert.deepEqual(outcomes, [
+    [false, 6],
+    [true, 0],
+  ])
 })
 
 // A full disk
@@ -371,4 +465,14 @@ test('a full disk rejects an append, and any other storage error is thrown', () 
   group.log.failure = new Error('broken')
   assert.throws(() => group.write(), /broken/)
   assert.deepEqual(group.takeTrace(), [])
+})
+
+test('a leader whose followers have full disks rejects records, but accepts transaction markers', () => {
+  const group = new RaftGroupHarness().established()
+  group.lacksSpace = true
+  assert.deepEqual(group.write(), { kind: 'rejected', reason: 'storage-full' })
+  const marker = buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
+  assert.equal(group.group.append(marker, undefined).kind, 'accepted')
+  group.lacksSpace = false
+  assert.deepEqual([group.write().kind, group.throttle.hasProduced], ['accepted', true])
 })

@@ -24,6 +24,8 @@ test('R2: a vote or an acknowledgement that storage has not synced is not sent',
   assert.throws(() => assertDurableBeforeSend(stored, { ...ack, durable: ahead }), /exceeds the durable log/)
   assert.throws(() => assertDurableBeforeSend(stored, { ...ack, term: at(2, 0).epoch }), /before its term/)
   assert.throws(() => assertDurableBeforeSend(stored, { kind: 'vote', term, end: durable, candidacy: 1 }), /R2.1/)
+  const grant = { kind: 'vote-grant', term, candidacy: 1, logStart: offset } as const
+  assert.throws(() => assertDurableBeforeSend(stored, grant), /R2.1/)
 })
 
 test('a leader has an epoch of its own, and is no suspect', () => {

@@ -23,6 +23,7 @@ import { DEFAULT_TIMING } from '../options.ts'
 import { type FrameSendOptions, payloadCrc } from '../../peers/transport/frames.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 import { ExpressBudget } from '../leader/express-budget.ts'
+import type { DamagedActivity } from '../loss/replica-repair.ts'
 import { fixedDistances } from './distances.ts'
 import { at, FakeLog, type FakeLogOptions, buildSingleRecordBatch, formatLogPosition } from './fake-log.ts'
 
@@ -65,6 +66,10 @@ export class RaftGroupHarness {
   admits: RaftGroupServices['store']['admits'] = () => true
   takes: (lane: Lane) => boolean = () => true
   confirms: () => Promise<boolean> = () => Promise.resolve(true)
+  lacksSpace = false
+  mayVoteWith: RaftGroupServices['mayVoteWith'] = () => true
+  /** What the replica may do although its log is damaged. */
+  readonly tolerated = new Set<DamagedActivity>()
   /** Returned by the listener's `beforeLogStart`, so that a test can delay a log start. */
   keeps: Promise<void> | undefined
   /** The feature level of this node's directory. */
@@ -251,7 +256,7 @@ export class RaftGroupHarness {
       installs: this.installs,
       observer: { stepped: () => {}, closed: () => tell('closed') },
       isUp: (node) => node === 1 || this.up.has(node),
-      lacksSpace: () => false,
+      lacksSpace: () => this.lacksSpace,
       mayLead: (node) => this.up.has(node),
       send: (to, lane, frame, notes) => this.#send({ to, lane, ...notes }, frame, tell),
       addEntry: (to, lane, bytes) => this.#addEntry(to, lane, bytes),
@@ -267,10 +272,10 @@ export class RaftGroupHarness {
         tell(`confirm ${epoch} with ${voters.nodes.join(' ')}`)
         return this.confirms()
       },
-      mayVoteWith: () => true,
+      mayVoteWith: (peer) => this.mayVoteWith(peer),
       keepCommitted: () => tell('keep committed'),
       heal: () => tell('heal'),
-      toleratesDamage: () => false,
+      toleratesDamage: (_, activity) => this.tolerated.has(activity),
       failed: (what, error) => {
         tell(`${what} failed: ${String(error)}`)
         // A real node would exit here. Throwing would only cause an unhandled rejection.
