@@ -113,9 +113,14 @@ export const FeatureLevel = {
   QUEUE_LIMITS: 25,
   /** No format: a node that supports this level refuses a worker's acknowledgement without a lock, whatever level is active. */
   CHECKED_LOCKS: 25,
+  /** Share state, its copies and a queue's dead letters hold a digest of the failed records (decision 0178). */
+  FAILURE_HISTORY: 26,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.UNIQUE_JOBS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
+  min: FeatureLevel.FIRST,
+  max: FeatureLevel.FAILURE_HISTORY,
+}
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

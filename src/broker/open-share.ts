@@ -81,6 +81,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
     },
     hasQueueFormats: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUES,
     hasQueueLimits: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUE_LIMITS,
+    hasFailureHistory: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.FAILURE_HISTORY,
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),
     createStateTopic: whileControllerKnown<ShareErrorStatus>(

@@ -1,7 +1,7 @@
 // Finds a job's state by its id, as one group sees it (decision 0171). It looks where a job can be, in the order in which one moves: the
 // schedule topic, the queue's topic, and the dead letters. Throws QueueError, or an error of the client.
 
-import { EARLIER_FAILURES_HEADER, parseEarlierFailures } from '../base/features/queue-terms.ts'
+import { EARLIER_FAILURES_HEADER, parseFailureHistory } from '../base/features/failure-history.ts'
 import { scheduleTopicOf } from '../base/features/schedule-terms.ts'
 import { isJobUnfinished, type UnfinishedProgress } from '../base/features/unique-job-terms.ts'
 import { describeJob, findScheduledJobs } from '../client/admin/jobs.ts'
@@ -40,10 +40,14 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   const scheduled = await needingAcls(acls, stateInSchedules(of, id, scheduleKey))
   if (scheduled !== undefined) return scheduled
   const job = await needingAcls(acls, findStoredJob(of, id))
-  const progress = job && (await describeJob(cluster, { topic, partition: job.partition, offset: job.offset, groupId }))
+  const progressNow = async () =>
+    job && describeJob(cluster, { topic, partition: job.partition, offset: job.offset, groupId })
+  const progress = await progressNow()
   if (progress !== undefined && progress !== 'finished' && progress !== 'gone') return progress
   // A group stores only that a job has finished. Its dead letters tell how.
   const partitions = await groupProgressOf(of)
+  // The group's history no longer covers a job that a reset has just made unfinished.
+  const isFinished = progress === 'finished' && (await progressNow()) === 'finished'
   const letters = await deadLetterTopicIn(cluster, partitions)
   const lost = new LostFailures()
   const scan = async (): Promise<'failed' | 'unknown' | undefined> => {
@@ -54,7 +58,7 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
         if (redrives.skipDone(partition, offset) === offset) return 'failed'
       }
       if (origin.partition === job?.partition)
-        lost.noteLetter(origin.offset, parseEarlierFailures(textHeadersOf(headers)[EARLIER_FAILURES_HEADER] ?? ''))
+        lost.noteLetter(origin.offset, parseFailureHistory(textHeadersOf(headers)[EARLIER_FAILURES_HEADER] ?? ''))
     }
     // The job was retried, as a record that has another id or was not found.
     return redrives && 'unknown'
@@ -62,9 +66,8 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   const byLetters = await needingAcls(`Read on topic ${letters} and on the topic of its redrives`, scan())
   if (byLetters !== undefined) return byLetters
   const own = partitions.find(({ partitionIndex }) => partitionIndex === job?.partition)
-  if (progress !== 'finished' || own === undefined || job!.offset < own.skippedBelow) return 'unknown'
-  // If a failure has no dead letter, it may be this job's.
-  return job!.offset < lost.below(own) ? 'unknown' : 'completed'
+  if (!isFinished || own === undefined || job!.offset < own.skippedBelow) return 'unknown'
+  return lost.mayHaveFailed(job!.offset, own) ? 'unknown' : 'completed'
 }
 
 const isLetterOfId = (origin: DeadLetterOrigin, id: string): boolean =>

@@ -1,20 +1,41 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { historyAfter, historyFrom } from '../base/features/failure-history.ts'
 import { LostFailures } from './lost-failures.ts'
 
+const historyOf = (failed: number[], from = 0) => failed.reduce(historyAfter, historyFrom(from))
+const lettersOf = (failed: number[], from = 0) =>
+  failed.map((offset, i) => ({ offset, earlier: historyOf(failed.slice(0, i), from) }))
+
+/** The offsets below 10 that may have failed, as digits. */
+function doubted(letters: ReturnType<typeof lettersOf>, history = historyOf(FAILED), hasHeaders = true): string {
+  const lost = new LostFailures()
+  for (const { offset, earlier } of letters) lost.noteLetter(offset, hasHeaders ? earlier : undefined)
+  const group = { failureDigest: history.digest, failedBelow: history.below }
+  return [...Array(10).keys()].filter((offset) => lost.mayHaveFailed(offset, group)).join('')
+}
+
+/** The jobs failed in this order. */
+const FAILED = [1, 5, 3, 7]
+const without = (offset: number) => lettersOf(FAILED).filter((one) => one.offset !== offset)
+
 test('the newest dead letters vouch for the jobs since the last failure without one', () => {
-  // The jobs failed in this order.
-  const letters = [10, 30, 20, 40].map((offset, count) => ({ offset, count, below: [0, 11, 31, 31][count]! }))
-  const belowWith = (kept: number[], { failedBelow = 41, hasHeader = true } = {}): number => {
-    const lost = new LostFailures()
-    for (const { offset, ...earlier } of letters)
-      if (kept.includes(offset)) lost.noteLetter(offset, hasHeader ? earlier : undefined)
-    return lost.below({ archived: 4, failedBelow })
-  }
   assert.deepEqual(
-    [[10, 30, 20, 40], [30, 20, 40], [20, 40], [10, 30, 40], [10, 30, 20], []].map((kept) => belowWith(kept)),
-    [0, 11, 31, 31, 41, 41],
+    [-1, ...FAILED].map((offset) => doubted(without(offset))),
+    ['1357', '01357', '0123457', '0123457', '01234567'],
   )
-  assert.equal(belowWith([30, 20, 40], { hasHeader: false }), 41)
-  assert.equal(belowWith([30, 20, 40], { hasHeader: false, failedBelow: 0 }), Infinity)
+})
+
+test('dead letters without the header vouch only if none is missing', () => {
+  assert.deepEqual(
+    [-1, 1].map((offset) => doubted(without(offset), undefined, false)),
+    ['1357', '01234567'],
+  )
+})
+
+test('nothing is known from before the history, and the dead letters of another history vouch for nothing', () => {
+  assert.equal(doubted(lettersOf([6], 3), historyOf([6], 3)), '0126')
+  assert.equal(doubted(lettersOf(FAILED), { digest: 0, below: 0 }), '0123456789')
+  assert.equal(doubted(lettersOf(FAILED), historyOf([1, 5, 4, 7])), '01234567')
+  assert.equal(doubted(lettersOf(FAILED), historyOf([1, 5])), '15')
 })

@@ -1,26 +1,31 @@
-// Works out which finished jobs may have failed although no dead letter says so. A group stores how many jobs of a partition have failed,
-// and an offset above them all. Each dead letter has both figures as they were before it, so the newest ones vouch for their period.
+// Works out whether a finished job may have failed although no dead letter says so. It follows the dead letters back from the group's
+// failure history, as far as none is missing (decision 0178).
 
-import type { EarlierFailures } from '../base/features/queue-terms.ts'
+import { type FailureHistory, historyAfter, historyFrom } from '../base/features/failure-history.ts'
 
 export class LostFailures {
-  /** By the job's offset: the `count` of its dead letter, or 0. */
-  readonly #counts = new Map<number, number>()
-  /** By `count`. After a crash or a reset, a later dead letter can have the same one. */
-  readonly #earlierBelow = new Map<number, number>()
+  /** By the digest that the group has after the failure. */
+  readonly #letters = new Map<number, { readonly offset: number; readonly earlier: FailureHistory }>()
+  #latest = historyFrom(0)
 
-  /** Call it for each dead letter of the group and the partition, in order. Those below feature level 25 have no `earlier`. */
-  noteLetter(offset: number, earlier: EarlierFailures | undefined): void {
-    this.#counts.set(offset, earlier?.count ?? 0)
-    if (earlier !== undefined) this.#earlierBelow.set(earlier.count, earlier.below)
+  /**
+   * Call it for each dead letter of the group and the partition, in order. Only those of a queue have `earlier`. For others it is
+   * assumed that none is missing; if one is, their digests match nothing.
+   */
+  noteLetter(offset: number, earlier = this.#latest): void {
+    this.#latest = historyAfter(earlier, offset)
+    this.#letters.set(this.#latest.digest, { offset, earlier })
   }
 
-  /** Every failure without a dead letter is below this offset. `failedBelow` is 0 if the cluster does not keep it. */
-  below({ archived, failedBelow }: { readonly archived: number; readonly failedBelow: number }): number {
-    // A dead letter that is newer than `archived` must not stand in for a lost one.
-    if ([...this.#counts.values()].filter((count) => count < archived).length >= archived) return 0
-    let below = failedBelow || Infinity
-    for (let count = archived - 1; this.#earlierBelow.has(count); count--) below = this.#earlierBelow.get(count)!
-    return below
+  /** `failureDigest` is 0 if the group has no history. */
+  mayHaveFailed(offset: number, group: { readonly failureDigest: number; readonly failedBelow: number }): boolean {
+    let history: FailureHistory = { digest: group.failureDigest, below: group.failedBelow }
+    if (history.digest === 0) return true
+    for (let steps = 0; offset < history.below; steps++) {
+      const letter = this.#letters.get(history.digest)
+      if (letter === undefined || letter.offset === offset || steps === this.#letters.size) return true
+      history = letter.earlier
+    }
+    return false
   }
 }

@@ -96,6 +96,8 @@ export interface ShareCluster {
   hasQueueFormats(): boolean
   /** Whether `FeatureLevel.QUEUE_LIMITS` is active. */
   hasQueueLimits(): boolean
+  /** Whether `FeatureLevel.FAILURE_HISTORY` is active. */
+  hasFailureHistory(): boolean
   topicById(topicId: string): ShareTopic | undefined
   topicByName(name: string): ShareTopic | undefined
   /** `__share_group_state`; undefined until it is created. */

@@ -22,7 +22,15 @@ const state = {
   stateBatches: [
     { firstOffset: 11, lastOffset: 12, deliveryState: 3, deliveryCount: 2, retryAtMs: 77, ownWaitMs: 0, error: '' },
   ],
-  totals: { redelivered: 9, archived: 2, deadLettered: 1, skippedBelow: 0, uncopiedBelow: 0, failedBelow: 0 },
+  totals: {
+    redelivered: 9,
+    archived: 2,
+    deadLettered: 1,
+    skippedBelow: 0,
+    uncopiedBelow: 0,
+    failedBelow: 0,
+    failureDigest: 0,
+  },
   locks: [],
   shareState: NO_COPIED_STATE,
 }

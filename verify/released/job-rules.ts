@@ -1,4 +1,4 @@
-// Writes and checks three queues of a fixture of feature level 25, through the library: one with unique ids and lost dead letters,
+// Writes and checks three queues of a fixture of feature level 26, through the library: one with unique ids and lost dead letters,
 // one that has used up its rate limit, and one whose scheduler skips its occurrences.
 
 import assert from 'node:assert/strict'
@@ -166,8 +166,7 @@ export async function resumeJobRules(nodes: FixtureEndpoints, from: 'disk' | 'ba
       'open again',
       'window again',
     ])
-    // A backup lacks a group's count of failures (decision 0171).
-    if (from === 'disk') await checkLostFailures(cluster, queue)
+    await checkLostFailures(cluster, queue)
   })
   await withQueue(nodes, LIMITED_QUEUE, async (queue) => {
     // A restored cluster begins to count at zero.

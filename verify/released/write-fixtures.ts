@@ -282,7 +282,7 @@ async function fill(
   if (level >= FeatureLevel.REPEATING_JOBS) await writeRepeatingSchedules(cluster, ids.length)
   if (level >= FeatureLevel.QUEUES) await writeQueue(cluster, ids.length)
   if (level >= FeatureLevel.DELETION_PROTECTION) await writeProtectedTopic(cluster, ids.length)
-  if (level >= FeatureLevel.UNIQUE_JOBS) await writeJobRules(nodes, ids.length)
+  if (level >= FeatureLevel.FAILURE_HISTORY) await writeJobRules(nodes, ids.length)
 }
 
 const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')

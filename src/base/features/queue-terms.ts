@@ -92,19 +92,3 @@ export const REDRIVE_TOPIC_SUFFIX = '-redriven'
 /** The topic that records which dead letters were sent back. */
 export const redriveTopicOf = (deadLetterTopic: string): string =>
   derivedTopicName(deadLetterTopic, REDRIVE_TOPIC_SUFFIX)
-
-/** On a queue's dead letter, as `count:below`. */
-export const EARLIER_FAILURES_HEADER = '__dlq.errors.earlier.failures'
-
-/** Before a dead letter, `count` jobs of its partition had failed in its group, all at offsets below `below`. */
-export interface EarlierFailures {
-  readonly count: number
-  readonly below: number
-}
-
-export const formatEarlierFailures = ({ count, below }: EarlierFailures): string => `${count}:${below}`
-
-export function parseEarlierFailures(text: string): EarlierFailures | undefined {
-  const match = /^(\d{1,15}):(\d{1,15})$/.exec(text)
-  return match === null ? undefined : { count: Number(match[1]), below: Number(match[2]) }
-}

@@ -32,8 +32,9 @@ const responsePartition = struct([
   field('shareState', copiedShareState, { tag: 10_008 }),
   // The offset after the group's last failed record of which no dead letter has a copy.
   field('uncopiedBelow', int64Clamped, { tag: 10_009, default: 0 }),
-  // All records that count as `archived` are below this offset. 0 if that is not known.
+  // The group's `FailureHistory`. The digest is 0 if it has none.
   field('failedBelow', int64Clamped, { tag: 10_010, default: 0 }),
+  field('failureDigest', int64Clamped, { tag: 10_011, default: 0 }),
 ])
 
 const responseTopic = struct([

@@ -94,6 +94,15 @@ pin(
   { groups: [{ groupId: 'g', errorCode: 0, topics: withFailures }] },
   ' with failures',
 )
+const withHistory = [
+  { topicName: 't', topicId, partitions: [{ ...sharePartition, failedBelow: 12, failureDigest: 13 }] },
+]
+pin(
+  describeShareGroupOffsets.response,
+  1,
+  { groups: [{ groupId: 'g', errorCode: 0, topics: withHistory }] },
+  ' with a failure history',
+)
 
 pin(describeSchedulesApi.request, 0, {
   topic: 't',

@@ -31,7 +31,7 @@ const TIMEOUT_MS = 20_000
 const BY_NAME = { versionMax: 12 }
 
 /** Link options that replicate all topics and groups, and copy each topic's config overrides. */
-export function linkOptions(env: Env, source: Cluster, destination: Cluster): PromoteOptions {
+export function linkOptions(env: Pick<Env, 'log'>, source: Cluster, destination: Cluster): PromoteOptions {
   return {
     source,
     destination,

@@ -56,7 +56,7 @@ export class SimCluster {
   readonly ids: readonly number[]
   readonly #config: Readonly<Record<string, string>>
   readonly #asksForLogin: boolean
-  readonly #hostPrefix: string
+  readonly hostPrefix: string
   readonly #firstUser: ChronikOptions['firstUser']
   readonly #bounds: SimClusterOptions['bounds']
   readonly #nodes = new Map<number, Chronik>()
@@ -86,7 +86,7 @@ export class SimCluster {
     bounds,
   }: SimClusterOptions) {
     this.simulation = simulation
-    this.#hostPrefix = hostPrefix
+    this.hostPrefix = hostPrefix
     this.#firstUser = firstUser
     this.#bounds = bounds
     this.ids = Array.from({ length: nodes }, (_, i) => i + 1)
@@ -183,7 +183,7 @@ export class SimCluster {
   }
 
   #nameOf(id: number): string {
-    return `${this.#hostPrefix}-${id}`
+    return `${this.hostPrefix}-${id}`
   }
 
   /** Tries to start the node, and resolves with the reason why it fails. */

@@ -3,9 +3,10 @@
 
 import {
   EARLIER_FAILURES_HEADER,
-  type EarlierFailures,
-  formatEarlierFailures,
-} from '../../base/features/queue-terms.ts'
+  type FailureHistory,
+  formatFailureHistory,
+  historyAfter,
+} from '../../base/features/failure-history.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '../../records/build.ts'
@@ -21,7 +22,7 @@ export interface DeadLetterRequest {
   /** Ascending; at least one. */
   readonly ranges: readonly DeliveryRange[]
   /** For the first dead letter. Without it, none gets that header. */
-  readonly earlier: EarlierFailures | undefined
+  readonly earlier: FailureHistory | undefined
   readonly copiesRecords: boolean
   readonly copiesHeaders: boolean
   /** The maximum batch size. A record that exceeds it on its own gets a dead letter without its key and value. */
@@ -108,7 +109,7 @@ function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content
       if (request.copiesRecords && !(contents.has(offset) && fits(letter))) uncopied.push(offset)
       builder.append(fits(letter) ? letter : bare)
       lastOffset = offset
-      earlier &&= { count: earlier.count + 1, below: Math.max(earlier.below, offset + 1) }
+      earlier &&= historyAfter(earlier, offset)
     }
   }
   return { batch: builder.build(), lastOffset, uncopied }
@@ -119,7 +120,7 @@ function headersOf(
   { id, source }: DeadLetterRequest,
   { delivery }: DeliveryRange,
   offset: number,
-  earlier?: EarlierFailures,
+  earlier?: FailureHistory,
 ) {
   const headers = {
     '__dlq.errors.topic': source.topic,
@@ -128,7 +129,7 @@ function headersOf(
     '__dlq.errors.group': id.groupId,
     '__dlq.errors.delivery.count': delivery.count,
     '__dlq.errors.message': delivery.error || defaultJobError(delivery.isRejected),
-    ...(earlier && { [EARLIER_FAILURES_HEADER]: formatEarlierFailures(earlier) }),
+    ...(earlier && { [EARLIER_FAILURES_HEADER]: formatFailureHistory(earlier) }),
   }
   return Object.entries(headers).map(([key, value]) => ({ key: utf8.encode(key), value: utf8.encode(String(value)) }))
 }

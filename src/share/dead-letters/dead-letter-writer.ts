@@ -17,7 +17,7 @@ export interface DeadLetterWriterOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly id: SharePartitionId
   readonly source: ShareSourceReplica
-  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'earlierFailures'>
+  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'failureHistory'>
   readonly topics: DeadLetterTopics
   readonly configs: () => ShareConfigs
   /** Makes the window's state durable. */
@@ -102,7 +102,7 @@ export class DeadLetterWriter {
         source,
         ranges,
         nowMs: env.clock.nowMs(),
-        earlier: window.earlierFailures,
+        earlier: configs().queue === undefined ? undefined : window.failureHistory,
         copiesRecords,
         copiesHeaders: configs().queue !== undefined,
         batchBytesMax: Math.min(topic.batchBytesMax, DEAD_LETTER_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),

@@ -22,8 +22,8 @@ export interface ShareDeliveryConfig {
   readonly isQueue: boolean
   /** Whether the state may have the formats of `FeatureLevel.QUEUES`. */
   readonly hasQueueFormats: boolean
-  /** Whether the state and the dead letters bound the offsets of failed records. */
-  readonly boundsFailures: boolean
+  /** Whether the state may have a `FailureHistory`. */
+  readonly hasFailureHistory: boolean
 }
 
 /** The options of a job or a worker. Equal ones are usually the same object. */
@@ -71,7 +71,7 @@ export function combineRetryOptions(job: RetryOptions | undefined, worker: Retry
 
 export function deliveryRulesOf(
   configs: ShareConfigs,
-  cluster: Pick<ShareCluster, 'hasQueueFormats' | 'hasQueueLimits'>,
+  cluster: Pick<ShareCluster, 'hasQueueFormats' | 'hasFailureHistory'>,
 ): ShareDeliveryConfig {
   return {
     lockMs: configs['share.record.lock.duration.ms'],
@@ -84,8 +84,7 @@ export function deliveryRulesOf(
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
     isQueue: configs.queue !== undefined,
     hasQueueFormats: cluster.hasQueueFormats(),
-    // It came with the feature level of the limits.
-    boundsFailures: configs.queue !== undefined && cluster.hasQueueLimits(),
+    hasFailureHistory: cluster.hasFailureHistory(),
   }
 }
 

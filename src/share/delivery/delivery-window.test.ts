@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { historyFrom } from '../../base/features/failure-history.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { mulberry32 } from '../../protocol/testing/random.ts'
 import { PackedBatches } from '../state/packed-batches.ts'
@@ -22,7 +23,7 @@ const RULES: ShareDeliveryConfig = {
   attempts: 0,
   isQueue: false,
   hasQueueFormats: true,
-  boundsFailures: false,
+  hasFailureHistory: false,
   deliveryLimit: 5,
   locksMax: 100,
   mayRenew: true,
@@ -290,11 +291,11 @@ test('inherited locks keep their holder, lose to a stored outcome, and cost no a
   assert.equal(text(acquire(window, 4)), '0-0#1 1-1#2')
 })
 
-test('failures from before the bound on them get one that is above all delivered records', () => {
+test('a failure history begins above all delivered records, also if no failure is counted', () => {
   const now = { monotonicMs: 0, wallMs: 0 }
-  const totals = { ...NO_DELIVERY_TOTALS, archived: 2 }
-  const window = new DeliveryWindow(packed({ ...EMPTY, startOffset: 7, totals }), RULES, now)
-  assert.deepEqual([window.earlierFailures, window.takeUpdate().totals], [undefined, totals])
-  window.changeRules({ ...RULES, boundsFailures: true }, now)
-  assert.deepEqual(window.earlierFailures, { count: 2, below: 7 })
+  const { totals } = EMPTY
+  const window = new DeliveryWindow(packed({ ...EMPTY, startOffset: 7 }), RULES, now)
+  assert.deepEqual([window.failureHistory, window.takeUpdate().totals], [undefined, totals])
+  window.changeRules({ ...RULES, hasFailureHistory: true }, now)
+  assert.deepEqual(window.failureHistory, historyFrom(7))
 })

@@ -10,7 +10,7 @@
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 
 import { assert } from '../../base/assert.ts'
-import type { EarlierFailures } from '../../base/features/queue-terms.ts'
+import { type FailureHistory, historyAfter, historyFrom } from '../../base/features/failure-history.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'
 import {
@@ -82,7 +82,7 @@ export class DeliveryWindow {
     this.#waiting = waiting
     this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = { ...stored.totals }
-    this.#boundEarlierFailures()
+    this.#beginFailureHistory()
     this.tick(now)
   }
 
@@ -109,9 +109,9 @@ export class DeliveryWindow {
     return this.#load >= this.rules.locksMax && this.#ranges.unfinishedCount < this.rules.locksMax
   }
 
-  /** For the next dead letter. */
-  get earlierFailures(): EarlierFailures | undefined {
-    return this.rules.boundsFailures ? { count: this.#totals.archived, below: this.#totals.failedBelow } : undefined
+  get failureHistory(): FailureHistory | undefined {
+    const { failureDigest: digest, failedBelow: below } = this.#totals
+    return digest === 0 ? undefined : { digest, below }
   }
 
   /** Whether `takeUpdate` has something new. */
@@ -321,7 +321,7 @@ export class DeliveryWindow {
       this.#waiting = this.#waiting.map((batch) => dueAfter(batch, batch.retryAtMs - nowMs, rules, nowMs))
     }
     this.rules = rules
-    this.#boundEarlierFailures()
+    this.#beginFailureHistory()
     this.tick(now)
   }
 
@@ -443,16 +443,25 @@ export class DeliveryWindow {
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }
 
-  /** Failures from before `boundsFailures` can be anywhere among the delivered records. */
-  #boundEarlierFailures(): void {
-    if (this.rules.boundsFailures && this.#totals.archived > 0)
-      this.#totals.failedBelow ||= this.#ranges.all.at(-1)!.firstOffset
+  /** Any delivered record may have failed before, whatever the counters say: they begin again at a reset or a restore. */
+  #beginFailureHistory(): void {
+    if (!this.rules.hasFailureHistory || this.#totals.failureDigest !== 0) return
+    this.#setFailureHistory(historyFrom(Math.max(this.#totals.failedBelow, this.#ranges.all.at(-1)!.firstOffset)))
+  }
+
+  #setFailureHistory({ digest, below }: FailureHistory): void {
+    this.#totals.failureDigest = digest
+    this.#totals.failedBelow = below
   }
 
   #archived(part: DeliveryRange): RecordDelivery {
-    // A stored bound must stay true, whatever the rules are now.
-    if (this.rules.boundsFailures || this.#totals.failedBelow > 0)
+    if (this.#totals.failureDigest !== 0) {
+      for (let offset = part.firstOffset; offset <= part.lastOffset; offset++)
+        this.#setFailureHistory(historyAfter(this.failureHistory!, offset))
+    } else if (this.#totals.failedBelow > 0) {
+      // A bound that was stored at feature level 25 must stay true.
       this.#totals.failedBelow = Math.max(this.#totals.failedBelow, part.lastOffset + 1)
+    }
     this.#totals.archived += spanSize(part)
     return this.#record(part, { ...SKIPPED, count: part.delivery.count })
   }

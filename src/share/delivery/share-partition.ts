@@ -40,7 +40,7 @@ import { ShareStateWriter } from './state-writer.ts'
 
 /** The dependencies shared by all share partitions of a node. */
 export interface SharePartitionContext extends DeliverableRecordsContext, Pick<ShareStateLoadOptions, 'awaitHandOver'> {
-  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'hasQueueLimits' | 'source'>
+  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'hasFailureHistory' | 'source'>
   readonly client: Pick<ShareStateClient, 'send'>
   readonly deadLetters: DeadLetterTopics
   readonly gates: Pick<LimitGates, 'open'>

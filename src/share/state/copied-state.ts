@@ -1,5 +1,5 @@
 // The state that a backup or a link carries beside a start offset. One retry can hold the start offset back for days, so without it a
-// restore would run all jobs of those days again.
+// restore would run all jobs of those days again. It also has the failure history, without which no finished job could be called completed.
 
 import { JOB_ATTEMPTS_MAX } from '../../base/features/queue-terms.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
@@ -21,15 +21,22 @@ const format = defineVersionedRecord({
   name: 'CopiedShareState',
   versions: [0, 0],
   flexibleSince: 0,
-  fields: [field('skippedBelow', int64), field('uncopiedBelow', int64), field('packedBatches', bytes)],
+  fields: [
+    field('skippedBelow', int64),
+    field('uncopiedBelow', int64),
+    field('packedBatches', bytes),
+    field('failedBelow', int64, { tag: 0 }),
+    field('failureDigest', int64, { tag: 1 }),
+  ],
 })
 
 export function exportShareState({ stateBatches, totals }: CopiedPart): CopiedShareState {
-  const { skippedBelow, uncopiedBelow } = totals
+  const { skippedBelow, uncopiedBelow, failureDigest } = totals
   const endOffset = Math.max(stateBatches.endOffset, skippedBelow, uncopiedBelow)
-  if (endOffset === 0) return NO_COPIED_STATE
+  if (endOffset === 0 && failureDigest === 0) return NO_COPIED_STATE
+  const history = failureDigest !== 0 && { failureDigest, failedBelow: totals.failedBelow }
   const packedBatches = withoutArchiving(stateBatches).toBytes()
-  return { endOffset, data: encodeVersioned(format, 0, { skippedBelow, uncopiedBelow, packedBatches }) }
+  return { endOffset, data: encodeVersioned(format, 0, { skippedBelow, uncopiedBelow, packedBatches, ...history }) }
 }
 
 /** Keeps only the state below `endOffset`, because later offsets will hold other records here. Returns undefined if it is malformed. */
@@ -39,8 +46,9 @@ export function importShareState({ data, endOffset }: CopiedShareState, startOff
   try {
     const { packedBatches, ...marks } = decodeVersioned(format, data).value
     const stateBatches = PackedBatches.fromBytes(packedBatches).below(endOffset).merge([], startOffset)
-    if (!isPlausible(stateBatches)) return undefined
-    return { stateBatches, totals: totalsBelow({ ...NO_DELIVERY_TOTALS, ...marks }, endOffset) }
+    if (!isPlausible(stateBatches) || marks.failedBelow < 0 || marks.failureDigest < 0) return undefined
+    const failedBelow = Math.min(marks.failedBelow, Math.max(startOffset, endOffset))
+    return { stateBatches, totals: { ...totalsBelow({ ...NO_DELIVERY_TOTALS, ...marks }, endOffset), failedBelow } }
   } catch (error) {
     if (error instanceof ProtocolError) return undefined
     throw error

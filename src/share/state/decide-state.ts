@@ -33,6 +33,7 @@ export interface StateDecisionContext {
   /** Whether the node may take one more share partition. */
   readonly hasRoom: () => boolean
   readonly hasQueueFormats: boolean
+  readonly hasFailureHistory: boolean
   readonly isQueue: (topicId: string) => boolean
 }
 
@@ -44,6 +45,7 @@ export interface StateDecision {
 const INT32_MAX = 2 ** 31 - 1
 /** A large state gets an update for this many of its batches between two snapshots, so that snapshots don't dominate the log. */
 const BATCHES_PER_UPDATE = 32
+const NO_FAILURE_HISTORY = { failedBelow: 0, failureDigest: 0 }
 const SUCCEEDED = emptyStateResult(ErrorCode.NONE)
 const refuse = (errorCode: ErrorCode): StateDecision => ({ result: emptyStateResult(errorCode) })
 
@@ -96,7 +98,7 @@ function initialize(
   id: SharePartitionId,
   state: ShareSnapshot | undefined,
   command: StateCommand,
-  { nowMs, hasRoom }: StateDecisionContext,
+  { nowMs, hasRoom, hasFailureHistory }: StateDecisionContext,
 ): StateDecision {
   const { stateEpoch, startOffset } = command
   if (stateEpoch < 0 || startOffset < UNSET_START_OFFSET) return refuse(ErrorCode.INVALID_REQUEST)
@@ -107,13 +109,14 @@ function initialize(
   assert(stateEpoch > (state?.stateEpoch ?? -1), 'state is replaced without a higher state epoch')
   const copied = importShareState(command.shareState, startOffset)
   if (copied === undefined) return refuse(ErrorCode.INVALID_REQUEST)
+  const totals = state && command.shareState.data.length === 0 ? totalsAfterReset(state, startOffset) : copied.totals
   const value: ShareSnapshot = {
     snapshotEpoch: nextSnapshotEpoch(state),
     stateEpoch,
     leaderEpoch: -1,
     startOffset,
-    ...copied,
-    ...(state && command.shareState.data.length === 0 && { totals: totalsAfterReset(state.totals, startOffset) }),
+    stateBatches: copied.stateBatches,
+    totals: hasFailureHistory ? totals : { ...totals, ...NO_FAILURE_HISTORY },
     deliveryCompleteCount: Math.min(copied.stateBatches.doneCount, INT32_MAX),
     locks: [],
     createTimestamp: nowMs,
@@ -122,11 +125,14 @@ function initialize(
   return { record: { id, type: 'snapshot', value }, result: SUCCEEDED }
 }
 
-/** The counts begin again, but a skipped or uncopied record stays one unless the reset delivers it again. */
-function totalsAfterReset({ skippedBelow, uncopiedBelow }: DeliveryTotals, startOffset: number): DeliveryTotals {
+/** The counts begin again, but a skipped, uncopied or failed record stays one unless the reset delivers it again. */
+function totalsAfterReset(before: ShareSnapshot, startOffset: number): DeliveryTotals {
+  const { skippedBelow, uncopiedBelow, failedBelow, failureDigest } = before.totals
   // The leader notes what it skips when it chooses the start offset.
   if (startOffset === UNSET_START_OFFSET) return { ...NO_DELIVERY_TOTALS, uncopiedBelow }
-  return totalsBelow({ ...NO_DELIVERY_TOTALS, skippedBelow, uncopiedBelow }, startOffset)
+  // The records that a reset passes have not run, or have ended in a cluster whose copy has no history.
+  const history = startOffset <= before.startOffset && failureDigest !== 0 && { failedBelow, failureDigest }
+  return totalsBelow({ ...NO_DELIVERY_TOTALS, skippedBelow, uncopiedBelow, ...history }, startOffset)
 }
 
 function read(

@@ -51,8 +51,10 @@ export interface DeliveryTotals {
   readonly skippedBelow: number
   /** The offset after the last failed record of which no dead letter has a copy. */
   readonly uncopiedBelow: number
-  /** All archived records are below this offset. 0 unless the topic has been a queue at feature level 25. */
+  /** With `failureDigest`, the `FailureHistory`. Both also cover what failed before a reset or a restore. */
   readonly failedBelow: number
+  /** 0 if there is no history. It does not grow, but changes with `archived`. */
+  readonly failureDigest: number
 }
 
 export const NO_DELIVERY_TOTALS: DeliveryTotals = {
@@ -62,6 +64,7 @@ export const NO_DELIVERY_TOTALS: DeliveryTotals = {
   skippedBelow: 0,
   uncopiedBelow: 0,
   failedBelow: 0,
+  failureDigest: 0,
 }
 
 export interface DeliveryProgress {
@@ -103,17 +106,20 @@ export function mergeDeliveryProgress(state: DeliveryProgress, update: DeliveryP
   }
 }
 
-/** Keeps what is known of skipped and uncopied records only below `endOffset`. */
+/** Keeps what is known of skipped, uncopied and failed records only below `endOffset`. */
 export function totalsBelow(totals: DeliveryTotals, endOffset: number): DeliveryTotals {
-  const { skippedBelow, uncopiedBelow } = totals
+  const { skippedBelow, uncopiedBelow, failedBelow } = totals
   return {
     ...totals,
     skippedBelow: Math.min(skippedBelow, endOffset),
     uncopiedBelow: Math.min(uncopiedBelow, endOffset),
+    failedBelow: Math.min(failedBelow, endOffset),
   }
 }
 
 export function mergeTotals(a: DeliveryTotals, b: DeliveryTotals): DeliveryTotals {
+  // With equal counts, the digests are equal too, unless the history began in between.
+  const later = (b.archived - a.archived || b.failureDigest - a.failureDigest) > 0 ? b : a
   return {
     redelivered: Math.max(a.redelivered, b.redelivered),
     archived: Math.max(a.archived, b.archived),
@@ -121,6 +127,7 @@ export function mergeTotals(a: DeliveryTotals, b: DeliveryTotals): DeliveryTotal
     skippedBelow: Math.max(a.skippedBelow, b.skippedBelow),
     uncopiedBelow: Math.max(a.uncopiedBelow, b.uncopiedBelow),
     failedBelow: Math.max(a.failedBelow, b.failedBelow),
+    failureDigest: later.failureDigest,
   }
 }
 

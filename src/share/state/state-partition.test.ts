@@ -28,6 +28,7 @@ async function statePartitionRig(log = new ReplicatedLogDouble()) {
       brokerConfigs: () => configs,
       topicById: () => (metadata.hasTopic ? ({} as ShareTopic) : undefined),
       hasQueueFormats: () => true,
+      hasFailureHistory: () => true,
       catchUp: async () => metadata.catchesUp,
     },
   })

@@ -16,7 +16,10 @@ import { applyShareStateRecord, ShareStateTable, type StoredShareState } from '.
 export interface ShareStatePartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
-  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp' | 'hasQueueFormats'>
+  readonly cluster: Pick<
+    ShareCluster,
+    'brokerConfigs' | 'topicById' | 'catchUp' | 'hasQueueFormats' | 'hasFailureHistory'
+  >
   readonly hasRoom: () => boolean
   /**
    * Called periodically with the share partitions that have unwritten dead letters. Their leaders must be reminded, because a newly
@@ -103,6 +106,7 @@ export class ShareStatePartition {
       updatesPerSnapshot: cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
       hasRoom,
       hasQueueFormats: cluster.hasQueueFormats(),
+      hasFailureHistory: cluster.hasFailureHistory(),
       isQueue: (topicId: string) => cluster.topicById(topicId)?.queue !== undefined,
     }
     const results: StateCommandResult[] = []

@@ -9,6 +9,7 @@ import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeLedger, encodeLedger } from '../limits/limit-formats.ts'
 import { exportShareState, importShareState } from './copied-state.ts'
 import { PackedBatches } from './packed-batches.ts'
+import { mergeTotals, NO_DELIVERY_TOTALS } from './share-state.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 
 const id = { groupId: 'workers', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
@@ -27,7 +28,15 @@ const update = {
   startOffset: 10,
   deliveryCompleteCount: 3,
   stateBatches: [batch(10, 11, 0, 1_700_000_060_000), batch(12, 13, 2), batch(14, 14, 3), batch(20, 20, 4)],
-  totals: { redelivered: 9, archived: 2, deadLettered: 1, skippedBelow: 0, uncopiedBelow: 0, failedBelow: 0 },
+  totals: {
+    redelivered: 9,
+    archived: 2,
+    deadLettered: 1,
+    skippedBelow: 0,
+    uncopiedBelow: 0,
+    failedBelow: 0,
+    failureDigest: 0,
+  },
   locks: [],
 }
 const times = { createTimestamp: 1_700_000_000_000, writeTimestamp: 1_700_000_001_000 }
@@ -119,6 +128,30 @@ test('the ledger of feature level 25 is unchanged', () => {
 test('the bound on failures of feature level 25 is unchanged', () => {
   const value = { ...update, totals: { ...update.totals, failedBelow: 8 } }
   checkRecords('share-failures', [{ id, type: 'update', value }], true)
+})
+
+test('the failure history of feature level 26 is unchanged, and is copied without the counters', () => {
+  const history = { failedBelow: 8, failureDigest: 2 ** 49 }
+  const totals = { ...update.totals, ...history }
+  checkRecords('share-history', [{ id, type: 'update', value: { ...update, totals } }], true)
+  const copied = exportShareState({ stateBatches: PackedBatches.EMPTY, totals })
+  checkFixture('share-history-copy', hex(copied.data))
+  assert.deepEqual(importShareState(copied, 10)!.totals, { ...NO_DELIVERY_TOTALS, ...history })
+  assert.equal(importShareState(copied, 6)!.totals.failedBelow, 6)
+  const ofLevel25 = { stateBatches: PackedBatches.EMPTY, totals: { ...totals, failureDigest: 0 } }
+  assert.equal(exportShareState(ofLevel25).data.length, 0)
+})
+
+test('the digest of the latest update counts, in whichever order updates arrive', () => {
+  const inOrder = [
+    [1, 0],
+    [1, 90],
+    [2, 30],
+  ].map(([archived, failureDigest]) => ({ ...NO_DELIVERY_TOTALS, archived: archived!, failureDigest: failureDigest! }))
+  for (const [i, earlier] of inOrder.entries()) {
+    for (const later of inOrder.slice(i))
+      assert.deepEqual([mergeTotals(earlier, later), mergeTotals(later, earlier)], [later, later])
+  }
 })
 
 test('a copied state keeps its format, ends with the copied log, and owes no dead letter', () => {

@@ -41,6 +41,7 @@ export const deliveryTotalsSchema = struct([
   field('skippedBelow', int64, { tag: 0 }),
   field('uncopiedBelow', int64, { tag: 1 }),
   field('failedBelow', int64, { tag: 2 }),
+  field('failureDigest', int64, { tag: 3 }),
 ])
 
 const keyFormat = defineVersionedRecord({

@@ -28,7 +28,7 @@ const TRANSIENT =
   /^(COORDINATOR_(LOAD_IN_PROGRESS|NOT_AVAILABLE)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS)$/
 /** Response fields that are not compared: free text, and tagged fields that only Chronik sends. */
 const IGNORED =
-  /^(.*[eE]rrorMessage|documentation|inFlight|redelivered|deadLetter(ed|Topic)|archived|retrying|(skipped|uncopied|failed)Below|logEnd)$/
+  /^(.*[eE]rrorMessage|documentation|inFlight|redelivered|deadLetter(ed|Topic)|archived|retrying|\w+edBelow|failureDigest|logEnd)$/
 /** Timestamp fields. The comparison checks only whether they are set, not their values. */
 const TIMES = /^(transactionStartTimeMs|lastTimestamp)$/
 /** Epoch fields whose values differ from Kafka's, because Chronik uses Raft terms, which start higher. */

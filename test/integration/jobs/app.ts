@@ -31,7 +31,7 @@ export class App {
     this.cluster = cluster
     const env = cluster.simulation.host(host).boot()
     this.#env = { ...env, warn: (text: string) => void this.events.push(`unheard ${text}`) }
-    this.#bootstrap = cluster.ids.map((id) => `node-${id}:9092`)
+    this.#bootstrap = cluster.ids.map((id) => `${cluster.hostPrefix}-${id}:9092`)
     this.admin = cluster.client(host === 'app' ? undefined : env)
   }
 

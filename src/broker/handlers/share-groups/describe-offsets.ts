@@ -28,7 +28,8 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003), ' +
     'and say why dead letters cannot be written (10004). Further ones give the offset below which the group skipped records (10005), ' +
     'the records that await a retry (10006), the dead-letter topic (10007), the state that backups and links copy (10008), ' +
-    'the offset after the last failed record without a copy (10009), and an offset above all failed jobs of a queue (10010).'
+    'the offset after the last failed record without a copy (10009), an offset above all failed records (10010), ' +
+    'and a digest of them (10011).'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Drop repeated requests for all topics of a group, so that a small request cannot produce a huge response.
@@ -123,7 +124,7 @@ function described(groupId: string, topics: readonly DescribedTopic[] | GroupErr
 function withState(figures: SharePartitionStats): DescribedPartition {
   const { partition, startOffset, leaderEpoch, lag, inFlight, redelivered, deadLettered, archived, deadLetterError } =
     figures
-  const { skippedBelow, uncopiedBelow, failedBelow, retrying, deadLetterTopic, shareState } = figures
+  const { skippedBelow, uncopiedBelow, failedBelow, failureDigest, retrying, deadLetterTopic, shareState } = figures
   return {
     partitionIndex: partition,
     startOffset,
@@ -138,6 +139,7 @@ function withState(figures: SharePartitionStats): DescribedPartition {
     skippedBelow,
     uncopiedBelow,
     failedBelow,
+    failureDigest,
     retrying,
     deadLetterTopic,
     shareState,

@@ -1,0 +1,200 @@
+// A job's state and the count of failed jobs once the group's state has been replaced: by a restore, a failover, a reset or an upgrade.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
+import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
+import { removeShareOffsets, resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
+import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
+import { failover, promote } from '../../../src/link/promotion.ts'
+import type { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
+import { UnrecoverableError } from '../../../src/queue/errors.ts'
+import type { Job, WorkerOptions } from '../../../src/queue/types.ts'
+import type { RestoreOptions } from '../../../src/restore/restore-run.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { LinkedClusters, linkOptions } from '../../../src/server/testing/linked.ts'
+import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { App, CONFIG as config } from './app.ts'
+
+const JOBS = ['good', 'bad', 'good', 'bad', 'good']
+/** Of `JOBS`, with both dead letters, with the second one, with that and a later one, and with none. */
+const WHOLE = 'completed failed completed failed completed, 2 failed'
+const TRIMMED = 'unknown unknown completed failed completed, 1 failed'
+const AFTER_ANOTHER_FAILURE = 'unknown unknown completed failed completed failed completed, 2 failed'
+const WITHOUT_LETTERS = 'unknown unknown unknown unknown completed, 0 failed'
+
+async function start(levelMax?: number): Promise<App> {
+  const cluster = SimCluster.off({ nodes: 1, config })
+  if (levelMax !== undefined) cluster.levels.set(1, { min: FeatureLevel.FIRST, max: levelMax })
+  await cluster.boot(1)
+  return new App(cluster)
+}
+
+const handler = ({ data }: Job) => (data === 'bad' ? Promise.reject(new UnrecoverableError('bad')) : undefined)
+
+/** Adds the jobs, and works until `count` have ended. */
+async function run(app: App, name: string, jobs: string[], options: Partial<WorkerOptions> = {}, count = jobs.length) {
+  await app.add(name, ...jobs)
+  const worker = app.worker(name, handler, options)
+  await app.until(/^(completed|dead)/, count)
+  await app.settle(worker.close())
+  await app.cluster.pass(500)
+}
+
+async function statesOf(app: App, name: string, length = JOBS.length, group = name): Promise<string> {
+  const queue = app.queue(name, { group })
+  const states = await app.settle(Promise.all(Array.from({ length }, (_, i) => queue.getJobState(`0:${i}`))))
+  const { failed } = await app.settle(queue.getJobCounts('failed'))
+  await app.settle(queue.close())
+  return `${states.join(' ')}, ${failed} failed`
+}
+
+const trim = (app: App, name: string, offset: number) =>
+  app.settle(deleteRecordsBefore(app.admin, [{ topic: `dlq.${name}`, partition: 0, offset }]))
+
+const reset = (app: App, name: string, offset: number) =>
+  app.settle(resetShareOffsets(app.admin, name, [{ topic: name, partition: 0, offset }]))
+
+/** Returns a function that takes a backup, and resolves with a copy of the store. */
+async function backupsOf({ cluster }: App) {
+  const backedUp = await BackedUpCluster.of(cluster)
+  return () => cluster.settle(backedUp.backup().once(), 60_000).then(() => copyBackupStore(backedUp))
+}
+
+async function restore({ cluster }: App, copy: MemoryStore, options: Partial<RestoreOptions> = {}): Promise<void> {
+  const restoring = await newRestoreRun(cluster, copy, options)
+  await cluster.settle(restoring.run(await cluster.settle(restoring.plan())), 60_000)
+}
+
+test('a restore keeps the states, and calls no job completed whose dead letter may be missing', async () => {
+  const old = await start()
+  for (const name of ['whole', 'trimmed', 'alone', 'renamed']) await run(old, name, JOBS)
+  await run(old, 'flawless', ['good'])
+  await trim(old, 'trimmed', 1)
+  const app = await start()
+  await restore(app, await (await backupsOf(old))(), {
+    topics: ['whole', 'dlq.whole', 'trimmed', 'dlq.trimmed', 'alone', 'renamed', 'dlq.renamed', 'flawless'],
+    renames: new Map([['renamed', 'other']]),
+  })
+  assert.equal(await statesOf(app, 'trimmed'), TRIMMED)
+  assert.equal(await statesOf(app, 'whole'), WHOLE)
+  assert.equal(await statesOf(app, 'alone'), WITHOUT_LETTERS)
+  assert.equal(await statesOf(app, 'other', JOBS.length, 'renamed'), WITHOUT_LETTERS)
+  assert.equal(await statesOf(app, 'flawless', 1), 'completed, 0 failed')
+  await run(app, 'trimmed', ['bad', 'good'])
+  assert.equal(await statesOf(app, 'trimmed', 7), AFTER_ANOTHER_FAILURE)
+  assert.partialDeepStrictEqual(await app.progress('trimmed'), { archived: 1, deadLettered: 1 })
+})
+
+test('dead letters of an earlier or a later time than the group stand in for no other failure', async () => {
+  const old = await start()
+  const backUp = await backupsOf(old)
+  await run(old, 'q', JOBS.slice(0, 3))
+  const early = await backUp()
+  await run(old, 'q', JOBS.slice(3))
+  const late = await backUp()
+
+  const behind = await start()
+  await restore(behind, late, { topics: ['q'] })
+  await restore(behind, early, { topics: ['dlq.q'] })
+  assert.equal(await statesOf(behind, 'q'), 'unknown failed unknown unknown completed, 1 failed')
+
+  const ahead = await start()
+  await restore(ahead, early, { topics: ['q'] })
+  await restore(ahead, late, { topics: ['dlq.q'] })
+  assert.match(await statesOf(ahead, 'q', 3), /^completed failed completed,/)
+  // The group's second failure is another one here, and gets no dead letter.
+  await run(ahead, 'q', ['good', 'bad'], { deadLetterTopic: null })
+  await run(ahead, 'q', ['good'], { deadLetterTopic: 'dlq.q' })
+  assert.match(await statesOf(ahead, 'q', 6), / unknown completed,/)
+})
+
+test('what finished below feature level 26 is not called completed, after a restore or an upgrade', async () => {
+  const expected = 'unknown unknown unknown failed unknown completed, 1 failed'
+  for (const level of [FeatureLevel.QUEUES, FeatureLevel.UNIQUE_JOBS]) {
+    const old = await start(level)
+    await run(old, 'q', JOBS)
+    await trim(old, 'q', 1)
+    const app = await start()
+    await restore(app, await (await backupsOf(old))())
+    await run(app, 'q', ['good'])
+    assert.equal(await statesOf(app, 'q', 6), expected)
+
+    // This leaves no trace of the failures.
+    await reset(old, 'q', JOBS.length)
+    await old.cluster.stop(1)
+    old.cluster.levels.delete(1)
+    await old.cluster.boot(1)
+    await old.progress('q')
+    await old.settle(old.cluster.node(1).admin.upgrade({ dryRun: false }))
+    await run(old, 'q', ['good'])
+    assert.equal(await statesOf(old, 'q', 6), expected)
+  }
+})
+
+test('a failover and a failback keep the states', async () => {
+  const pair = await LinkedClusters.start({ config }, { config })
+  const [source, destination] = [new App(pair.source, 'old-app'), new App(pair.destination, 'new-app')]
+  for (const name of ['whole', 'trimmed', 'alone']) await run(source, name, JOBS)
+  await trim(source, 'trimmed', 1)
+  const { host } = pair.link({ includesTopic: (name) => name !== 'dlq.alone' })
+  await pair.source.pass(15_000)
+  host.kill()
+  await pair.settle(failover(pair.process()))
+  assert.equal(await statesOf(destination, 'trimmed'), TRIMMED)
+  assert.equal(await statesOf(destination, 'whole'), WHOLE)
+  assert.equal(await statesOf(destination, 'alone'), WITHOUT_LETTERS)
+
+  await run(destination, 'trimmed', ['bad', 'good'])
+  const includesTopic = (name: string) => name.endsWith('trimmed')
+  // The former source goes on for a while.
+  await run(source, 'trimmed', ['good', 'bad'])
+  for (const name of ['trimmed', 'dlq.trimmed']) await source.settle(deleteTopic(source.admin, name))
+  const back = () => {
+    const { host, log, source: from, destination: to } = pair.process()
+    return { ...linkOptions({ log }, to, from), includesTopic, host }
+  }
+  const returning = back()
+  pair.link(returning)
+  await pair.source.pass(15_000)
+  returning.host.kill()
+  await pair.settle(failover(back()))
+  assert.equal(await statesOf(source, 'trimmed', 7), AFTER_ANOTHER_FAILURE)
+})
+
+test('a reset or a deletion of the offsets makes no job completed', async () => {
+  const app = await start()
+  await run(app, 'q', JOBS)
+  await reset(app, 'q', 5)
+  assert.equal(await statesOf(app, 'q'), WHOLE)
+  await trim(app, 'q', 1)
+  await reset(app, 'q', 4)
+  await run(app, 'q', [], {}, 1)
+  assert.equal(await statesOf(app, 'q'), TRIMMED)
+
+  await app.settle(deleteTopic(app.admin, 'dlq.q'))
+  await run(app, 'q', ['bad', 'good'])
+  assert.equal(await statesOf(app, 'q', 7), 'unknown unknown unknown unknown completed failed completed, 1 failed')
+
+  await app.add('q', 'skipped')
+  await reset(app, 'q', 8)
+  await run(app, 'q', ['good'])
+  assert.match(await statesOf(app, 'q', 9), / failed unknown unknown completed,/)
+
+  await app.settle(removeShareOffsets(app.admin, 'q', ['q']))
+  await reset(app, 'q', 9)
+  assert.equal(await statesOf(app, 'q'), 'unknown unknown unknown unknown unknown, 1 failed')
+})
+
+test('a share group that has moved with all its progress does not hold up a promotion', async () => {
+  const pair = await LinkedClusters.start({ config }, { config })
+  const [source, destination] = [new App(pair.source, 'old-app'), new App(pair.destination, 'new-app')]
+  await run(source, 'q', ['good'])
+  await pair.linkFor(15_000)
+  const member = new ShareConsumer(destination.admin, { groupId: 'q', topics: ['q'] })
+  await destination.settle(member.poll(5000))
+  await pair.settle(promote(pair.process()))
+  await destination.settle(member.close())
+  assert.equal(await statesOf(destination, 'q', 1), 'completed, 0 failed')
+})
