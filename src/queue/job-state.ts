@@ -49,25 +49,28 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   // The group's history no longer covers a job that a reset has just made unfinished.
   const isFinished = progress === 'finished' && (await progressNow()) === 'finished'
   const letters = await deadLetterTopicIn(cluster, partitions)
+  const own = partitions.find(({ partitionIndex }) => partitionIndex === job?.partition)
+  const hasRun = isFinished && own !== undefined && job!.offset >= own.skippedBelow
   const lost = new LostFailures()
   const scan = async (): Promise<'failed' | 'unknown' | undefined> => {
     let redrives: RedriveProgress | undefined
+    let hasLetter = false
     for await (const { origin, partition, offset, timestampMs, headers } of deadLettersOf(of, letters)) {
       if (job === undefined ? isLetterOfId(origin, id) : isLetterOf(job, origin, timestampMs)) {
         redrives ??= (await openDeadLetters(cluster, groupId, letters!)).progress
-        if (redrives.skipDone(partition, offset) === offset) return 'failed'
+        hasLetter ||= redrives.skipDone(partition, offset) === offset
+        if (hasLetter && !hasRun) break
       }
       if (origin.partition === job?.partition)
         lost.noteLetter(origin.offset, parseFailureHistory(textHeadersOf(headers)[EARLIER_FAILURES_HEADER] ?? ''))
     }
+    if (hasLetter) return hasRun && lost.hasSucceededSince(job!.offset, own) ? undefined : 'failed'
     // The job was retried, as a record that has another id or was not found.
     return redrives && 'unknown'
   }
   const byLetters = await needingAcls(`Read on topic ${letters} and on the topic of its redrives`, scan())
   if (byLetters !== undefined) return byLetters
-  const own = partitions.find(({ partitionIndex }) => partitionIndex === job?.partition)
-  if (!isFinished || own === undefined || job!.offset < own.skippedBelow) return 'unknown'
-  return lost.mayHaveFailed(job!.offset, own) ? 'unknown' : 'completed'
+  return hasRun && !lost.mayHaveFailed(job!.offset, own) ? 'completed' : 'unknown'
 }
 
 const isLetterOfId = (origin: DeadLetterOrigin, id: string): boolean =>

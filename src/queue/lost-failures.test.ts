@@ -39,3 +39,17 @@ test('nothing is known from before the history, and the dead letters of another 
   assert.equal(doubted(lettersOf(FAILED), historyOf([1, 5, 4, 7])), '01234567')
   assert.equal(doubted(lettersOf(FAILED), historyOf([1, 5])), '15')
 })
+
+test('a dead letter is out of date only if the history has it before a reset that passed its job', () => {
+  const reset = { ...historyOf([1, 5]), below: 3 }
+  const hasSucceeded = (offset: number, later: number[], history = later.reduce(historyAfter, reset)): boolean => {
+    const lost = new LostFailures()
+    for (const letter of lettersOf([1, 5])) lost.noteLetter(letter.offset, letter.earlier)
+    for (const [i, one] of later.entries()) lost.noteLetter(one, later.slice(0, i).reduce(historyAfter, reset))
+    return lost.hasSucceededSince(offset, { failureDigest: history.digest, failedBelow: history.below })
+  }
+  assert.deepEqual([hasSucceeded(5, []), hasSucceeded(5, [7])], [true, true])
+  assert.deepEqual([hasSucceeded(1, []), hasSucceeded(5, [5, 7])], [false, false])
+  // The history was read before the job failed again.
+  assert.equal(hasSucceeded(5, [5], reset), false)
+})

@@ -3,6 +3,12 @@
 
 import { type FailureHistory, historyAfter, historyFrom } from '../base/features/failure-history.ts'
 
+interface GroupHistory {
+  /** 0 if the group has no history. */
+  readonly failureDigest: number
+  readonly failedBelow: number
+}
+
 export class LostFailures {
   /** By the digest that the group has after the failure. */
   readonly #letters = new Map<number, { readonly offset: number; readonly earlier: FailureHistory }>()
@@ -17,8 +23,7 @@ export class LostFailures {
     this.#letters.set(this.#latest.digest, { offset, earlier })
   }
 
-  /** `failureDigest` is 0 if the group has no history. */
-  mayHaveFailed(offset: number, group: { readonly failureDigest: number; readonly failedBelow: number }): boolean {
+  mayHaveFailed(offset: number, group: GroupHistory): boolean {
     let history: FailureHistory = { digest: group.failureDigest, below: group.failedBelow }
     if (history.digest === 0) return true
     for (let steps = 0; offset < history.below; steps++) {
@@ -27,5 +32,12 @@ export class LostFailures {
       history = letter.earlier
     }
     return false
+  }
+
+  /** Whether the finished job has succeeded after a reset: the history has each of its dead letters, but none since that reset. */
+  hasSucceededSince(offset: number, group: GroupHistory): boolean {
+    const unvisited = new Map(this.#letters)
+    for (let digest = group.failureDigest; unvisited.delete(digest);) digest = this.#letters.get(digest)!.earlier.digest
+    return !this.mayHaveFailed(offset, group) && [...unvisited.values()].every((letter) => letter.offset !== offset)
   }
 }

@@ -187,6 +187,20 @@ test('a reset or a deletion of the offsets makes no job completed', async () => 
   assert.equal(await statesOf(app, 'q'), 'unknown unknown unknown unknown unknown, 1 failed')
 })
 
+test('a job that runs again after a reset has the state of its last run', async () => {
+  const app = await start()
+  await run(app, 'q', JOBS)
+  await reset(app, 'q', 2)
+  const worker = app.worker('q', () => undefined)
+  await app.until(/^completed/, 3)
+  await app.settle(worker.close())
+  await run(app, 'q', ['bad'])
+  assert.equal(await statesOf(app, 'q', 6), 'completed failed completed completed completed failed, 3 failed')
+  await reset(app, 'q', 3)
+  await run(app, 'q', [], {}, 3)
+  assert.match(await statesOf(app, 'q', 6), /^completed failed completed failed completed failed,/)
+})
+
 test('a share group that has moved with all its progress does not hold up a promotion', async () => {
   const pair = await LinkedClusters.start({ config }, { config })
   const [source, destination] = [new App(pair.source, 'old-app'), new App(pair.destination, 'new-app')]
