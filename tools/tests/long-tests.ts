@@ -129,6 +129,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/package/package.test.ts',
   'tools/launcher.test.ts',
   'tools/tests/selection.test.ts',
+  'verify/released/moved-share-groups.test.ts',
   'verify/released/queue-programs.test.ts',
   'verify/released/stopping.test.ts',
   'verify/runner/parts.test.ts',

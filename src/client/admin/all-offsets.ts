@@ -1,5 +1,6 @@
 // Fetches the committed offsets of all consumer groups, and the start offsets of all share groups, from their coordinators.
 
+import { FeatureLevel } from '../../base/format-level.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
@@ -192,6 +193,7 @@ async function startOffsetsOf(
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
     withShareState: options.withShareState === true && connection.isChronik,
+    withFailureHistory: options.withShareState === true && connection.levelMax >= FeatureLevel.FAILURE_HISTORY,
   }))
   return readEach(groups, { ...options, ofShareGroup: true }, ({ groupId: group, topics, errorCode, errorMessage }) => {
     throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)

@@ -193,8 +193,6 @@ export class OffsetCopier {
       if (!isSameState(shareState, written?.shareState)) return true
       return written?.offset !== offset || written.metadata !== metadata || atMs - written.atMs > REWRITE_MS
     })
-    /** The partitions in which a share group has the source's progress, and may lack only its failure history. */
-    const inStep = new Set<PartitionCopyState>()
     try {
       if (of.isShareGroup && due.length > 0) {
         const current = await this.#startOffsets(of.group, group, timeoutMs)
@@ -202,9 +200,10 @@ export class OffsetCopier {
           const here = current.get(clientPartitionKey(one.copy)) ?? -1
           const isAhead = here > one.offset && here !== group.written.get(one.copy)?.offset
           if (isAhead) errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
-          const written = group.written.get(one.copy)?.shareState ?? NO_COPIED_STATE
-          const isCurrent = here === one.offset && isSameState(one.shareState, written)
-          if (here === one.offset && one.shareState.endOffset === 0 && written.endOffset === 0) inStep.add(one.copy)
+          const written = group.written.get(one.copy)?.shareState
+          // A failure history alone came with the offset. Writing it again would erase what a moved group has finished above that.
+          const hasState = written ? isSameState(one.shareState, written) : one.shareState.endOffset === 0
+          const isCurrent = here === one.offset && hasState
           if (isCurrent) group.written.set(one.copy, { ...one, atMs })
           return !isAhead && !isCurrent
         })
@@ -218,11 +217,7 @@ export class OffsetCopier {
         }
       }
       const hasMembers = errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
-      group.isBehind =
-        hasMembers &&
-        (of.isShareGroup
-          ? due.some(({ copy }) => !inStep.has(copy))
-          : await this.#isBehind(of.group, group, due, timeoutMs))
+      group.isBehind = hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due, timeoutMs)))
     } catch (error) {
       if (!isExpectedLinkError(error)) throw error
       if (error instanceof KafkaError && !error.retriable) errors.add(error.code)

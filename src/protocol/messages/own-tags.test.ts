@@ -68,6 +68,7 @@ pin(describeCluster.response, 2, {
 })
 
 pin(describeShareGroupOffsets.request, 1, { groups: [{ groupId: 'g', topics: null }], withShareState: true })
+pin(describeShareGroupOffsets.request, 1, { groups: [], withFailureHistory: true }, ' with a failure history')
 const sharePartition = {
   partitionIndex: 1,
   startOffset: 2,

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeShareGroupOffsets } from '../../../protocol/messages/describe-share-group-offsets.ts'
 import { ZERO_UUID } from '../../../protocol/schema.ts'
+import { NO_COPIED_STATE } from '../../../protocol/share-state-port.ts'
 import { withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { SharePartitionStats } from '../../../share/share-stats.ts'
@@ -43,7 +44,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     const groups: DescribedGroup[] = []
     for (let i = 0; i < asked.length; i += CONCURRENT_GROUPS) {
       const some = asked.slice(i, i + CONCURRENT_GROUPS)
-      groups.push(...(await Promise.all(some.map((group) => this.#describe(context, group, request.withShareState)))))
+      groups.push(...(await Promise.all(some.map((group) => this.#describe(context, group, request)))))
     }
     return { groups }
   }
@@ -52,16 +53,12 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     return { groups: request.groups.map(({ groupId }) => described(groupId, new GroupError(error))) }
   }
 
-  async #describe(
-    context: RequestContext,
-    { groupId, topics }: AskedGroup,
-    withShareState: boolean,
-  ): Promise<DescribedGroup> {
+  async #describe(context: RequestContext, { groupId, topics }: AskedGroup, request: Request): Promise<DescribedGroup> {
     const refusal = shareGroupAccessError(this.services, context, AclOperation.describe, groupId)
     if (refusal !== undefined) return described(groupId, refusal)
     return described(
       groupId,
-      await (topics === null ? this.#all(context, groupId, withShareState) : this.#named(context, groupId, topics)),
+      await (topics === null ? this.#all(context, groupId, request) : this.#named(context, groupId, topics)),
     )
   }
 
@@ -69,16 +66,18 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
   async #all(
     context: RequestContext,
     groupId: string,
-    withShareState: boolean,
+    { withShareState, withFailureHistory }: Request,
   ): Promise<DescribedTopic[] | GroupError> {
     const { share, authorizer } = this.services
     const { errorCode, partitions } = await (withShareState ? share.export(groupId) : share.describe(groupId))
     if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
+    const figuresOf = (one: SharePartitionStats): DescribedPartition =>
+      withState(withFailureHistory || one.shareState.endOffset > 0 ? one : { ...one, shareState: NO_COPIED_STATE })
     return [...Map.groupBy(partitions, ({ topic }) => topic)]
       .filter(([name]) =>
         withoutDenialLogging(authorizer).allows(context, AclOperation.describe, AclResource.topic, name),
       )
-      .map(([topicName, ofTopic]) => ({ topicName, topicId: ofTopic[0]!.topicId, partitions: ofTopic.map(withState) }))
+      .map(([topicName, ofTopic]) => ({ topicName, topicId: ofTopic[0]!.topicId, partitions: ofTopic.map(figuresOf) }))
   }
 
   async #named(

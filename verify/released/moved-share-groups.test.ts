@@ -1,0 +1,69 @@
+// A share group that has moved to a link's destination before the promotion, with today's link and that of 0.5.0. Its state in the source
+// has only a failure history, which must neither hold up the promotion nor replace the group's progress (decision 0178).
+
+import assert from 'node:assert/strict'
+import path from 'node:path'
+import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { releasedSources, whyReleasesMissing } from '../../harness/released/checkout.ts'
+import { RELEASE_0_5 } from '../../harness/released/releases.ts'
+import { Cluster } from '../../src/client/cluster.ts'
+import { findShareOffsets, resetShareOffsets } from '../../src/client/share/admin-share-offsets.ts'
+import { ShareConsumer, type ShareConsumerRecord } from '../../src/client/share/share-consumer.ts'
+import { promote } from '../../src/link/promotion.ts'
+import { LinkedClusters, linkOptions, writeBatch } from '../../src/server/testing/linked.ts'
+
+const TODAY = { Cluster, promote }
+const PLACE = { topic: 'q', partition: 0 }
+
+async function released(): Promise<typeof TODAY> {
+  const files = ['client/cluster.ts', 'link/promotion.ts']
+  const urls = files.map((file) => pathToFileURL(path.join(releasedSources(RELEASE_0_5), file)).href)
+  return Object.assign({}, ...(await Promise.all(urls.map((url) => import(url))))) as typeof TODAY
+}
+
+/** The group has finished offset 0 in the source, and its member in the destination holds `values`. */
+async function moveGroup(values: string[]) {
+  const config = { 'share.coordinator.state.topic.num.partitions': '1' }
+  const pair = await LinkedClusters.start({ config }, { config })
+  const join = async (client: Cluster, count: number) => {
+    const member = new ShareConsumer(client, { groupId: 'g', topics: ['q'] })
+    const records: ShareConsumerRecord[] = []
+    do records.push(...(await pair.settle(member.poll(5000))))
+    while (records.length < count)
+    return { member, records }
+  }
+  await pair.source.create('q')
+  await pair.settle(writeBatch(pair.from, PLACE, ['first']))
+  await pair.settle(resetShareOffsets(pair.from, 'g', [{ ...PLACE, offset: 0 }]))
+  const { member, records } = await join(pair.from, 1)
+  await pair.settle(member.acknowledge(records[0]!, 'accept').then(() => member.close()))
+  for (const value of values) await pair.settle(writeBatch(pair.from, PLACE, [value]))
+  await pair.linkFor(15_000)
+  return { pair, ...(await join(pair.to, values.length)) }
+}
+
+function promoteWith(build: typeof TODAY, pair: LinkedClusters) {
+  const env = pair.source.simulation.host('operator').boot()
+  const clientOf = (host: string) => new build.Cluster(env, { bootstrap: [{ host, port: 9092 }] })
+  return pair.settle(build.promote(linkOptions(env, clientOf('source-1'), clientOf('destination-1'))))
+}
+
+for (const [name, load, skip] of [
+  ["today's", () => Promise.resolve(TODAY), false],
+  ["0.5.0's", released, whyReleasesMissing() ?? false],
+] as const) {
+  test(`${name} promotion counts a group as copied that has moved with all its progress`, { skip }, async () => {
+    const { pair, member } = await moveGroup([])
+    const { groups, skippedGroups } = await promoteWith(await load(), pair)
+    assert.deepEqual([groups, [...skippedGroups]], [1, []])
+    await pair.settle(member.close())
+  })
+
+  test(`${name} promotion keeps what a moved group has finished above its start offset`, { skip }, async () => {
+    const { pair, member, records } = await moveGroup(['unfinished', 'finished'])
+    await pair.settle(member.acknowledge(records[1]!, 'accept').then(() => member.close()))
+    await promoteWith(await load(), pair)
+    assert.partialDeepStrictEqual(await pair.settle(findShareOffsets(pair.to, 'g')), [{ startOffset: 1, lag: 1 }])
+  })
+}
