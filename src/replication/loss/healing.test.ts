@@ -10,16 +10,7 @@ import { CallError } from '../../peers/rpc.ts'
 import { tieredDamageEndOffset } from './healing.ts'
 import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
-import { Ward } from '../testing/repair-ward.ts'
-
-/** A follower of node 2, with the range from 2 to 4 damaged. */
-function sick(): Ward {
-  const group = new RaftGroupHarness()
-  group.append()
-  group.log.damaged(2, 4)
-  group.takeTrace()
-  return new Ward(group)
-}
+import { records, sick, thriceSick, Ward } from '../testing/repair-ward.ts'
 
 /** An established leader with all records on disk: six small ones, and three that are too large for one response. */
 function leading(): Ward {
@@ -29,9 +20,6 @@ function leading(): Ward {
   group.takeTrace()
   return new Ward(group)
 }
-
-const records = (...offsets: number[]): Promise<Uint8Array> =>
-  Promise.resolve(Buffer.concat(offsets.map((offset) => buildSingleRecordBatch(1, offset))))
 
 // Repair
 
@@ -87,28 +75,6 @@ test('repair waits for a remote leader, and a damaged leader transfers its leade
   await leader.retry()
   assert.deepEqual([leader.asked, leader.handedOver], [[], 2])
 })
-
-/** A follower with three damaged ranges of one record each. `repair` decides what becomes of the one at an offset. */
-function thriceSick(repair: (from: number) => void = () => {}) {
-  const ward = sick()
-  const { log } = ward.group
-  const left = new Set([1, 3, 5])
-  const ranges = () => [...left].map((from) => ({ from, to: from + 1 }))
-  Object.defineProperties(log, { damagedRanges: { get: ranges }, damage: { get: () => ranges()[0] } })
-  log.repair = async (_, [batch]) => {
-    repair(batch!.baseOffset)
-    left.delete(batch!.baseOffset)
-    return asOffset(batch!.baseOffset + 1)
-  }
-  const askedFrom = (): number => parseInt(ward.asked.at(-1)!)
-  ward.answer = () => records(askedFrom())
-  const run = async (retries: number): Promise<number[]> => {
-    await ward.heal()
-    for (let i = 0; i < retries; i++) await ward.retry()
-    return [...left]
-  }
-  return { ward, askedFrom, run }
-}
 
 test('a range that no replica can supply does not keep later ones from being repaired', async () => {
   const { ward, askedFrom, run } = thriceSick()
@@ -382,6 +348,19 @@ test('a response says which tombstones were removed, and whether the replica can
   assert.deepEqual(await said(), [5, 0])
   ward.present = undefined
   assert.deepEqual(await said(), [0, 0])
+})
+
+test('R5: a range request takes no permit if its sender can ask for one', async () => {
+  const ward = leading()
+  ward.permit = () => assert.fail('a leader asks for no permit')
+  assert.deepEqual(await ward.head(), [0, 0])
+})
+
+test('R5: a response reports corruption of the responding replica, but not a read error', async () => {
+  const ward = sick()
+  assert.deepEqual(await ward.head(), [0, 4])
+  ward.group.log.isUnreadable = true
+  assert.deepEqual(await ward.head(), [0, 0])
 })
 
 test('a leader notes which follower has asked for a range', async () => {

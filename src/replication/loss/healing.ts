@@ -326,6 +326,8 @@ export class ReplicaRepairer {
     const { calls, buildOf, env } = this.#options
     const { id, raft, stored } = group
     const { term, leader } = raft
+    // New damage or a read error may end the acknowledgements during the request, too late for the leader's check.
+    const wasAcknowledging = repair.allows('acknowledging')
     let permit: DiscardAnswer = answer.spared ? 'granted' : 'refused'
     if (DISCARD_PERMIT_RPC.isSupportedBy(buildOf(leader!))) {
       permit = (await DISCARD_PERMIT_RPC.tryCall(calls, leader!, { log: id, term }, CALL_MS_MAX)) ?? 'refused'
@@ -340,7 +342,7 @@ export class ReplicaRepairer {
     if (permit !== 'granted') return false
     // Records may have been committed with this replica's acknowledgement since the leader checked that the others hold the commit
     // position. So stop acknowledging, and have the leader check again in the next attempt.
-    if (repair.allows('acknowledging')) {
+    if (wasAcknowledging || repair.allows('acknowledging')) {
       this.#setWithholdsAcks(group, repair, true)
       return false
     }

@@ -70,6 +70,7 @@ export class RaftGroupHarness {
   mayVoteWith: RaftGroupServices['mayVoteWith'] = () => true
   /** What the replica may do although its log is damaged. */
   readonly tolerated = new Set<DamagedActivity>()
+  toleratesDamage = (activity: DamagedActivity): boolean => this.tolerated.has(activity)
   /** Returned by the listener's `beforeLogStart`, so that a test can delay a log start. */
   keeps: Promise<void> | undefined
   /** The feature level of this node's directory. */
@@ -275,7 +276,7 @@ export class RaftGroupHarness {
       mayVoteWith: (peer) => this.mayVoteWith(peer),
       keepCommitted: () => tell('keep committed'),
       heal: () => tell('heal'),
-      toleratesDamage: (_, activity) => this.tolerated.has(activity),
+      toleratesDamage: (_, activity) => this.toleratesDamage(activity),
       failed: (what, error) => {
         tell(`${what} failed: ${String(error)}`)
         // A real node would exit here. Throwing would only cause an unhandled rejection.

@@ -1,18 +1,22 @@
 // Test support: one node's repairer, with one replica and scripted peers.
 
 import assert from 'node:assert/strict'
-import { asNodeId } from '../../base/brand.ts'
+import { asNodeId, asOffset, type NodeId } from '../../base/brand.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { RpcMethodId } from '../../peers/methods.ts'
 import type { RawRpcHandler } from '../../peers/rpc.ts'
 import { Writer } from '../../protocol/writer.ts'
+import { DISCARD_PERMIT_RPC, type DiscardAnswer } from '../loss/discard-permits.ts'
 import { ReplicaRepairer } from '../loss/healing.ts'
-import type { RaftGroupHarness } from './group-harness.ts'
+import { buildSingleRecordBatch } from './fake-log.ts'
+import { RaftGroupHarness } from './group-harness.ts'
 
 /** The size of a response's header, before its batches. */
 const HEAD_BYTES = 9
+const BUILD_WITH_PERMITS = { levels: SUPPORTED_FEATURE_LEVELS, lastCall: RpcMethodId.DISCARD_PERMIT }
 
 /** One node with one replica that may be damaged. Its leader is reached through `call`. */
 export class Ward {
@@ -29,7 +33,14 @@ export class Ward {
   elsewhere = false
   snapshotAnswer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
   mayHaveDiverged = false
+  /** The peers that report corruption of their own. */
+  readonly corrupt = new Set<number>()
+  /** The leader's answer to a request for a permit. While it is unset, the peers run a build without permits. */
+  permit: (() => Promise<DiscardAnswer>) | undefined
   handedOver = 0
+  /** The nodes to which the last handover was allowed. */
+  successors: readonly number[] = []
+  failed: (what: string) => void = (what) => assert.fail(what)
   readonly log = new FakeLogger()
   readonly time = new FakeClock()
   readonly handlers = new Map<number, RawRpcHandler>()
@@ -37,31 +48,35 @@ export class Ward {
   constructor(group: RaftGroupHarness) {
     this.group = group
     this.present = group
-
+    group.toleratesDamage = (activity) => this.healing.toleratesDamage(group.group, activity)
     this.healing = new ReplicaRepairer({
       env: { timers: this.time, log: this.log },
       calls: {
         handle: (method, handler) => void this.handlers.set(method, handler),
         call: (to, method, body) => {
           if (method === RpcMethodId.SNAPSHOT) return this.#snapshotAsked(to)
+          if (method === RpcMethodId.DISCARD_PERMIT) return this.#permitAsked(to)
           const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
           const [from, until] = [view.getBigInt64(body.length - 16), view.getBigInt64(body.length - 8)]
           this.asked.push(`${from} to ${until} of ${to}`)
-          return this.answer(body).then((bytes) => Buffer.concat([this.#head(), bytes]))
+          return this.answer(body).then((bytes) => Buffer.concat([this.#head(to), bytes]))
         },
       },
       groupOf: () => this.present?.group,
       mayHaveDiverged: () => this.mayHaveDiverged,
-      buildOf: () => undefined,
-      handOver: () => this.handedOver++,
-      failed: (what) => assert.fail(what),
+      buildOf: () => this.permit && BUILD_WITH_PERMITS,
+      handOver: (_, allowed = () => true) => {
+        this.handedOver++
+        this.successors = [2, 3].map(asNodeId).filter(allowed)
+      },
+      failed: (what) => this.failed(what),
     })
   }
 
-  #head(): Uint8Array {
+  #head(peer: NodeId): Uint8Array {
     const writer = new Writer(16)
     writer.int64(this.tombstonesRemovedBelow)
-    writer.int8((this.spared ? 1 : 0) + (this.elsewhere ? 2 : 0))
+    writer.int8((this.spared ? 1 : 0) + (this.elsewhere ? 2 : 0) + (this.corrupt.has(peer) ? 4 : 0))
     return Buffer.concat(writer.finish())
   }
 
@@ -70,10 +85,17 @@ export class Ward {
     return this.snapshotAnswer()
   }
 
-  /** Advances time to the next retry. */
-  async retry(): Promise<void> {
-    this.time.fireNext()
-    await nextTurns(3)
+  async #permitAsked(to: number): Promise<Uint8Array> {
+    this.asked.push(`permit of ${to}`)
+    return DISCARD_PERMIT_RPC.response.encode(await this.permit!())
+  }
+
+  /** Advances time to the next retry, `count` times. */
+  async retry(count = 1): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      this.time.fireNext()
+      await nextTurns(3)
+    }
   }
 
   async heal(): Promise<void> {
@@ -110,4 +132,39 @@ export class Ward {
     const answer = this.handlers.get(RpcMethodId.FETCH_RANGE)!(asNodeId(3), body)
     return Promise.race([answer, nextTurns(3).then(() => assert.fail('it waits for the disk'))])
   }
+}
+
+/** A response with one batch of epoch 1 for each offset. */
+export const records = (...offsets: number[]): Promise<Uint8Array> =>
+  Promise.resolve(Buffer.concat(offsets.map((offset) => buildSingleRecordBatch(1, offset))))
+
+/** A follower of node 2, with the range from 2 to 4 damaged. */
+export function sick(): Ward {
+  const group = new RaftGroupHarness()
+  group.append()
+  group.log.damaged(2, 4)
+  group.takeTrace()
+  return new Ward(group)
+}
+
+/** A follower with three damaged ranges of one record each. `repair` decides what becomes of the one at an offset. */
+export function thriceSick(repair: (from: number) => void = () => {}) {
+  const ward = sick()
+  const { log } = ward.group
+  const left = new Set([1, 3, 5])
+  const ranges = () => [...left].map((from) => ({ from, to: from + 1 }))
+  Object.defineProperties(log, { damagedRanges: { get: ranges }, damage: { get: () => ranges()[0] } })
+  log.repair = async (_, [batch]) => {
+    repair(batch!.baseOffset)
+    left.delete(batch!.baseOffset)
+    return asOffset(batch!.baseOffset + 1)
+  }
+  const askedFrom = (): number => parseInt(ward.asked.at(-1)!)
+  ward.answer = () => records(askedFrom())
+  const run = async (retries: number): Promise<number[]> => {
+    await ward.heal()
+    await ward.retry(retries)
+    return [...left]
+  }
+  return { ward, askedFrom, run }
 }
