@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeClock, flushPromises } from '../../env/testing/fake-clock.ts'
 import { CatchUpThrottle, type CatchUpPermit, UNTHROTTLED } from './catch-up-throttle.ts'
 import { inSyncCountOf } from '../leader/in-sync.ts'
 import { judgeGroupLoss, type ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
@@ -45,6 +45,77 @@ test('R7: a learner at the same position as the voters does not share their unco
   ])
 })
 
+test('R7: a learner does not share the probe that carries an uncommitted epoch start', () => {
+  const lone = new RaftGroupHarness()
+  lone.up.add(4)
+  lone.group.peers.setStandingLearners(voters(4))
+  lone.lead()
+  lone.takeSent()
+  lone.group.pump()
+  const starts = lone
+    .takeSent()
+    .map(({ to, message }) => `${to}: ${message.kind === 'append' && message.starts.length}`)
+  assert.deepEqual(starts, ['2: 1', '3: 1', '4: 0'])
+})
+
+test('a configuration is not sent to a voter that returns with an older build', () => {
+  const lone = withLearner()
+  lone.ack(4)
+  lone.knows.set(2, FeatureLevel.MEMBERSHIP - 1)
+  lone.lead()
+  lone.takeSent()
+  lone.group.pump()
+  assert.deepEqual([lone.raft.voters.isJoint, lone.raft.followers.get(asNodeId(2))?.state], [true, 'deferred'])
+  assert.ok(!lone.takeKinds().includes('append to 2'))
+})
+
+test('R5: a damaged leader still resets a learner, and a voter that is below the log start', async () => {
+  const installs = async (lone: RaftGroupHarness): Promise<string[]> => {
+    lone.log.damaged(7, 8)
+    lone.group.pump()
+    await flushPromises()
+    lone.group.pump()
+    return lone.takeKinds().filter((kind) => kind.startsWith('install'))
+  }
+  const commitTwo = (lone: RaftGroupHarness): void => {
+    for (let i = 0; i < 2; i++) lone.write()
+    lone.sync()
+    lone.ack(2)
+  }
+  const compacted = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+  compacted.ack(4)
+  commitTwo(compacted)
+  compacted.log.tombstonesRemovedBelow = asOffset(7)
+  assert.deepEqual(await installs(compacted), ['install to 4'])
+  const trimmed = new RaftGroupHarness().established()
+  commitTwo(trimmed)
+  void trimmed.group.advanceLogStart(asOffset(7))
+  assert.deepEqual(await installs(trimmed), ['install to 3'])
+})
+
+test('a throttled learner resumes at its turn, unless the leadership that asked for it has ended', () => {
+  for (const isReelected of [false, true]) {
+    const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+    const { acquire } = lone.throttle
+    const turns: (() => void)[] = []
+    lone.throttle.acquire = (_node, _sides, resume) => void turns.push(resume)
+    lone.ack(4)
+    lone.write()
+    lone.sync()
+    lone.ack(2)
+    lone.nowMs += 2_000
+    lone.group.pump()
+    lone.throttle.acquire = acquire
+    if (isReelected) {
+      lone.receive(2, { kind: 'higher-term', term: asLeaderEpoch(3) })
+      lone.lead().group.peers.setStandingLearners(voters(4))
+    }
+    lone.takeSent()
+    turns[0]!()
+    assert.deepEqual(lone.takeKinds(), isReelected ? [] : ['append to 4'])
+  }
+})
+
 test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", () => {
   const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
   lone.ack(4)
@@ -67,6 +138,8 @@ test('a suspect learner lags even before the first commit, when it has nothing t
   assert.deepEqual(lone.group.followers.lagging(30_000), [])
   lone.ack(4, { suspect: true })
   assert.deepEqual(lone.group.followers.lagging(30_000), [4])
+  for (const voter of [2, 3]) lone.up.delete(voter)
+  assert.ok(lone.group.followers.mayLag)
 })
 
 test('the change waits for the learner and for its build, and an older step is ignored', () => {
@@ -214,6 +287,7 @@ test('a follower that receives a new configuration tracks the liveness of its ne
 test('min.insync.replicas counts in each set, and a complete set satisfies any minimum', () => {
   const count = (joint: VoterSet, ...inSync: number[]) => inSyncCountOf(joint, (node) => inSync.includes(node))
   assert.equal(count(new VoterSet(voters(1, 2, 3), voters(1, 2, 4)), 1, 3), 1)
+  assert.equal(count(new VoterSet(voters(1, 2, 3), voters(1, 4, 5)), 1, 4), 1)
   assert.equal(count(new VoterSet(voters(1), voters(1, 2, 3)), 1, 2), 2)
 })
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
@@ -58,6 +58,9 @@ test('a follower whose disk is full stores markers from its reserve, but no reco
 test('a leader does not send transactional data to an older build', () => {
   const group = new RaftGroupHarness().established()
   group.knows.set(3, FeatureLevel.TRANSACTIONS - 1)
+  group.write()
+  group.group.pump()
+  assert.deepEqual(group.takeKinds(), ['append to 2', 'append to 3'])
   group.group.append(marker(), undefined)
   group.group.pump()
   const sent = group.takeSent().filter(({ bytes }) => bytes.length > 0)
@@ -65,4 +68,5 @@ test('a leader does not send transactional data to an older build', () => {
     sent.map(({ to }) => to),
     [2],
   )
+  assert.equal(group.raft.followers.get(asNodeId(3))?.state, 'deferred')
 })

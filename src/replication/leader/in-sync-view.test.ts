@@ -9,6 +9,7 @@ import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import { encodeLaggingReplicas, decodeLaggingReplicas } from './in-sync.ts'
 import { InSyncView } from './in-sync-view.ts'
+import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
@@ -111,6 +112,51 @@ test("a node's report is discarded when it goes down", () => {
   assert.deepEqual(view.inSync, [1, 2])
   view.view.peerDown(two)
   assert.deepEqual(view.inSync, [1, 2, 3])
+})
+
+test("a leader's last report outlives its connection, but not its membership", () => {
+  const view = new View(new RaftGroupHarness(), two)
+  const lastLaggingAt = (leader: NodeId): readonly NodeId[] => {
+    view.hears(leader, three)
+    view.view.peerDown(leader)
+    return view.view.lastLagging(view.group.group.id, leader)
+  }
+  assert.deepEqual([lastLaggingAt(two), lastLaggingAt(asNodeId(9))], [[3], []])
+})
+
+test('it is reported if one follower catches up while another begins to lag', async () => {
+  const view = leading()
+  view.view.watch()
+  view.group.ack(3)
+  view.group.ack(2, { suspect: true })
+  await view.time.advance(500)
+  assert.deepEqual(view.told.slice(2), ['fake: 2 to 2', 'fake: 2 to 3'])
+})
+
+test('a follower that was down at the election gets no grace period when it returns', () => {
+  const view = new View(new RaftGroupHarness({ up: [2] }).lead(), one)
+  view.group.comesUp(3)
+  assert.deepEqual(view.inSync, [1, 2])
+})
+
+test('a group needs watching only while a reachable follower is behind', () => {
+  const group = new RaftGroupHarness().established()
+  const { followers } = group.group
+  assert.equal(followers.mayLag, false)
+  group.write()
+  group.ack(2)
+  assert.equal(followers.mayLag, true)
+  group.goesDown(3)
+  assert.equal(followers.mayLag, false)
+})
+
+test("a follower's acknowledged end is unknown while it is down or suspect", () => {
+  const group = new RaftGroupHarness().established()
+  const ends = () => [two, three].map((node) => group.group.followers.acknowledgedEnd(node))
+  assert.deepEqual(ends(), [6, 6])
+  group.goesDown(2)
+  group.ack(3, { suspect: true, durable: at(1, 3) })
+  assert.deepEqual(ends(), [undefined, undefined])
 })
 
 test('a change is sent to all peers once, within half a second, and a peer that comes up gets the current state', async () => {

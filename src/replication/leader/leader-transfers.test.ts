@@ -163,6 +163,7 @@ test('a transfer requested by another node responds with the outcome', async () 
   const node = leading()
   node.unfit.add(2)
   assert.deepEqual(await node.serve(2), Uint8Array.of(2))
+  node.demoted.add(1).add(2)
   assert.deepEqual(await node.serve(1), Uint8Array.of(0))
   node.elected(three)
   assert.deepEqual(await node.serve(2), Uint8Array.of(1))
@@ -364,14 +365,14 @@ test('a demoted node is refused as a requested target, and is the last choice of
   assert.deepEqual(timeoutsNow(node.group), [], 'an evacuation would gain nothing')
 })
 
-/** A leader whose followers have been behind for too long for an ordinary transfer. Node 3 has more of the log than node 2. */
-function stuck(): Node {
+/** A leader whose followers have been behind for too long for an ordinary transfer. Node `ahead` has the most of the log. */
+function stuck(ahead = 3): Node {
   const node = leading()
   const { group } = node
   group.write()
   group.sync()
   group.group.pump()
-  group.ack(3)
+  group.ack(ahead)
   group.write()
   group.nowMs += 1_001
   return node
@@ -388,6 +389,37 @@ test('a forced evacuation picks the most advanced follower, and is not repeated 
   assert.deepEqual(evacuate(true), [])
   await node.time.advance(1)
   assert.deepEqual(evacuate(true), [3])
+})
+
+/** Adds node 4 as a learner that has every committed record. */
+function addLearner({ group }: Node): NodeId {
+  const nodeId = asNodeId(4)
+  group.up.add(nodeId)
+  group.group.peers.setStandingLearners([{ nodeId, directoryId: 'd4' }])
+  group.group.pump()
+  group.ack(nodeId, { durable: group.raft.commit })
+  return nodeId
+}
+
+test('R7: a learner is never the target of a transfer, requested or forced', async () => {
+  const asked = leading()
+  const moving = asked.transfer(addLearner(asked))
+  await flushPromises()
+  assert.equal(moving.outcome, 'target-unfit')
+  const forced = stuck(2)
+  addLearner(forced)
+  forced.transfers.evacuate({ isForced: true, isDraining: (peer) => peer !== 4 })
+  assert.deepEqual(timeoutsNow(forced.group), [2])
+})
+
+test('an evacuation is forced once an ordinary transfer has timed out', async () => {
+  const node = leading()
+  node.group.write()
+  node.transfer(two)
+  await node.time.advance(2 * TRANSFER_MS)
+  assert.deepEqual(timeoutsNow(node.group), [])
+  node.transfers.evacuate({ isForced: true })
+  assert.deepEqual(timeoutsNow(node.group), [2])
 })
 
 const NO_MAJORITY: Readonly<Record<string, (node: Node) => void>> = {

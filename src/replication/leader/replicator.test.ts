@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { StoreError } from '../../storage/store.ts'
+import { StoreError, UnreadableError } from '../../storage/store.ts'
 import { GroupCatchUp } from '../group/group-catch-up.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
@@ -325,6 +325,16 @@ test('damage stops a read, which resumes after the repair', async () => {
   group.group.repairChanged()
   group.group.pump()
   assert.equal(group.log.reads.length, 1)
+})
+
+test('a read that the disk fails is repeated after a delay', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.log.failRead(new UnreadableError('EIO'))
+  await turn()
+  group.takeTrace()
+  group.tick()
+  assert.ok(group.takeTrace().includes('dirty'))
 })
 
 test('R5: a damaged leader resets no voter for missed tombstones until it is repaired', async () => {

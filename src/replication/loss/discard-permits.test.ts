@@ -2,12 +2,16 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asNodeId } from '../../base/brand.ts'
+import { asLeaderEpoch, asNodeId, type NodeId } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
-import { DiscardPermits } from './discard-permits.ts'
+import { DiscardPermits, type DiscardPermitsOptions } from './discard-permits.ts'
 
-const permitsOf = (leader: RaftGroupHarness, timers = new FakeClock()): DiscardPermits =>
+const permitsOf = (
+  leader: RaftGroupHarness,
+  timers = new FakeClock(),
+  changes: Partial<DiscardPermitsOptions> = {},
+): DiscardPermits =>
   new DiscardPermits({
     timers,
     calls: { handle: () => {}, call: () => assert.fail('a call') },
@@ -15,7 +19,11 @@ const permitsOf = (leader: RaftGroupHarness, timers = new FakeClock()): DiscardP
     handOver: () => assert.fail('a transfer'),
     closing: new AbortController().signal,
     failed: assert.ifError,
+    ...changes,
   })
+
+const [two, three, four] = [asNodeId(2), asNodeId(3), asNodeId(4)]
+const UNVERIFIED = { verifiesLog: false }
 
 for (const wasSuspect of [false, true]) {
   test(`R5: the permit of a ${wasSuspect ? 'suspect' : 'trusted replica'} lasts until it has recovered from using it`, () => {
@@ -87,4 +95,73 @@ test('R5: the other voters must also reach what the caller has acknowledged, bec
   assert.deepEqual(leader.raft.commit, leader.log.end)
   leader.ack(2)
   assert.equal(await ask(), 'granted')
+})
+
+test('R5: a leader that is damaged, or lacks its snapshot, grants no permit', () => {
+  const [damaged, lacking] = [new RaftGroupHarness().established(), new RaftGroupHarness().established()]
+  damaged.log.damaged(2, 4)
+  lacking.group.needSnapshot()
+  for (const leader of [damaged, lacking]) {
+    assert.deepEqual(
+      [leader.raft.role, permitsOf(leader).request(leader.group, two, UNVERIFIED)],
+      ['leader', 'refused'],
+    )
+  }
+})
+
+test("R5: a verification of the leader's log counts for 10 s, and starts only for a request that needs it", async () => {
+  const leader = new RaftGroupHarness().established()
+  const time = new FakeClock()
+  const permits = permitsOf(leader, time)
+  const requestAfter = async (ms: number) => {
+    await time.advance(ms)
+    return permits.request(leader.group, three)
+  }
+  permits.request(leader.group, three, UNVERIFIED)
+  assert.deepEqual([await requestAfter(0), await requestAfter(9_999)], ['verifying', 'granted'])
+  assert.equal(await requestAfter(1), 'verifying')
+})
+
+test('R5: a request is refused if it is from another term, or the replica was replaced while it waited', async () => {
+  const leader = new RaftGroupHarness().established()
+  const time = new FakeClock()
+  let present = leader
+  const permits = permitsOf(leader, time, { groupOf: () => present.group })
+  assert.equal(await permits.answer(leader.group.id, asLeaderEpoch(1), three), 'refused')
+  leader.write()
+  leader.ack(3)
+  const answer = permits.answer(leader.group.id, leader.raft.term, three)
+  leader.ack(2)
+  present = new RaftGroupHarness()
+  await time.advance(50)
+  assert.equal(await answer, 'refused')
+})
+
+test('a request does not wait for a voter that is down', async () => {
+  const leader = new RaftGroupHarness().established()
+  const time = new FakeClock()
+  leader.goesDown(2)
+  const answer = permitsOf(leader, time).answer(leader.group.id, leader.raft.term, three)
+  assert.equal(time.timerCount, 0)
+  assert.equal(await answer, 'refused')
+})
+
+test('R5: a leader ends its term if an unused permit keeps blocking another replica', () => {
+  const leader = new RaftGroupHarness().established()
+  let handedOver = 0
+  const permits = permitsOf(leader, undefined, { handOver: () => handedOver++ })
+  permits.request(leader.group, two, UNVERIFIED)
+  for (let i = 0; i < 60; i++) assert.equal(permits.request(leader.group, three, UNVERIFIED), 'refused')
+  assert.equal(handedOver, 1)
+})
+
+test("R5: a learner's lag blocks no permit, and its own permit ends when it is removed", () => {
+  const leader = new RaftGroupHarness().established()
+  const request = (permits: DiscardPermits, from: NodeId) => permits.request(leader.group, from, UNVERIFIED)
+  leader.group.peers.setStandingLearners([{ nodeId: four, directoryId: 'd4' }])
+  assert.equal(request(permitsOf(leader), two), 'granted')
+  const permits = permitsOf(leader)
+  assert.deepEqual([request(permits, four), request(permits, two)], ['granted', 'refused'])
+  leader.group.peers.setStandingLearners([])
+  assert.equal(request(permits, two), 'granted')
 })

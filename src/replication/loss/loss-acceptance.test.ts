@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
+import type { Voter } from '../../base/voter.ts'
 import { Prng } from '../../env/sim/prng.ts'
 import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
 import type { RaftGroup } from '../group/group.ts'
@@ -29,6 +30,8 @@ class Nodes {
   readonly busy = new Set<NodeId>()
   /** Nodes that are waiting with replacement disks. */
   readonly newDisks = new Set<NodeId>()
+  /** The voters with which a node was told to begin an epoch. */
+  readonly reconfigured = new Map<NodeId, readonly Voter[]>()
   /** Nothing becomes durable until this promise resolves. */
   disks = Promise.resolve()
   /** The longest wait for an unresponsive node. */
@@ -53,7 +56,11 @@ class Nodes {
         torso: false,
         end: { epoch: asLeaderEpoch(3), offset: this.#endOf(id) },
       }),
-      acceptLoss: () => !this.busy.has(id) && this.suspects.delete(id),
+      acceptLoss: (_term: number, voters?: readonly Voter[]) => {
+        if (this.busy.has(id)) return false
+        if (voters !== undefined) this.reconfigured.set(id, voters)
+        return this.suspects.delete(id) || voters !== undefined
+      },
     }
     const { newDisks } = this
     const formation = {
@@ -64,7 +71,7 @@ class Nodes {
     }
     const acceptance = new LossAcceptance({
       nodeId: id,
-      nodes: IDS,
+      nodes: () => IDS,
       random: this.#chance,
       calls: {
         handle: (method, handler) => this.#handlers.set(`${id} ${method}`, handler),
@@ -191,6 +198,25 @@ test('for a group on only some nodes, a majority of those nodes can vote afterwa
   const verdicts = await nodes.acceptances.get(IDS[1]!)!.accept(some)
   assert.deepEqual(verdicts.get(GROUP), { kind: 'lost', clear: [4], term: 1_000_000 })
   assert.deepEqual([...nodes.suspects], [2, 3, 5])
+})
+
+test('R5: every node is asked about a group whose voters may have changed, and a longer log elsewhere takes over', async () => {
+  const voters = IDS.slice(2)
+  const [fixed, moved] = [new Nodes(), new Nodes()]
+  await fixed.acceptances.get(IDS[1]!)!.accept(new Map([[GROUP, voters]]))
+  assert.deepEqual([[...fixed.suspects], [...fixed.reconfigured]], [[2, 5], []])
+  const known = { initial: voters, recorded: undefined, holders: voters }
+  const verdicts = await moved.acceptances.get(IDS[1]!)!.accept(new Map([[GROUP, known]]))
+  assert.deepEqual(verdicts.get(GROUP), { kind: 'lost', clear: [1], term: 1_000_000 })
+  assert.deepEqual([...moved.reconfigured], [[1, []]])
+})
+
+test("a failure of the node's own disk is not treated as an unresponsive node", async () => {
+  const nodes = new Nodes()
+  nodes.disks = Promise.reject(new Error('EIO'))
+  const failure = assert.rejects(nodes.disks)
+  await assert.rejects(nodes.acceptances.get(IDS[1]!)!.accept(GROUPS), /EIO/)
+  await failure
 })
 
 test('replacement disks without an intact majority are listed, and accepted one by one', async () => {

@@ -6,7 +6,7 @@ import { asLogId, asNodeId } from '../../base/brand.ts'
 import { JournalDamageError } from '../../storage/store.ts'
 import { encodeRaftConfiguration } from '../group/descriptor.ts'
 import { whyJournalDamageIsFatal, isStoreIntact } from './suspect-replicas.ts'
-import { FakeLog } from '../testing/fake-log.ts'
+import { at, FakeLog } from '../testing/fake-log.ts'
 
 function descriptorOf(voters: number): Uint8Array {
   const all = Array.from({ length: voters }, (_, i) => ({ nodeId: asNodeId(i + 1), directoryId: 'd' }))
@@ -46,4 +46,18 @@ test('a node is intact if its only suspects are in groups too small to recover t
   assert.ok(!isStoreIntact(store([], true)))
   assert.ok(isStoreIntact(store([replica(3, false), replica(2, true)])))
   assert.ok(!isStoreIntact(store([replica(2, true), replica(3, true)])))
+})
+
+test('a replica from before descriptors counts as the only one', () => {
+  const logs = [{ id: asLogId('old'), directory: 'old', descriptor: new Uint8Array() }]
+  assert.match(whyJournalDamageIsFatal(new JournalDamageError('a flipped bit', logs), 3)!, /the only replica of old/)
+})
+
+test('R7: a suspect whose log ends below its floor may be in a larger group, so its node is not intact', () => {
+  const isIntactWith = (floorOffset: number): boolean => {
+    const log = replica(2, true)
+    log.saveHardState({ ...log.hardState, floor: at(1, floorOffset) })
+    return isStoreIntact({ suspect: false, logs: () => [log] })
+  }
+  assert.deepEqual([isIntactWith(6), isIntactWith(7)], [true, false])
 })
