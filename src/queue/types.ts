@@ -224,7 +224,10 @@ export interface QueueEventMap {
 export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueEventMap {
   /** This worker has completed the job, and that is durable. */
   completed: [job: Job<Data>, result: Result]
-  /** An attempt failed. `willRetry` is false if the job was rejected. The data of a record that can't be decoded is undefined. */
+  /**
+   * An attempt failed. `willRetry` is false if the job was rejected. The data of a record that can't be decoded is undefined. A worker
+   * that has lost the lock of a job which has since finished emits only the error `lock-lost`, with the attempt's error as its cause.
+   */
   failed: [job: Job<Data>, error: Error, willRetry: boolean]
   /** Something other than a handler failed. The worker keeps trying. */
   error: [error: Error]

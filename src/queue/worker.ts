@@ -6,6 +6,7 @@ import { EventEmitter } from 'node:events'
 import { objectArgument, optionalIntegerArgument, refuseArgument } from '../base/arguments.ts'
 import { JOB_ERROR_BYTES_MAX } from '../base/features/queue-terms.ts'
 import { scheduleTopicOf, SCHEDULING_HEADERS } from '../base/features/schedule-terms.ts'
+import { describeJob } from '../client/admin/jobs.ts'
 import { isTransient } from '../client/client-error.ts'
 import { Cluster } from '../client/cluster.ts'
 import { type ShareTask, ShareWorkLoop } from '../client/share/share-work-loop.ts'
@@ -23,6 +24,8 @@ import type { Job, JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions
 const CLOSE_TIMEOUT_MS = 30_000
 /** How long a closing worker waits for the brokers. They also release its jobs when it disconnects. */
 const LEAVE_TIMEOUT_MS = 3000
+/** How long a `failed` event waits to learn whether the job has finished elsewhere. It does not wait for a cluster that is down. */
+const FINISH_CHECK = { timeoutMs: 1000, retryMs: 100 }
 const TOPIC_CHECK_INTERVAL_MS = 10_000
 
 export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<WorkerEventMap<Data, Result>> {
@@ -183,11 +186,25 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       const verdict = run.kind === 'interrupted' ? 'hand-back' : isFinal ? 'reject' : 'release'
       outcome = (await acknowledge(verdict, storedErrorOf(error)))[0]!
       const willRetry = !isFinal || outcome.kind === 'refused'
+      // Neither value of `willRetry` would be true of such a job.
+      if (willRetry && outcome.kind !== 'confirmed' && (await this.#hasFinished(job))) {
+        const message = `job ${job.id} has finished without this worker, which lost its lock, and does not run again`
+        return this.#emitError(new QueueError('lock-lost', message, { cause: error }))
+      }
       this.#notify(() => this.emit('failed', job, error, willRetry))
     }
     if (outcome.kind === 'confirmed') return
     const message = `job ${job.id} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
     this.#emitError(new QueueError(outcome.kind === 'refused' ? 'lock-lost' : 'unknown-outcome', message))
+  }
+
+  /** False also if the cluster can't tell, or not in time. The caller reports the acknowledgement's own error then. */
+  async #hasFinished({ partition, offset }: Job<Data>): Promise<boolean> {
+    const { topic, group: groupId } = this.#settings
+    const progress = describeJob(this.#cluster, { topic, partition, offset, groupId }, FINISH_CHECK.retryMs).catch(
+      () => undefined,
+    )
+    return (await raceTimeout(this.#env.timers, progress, FINISH_CHECK.timeoutMs)) === 'finished'
   }
 
   #warnOfIgnoredSchedule({ headers }: Job<Data>): void {

@@ -18,8 +18,17 @@ export async function findScheduledJobs(
   return jobs.map(({ key, progress }) => ({ key, progress: progress as JobProgress }))
 }
 
-export async function describeJob(cluster: Cluster, request: RequestOf<typeof describeJobApi>): Promise<JobProgress> {
-  const { progress } = await askLeader(cluster, request, (leader) => leader.request(describeJobApi, () => request))
+export async function describeJob(
+  cluster: Cluster,
+  request: RequestOf<typeof describeJobApi>,
+  timeoutMs?: number,
+): Promise<JobProgress> {
+  const { progress } = await askLeader(
+    cluster,
+    request,
+    (leader) => leader.request(describeJobApi, () => request),
+    timeoutMs,
+  )
   return progress as JobProgress
 }
 
@@ -27,8 +36,9 @@ function askLeader<Response extends { readonly errorCode: number; readonly error
   cluster: Cluster,
   { topic, partition }: TopicPartition,
   ask: (leader: BrokerConnection) => Promise<Response>,
+  timeoutMs = cluster.requestTimeoutMs,
 ): Promise<Response> {
-  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs }, async () => {
     await cluster.refresh([topic])
     const [leader] = (await groupByLeader(cluster, [{ topic, partition }])).keys()
     const response = await ask(await cluster.connectionTo(leader!))

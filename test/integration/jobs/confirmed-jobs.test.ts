@@ -99,6 +99,26 @@ for (const brokers of ['current', '0.5.0'] as const) {
   })
 }
 
+for (const end of ['throws', 'returns after its abort'] as const) {
+  test(`a woken worker whose handler ${end} announces no retry of a job that has finished`, async (t) => {
+    const { cluster, app, other } = await start(t, 'current', 1)
+    const { worker, finish, fail, signal } = await runJob(app)
+    const causes: unknown[] = []
+    worker.on('error', ({ message, cause }) => message.startsWith('job') && causes.push(cause))
+    const host = cluster.simulation.host('app')
+    host.pause()
+    await finishElsewhere(other)
+    const boom = new Error('boom')
+    if (end === 'throws') fail(boom)
+    host.resume()
+    if (end !== 'throws') await cluster.until('the job is aborted', () => signal.aborted, LOCK_MS).then(() => finish())
+    await app.until(/^error lock-lost job 0:0 has finished without this worker/)
+    assert.deepEqual(causes, [end === 'throws' ? boom : signal.reason])
+    assert.equal(app.count(/^(retried|dead|completed)/), 0)
+    await app.settle(worker.close())
+  })
+}
+
 for (const brokers of ['current', '0.5.0', '0.4.0'] as const) {
   test(`${brokers} brokers: a worker that wakes after its lock has expired does not complete the job`, async (t) => {
     const { cluster, app, other } = await start(t, brokers, 1)
