@@ -11,6 +11,7 @@ import { raceTimeout } from '../env/retry.ts'
 import { GroupOffsetHoldback } from './copy/confirmed-offsets.ts'
 import { OffsetCopier, groupOffsetsErrorReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
+import { DeadLetterRouteCopier } from './copy/route-copier.ts'
 import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
 import { UnconfirmedTopics } from './copy/unconfirmed-topics.ts'
@@ -43,6 +44,7 @@ export class RunningClusterLink {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
   readonly offsets: OffsetCopier
+  readonly routes: DeadLetterRouteCopier
   readonly problems: LinkProblems
   readonly completion: LinkCompletionDetector
   readonly level: DestinationFeatureLevel
@@ -62,6 +64,7 @@ export class RunningClusterLink {
   /** True during the first round of discovery, which claims the topics. */
   #isStarting = true
   #isReportDue = false
+  #isCopyingRoutes = false
   #isOver = false
 
   constructor(options: DiscoveryOptions) {
@@ -79,6 +82,7 @@ export class RunningClusterLink {
     this.writer = new LinkStateWriter(destination, this.copier, this.#quietLog)
     this.#unconfirmed = new UnconfirmedTopics(destination, this.copier.topics, this.#quietLog)
     this.offsets = new OffsetCopier(options)
+    this.routes = new DeadLetterRouteCopier(options)
     this.problems = new LinkProblems(source.env.clock, log)
     this.completion = new LinkCompletionDetector(options)
     this.#reports = new LinkProblemReportWriter(options)
@@ -118,6 +122,13 @@ export class RunningClusterLink {
   async updateTopicWarnings(asOfMs: number): Promise<void> {
     await this.#unconfirmed.sync()
     this.problems.copied('topic', [...this.#discovery.replicationWarnings, ...this.#unconfirmed.problems], asOfMs)
+  }
+
+  /** Call it after the groups' offsets have been copied. A group that has moved to the destination keeps what it has there. */
+  copyRoutes(committed: readonly GroupCommittedOffsets[]): Promise<void> {
+    const { skipped } = this.offsets.outcome
+    const groups = committed.filter(({ group }) => this.#options.includesGroup(group) && !skipped.has(group))
+    return this.routes.copy(groups, (topic) => this.copier.topics.has(topic))
   }
 
   /** Runs until `stop`, and waits for clusters that are unavailable. Throws LinkError, or a client error that no retry can fix. */
@@ -239,6 +250,7 @@ export class RunningClusterLink {
     const beganMs = source.env.clock.monotonicMs()
     const committed = await fetchAllGroupOffsets(source, {
       withShareState: true,
+      withDeadLetterTopics: true,
       onFailure: (group, error) => {
         hasGap ||= isGapInReading(group, error)
         if (group === null) unlisted = error
@@ -264,13 +276,18 @@ export class RunningClusterLink {
     const confirmed = this.#confirmedOffsets.take(committed, readMs, held)
     await this.offsets.copy(confirmed, held, GROUP_RETRY_MS)
     if (this.#isOver) return
+    // It needs the controller, for which the next round of offsets must not wait.
+    if (!this.#isCopyingRoutes) {
+      this.#isCopyingRoutes = true
+      this.copyRoutes(committed).then(() => (this.#isCopyingRoutes = false), this.#end.reject)
+    }
     const { skipped, failed } = this.offsets.outcome
     const problems = Array.from(new Map([...skipped, ...failed, ...unreadable]), ([name, message]): LinkProblem => {
       const severity = failed.has(name) || unreadable.has(name) ? 'error' : 'warning'
       return { kind: 'group', severity, name, message: `not copied: ${message}` }
     })
     const asOfMs = Math.min(readMs, this.#confirmedOffsets.asOfMs(running()))
-    this.problems.copied('group', problems, unlisted === undefined ? asOfMs : -Infinity)
+    this.problems.copied('group', [...problems, ...this.routes.problems], unlisted === undefined ? asOfMs : -Infinity)
     if (unlisted !== undefined) this.#fail('list all groups', 'group', unlisted)
     const all = committed.flatMap(({ topics }) => topics.flatMap((topic) => topic.partitions))
     const bytes = all.reduce((sum, { shareState }) => sum + (shareState?.data.length ?? 0), 0)

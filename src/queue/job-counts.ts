@@ -7,6 +7,7 @@ import { describeTopics } from '../client/admin/topics.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
+import { deadLetterTopicOfSource } from '../client/redrive/dead-letter-topics.ts'
 import { countPendingDeadLetters } from '../client/redrive/pending-dead-letters.ts'
 import { Redrive, transactionalIdOf } from '../client/redrive/redrive.ts'
 import { TransactionError } from '../client/transactions/transaction-error.ts'
@@ -81,7 +82,7 @@ export async function countJobs(
     const unfinished = unfinishedJobsOf(own, ends[i]!.offset - starts[i]!.offset)
     for (const state of ['waiting', 'active', 'delayed'] as const) counts[state] += unfinished[state]
   }
-  const letters = states.includes('failed') ? await deadLetterTopicIn(cluster, progress) : undefined
+  const letters = states.includes('failed') ? await deadLetterTopicIn(of, progress) : undefined
   if (letters !== undefined) {
     const counting = countPendingDeadLetters(
       cluster,
@@ -96,7 +97,7 @@ export async function countJobs(
 /** Resolves with the number of jobs that are in the queue again. */
 export async function retryFailedJobs(of: QueueOfGroup): Promise<number> {
   const { cluster, topic, group } = of
-  const letters = await deadLetterTopicIn(cluster, await groupProgressOf(of))
+  const letters = await deadLetterTopicIn(of, await groupProgressOf(of))
   if (letters === undefined) return 0
   const left: { count: number; reason?: string | undefined } = { count: 0 }
   const redrive = new Redrive(cluster, {
@@ -136,11 +137,14 @@ export function groupProgressOf({ cluster, topic, group }: QueueOfGroup): Return
   })
 }
 
-/** Undefined unless the group has one for the queue, and it exists. */
+/** Undefined unless the group has one for the queue, and it exists. Dead letters outlast the group's offsets. */
 export async function deadLetterTopicIn(
-  cluster: Cluster,
+  of: QueueOfGroup,
   progress: readonly { readonly deadLetterTopic: string }[],
 ): Promise<string | undefined> {
-  const name = progress[0]?.deadLetterTopic ?? ''
+  const { cluster, topic, group } = of
+  const name =
+    progress[0]?.deadLetterTopic ??
+    (await needingAcls(`Describe on group ${group}`, deadLetterTopicOfSource(cluster, group, topic)))
   return name !== '' && (await needingAcls(`Read on topic ${name}`, topicExists(cluster, name))) ? name : undefined
 }

@@ -48,7 +48,7 @@ export async function findJobState(of: QueueOfGroup, id: string, scheduleKey: Ui
   const partitions = await groupProgressOf(of)
   // The group's history no longer covers a job that a reset has just made unfinished.
   const isFinished = progress === 'finished' && (await progressNow()) === 'finished'
-  const letters = await deadLetterTopicIn(cluster, partitions)
+  const letters = await deadLetterTopicIn(of, partitions)
   const own = partitions.find(({ partitionIndex }) => partitionIndex === job?.partition)
   const hasRun = isFinished && own !== undefined && job!.offset >= own.skippedBelow
   const lost = new LostFailures()

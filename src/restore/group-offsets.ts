@@ -67,6 +67,18 @@ export async function listGroupsAhead(
   return [...groups]
 }
 
+/** The share groups that have offsets in each of these topics, by its name after the restore. Throws ObjectStoreError. */
+export async function shareGroupsByTopic(
+  backup: Pick<PointInTimeBackupView, 'committedOffsets'>,
+  restored: readonly RestoredTopic[],
+): Promise<Map<string, string[]>> {
+  const groups = new Map<string, string[]>()
+  if (restored.length === 0) return groups
+  for await (const { group, isShareGroup, topic } of readBackedUpGroupOffsets(backup, restored))
+    if (isShareGroup) getOrInsert(groups, topic, () => []).push(group)
+  return groups
+}
+
 export class GroupOffsetsRestorer {
   readonly #cluster: Cluster
   /** If true, a refused group fails the topic, so that another run can restore its offsets. */

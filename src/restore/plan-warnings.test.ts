@@ -41,14 +41,25 @@ test('warnings name a renamed topic whose Iceberg subject or ACLs change, and a 
       { ...topic('jobs', 'off'), formerName: 'jobs', configs: { 'chronik.queue.enable': 'true' } },
     ],
     effective: { isAssumed: () => false, valueOf: () => '-1' } as unknown as EffectiveConfigs,
+    shareGroups: new Map(),
     nodes: 1,
     nowMs: 0,
   })
   assert.deepEqual(warnings, [
     { topic: 'raw-copy', kind: 'renamed-acls', formerName: 'orders' },
     { topic: 'copy', kind: 'renamed-table', formerName: 'orders' },
-    { topic: 'jobs', kind: 'without-companion', companion: { topic: 'dlq.jobs', role: 'dead-letter', owner: 'jobs' } },
-    { topic: 'jobs', kind: 'without-companion', companion: { topic: 'later', role: 'schedule', owner: 'jobs' } },
+    {
+      topic: 'jobs',
+      kind: 'without-companion',
+      companion: { topic: 'dlq.jobs', role: 'dead-letter', owner: 'jobs' },
+      isRenamed: false,
+    },
+    {
+      topic: 'jobs',
+      kind: 'without-companion',
+      companion: { topic: 'later', role: 'schedule', owner: 'jobs' },
+      isRenamed: false,
+    },
   ])
 })
 
@@ -66,6 +77,7 @@ test('companions are restored on request, and follow the new name of their queue
     acls: [],
     topics: chosen,
     effective: { isAssumed: () => false, valueOf: () => '-1' } as unknown as EffectiveConfigs,
+    shareGroups: new Map(),
     nodes: 1,
     nowMs: 0,
   })

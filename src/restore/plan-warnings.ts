@@ -26,7 +26,9 @@ export type RestorePlanWarning = { readonly topic: string } & (
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */
   | { readonly kind: 'renamed-table'; readonly formerName: string }
   /** A topic with its pending jobs, failed jobs or redrive progress is not restored. */
-  | { readonly kind: 'without-companion'; readonly companion: Companion }
+  | { readonly kind: 'without-companion'; readonly companion: Companion; readonly isRenamed: boolean }
+  /** The share group that is named after it, as a job queue's is by default, keeps the old name. */
+  | { readonly kind: 'renamed-group'; readonly formerName: string }
   /** Other ACLs match the new name than the old one. */
   | { readonly kind: 'renamed-acls'; readonly formerName: string }
   /** Its restored dead letters, in `deadLetterTopic`, name it by its old name. */
@@ -43,6 +45,8 @@ export async function restorePlanWarnings(facts: {
   readonly present: ReadonlySet<string>
   /** The ACLs in the backup. */
   readonly acls: readonly AclBinding[]
+  /** The share groups with offsets in each renamed topic, by its new name. */
+  readonly shareGroups: ReadonlyMap<string, readonly string[]>
   readonly effective: EffectiveConfigs
   readonly nodes: number
   readonly nowMs: number
@@ -65,13 +69,17 @@ export async function restorePlanWarnings(facts: {
   const warnings: RestorePlanWarning[] = []
   for (const chosen of topics) {
     const { name: topic } = chosen
+    const isRenamed = topic !== chosen.formerName
     const partitions = byTopic.get(chosen.formerId) ?? []
     if (effective.isAssumed(chosen)) warnings.push({ topic, kind: 'unknown-retention' })
     if (lacking.has(chosen.formerName)) warnings.push({ topic, kind: 'lacking-tombstones' })
     const bytes = partitions.reduce((sum, one) => sum + (expired.get(one) ?? 0), 0)
     for (const { selected: _, ...companion } of leftOut.get(chosen.formerName) ?? []) {
-      if (!facts.present.has(companion.topic)) warnings.push({ topic, kind: 'without-companion', companion })
+      if (!facts.present.has(companion.topic)) warnings.push({ topic, kind: 'without-companion', companion, isRenamed })
     }
+    const groups = facts.shareGroups.get(topic) ?? []
+    if (groups.includes(chosen.formerName) && !groups.includes(topic))
+      warnings.push({ topic, kind: 'renamed-group', formerName: chosen.formerName })
     // A queue's retention deletes only finished jobs.
     if (bytes > 0 && deadLetterTopicOfQueue(topic, chosen.configs) === undefined)
       warnings.push({ topic, kind: 'expired', bytes, keptBy: configsThatKeep(chosen, effective) })

@@ -24,7 +24,7 @@ import {
 } from './chosen-topics.ts'
 import { withCompactionMark } from './compaction/topic-compaction.ts'
 import { chooseCut, type CutChoice } from './cut-choice.ts'
-import { listGroupsAhead } from './group-offsets.ts'
+import { listGroupsAhead, shareGroupsByTopic } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { describeRestoreStates, createRestoreTopics, withCutId } from './target-topics.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
@@ -141,7 +141,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...(access.refusal === undefined ? [] : [access.refusal]),
     ...conflicts,
     ...transactions.refusals,
-    ...(maySkip ? [] : nameConflicts(options, skipped)),
+    ...(maySkip ? [] : nameConflicts(options, skipped, wanted)),
     ...refusals,
     ...resumed.refusals,
     ...(await findClusterLimitProblems(cluster, there, wanted, clusterWide)),
@@ -150,16 +150,16 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const records = await planRecords(options, { backup, metadata, effective, missing, begun, complete }, resumed.topics)
   const own = new Set([RESTORE_LEDGER_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
   const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
-  const nowMs = cluster.env.clock.nowMs()
   const warnings = await restorePlanWarnings({
     backup,
     metadata,
     topics: [...resumed.topics, ...missing],
     present: presentTopics(options, there, [...complete, ...skipped]),
     acls: [...metadata.accessRules],
+    shareGroups: await shareGroupsByTopic(backup, [...begun, ...missing].filter(isRenamed)),
     effective,
     nodes,
-    nowMs,
+    nowMs: cluster.env.clock.nowMs(),
   })
   const bytes = await backupRecordSizes(backup)
   const topics = { missing: records.missing, begun, configChanges: resumed.changes, complete, skipped }
@@ -188,11 +188,22 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   }
 }
 
+const isRenamed = ({ name, formerName }: TopicToRestore): boolean => name !== formerName
+
 /** A deleted queue usually leaves its companions behind, so only a topic that was asked for by name is in conflict. */
-function nameConflicts({ topics, isStrict }: RestoreTopicSelection, skipped: readonly TopicToRestore[]): string[] {
-  return skipped
+function nameConflicts(
+  { topics, isStrict }: RestoreTopicSelection,
+  skipped: readonly TopicToRestore[],
+  wanted: readonly TopicToRestore[],
+): string[] {
+  const conflicts = skipped
     .filter(({ formerName }) => isStrict === true || topics?.includes(formerName) !== false)
     .map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)
+  const companions = wanted.filter(({ formerName }) => topics?.includes(formerName) === false)
+  // A renamed queue's schedule topic gets its new target only if both are restored together.
+  if (conflicts.length === 0 || companions.length === 0 || [...skipped, ...companions].some(isRenamed)) return conflicts
+  const options = companions.map(({ name }) => `--topic ${name}`).join(' ')
+  return [...conflicts, `to restore only the companion topics that the cluster lacks, name them instead: ${options}`]
 }
 
 /** By their names in the backup. The cluster's companions of a renamed topic still belong to the old name. */

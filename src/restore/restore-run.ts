@@ -19,6 +19,7 @@ import {
 import { EffectiveConfigs } from './effective-configs.ts'
 import { TopicSetRestorer } from './restore-batch.ts'
 import type { TransactionAbortedByRestore } from './finish-topic.ts'
+import { restoreDeadLetterRoutes } from './dead-letter-routes.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupOffsetsRestorer } from './group-offsets.ts'
 import { deleteRestoredFromConfig, createRestoreTopics } from './target-topics.ts'
@@ -174,6 +175,9 @@ export class RestoreRun {
     const created = withoutFailed(missing, this.#failures).filter(({ name }) => !taken.has(name))
     const topics = [...(await this.#resume(plan)), ...created]
     this.#topics = topics.length
+    groupsLeftOut.push(
+      ...(await restoreDeadLetterRoutes(this.#options, plan, [...topics, ...complete], names === undefined)),
+    )
     const positions = await GroupOffsetsRestorer.of(backup, cluster, topics, isStrict)
     for (const round of splitIntoRestoreRounds(topics, plan.bytes)) await this.#fill(round, plan, positions)
     const done = withoutFailed(topics, this.#failures)

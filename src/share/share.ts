@@ -139,6 +139,11 @@ export class ShareManager {
     return { errorCode, partitions: await this.#statsOf(states.map((state) => ({ ...state, groupId }))) }
   }
 
+  /** Empty if there is none. The group need not exist. */
+  deadLetterTopicOf(id: { readonly groupId: string; readonly topicId: string }): string {
+    return this.#cluster.shareConfigs(id)['errors.deadletterqueue.topic.name']
+  }
+
   /** Like `describe` for a whole group, with the state that a backup or a link carries. */
   async export(groupId: string): Promise<ShareGroupStats> {
     if (!this.#cluster.hasQueueFormats()) return this.describe(groupId)
@@ -191,7 +196,7 @@ export class ShareManager {
     )
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)?.name
-      const deadLetterTopic = this.#cluster.shareConfigs(state)['errors.deadletterqueue.topic.name']
+      const deadLetterTopic = this.deadLetterTopicOf(state)
       return topic === undefined ? [] : [sharePartitionStatsOf({ topic, deadLetterTopic }, state, leaders[i]!)]
     })
     return figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))

@@ -67,6 +67,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/identity/revocation.test.ts',
   'test/integration/identity/tokens.test.ts',
   'test/integration/jobs/confirmed-jobs.test.ts',
+  'test/integration/jobs/dead-letter-routes.test.ts',
   'test/integration/jobs/job-acls.test.ts',
   'test/integration/jobs/job-limits.test.ts',
   'test/integration/jobs/job-options.test.ts',

@@ -293,8 +293,18 @@ export function planWarningLines(warning: RestorePlanWarning): string[] {
     ]
   }
   if (warning.kind === 'without-companion') {
-    const { companion } = warning
-    return [`${companion.topic} is left out, but has ${companionContents(companion)}: add --with-companions`]
+    const { topic, companion, isRenamed } = warning
+    const later = isRenamed
+      ? `with another new name once ${topic} exists`
+      : `or restore it afterwards with --topic ${companion.topic} alone`
+    return [`${companion.topic} is left out, but has ${companionContents(companion)}: add --with-companions, ${later}`]
+  }
+  if (warning.kind === 'renamed-group') {
+    const { topic, formerName } = warning
+    return [
+      `the progress in ${topic} stays with share group ${formerName}: give each Worker and Queue of ${topic} the option ` +
+        `group: '${formerName}', or they use group ${topic}, in which all finished jobs run again`,
+    ]
   }
   if (warning.kind === 'renamed-queue') {
     const { topic, formerName, deadLetterTopic } = warning

@@ -1,7 +1,7 @@
 // `chronik dev`: runs a local cluster, one process per node, for development and failure testing.
 
 import { Command } from 'commander'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 import { suggestedDevCommand } from '../terminal/suggestion.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { callSupervisor, type SupervisorEndpoint, type SupervisorControlRequest } from '../dev/control.ts'

@@ -149,7 +149,7 @@ async function restoreWith(world: BackupCliContext, options: RestoreOptions, giv
   // Imported lazily because only this command needs it.
   const { RestoreRun, RestoreEnded, RestoreIncomplete } = await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
-  const restore = new RestoreRun({ ...options, suggest: (words) => suggestedCommand(world, given, words) })
+  const restore = new RestoreRun({ ...options, suggest: (...words) => suggestedCommand(world, given, ...words) })
   const off = world.onStop(() => restore.end())
   let failures: readonly RestoreFailure[] = []
   let plan: RestorePlan | undefined

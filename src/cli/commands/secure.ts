@@ -1,6 +1,6 @@
 // `chronik secure`: the CA, certificates, secrets and configuration of a cluster with TLS, SASL and ACLs.
 
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 import { Command } from 'commander'
 import { readSecretFile } from '../../env/node/files/secret-file.ts'
 import { randomText } from '../../env/node/random-text.ts'

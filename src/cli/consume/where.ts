@@ -8,7 +8,7 @@ import { escapeControlCharacters } from '../../base/text/visible-text.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 
 export interface WhereFilterOptions {
   readonly where?: readonly string[]

@@ -2,7 +2,7 @@
 // count and how to reach the running supervisor, which holds `lock`.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { quoteShellCommand, quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellCommand, quoteShellWord } from '../../base/text/shell-words.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { json } from '../../protocol/json.ts'

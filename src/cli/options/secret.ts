@@ -1,7 +1,7 @@
 // Reads secrets from files, with errors that say how to fix a missing or unreadable file.
 
 import { DiskError } from '../../env/disk.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
 
 /** Reads a secret file and reports whether it is world-readable. Throws DiskError. */

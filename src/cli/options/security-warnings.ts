@@ -3,7 +3,7 @@
 import { parseSuperusers } from '../../base/config/superusers.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { SecretReader } from './secret.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 
 const KEY_FILE_CONFIG = /(?:^|\.)ssl\.(?:keystore|key)\.location$/
 const UNENCRYPTED_KEY = /-----BEGIN (?:RSA |EC )?PRIVATE KEY-----(?!\s*Proc-Type)/

@@ -2,7 +2,7 @@
 
 import { Failure } from '../../base/failure.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 import type { InputNoticePrinter } from './table-records.ts'
 
 export interface KeySeparatorFormat {

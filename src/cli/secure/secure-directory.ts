@@ -4,7 +4,7 @@
 import { CertificateAuthority, type Issued, issuedTo } from '../../env/node/tls/certificate-authority.ts'
 import { NodeDisk } from '../../env/node/disk/node-disk.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/files/private-file.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
 import { type ClientConnectionSettings, clientFiles, type NamedFile } from './client-files.ts'
 

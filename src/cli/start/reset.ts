@@ -3,7 +3,7 @@
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { Failure } from '../../base/failure.ts'
 import { WRONG_CLUSTER_FILE } from '../../server/members/wrong-cluster.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../../base/text/shell-words.ts'
 
 /** The entries allowed at the top of a data directory. Any other entry means that it is not a data directory. */
 const NODE_DATA_ENTRY =

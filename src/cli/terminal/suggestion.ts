@@ -10,7 +10,7 @@ import {
 } from '../connect/access-variables.ts'
 import { REDACTED } from '../../base/text/redaction.ts'
 import type { CliContext } from '../cli-context.ts'
-import { quoteShellCommand } from './shell-words.ts'
+import { quoteShellCommand } from '../../base/text/shell-words.ts'
 
 type World = Pick<CliContext, 'environment'>
 

@@ -24,6 +24,8 @@ export interface GroupCommittedOffsets {
   readonly isShareGroup: boolean
   readonly topics: readonly {
     readonly name: string
+    /** Where a share group's dead letters go, if anywhere. Only with `withDeadLetterTopics`, and only from Chronik. */
+    readonly deadLetterTopic?: string
     readonly partitions: readonly {
       readonly partition: number
       readonly offset: number
@@ -39,6 +41,7 @@ interface OffsetsOptions {
   readonly requireStable?: boolean
   /** Also fetches what share groups have finished or retried above their start offsets. Only Chronik has that. */
   readonly withShareState?: boolean
+  readonly withDeadLetterTopics?: boolean
   /**
    * Called with the id of each group whose offsets cannot be read, or with null if some coordinator could not list its groups. The
    * affected groups are omitted. Without this callback, both cases throw.
@@ -202,6 +205,9 @@ async function startOffsetsOf(
       isShareGroup: true,
       topics: topics.map(({ topicName: name, partitions }) => ({
         name,
+        ...(options.withDeadLetterTopics === true && partitions[0]?.deadLetterTopic
+          ? { deadLetterTopic: partitions[0].deadLetterTopic }
+          : {}),
         partitions: partitions.filter(stillExists).flatMap((one) => {
           const { partitionIndex: partition, startOffset: offset, leaderEpoch, shareState } = one
           const context = `offset of share group ${group} in ${name}-${partition}`

@@ -1,6 +1,7 @@
 // Finds where a share group's dead letters go.
 
 import { DEAD_LETTER_TOPICS_CONFIG } from '../../base/features/queue-terms.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
 import { describeConfig } from '../admin/configs.ts'
 import { throwIfError } from '../client-error.ts'
@@ -36,5 +37,19 @@ export function deadLetterTopicsBySource(cluster: Cluster, groupId: string): Pro
       return topics.map(({ topicName, partitions }) => [topicName, partitions[0]?.deadLetterTopic ?? ''] as const)
     })
     return new Map(entries.filter(([, name]) => name !== ''))
+  })
+}
+
+/** The group need not exist. Empty if it has none for the topic, and on Kafka. Throws KafkaError, RequestError. */
+export function deadLetterTopicOfSource(cluster: Cluster, groupId: string, topicName: string): Promise<string> {
+  return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
+    if (!connection.isChronik) return ''
+    const { groups } = await connection.request(describeShareGroupOffsets, () => ({
+      groups: [{ groupId, topics: [{ topicName, partitions: [0] }] }],
+    }))
+    const { errorCode, errorMessage, topics } = groups[0]!
+    if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return ''
+    throwIfError(errorCode, `offsets of share group ${groupId}`, errorMessage)
+    return topics[0]?.partitions[0]?.deadLetterTopic ?? ''
   })
 }

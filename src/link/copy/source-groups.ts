@@ -24,6 +24,7 @@ export async function readAllSourceGroupOffsets(
     const committed = await fetchAllGroupOffsets(source, {
       requireStable,
       withShareState,
+      withDeadLetterTopics: true,
       onFailure: (group, error) => failures.set(group, error),
     })
     if (failures.has(null)) throw failures.get(null)

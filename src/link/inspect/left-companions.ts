@@ -15,10 +15,21 @@ export async function findUnselectedCompanions(
   cluster: Cluster,
   includesTopic: (name: string) => boolean,
 ): Promise<LeftCompanion[]> {
+  return (await readSelectionCompanions(cluster, includesTopic)).left
+}
+
+/** Also returns the selected topics that have a dead-letter topic already. Both are empty if all topics are selected. */
+export async function readSelectionCompanions(
+  cluster: Cluster,
+  includesTopic: (name: string) => boolean,
+): Promise<{ left: LeftCompanion[]; withDeadLetters: ReadonlySet<string> }> {
   const all = (await listTopics(cluster)).filter(({ internal }) => !internal).map(({ name }) => name)
   const selected = all.filter(includesTopic)
-  if (selected.length === all.length || selected.length === 0) return []
-  return (await readCompanionTopics(cluster, selected)).leftOutOf(selected)
+  if (selected.length === all.length || selected.length === 0) return { left: [], withDeadLetters: new Set() }
+  const companions = await readCompanionTopics(cluster, selected)
+  const hasDeadLetters = (name: string): boolean =>
+    companions.companionsOf(name).some(({ role }) => role === 'dead-letter')
+  return { left: companions.leftOutOf(selected), withDeadLetters: new Set(selected.filter(hasDeadLetters)) }
 }
 
 export const unselectedCompanionText = (companion: Companion): string =>

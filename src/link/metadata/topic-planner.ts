@@ -8,7 +8,7 @@ import { createTopic } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
-import { findUnselectedCompanions, type LeftCompanion, unselectedCompanionText } from '../inspect/left-companions.ts'
+import { type LeftCompanion, readSelectionCompanions, unselectedCompanionText } from '../inspect/left-companions.ts'
 import type { DestinationTopicSettings, LinkOptions } from '../link-types.ts'
 import {
   type DestinationClusterSettings,
@@ -26,7 +26,13 @@ type PlannedLink = LinkClusters & Partial<Pick<LinkOptions, 'includesTopic'>>
 export class TopicPlanner {
   readonly #clusters: PlannedLink
   #known: { readonly defaults: DestinationClusterSettings['defaults']; readonly untilMs: number } | undefined
-  #left: { readonly companions: ReadonlyMap<string, readonly LeftCompanion[]>; readonly untilMs: number } | undefined
+  #left:
+    | {
+        readonly companions: ReadonlyMap<string, readonly LeftCompanion[]>
+        readonly withDeadLetters: ReadonlySet<string>
+        readonly untilMs: number
+      }
+    | undefined
 
   constructor(clusters: PlannedLink) {
     this.#clusters = clusters
@@ -67,11 +73,13 @@ export class TopicPlanner {
   #withCompanionNotes(name: string, { configs, dropped }: TranslatedTopicConfigs): TranslatedTopicConfigs {
     const left = this.#left?.companions.get(name) ?? []
     const notes = left.map(unselectedCompanionText)
-    // A queue gets its dead-letter topic at its first failure.
+    // A queue gets its dead-letter topic at its first failure, unless its group has another one.
     const topic = deadLetterTopicOfQueue(name, configs)
     const isUnselected = topic !== undefined && this.#clusters.includesTopic?.(topic) === false
-    if (isUnselected && !left.some(({ role }) => role === 'dead-letter')) {
-      notes.push(unselectedCompanionText({ topic, role: 'dead-letter', owner: name }))
+    if (isUnselected && this.#left?.withDeadLetters.has(name) !== true) {
+      notes.push(
+        `${topic}, which will get the failed jobs of ${name} unless its groups name another; add --topic ${topic}`,
+      )
     }
     return { configs, dropped: [...dropped, ...notes] }
   }
@@ -80,8 +88,12 @@ export class TopicPlanner {
     const { source, includesTopic } = this.#clusters
     const nowMs = source.env.clock.monotonicMs()
     if (includesTopic === undefined || nowMs < (this.#left?.untilMs ?? -Infinity)) return
-    const companions = Map.groupBy(await findUnselectedCompanions(source, includesTopic), ({ selected }) => selected)
-    this.#left = { companions, untilMs: nowMs + REUSE_MS }
+    const { left, withDeadLetters } = await readSelectionCompanions(source, includesTopic)
+    this.#left = {
+      companions: Map.groupBy(left, ({ selected }) => selected),
+      withDeadLetters,
+      untilMs: nowMs + REUSE_MS,
+    }
   }
 
   async #defaults(): Promise<DestinationClusterSettings['defaults']> {

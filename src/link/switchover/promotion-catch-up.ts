@@ -37,6 +37,7 @@ export class PromotionCatchUp {
       await this.untilEqual(sample.ends)
       const { partitions } = copier
       await this.copyOffsets(sample)
+      await this.#run.copyRoutes(sample.committed)
       await this.#run.updateTopicWarnings(this.#options.source.env.clock.monotonicMs())
       await writer.report()
       // Repeat if a link that started meanwhile has fenced some of these writes.
@@ -46,7 +47,7 @@ export class PromotionCatchUp {
 
   /** The problems with individual topics, such as configs that were not copied. */
   get problems(): LinkProblem[] {
-    return this.#run.problems.all.filter(({ name }) => name !== null)
+    return [...this.#run.problems.all.filter(({ name }) => name !== null), ...this.#run.routes.problems]
   }
 
   async copyOffsets({ committed }: SourceOffsetsSample): Promise<void> {

@@ -102,14 +102,15 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     const found = existing.size === 0 ? undefined : await share.describe(groupId, [...existing.values()])
     if (found !== undefined && found.errorCode !== ErrorCode.NONE) return new GroupError(found.errorCode)
     const figures = new Map(found?.partitions.map((one) => [`${one.topicId}-${one.partition}`, one]))
-    return topics.map(({ topicName, topicId, partitions, error }) => ({
+    return topics.map(({ topicName, topicId, partitions, image, error }) => ({
       topicName,
       topicId,
       partitions: partitions.map((partitionIndex) => {
         const one = figures.get(`${topicId}-${partitionIndex}`)
-        return one === undefined
-          ? { partitionIndex, startOffset: -1, leaderEpoch: 0, ...errorFieldsOf(error) }
-          : withState(one)
+        if (one !== undefined) return withState(one)
+        // Dead letters outlast a group's offsets.
+        const deadLetterTopic = image === undefined ? '' : share.deadLetterTopicOf({ groupId, topicId })
+        return { partitionIndex, startOffset: -1, leaderEpoch: 0, deadLetterTopic, ...errorFieldsOf(error) }
       }),
     }))
   }

@@ -1,6 +1,6 @@
 // Quotes words for bash and zsh, so that a printed command does the same when it is pasted.
 
-import { escapeControlCharacters } from '../../base/text/visible-text.ts'
+import { escapeControlCharacters } from './visible-text.ts'
 
 export function quoteShellWord(word: string): string {
   // Safe words need no quotes. A leading `=` is not safe, because zsh expands it.

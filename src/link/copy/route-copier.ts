@@ -1,0 +1,92 @@
+// Copies the dead-letter topics that share groups use for linked queues (decision 0179). The source reports them with the groups'
+// offsets, so this needs no further ACL there, and here only for a group whose dead-letter topic differs.
+
+import { deadLetterTopicOfQueue } from '../../base/config/queue-configs.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
+import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
+import { configsOfTopics } from '../../client/admin/configs.ts'
+import { addDeadLetterRoutes, type DeadLetterRoute } from '../../client/admin/dead-letter-routes.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import { deadLetterTopicsBySource } from '../../client/redrive/dead-letter-topics.ts'
+import { mapConcurrently } from '../inspect/map-concurrently.ts'
+import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
+
+/** How long a result stands while nothing changes in the source. Each refused attempt is logged in the destination. */
+const RECHECK_MS = { copied: 600_000, refused: 60_000, failed: 5_000 }
+
+type SourceRoute = Pick<DeadLetterRoute, 'topic' | 'deadLetterTopic' | 'obstacle'>
+
+interface Result {
+  /** The routes that it is about, as JSON. */
+  readonly of: string
+  readonly untilMs: number
+  readonly message: string | undefined
+}
+
+export class DeadLetterRouteCopier {
+  readonly #options: LinkOptions
+  #results = new Map<string, Result>()
+
+  constructor(options: LinkOptions) {
+    this.#options = options
+  }
+
+  get problems(): LinkProblem[] {
+    return [...this.#results].flatMap(([name, { message }]) =>
+      message === undefined ? [] : { kind: 'group', severity: 'warning', name, message: `not copied: ${message}` },
+    )
+  }
+
+  /** `groups` are those whose offsets were copied. An error of either cluster becomes one of the `problems`. */
+  async copy(groups: readonly GroupCommittedOffsets[], isLinked: (topic: string) => boolean): Promise<void> {
+    const { clock } = this.#options.destination.env
+    const work = groups.flatMap(({ group, topics }) => {
+      const routes = topics.flatMap(({ name: topic, deadLetterTopic }): SourceRoute[] => {
+        if (deadLetterTopic === undefined || !isLinked(topic)) return []
+        // Failed jobs would wait for a topic that does not exist, or go to an unrelated one.
+        const obstacle = isLinked(deadLetterTopic) ? undefined : `${deadLetterTopic} is not linked`
+        return [{ topic, deadLetterTopic, obstacle }]
+      })
+      return routes.length === 0 ? [] : [{ group, routes }]
+    })
+    const results = await mapConcurrently(work, async ({ group, routes }): Promise<[string, Result]> => {
+      const [of, known] = [JSON.stringify(routes), this.#results.get(group)]
+      if (known?.of === of && clock.monotonicMs() < known.untilMs) return [group, known]
+      try {
+        const message = await this.#copyGroup(group, routes)
+        const untilMs = clock.monotonicMs() + (message === undefined ? RECHECK_MS.copied : RECHECK_MS.refused)
+        return [group, { of, untilMs, message }]
+      } catch (error) {
+        if (!isExpectedLinkError(error)) throw error
+        const message = `its dead-letter topics, which could not be checked (${error.message})`
+        return [group, { of, untilMs: clock.monotonicMs() + RECHECK_MS.failed, message }]
+      }
+    })
+    this.#results = new Map(results)
+  }
+
+  async #copyGroup(group: string, all: readonly SourceRoute[]): Promise<string | undefined> {
+    const { source, destination } = this.#options
+    const here = await deadLetterTopicsBySource(destination, group).catch((error: unknown) => {
+      if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return new Map<string, string>()
+      throw error
+    })
+    const differing = all.filter(({ topic, deadLetterTopic }) => here.get(topic) !== deadLetterTopic)
+    // The linked topic's configs may lag, and a queue's own dead-letter topic must not become the group's.
+    const described = await configsOfTopics(
+      source,
+      differing.map(({ topic }) => topic),
+    )
+    const routes = differing.flatMap((route) => {
+      const entries = described.get(route.topic)
+      if (entries === undefined) return []
+      if (entries instanceof KafkaError) throw entries
+      const configs = Object.fromEntries(entries.map(({ name, value }) => [name, value]))
+      const own = deadLetterTopicOfQueue(route.topic, configs)
+      const isDefault = own === route.deadLetterTopic
+      if (isDefault && !here.has(route.topic)) return []
+      return { ...route, isQueue: own !== undefined, isDefault }
+    })
+    return routes.length === 0 ? undefined : addDeadLetterRoutes(destination, group, routes)
+  }
+}
