@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asNodeId } from '../../base/brand.ts'
+import { asNodeId, asOffset } from '../../base/brand.ts'
 import { RepairPacing } from './repair-pacing.ts'
 import { ReplicaRepair } from './replica-repair.ts'
 
@@ -54,6 +54,13 @@ test("R5: damage counts as committed below any replica's compaction", () => {
   hears(3, false, 0)
   repair.stuck()
   assert.deepEqual(allowed(), [false, true])
+})
+
+test('after the disk has failed in a range, the next search begins above it, and still includes every range', () => {
+  const { repair } = repairing()
+  const ranges = [1, 3, 5].map((from) => ({ from: asOffset(from), to: asOffset(from + 1) }))
+  repair.resumeAfter(ranges[1]!)
+  assert.deepEqual(repair.inTurn(ranges), [ranges[2], ranges[0], ranges[1]])
 })
 
 test('a repair without progress is waiting after 45 s, or unrepairable after 10 s if every voter is corrupt', () => {

@@ -132,9 +132,10 @@ for (const [what, happens] of Object.entries(VOIDS)) {
 }
 
 test("R5: a follower's response never makes a replica discard its log", async () => {
-  const ward = compacted(undefined)
+  const ward = sick()
+  ward.spared = true
   ward.answer = () => {
-    ward.spared = isAsking(ward, 3)
+    ward.tombstonesRemovedBelow = isAsking(ward, 3) ? 6 : 0
     return records()
   }
   await ward.heal()
