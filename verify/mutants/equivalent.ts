@@ -80,6 +80,10 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'this.#changes = this.#changes.filter((change) => this.#isCurrent(change))']:
     'what was replaced is passed over: letting it go only saves memory and time',
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
+  'healing.ts /ReplicaRepairer/fetchFromAny always: node !== leader':
+    'the sources are a set that begins with the leader, so adding it again changes nothing',
+  "leader-transfers.ts /LeaderTransfers/forceIfStuck never: role !== 'leader'":
+    'only a leader has followers, so on any other replica no majority of them is found',
   'append-frame.ts /AppendFrame/sendTo always: this.#release':
     'a frame without lent memory has nothing to give back when it is taken',
   'replicator.ts /Replicator/sendAppend always: bytes > 0': 'what has no bytes takes nothing of the window',
@@ -105,8 +109,14 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'raft.ts /Raft/step always: ops.some(mayChangeVoters)':
     'saves a comparison: the voters change only with a log operation other than an append',
   "raft.ts  always: kind !== 'append'": 'saves a comparison: an append leaves the voters as they were last reported',
+  'followers.ts /FollowerTracker/deposed unset: this.#lags = undefined':
+    'only frees memory: the lags are read only for the followers of a leader, and each election replaces them',
   'followers.ts /FollowerTracker/lagging never: caughtUp':
     'saves a clock read: `inSync` is true for a follower that has caught up',
+  'in-sync.ts /FollowerLags/down never: this.#wereAway.includes(node)':
+    'only bounds memory: the list is only asked whether it includes a node',
+  'in-sync-view.ts /InSyncView/check always: returns === 1': 'with no returns, there is no entry to delete',
+  'in-sync-view.ts /InSyncView/check always: recipients.length > 0': 'saves encoding a report that is sent to nobody',
   'in-sync-view.ts /InSyncView/inSync never: replicas.every(isInSync)':
     'saves a copy: the filter then keeps every replica',
   'log-changes.ts /LogOpApplier/append never: end - at === within.length':
