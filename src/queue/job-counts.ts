@@ -6,13 +6,14 @@ import { findScheduleTopic, listSchedules } from '../client/admin/schedules.ts'
 import { describeTopics } from '../client/admin/topics.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { findOffsets } from '../client/partition-offsets.ts'
+import { consumerLagAtPosition, findOffsets } from '../client/partition-offsets.ts'
 import { deadLetterTopicOfSource } from '../client/redrive/dead-letter-topics.ts'
 import { countPendingDeadLetters } from '../client/redrive/pending-dead-letters.ts'
 import { Redrive, transactionalIdOf } from '../client/redrive/redrive.ts'
 import { TransactionError } from '../client/transactions/transaction-error.ts'
 import { progressOf } from './clean.ts'
 import { needingAcls, QueueError, toQueueError } from './errors.ts'
+import type { MarkerWatch } from './marker-watch.ts'
 import { topicExists } from './topic-setup.ts'
 import type { CountedState, JobState } from './types.ts'
 
@@ -43,7 +44,7 @@ export function jobStatesArgument(given: readonly unknown[]): readonly CountedSt
   return states.length === 0 ? STATES : states
 }
 
-/** `stored` is the number of offsets in the partition, all of which wait while the group has not begun to read it. */
+/** `stored` is the number of jobs in the partition, all of which wait while the group has not begun to read it. */
 export function unfinishedJobsOf(
   progress: PartitionProgress | undefined,
   stored: number,
@@ -58,6 +59,7 @@ export function unfinishedJobsOf(
 export async function countJobs(
   of: QueueOfGroup,
   states: readonly CountedState[],
+  markers: MarkerWatch,
 ): Promise<Record<CountedState, number>> {
   const { cluster, topic, group } = of
   const counts = { waiting: 0, active: 0, delayed: 0, failed: 0, paused: 0, prioritized: 0, 'waiting-children': 0 }
@@ -70,18 +72,8 @@ export async function countJobs(
     counts.delayed = (list?.pending ?? 0) - counts.waiting
   }
   const progress = await groupProgressOf(of)
-  const { partitions } = (await describeTopics(cluster, [topic]))[0]!
-  const offsetsAt = (at: 'beginning' | 'end') =>
-    findOffsets(
-      cluster,
-      partitions.map(({ partition }) => ({ topic, partition, at })),
-    )
-  const [starts, ends] = [await offsetsAt('beginning'), await offsetsAt('end')]
-  for (const [i, { partition }] of partitions.entries()) {
-    const own = progress.find(({ partitionIndex }) => partitionIndex === partition)
-    const unfinished = unfinishedJobsOf(own, ends[i]!.offset - starts[i]!.offset)
+  for (const unfinished of await countUnfinished(of, progress, states.includes('waiting') ? markers : undefined))
     for (const state of ['waiting', 'active', 'delayed'] as const) counts[state] += unfinished[state]
-  }
   const letters = states.includes('failed') ? await deadLetterTopicIn(of, progress) : undefined
   if (letters !== undefined) {
     const counting = countPendingDeadLetters(
@@ -92,6 +84,37 @@ export async function countJobs(
     await needingAcls(`Read on topic ${letters} and on the topic of its redrives`, counting)
   }
   return Object.fromEntries(states.map((state) => [state, counts[state]])) as Record<CountedState, number>
+}
+
+/** By partition. Without `markers`, `waiting` may include markers and aborted records. */
+async function countUnfinished(
+  { cluster, topic }: QueueOfGroup,
+  progress: readonly (PartitionProgress & { readonly partitionIndex: number })[],
+  markers: MarkerWatch | undefined,
+): Promise<ReturnType<typeof unfinishedJobsOf>[]> {
+  const { partitions } = (await describeTopics(cluster, [topic]))[0]!
+  const starts = await findOffsets(
+    cluster,
+    partitions.map(({ partition }) => ({ topic, partition, at: 'beginning' })),
+  )
+  const places = starts.map(({ partition, offset }) => {
+    const own = progress.find((one) => one.partitionIndex === partition && one.startOffset >= 0)
+    return { partition, own, from: Math.max(offset, own?.startOffset ?? 0) }
+  })
+  const ends = await findOffsets(
+    cluster,
+    places.map(({ partition, from }) => ({ topic, partition, at: 'end', lagFrom: markers && from })),
+  )
+  const ranges = places.map((place, i) => {
+    const [offsets, records] = [Math.max(0, ends[i]!.offset - place.from), consumerLagAtPosition(ends[i]!, place.from)]
+    return { ...place, offsets, records, hasMarkers: records < offsets }
+  })
+  // Where the group has begun to read, its lag leaves out what it skips.
+  const skipsAborted =
+    ranges.some(({ own, hasMarkers }) => own === undefined && hasMarkers) && (await markers?.willSkipAborted())
+  const counts = ranges.map(({ own, offsets, records }) => unfinishedJobsOf(own, skipsAborted ? records : offsets))
+  await markers?.check(ranges.map((one) => ({ ...one, unfinished: one.own?.lag ?? one.records })))
+  return counts
 }
 
 /** Resolves with the number of jobs that are in the queue again. */

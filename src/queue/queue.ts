@@ -32,6 +32,7 @@ import {
 import { findJobSchedulers } from './job-schedulers.ts'
 import { findJobState } from './job-state.ts'
 import { QueueLimits } from './limits.ts'
+import { MarkerWatch } from './marker-watch.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { ensureJobTopic, ensureScheduledJobTopic, type JobTopic, unsupportedFeatureProblem } from './topic-setup.ts'
@@ -77,6 +78,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #limits: QueueLimits
   readonly #group: QueueOfGroup
   readonly #watch: GroupWatch
+  readonly #markers: MarkerWatch
   readonly #drained = new Condition()
   readonly #warnings = new Set<string>()
   /** Keeps a batch within the leader's limit on cron patterns. */
@@ -101,6 +103,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     this.#limits = new QueueLimits(this.#cluster, name, () => this.waitUntilReady())
     this.#group = { cluster: this.#cluster, topic: name, group: this.#settings.group }
     this.#watch = new GroupWatch(this.#group, (message) => this.#warn(message))
+    this.#markers = new MarkerWatch(this.#group, (message) => this.#warn(message))
     this.name = name
   }
 
@@ -216,7 +219,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   /** The number of jobs in each of these states, or in all. Counting the failed ones reads the dead-letter topic. */
   async getJobCounts<State extends CountedState = JobState>(...states: State[]): Promise<Record<State, number>> {
     const wanted = jobStatesArgument(states)
-    return this.#withGroup('getJobCounts', (of) => countJobs(of, wanted))
+    return this.#withGroup('getJobCounts', (of) => countJobs(of, wanted, this.#markers))
   }
 
   /** The state of the newest job with this id. For one that holds no unique id, it reads the queue's topic from the end. */

@@ -17,6 +17,7 @@ import type { LongPollTimer } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
 import { finishedJobsOf } from './finished-jobs.ts'
 import { JobProgressReader } from './job-progress.ts'
+import { describedFrom, describeWithFinished } from './lag-offsets.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import { LimitGates } from './limits/limit-gates.ts'
 import type { ShareCluster } from './ports.ts'
@@ -191,9 +192,9 @@ export class ShareManager {
   }
 
   async #statsOf(states: readonly ShareStateReport[]): Promise<SharePartitionStats[]> {
-    const leaders = await this.#leaders.describe(
-      states.map(({ groupId, topicId, partition, startOffset }) => ({ groupId, topicId, partition, startOffset })),
-    )
+    const leaders = await (this.#cluster.hasQueueFormats()
+      ? describeWithFinished({ leaders: this.#leaders, coordinators: this.state }, states)
+      : this.#leaders.describe(states.map((state) => describedFrom(state))))
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)?.name
       const deadLetterTopic = this.deadLetterTopicOf(state)

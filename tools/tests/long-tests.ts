@@ -75,6 +75,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/jobs/queue-library.test.ts',
   'test/integration/jobs/unique-job-races.test.ts',
   'test/integration/jobs/unique-jobs.test.ts',
+  'test/integration/jobs/waiting-count.test.ts',
   'test/integration/jobs/waiting-occurrences.test.ts',
   'test/integration/limits/documented-limits.test.ts',
   'test/integration/limits/memory-budget.test.ts',

@@ -2,6 +2,7 @@
 // that a group that has read everything has none.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
+import { LAG_EXACT_OFFSETS_MAX } from '../../protocol/messages/list-offsets.ts'
 import * as header from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
@@ -9,8 +10,6 @@ import type { ReadCommittedView } from './read-committed-view.ts'
 import { AbortedTransactionLookup } from './aborted-set.ts'
 import type { TransactionLedger } from './ledger.ts'
 
-/** Above this lag, the log is not read, so the reported lag may include markers. */
-const EXACT_OFFSETS_MAX = 1_000
 const READ_BYTES_MAX = 256 * 1024
 
 export interface MarkerAndAbortedCountSource {
@@ -30,7 +29,7 @@ export async function countMarkerAndAbortedOffsets(
   if (ledger.isUnused || from >= end) return 0
   const recordsEnd = asOffset(Math.max(from, Math.min(ledger.recordsEnd, end)))
   const trailing = end - recordsEnd
-  if (recordsEnd - from > EXACT_OFFSETS_MAX || from < log.localStart) return trailing
+  if (recordsEnd - from > LAG_EXACT_OFFSETS_MAX || from < log.localStart) return trailing
   try {
     return trailing + (await countByReading(of, from, recordsEnd))
   } catch (error) {

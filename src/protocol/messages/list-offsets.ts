@@ -4,6 +4,9 @@
 import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, int8, string, struct } from '../schema.ts'
 
+/** Above this lag, the leader does not read its log, so the reported lag may include markers. */
+export const LAG_EXACT_OFFSETS_MAX = 1_000
+
 /**
  * A Chronik extension. A request for the latest offset may also ask for the lag of a consumer at `lagFrom`, excluding transaction
  * markers and aborted records. `lag` is -1 if it was not requested or the node does not support the field.

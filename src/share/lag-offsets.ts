@@ -1,0 +1,54 @@
+// Asks the leaders which offsets of share partitions are not lag. It only reads. A leader counts markers and aborted records, and the
+// coordinator counts finished offsets. The two overlap, except beyond the end of the group's state, so only there can they be added.
+
+import type { ShareLeaderRpc, ShareLeaderStats } from './leader-rpc.ts'
+import type { ShareStateAdmin } from './state/state-admin.ts'
+import type { ShareStateReport } from './state/state-commands.ts'
+
+interface LagSources {
+  readonly leaders: Pick<ShareLeaderRpc, 'describe'>
+  readonly coordinators: Pick<ShareStateAdmin, 'export'>
+}
+
+const CONCURRENT_EXPORTS = 16
+
+/** The leaders' statistics, in the order of `states`. `skipped` may include finished offsets. Needs `FeatureLevel.QUEUES`. */
+export async function describeWithFinished(
+  sources: LagSources,
+  states: readonly ShareStateReport[],
+): Promise<ShareLeaderStats[]> {
+  const outOfOrder = [...states.keys()].filter((i) => states[i]!.deliveryCompleteCount > 0)
+  // A leader looks only so far ahead, and one retry can hold the start offset far back. So it also looks from near the state's end.
+  const probes = outOfOrder.map((i) =>
+    describedFrom(states[i]!, states[i]!.startOffset + states[i]!.deliveryCompleteCount),
+  )
+  const described = await sources.leaders.describe([...states.map((one) => describedFrom(one)), ...probes])
+  const stats = described.slice(0, states.length)
+  const overlapping = outOfOrder.filter((i, n) => stats[i]!.skipped > 0 || described[states.length + n]!.skipped > 0)
+  for (let first = 0; first < overlapping.length; first += CONCURRENT_EXPORTS) {
+    const some = overlapping.slice(first, first + CONCURRENT_EXPORTS)
+    await Promise.all(some.map(async (i) => (stats[i] = await addFinished(sources, states[i]!, stats[i]!))))
+  }
+  return stats
+}
+
+/** Returns `known`, whose lag is an upper bound, if the group was reset meanwhile or a node does not respond. */
+async function addFinished(
+  { leaders, coordinators }: LagSources,
+  state: ShareStateReport,
+  known: ShareLeaderStats,
+): Promise<ShareLeaderStats> {
+  const { groupId, topicId, partition } = state
+  const [now] = (await coordinators.export(groupId, [{ topicId, partition }])).states
+  if (now?.stateEpoch !== state.stateEpoch || now.startOffset < state.startOffset) return known
+  const beyond = (
+    await leaders.describe([describedFrom(state, Math.max(now.startOffset, now.shareState.endOffset))])
+  )[0]!
+  if (beyond.endOffset < 0) return known
+  const finished = now.startOffset - state.startOffset + now.deliveryCompleteCount
+  return { ...beyond, skipped: Math.max(known.skipped, finished + beyond.skipped) }
+}
+
+export function describedFrom(state: ShareStateReport, startOffset = state.startOffset) {
+  return { groupId: state.groupId, topicId: state.topicId, partition: state.partition, startOffset }
+}
