@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import type { FeatureLevelRange } from '../base/format-level.ts'
+import { FeatureLevel, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import { Simulation } from '../env/sim/simulation.ts'
@@ -12,6 +12,9 @@ import { ClusterNode } from './cluster-node.ts'
 import type { ClusterHandlers } from './cluster-node-options.ts'
 import { ClusterFormation } from './formation.ts'
 import { encodeFormationStatus, FORMATION_STATUS_VERSION } from './formation-status.ts'
+import { HISTORY_RPC } from './history/history-messages.ts'
+import { HistoryStore } from './history/history-store.ts'
+import type { RollbackGuardSetup } from './history/rollback-guard.ts'
 import { hostName, RAFT_PORT, SECRET } from './transport/testing/sim-node.ts'
 import type { PeerAddress } from './transport/transport.ts'
 
@@ -45,7 +48,7 @@ class Member {
       replacedDirectories: {
         all: [],
         current: (voter: string) => this.replaced.get(voter) ?? voter,
-        accept: () => Promise.resolve(),
+        accept: (): Promise<void> => Promise.resolve(),
       },
       levelAge: { ms: 0, persistIfDue: () => Promise.resolve() },
       suspect: false,
@@ -58,7 +61,7 @@ class Member {
     this.cluster.calls.handle(METHOD, (from) => Promise.resolve(Uint8Array.of(from)))
   }
 
-  join(): Promise<void> {
+  join(rollbacks?: RollbackGuardSetup): Promise<void> {
     const handlers: ClusterHandlers = {
       onPeerUp: () => {},
       onPeerDown: () => {},
@@ -85,6 +88,7 @@ class Member {
       encryption: 'preferred',
       frameBytesMax: FRAME_BYTES_MAX,
       handlers,
+      ...(rollbacks === undefined ? {} : { rollbacks }),
     })
   }
 
@@ -124,6 +128,7 @@ test("a node's stop signal is forgotten when it restarts", async () => {
   two.cluster.stopOrder.begin()
   await simulation.settle(one.cluster.stopOrder.exchange())
   assert.ok(one.cluster.stopOrder.isStopRequested(TWO))
+  assert.equal(one.cluster.stopOrder.reaches(TWO, ONE), true)
   simulation.host(hostName(2)).kill()
   await simulation.settle(new Member(simulation, 2, { min: 1, max: 3 }).join())
   await pass(2_000)
@@ -145,12 +150,65 @@ test('R8, R5: a node may lead if it is up, has disk space and is not suspect', a
       for (const node of [one, two]) {
         assert.deepEqual(node.says(ONE), changed === one ? expected : good)
         assert.deepEqual(node.says(TWO), changed === two ? expected : good)
+        assert.equal(node.cluster.fullPeers.size, change.full && node !== changed ? 1 : 0)
       }
     }
   }
   simulation.host(hostName(2)).kill()
   await pass(100)
   assert.deepEqual([one.says(ONE), one.says(TWO)], [good, [false, false, false]])
+})
+
+test('R15: a silent peer is only doubted, but one whose port refuses connections is down', async () => {
+  const { simulation, one, pass } = await twoNodes()
+  const { cluster } = one
+  const view = () => [cluster.isUp(TWO), cluster.refusesConnections(TWO), cluster.doubts.doubtOf(TWO)]
+  simulation.network.partition([[hostName(1)], [hostName(2)]])
+  await pass(2_000)
+  assert.deepEqual(view(), [false, false, 'recent'])
+  simulation.network.heal()
+  simulation.host(hostName(2)).kill()
+  await pass(5_000)
+  assert.deepEqual(view(), [false, true, undefined])
+})
+
+test('a removed peer is no longer listed or up, and a node that stays after all may lead again', async () => {
+  const { cluster } = (await twoNodes()).one
+  cluster.setPeers([])
+  assert.deepEqual([cluster.peers, cluster.isUp(TWO)], [[], false])
+  cluster.leave()
+  assert.equal(cluster.mayLead(ONE), false)
+  cluster.stay()
+  assert.equal(cluster.mayLead(ONE), true)
+})
+
+test('R16: a peer is ignored until the histories are compared, and its progress is synced when it goes down', async (t) => {
+  const simulation = new Simulation(1)
+  const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
+  const levels = { min: 1, max: FeatureLevel.ROLLBACKS }
+  simulation.host(hostName(1)).files.makeDirectory('/data')
+  const [one, two] = [new Member(simulation, 1, levels), new Member(simulation, 2, levels)]
+  const histories = await simulation.settle(HistoryStore.open(one.env, '/data'))
+  const store = { presentId: 'd1', level: FeatureLevel.ROLLBACKS, durableLsn: 0, writeBackTails: () => {} }
+  const compared = Promise.withResolvers<void>()
+  HISTORY_RPC.serve(two.cluster.calls, async () => {
+    await compared.promise
+    return { histories: [], isActive: true, unheard: [], refusal: null }
+  })
+  await simulation.settle(Promise.all([one.join({ histories, store, isRecovering: false }), two.join()]))
+  const viewAfterFrame = async () => {
+    await pass(500)
+    assert.ok(two.cluster.send(ONE, 'control', [Uint8Array.of(KNOWN_KIND)]))
+    await pass(100)
+    return [one.cluster.isUp(TWO), one.frames.length]
+  }
+  assert.deepEqual(await viewAfterFrame(), [false, 0])
+  compared.resolve()
+  assert.deepEqual(await viewAfterFrame(), [true, 1])
+  const expediteSync = t.mock.method(histories, 'expediteSync')
+  simulation.host(hostName(2)).kill()
+  await pass(100)
+  assert.equal(expediteSync.mock.callCount(), 1)
 })
 
 test('group frames go to the handlers, and a frame of an unknown kind only ends the session', async () => {
@@ -233,6 +291,28 @@ test('R6: all frames from a replaced directory are ignored, except formation mes
   assert.ok(two.cluster.sendFormation(ONE, encodeFormationStatus({ version: FORMATION_STATUS_VERSION, ...status })))
   await pass(100)
   assert.deepEqual(formation.missing, [])
+})
+
+test("R6: a member that has forgotten a replacement records it again, and then admits the peer's current process", async () => {
+  const { simulation, one, pass } = await twoNodes()
+  const formation = formationOf(one)
+  formation.setFormed({ clusterId: 'c', voters: [] })
+  one.cluster.setFormation(formation)
+  const writes: (() => void)[] = []
+  one.store.replacedDirectories.accept = () => new Promise((resolve) => writes.push(resolve))
+  for (let boot = 0; boot < 2; boot++) {
+    simulation.host(hostName(2)).kill()
+    const two = new Member(simulation, 2, { min: 1, max: 3 })
+    two.store.presentId = 'd2+1.x'
+    await simulation.settle(two.join())
+    await pass(1_000)
+  }
+  assert.deepEqual([writes.length, one.cluster.isUp(TWO)], [2, false])
+  one.replaced.set('d2', 'd2+1.x')
+  // The write for the process that has ended finishes last.
+  for (const finish of writes.toReversed()) finish()
+  await pass(500)
+  assert.equal(one.cluster.isUp(TWO), true)
 })
 
 /** Creates a `ClusterFormation` that only receives messages and never forms a cluster. */

@@ -6,6 +6,7 @@ import { asNodeId, type NodeId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ClusterFormation, FormationError, type FormedCluster } from './formation.ts'
+import { FoundingDelay } from './founding-delay.ts'
 import type { MemberList } from './membership/member-list.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
@@ -25,6 +26,7 @@ interface FounderOptions {
   readonly lost?: boolean
   /** A member list that the node has received, but that its directory is not bound to. */
   readonly list?: MemberList
+  readonly delay?: FoundingDelay
 }
 
 /** One process of one node. Its messages wait in `said` until the test delivers them. */
@@ -43,7 +45,7 @@ class Founder {
   constructor(
     id: number,
     peers: readonly PeerAddress[],
-    { directory = `d${id}`, formed, lost, list }: FounderOptions = {},
+    { directory = `d${id}`, formed, lost, list, delay }: FounderOptions = {},
   ) {
     const nodeId = asNodeId(id)
     this.identity = { nodeId, directoryId: directory, bootId: `b${id}` }
@@ -61,6 +63,7 @@ class Founder {
       peers,
       formed,
       ...(lost === undefined ? {} : { lost }),
+      ...(delay === undefined ? {} : { delay }),
       ...(list === undefined ? {} : { membership: { list, clusterId: undefined, merge: () => {} } }),
       newClusterId: () => `cluster-of-${id}`,
       send: (to, body) => {
@@ -164,6 +167,19 @@ test('no cluster forms while a node is missing, and the missing node is logged a
   await talk([first, second, third])
   assert.deepEqual(first.outcome, formed(1))
   assert.deepEqual(third.outcome, formed(1))
+})
+
+test('R6: no cluster forms until the founding delay of every node is over', async () => {
+  for (const delayed of [1, 2]) {
+    const clock = new FakeClock()
+    const delay = new FoundingDelay(clock, 3)
+    const founders = [1, 2, 3].map((id) => new Founder(id, addresses(1, 2, 3), id === delayed ? { delay } : {}).start())
+    await talk(founders)
+    assert.deepEqual(founders[0]!.adopted, [], `node ${delayed} still listens`)
+    await clock.advance(1_000)
+    await talk(founders)
+    assert.deepEqual(founders[0]!.adopted, [formed(1)])
+  }
 })
 
 test('only the lowest id forms the cluster, even if all nodes are empty', async () => {

@@ -17,6 +17,8 @@ class Nodes {
   readonly orders = new Map<NodeId, ShutdownSequencer>()
   readonly boots = new Map<NodeId, number>()
   readonly down = new Set<NodeId>()
+  /** The nodes whose lag no other node has reported yet. */
+  readonly unreported = new Set<NodeId>()
   readonly lastCalls = new Map<NodeId, number | undefined>()
   readonly #handlers = new Map<NodeId, RawRpcHandler>()
   /** Messages in flight: first a request, then its response. */
@@ -46,6 +48,7 @@ class Nodes {
           }),
       },
       isUp: (peer) => !this.down.has(peer),
+      hasReportedOn: (peer) => !this.unreported.has(peer),
       bootIdOf: (peer) => (this.down.has(peer) ? undefined : `${this.boots.get(peer)}`),
       buildOf: (peer) => buildWith(this.lastCalls.has(peer) ? this.lastCalls.get(peer) : RpcMethodId.STOPPING),
     })
@@ -95,6 +98,18 @@ test('the node signalled first stops first, and the lower id wins if neither kno
   )
 })
 
+test('a node takes a turn above every turn that it has seen, and keeps it if it is signalled again', async () => {
+  const nodes = new Nodes(3)
+  await nodes.told(2)
+  // Node 3 reports last, and has no turn.
+  await Promise.all([nodes.order(3).exchange(), nodes.deliver()])
+  assert.equal(nodes.order(1).isStopRequested(three), false)
+  assert.equal(nodes.order(1).begin(), 2)
+  await nodes.told(1)
+  await nodes.told(3)
+  assert.equal(nodes.order(1).begin(), 2)
+})
+
 test('a postponed node stops after those that it was ahead of, and never moves ahead again', async () => {
   const nodes = new Nodes(2)
   await nodes.told(1)
@@ -142,6 +157,23 @@ test('each node reports which peers it reaches, which is unknown until it has re
   assert.equal(nodes.order(1).reaches(two, three), false)
   nodes.boot(two)
   assert.equal(nodes.order(1).reaches(two, three), undefined)
+})
+
+test('a peer counts as reached only once its lag has been reported', async () => {
+  const nodes = new Nodes(3)
+  nodes.unreported.add(three)
+  await nodes.told(1)
+  assert.equal(nodes.order(1).reaches(two, three), false)
+})
+
+test('a report survives a reconnection, but says nothing of a new process, even before that is up', async () => {
+  const nodes = new Nodes(3)
+  await nodes.told(1)
+  const order = nodes.order(1)
+  order.peerUp(two)
+  assert.deepEqual([order.goesFirst(two), order.reaches(two, three)], [false, true])
+  nodes.boots.set(two, 2)
+  assert.deepEqual([order.goesFirst(two), order.reaches(two, three)], [true, undefined])
 })
 
 test("a process's report stays valid until a new process runs on that node", async () => {

@@ -80,6 +80,8 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'this.#changes = this.#changes.filter((change) => this.#isCurrent(change))']:
     'what was replaced is passed over: letting it go only saves memory and time',
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
+  'replica-services.ts /ReplicaServices/lacksSpace never: full.size === 0':
+    'a shortcut: if no peer is full, no voter is',
   'healing.ts /ReplicaRepairer/fetchFromAny always: node !== leader':
     'the sources are a set that begins with the leader, so adding it again changes nothing',
   "leader-transfers.ts /LeaderTransfers/forceIfStuck never: role !== 'leader'":

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { flushPromises } from '../../env/testing/fake-clock.ts'
 import { GROUP as group, makeFirstNodeLeader, startLivenessCluster, LivenessTestCluster } from './testing/world.ts'
+import { PEER, ScriptedPeerHarness } from './testing/one-peer.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
@@ -91,4 +92,22 @@ test('a closed node sends nothing, receives nothing and confirms nothing', async
   await world.runFor(2_000)
   assert.deepEqual(one!.takeEvents(), [])
   assert.equal(world.link(1, 2).frames, frames)
+})
+
+test('a new list of peers keeps the state of those that stay, and a removed peer is down until it is added again', () => {
+  const node = ScriptedPeerHarness.up()
+  const { liveness } = node
+  const claims = { after: 0, through: 1, entries: [{ version: 1, group, epoch: epoch(3) }] }
+  const state = () => [liveness.isUp(PEER.nodeId), liveness.claimsVersionOf(PEER.nodeId)]
+  node.tell({ claims })
+  node.takeEvents()
+  liveness.setPeers([PEER.nodeId])
+  assert.deepEqual([state(), node.takeEvents()], [[true, 'theirs 1'], []])
+  liveness.setPeers([])
+  node.tell({ claims })
+  assert.deepEqual([state(), node.takeEvents()], [[false, undefined], ['down lost']])
+  liveness.setPeers([PEER.nodeId])
+  liveness.transportUp(PEER)
+  node.tell()
+  assert.deepEqual([state(), node.takeEvents()], [[true, 'theirs 0'], ['up']])
 })
