@@ -153,3 +153,15 @@ test('no index entry survives its truncated batch, whenever the power fails duri
     }
   }
 })
+
+test('a store opens only once the deletion of indexes that may be stale is durable', async () => {
+  const world = new StoreTestMachine()
+  appendTestBatch(createTestLog(await world.openAtLevel({}, FeatureLevel.TIERS)), 10_000)
+  await world.pass(500)
+  world.host.kill()
+  world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/logs/a.1'
+  const opening = world.opening()
+  assert.equal(await world.settles(opening), false)
+  world.disk.release()
+  await world.do(opening)
+})

@@ -3,12 +3,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
+import { crc32c } from '../../base/crc32c.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { assignBatchOffsetsAndEpoch, summarizeBatches } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
+import { ByteWriter } from '../byte-io.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_STORE_OPTIONS } from '../testing/batches.ts'
-import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { decodeTxnIndexCheckpoint, encodeTxnIndexCheckpoint } from './txnindex-checkpoint.ts'
 
 const update = (base: number) => ({
   generation: 0,
@@ -114,4 +117,18 @@ test('the process exits before an install takes effect if the checkpoint cannot 
   world.disk.release()
   await world.pass(1000)
   assert.match(JSON.stringify(world.host.fatals), /an index file could not be deleted/)
+})
+
+test('a checkpoint with a wrong checksum, magic number or version is not used', () => {
+  const checkpoint = { at: position(1, 9), open: new Map([[7, asOffset(3)]]), files: [] }
+  const bytes = encodeTxnIndexCheckpoint(checkpoint)
+  const flipped = (at: number) => bytes.map((byte, index) => (index === at ? byte ^ 0x40 : byte))
+  const withRightChecksum = (changed: Uint8Array) => {
+    const out = new ByteWriter()
+    out.u32(crc32c(changed.subarray(0, -4)))
+    return Buffer.concat([changed.subarray(0, -4), out.view()])
+  }
+  assert.deepEqual(decodeTxnIndexCheckpoint(withRightChecksum(bytes)), checkpoint)
+  for (let at = 0; at < bytes.length; at++) assert.equal(decodeTxnIndexCheckpoint(flipped(at)), undefined)
+  for (const at of [0, 5]) assert.equal(decodeTxnIndexCheckpoint(withRightChecksum(flipped(at))), undefined)
 })

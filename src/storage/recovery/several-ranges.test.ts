@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { fillerBatch } from '../../records/filler.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { testBatch } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, StoreTestMachine } from '../testing/world.ts'
 
 /** A log of three segments. `rot` corrupts a segment's first batch on the disk, but not in the page cache. */
@@ -36,8 +37,9 @@ test('a verification ignores what retention removes meanwhile', async () => {
   assert.equal(await world.do(verifying), true)
 })
 
-for (const isCompacted of [false, true]) {
-  test(`a later range is repaired first, which ${isCompacted ? 'discards' : 'keeps'} the transaction index`, async () => {
+for (const copy of ['the same', 'a compacted', 'a larger'] as const) {
+  const isSame = copy === 'the same'
+  test(`a later range is repaired first from ${copy} batch, which ${isSame ? 'keeps' : 'discards'} the transaction index`, async () => {
     const { world, log, sent, bases, rot } = await storedLog()
     const later = bases[1]!
     for (const base of [later, 0]) {
@@ -48,10 +50,14 @@ for (const isCompacted of [false, true]) {
       log.damagedRanges.map(({ from }) => from),
       [0, later],
     )
-    const bytes = isCompacted ? fillerBatch(later, later, asLeaderEpoch(1)) : sent[later]!
+    const bytes = {
+      'the same': sent[later]!,
+      'a compacted': fillerBatch(later, later, asLeaderEpoch(1)),
+      'a larger': testBatch({ baseOffset: later, epoch: 1, payloadBytes: 2000 }),
+    }[copy]
     const { generation } = log.txnIndex
     assert.equal(await world.do(log.repair(bytes, summarizeBatches(bytes))), later + 1)
     assert.deepEqual(log.damagedRanges, [{ from: asOffset(0), to: 1 }])
-    assert.equal(log.txnIndex.generation > generation, isCompacted)
+    assert.equal(log.txnIndex.generation > generation, !isSame)
   })
 }

@@ -59,6 +59,27 @@ test('corruption that an outage has hidden remains damage', async () => {
   assert.deepEqual([log.damage, log.isUnreadable], [{ from: 1, to: 2 }, false])
 })
 
+test('a second read that overlaps a truncation proves nothing, and the next one does', async () => {
+  const { world, log, fail } = await storedLog()
+  const recover = fail('read')
+  await assert.rejects(world.read(log), UnreadableError)
+  recover()
+  appendTestBatch(log)
+  world.disk.holds = ({ operation }) => operation === 'read'
+  const rereading = log.reread()
+  await world.pass(10)
+  // Let the failed read be repeated, and stall the scan that follows it.
+  world.disk.begin(() => true)
+  await world.pass(10)
+  log.truncate(position(1, 3))
+  world.disk.release()
+  await world.do(rereading)
+  assert.deepEqual(log.damage, { from: 0, to: 3 })
+  await world.do(log.settled())
+  await world.do(log.reread())
+  assert.equal(log.damage, undefined)
+})
+
 test('a repair counts once its file has been read back', async () => {
   const { world, log, sent, fail, repair } = await storedLog()
   const recover = fail('read')

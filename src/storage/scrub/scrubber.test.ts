@@ -5,8 +5,14 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
-import { writeFileAtomically } from '../files.ts'
+import { IDENTITY_FILE } from '../directory/identity.ts'
+import { readFileIfExists, writeFileAtomically } from '../files.ts'
+import { encodeTxnIndexCheckpoint } from '../indexes/txnindex-checkpoint.ts'
+import { CHECKPOINT_FILE, CHECKPOINT_HEADER_BYTES } from '../journal/checkpoint.ts'
+import { SNAPSHOT_HEADER_BYTES } from '../log/snapshots.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 import type { ScrubSettings } from './scrub-schedule.ts'
 import { decodeScrubState, encodeScrubState } from './scrub-state.ts'
@@ -16,15 +22,12 @@ const SEGMENT = '/data/logs/a.1/00000000000000000000'
 const BATCH_BYTES = 1061
 
 /** A log of three segments, and its scrubber. */
-async function scrubbed(given: Partial<ScrubSettings> = {}) {
+async function scrubbed(given: Partial<ScrubSettings> = {}, takeSnapshot = () => {}) {
   const world = new StoreTestMachine()
   const settings = () => ({ intervalMs: undefined, bytesPerSecondMax: 1e8, ...given })
   const open = async () => {
     const store = await world.openAtLevel()
-    return {
-      store,
-      scrubber: new Scrubber({ env: world.env, target: store.scrubTarget, settings, takeSnapshot: () => {} }),
-    }
+    return { store, scrubber: new Scrubber({ env: world.env, target: store.scrubTarget, settings, takeSnapshot }) }
   }
   const { store, scrubber } = await open()
   const log = createTestLog(store)
@@ -83,6 +86,90 @@ test('damaged indexes and journal headers are written again', async () => {
     rot(path, at)
     assert.deepEqual([await pass(), await pass()], [[path], []])
   }
+})
+
+test('a damaged checkpoint or identity file is written again', async () => {
+  const { world, scrubber, pass } = await scrubbed()
+  const damages: [name: string, damage: (bytes: Buffer) => void][] = [
+    [CHECKPOINT_FILE, (bytes) => bytes.fill(0, 0, 4)], // the magic number
+    [CHECKPOINT_FILE, (bytes) => bytes.fill(0, 4, 6)], // the version
+    [CHECKPOINT_FILE, (bytes) => bytes.fill(1, 4, 6)],
+    [CHECKPOINT_FILE, (bytes) => bytes.fill(7, CHECKPOINT_HEADER_BYTES)],
+    [IDENTITY_FILE, (bytes) => bytes.write('"version":9', bytes.indexOf('"version":'))],
+  ]
+  for (const [name, damage] of damages) {
+    const bytes = Buffer.from((await world.do(readFileIfExists(world.env.disk, `/data/${name}`)))!)
+    damage(bytes)
+    await world.do(writeFileAtomically(world.env.disk, '/data', name, bytes))
+    assert.deepEqual([await pass(), scrubber.unrepairedFiles], [[`/data/${name}`], []])
+  }
+})
+
+test('a pass does not read the journal, so it waits for a new checkpoint', async () => {
+  const { world, scrubber, finish } = await scrubbed()
+  world.disk.holds = ({ operation, path }) => operation === 'rename' && path === `/data/${CHECKPOINT_FILE}`
+  await world.do(scrubber.request())
+  await world.pass(3_000)
+  assert.equal(scrubber.report!.last, null)
+  world.disk.release()
+  assert.deepEqual(await finish(), [])
+})
+
+test('a journal header counts as written again only once it is synced', async () => {
+  const { world, store } = await scrubbed()
+  const { journal, rewriteJournalHeader } = store.scrubTarget
+  world.disk.holds = ({ operation }) => operation === 'sync'
+  const rewritten = rewriteJournalHeader(journal.active!)
+  assert.equal(await world.settles(rewritten), false)
+  world.disk.release()
+  await world.do(rewritten)
+})
+
+test('the process exits if a journal header or a checkpoint cannot be written again', async () => {
+  for (const [path, message] of [
+    [/journal\//, /^the journal could not be written/],
+    [/checkpoint/, /^storage failed/],
+  ] as const) {
+    const { world, store, scrubber, rot } = await scrubbed()
+    rot(`/data/journal/${store.scrubTarget.journal.active!.name}`, 20)
+    world.host.faults.add({ operation: 'write', path, code: 'EIO' })
+    void scrubber.request()
+    await world.pass(3_000)
+    assert.match(world.host.fatals.join(), message)
+  }
+})
+
+test('a damaged snapshot is deleted only once a later one is intact and settled', async () => {
+  let requests = 0
+  const { world, store, scrubber, log, pass, rot } = await scrubbed({}, () => void requests++)
+  const save = (offset: number) => world.do(log.snapshots.save(position(1, offset), Uint8Array.of(offset)))
+  await save(2)
+  await save(4)
+  log.snapshots.settled(position(1, 4))
+  const { logs, snapshotsOf } = store.scrubTarget
+  const path = snapshotsOf([...logs.values()][0]!)!.pathOf(position(1, 4))
+  const exists = async () => (await world.bytesOf(path)) !== undefined
+  rot(path, SNAPSHOT_HEADER_BYTES)
+  assert.deepEqual([await pass(), await exists(), requests > 0], [[path], true, true])
+  requests = 0
+  await save(6)
+  assert.deepEqual([await pass(), await exists(), requests], [[path], true, 0])
+  log.snapshots.settled(position(1, 6))
+  assert.deepEqual([await pass(), await exists(), scrubber.unrepairedFiles], [[path], false, []])
+})
+
+test('a transaction index is discarded only if one of its files fails its checksum', async () => {
+  const { world, store, log, pass, rot } = await scrubbed()
+  await world.do(store.raiseLevel(FeatureLevel.TRANSACTIONS))
+  const [base, bytes] = [asOffset(0), Uint8Array.of(1, 2, 3)]
+  const offsets = { base, lastMarker: base, firstOffsetMin: base, lastStableOffset: base }
+  const files = [{ ...offsets, length: bytes.length, crc: crc32c(bytes) }]
+  const checkpoint = encodeTxnIndexCheckpoint({ at: log.end, open: new Map(), files })
+  const { generation } = log.txnIndex
+  await world.do(log.txnIndex.save({ generation, changed: [{ base, bytes }], kept: [base], checkpoint }))
+  assert.deepEqual([await pass(), log.txnIndex.generation], [[], generation])
+  rot(`${SEGMENT}.txnindex`, 1)
+  assert.deepEqual([await pass(), log.txnIndex.generation], [[`${SEGMENT}.txnindex`], generation + 1])
 })
 
 test('a damaged transaction index is discarded once its log is repaired, within the same pass', async () => {
