@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { LEADER_EPOCH_FIELD_POS } from '../../records/batch-header.ts'
+import { findWrongEpoch } from '../segments/read-batches.ts'
 import { ReadAheadCache } from './read-ahead.ts'
 import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
@@ -79,6 +80,20 @@ test('a wrong leader epoch in read-ahead data is reported as damage', async () =
   await world.pass(100)
   await assert.rejects(read(3), { code: 'corrupt' })
   assert.deepEqual(log.damage, { from: 3, to: 4 })
+})
+
+test('a batch that claims the neighbouring leader epoch is noticed at either end of a run', async () => {
+  const log = createTestLog(await new StoreTestMachine().open())
+  for (let i = 0; i < 2; i++) appendTestBatch(log)
+  log.startEpoch(asLeaderEpoch(2))
+  for (let i = 0; i < 2; i++) appendTestBatch(log)
+  const hint = { segment: asOffset(0), offset: asOffset(0), position: 0 }
+  const read = { chunks: [], bytes: 0, next: asOffset(4) }
+  const wrongIn = (epoch: number, first: number, last: number) => {
+    const run = { epoch: asLeaderEpoch(epoch), first: asOffset(first), last: asOffset(last) }
+    return findWrongEpoch({ read, hint, epochs: [run] }, log.epochs)
+  }
+  assert.deepEqual([wrongIn(1, 0, 1), wrongIn(1, 0, 2), wrongIn(2, 1, 3)], [undefined, 2, 1])
 })
 
 test('small reads trigger no read-ahead', async () => {

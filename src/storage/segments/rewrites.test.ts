@@ -9,6 +9,7 @@ import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import { StoreError, type SegmentRewriter, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { watchSegment } from './segment-watch.ts'
 
 const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 const ONE_BATCH_SEGMENTS = { ...SMALL_LOG_CONFIG, segmentBytes: 100 }
@@ -287,4 +288,37 @@ test('a full disk or closing the store aborts a rewrite, and leaves the segments
   )
   world.host.kill()
   assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(sent))
+})
+
+test('a scan of a segment outlasts appends and other rewrites, but no truncation whose offsets are filled again', async () => {
+  const world = new StoreTestMachine()
+  const store = await world.open(UNCACHED)
+  createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 3 * LARGE })
+  const log = [...store.scrubTarget.logs.values()][0]!
+  const append = async (bytes: number) => {
+    appendTestBatch(log, bytes)
+    await world.do(store.flush())
+    await world.pass(500)
+  }
+  const watch = () => watchSegment(log, log.state.segments[0]!)
+  await append(LARGE)
+  const active = watch()
+  await append(LARGE)
+  assert.equal(active(), true)
+  const beforeCut = watch()
+  log.truncate(position(1, 1))
+  await append(LARGE)
+  assert.equal(beforeCut(), false)
+  log.truncate(position(1, 1))
+  const duringCut = watch()
+  await append(LARGE - 1)
+  assert.equal(duringCut(), false)
+  await append(LARGE)
+  assert.deepEqual(bases(log), [0, 2])
+  const closed = watch()
+  log.restartReads()
+  assert.equal(closed(), true)
+  log.truncate(position(1, 1))
+  await append(LARGE)
+  assert.equal(closed(), false)
 })
