@@ -54,4 +54,6 @@ test('progress is written after a delay or on close, and is void once the log is
   log.truncate(position(1, 3))
   await world.do(log.settled())
   assert.equal(await world.do(open().load(state)), undefined)
+  await world.do(checkpoints.save(state, progress(4)))
+  assert.equal(await world.do(checkpoints.load(state)), undefined)
 })
