@@ -108,7 +108,7 @@ test("a learner's start lies within the range that it was asked to verify, whate
 })
 
 for (const side of ['leader', 'follower', 'reassignment'] as const) {
-  test(`a copy that waits for the ${side} rate resumes by itself, and keeps to that rate`, async () => {
+  test(`a copy that waits for the ${side} rate resumes automatically, and stays within that rate`, async () => {
     const time = new FakeClock()
     const throttle = newThrottle(time)
     throttle.config = { ...throttle.config, rate: () => 100_000 }
