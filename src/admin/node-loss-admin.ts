@@ -116,7 +116,7 @@ class NodeLossAdmin implements NodeDataLossAdmin {
     const ids = new Map([...leaderless].map(([id, one]) => [nameOf(one), id]))
     const wanted = new Set(partitions.map((one) => ids.get(nameOf(one))))
     const asked = new Map([...leaderless].filter(([id]) => wanted.has(id)))
-    const verdicts = await losses.accept(votersOf(asked))
+    const verdicts = await losses.accept(votersOf(asked), { isOwnOnly: cause === 'rollback' })
     const done: (PartitionName & { readonly epoch: number })[] = []
     const refused: (PartitionName & { readonly why: string })[] = []
     for (const { topic, partition } of partitions) {

@@ -124,6 +124,16 @@ test('exactly a majority can vote afterwards', async () => {
   assert.deepEqual([...nodes.suspects], [4, 5])
 })
 
+test('R16: a node accepts its own loss only if its fenced query finds the other replica intact', async () => {
+  const nodes = new Nodes()
+  const acceptOwn = async (other: NodeId): Promise<string | undefined> => {
+    const groups = new Map([[GROUP, [other, IDS[1]!]]])
+    return (await nodes.acceptances.get(IDS[1]!)!.accept(groups, { isOwnOnly: true })).get(GROUP)?.kind
+  }
+  assert.deepEqual([await acceptOwn(IDS[2]!), [...nodes.suspects]], ['unsure', [2, 3, 4, 5]])
+  assert.deepEqual([await acceptOwn(IDS[0]!), [...nodes.suspects]], ['lost', [3, 4, 5]])
+})
+
 test('concurrent acceptances never clear more than a majority, however their messages interleave', async () => {
   let refused = 0
   const seeds = process.env['EXHAUSTIVE_TESTS'] === undefined ? 100 : 500

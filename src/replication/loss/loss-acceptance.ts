@@ -174,9 +174,12 @@ export class LossAcceptance {
 
   /**
    * Accepts the data loss in each group that cannot elect a leader because of it. Resolves once the chosen replicas have durably
-   * recorded that they may vote again.
+   * recorded that they may vote again. With `isOwnOnly`, it leaves a group alone if another node has lost data too (law R16.7).
    */
-  async accept(groups: GroupsToCheckForDataLoss): Promise<ReadonlyMap<LogId, LossAcceptanceOutcome>> {
+  async accept(
+    groups: GroupsToCheckForDataLoss,
+    { isOwnOnly = false } = {},
+  ): Promise<ReadonlyMap<LogId, LossAcceptanceOutcome>> {
     const known = [...(await this.#ask(groups)).values()].map((answer) => answer?.number ?? 0)
     const number = Math.floor(Math.max(...known)) + 1 + this.#options.random.float()
     const answers = await this.#ask(groups, number)
@@ -186,9 +189,14 @@ export class LossAcceptance {
     const verdicts = new Map<LogId, LossAcceptanceOutcome>()
     const orders = new Map<NodeId, Clearance[]>()
     for (const [id, states] of lossSurveyOf(groups, answers).groups) {
-      const { verdict, reconfigure } = lossJudgementOf(groups, id, states)
+      const { verdict, reconfigure, replicas } = lossJudgementOf(groups, id, states)
       verdicts.set(id, verdict)
       if (verdict.kind !== 'lost') continue
+      const others = [...replicas].filter(([node]) => node !== this.#options.nodeId)
+      if (isOwnOnly && others.some(([, state]) => state?.suspect === true || state?.torso === true)) {
+        verdicts.set(id, { kind: 'unsure' })
+        continue
+      }
       for (const node of verdict.clear) {
         const order = orders.get(node) ?? []
         order.push(node === reconfigure?.node ? [id, verdict.term, reconfigure.voters] : [id, verdict.term])
