@@ -149,7 +149,9 @@ export class ReplicaRepairer {
 
   /** Whether a damaged replica does this all the same, because its repair is stuck (law R5). */
   toleratesDamage(group: RaftGroup, activity: DamagedActivity): boolean {
-    return this.#damaged.get(group)?.allows(activity) === true
+    const isAllowed = this.#damaged.get(group)?.allows(activity) === true
+    if (isAllowed && activity === 'acknowledging') this.#damaged.get(group)!.hasAcknowledged = true
+    return isAllowed
   }
 
   /** The state of a damaged replica's repair. */
@@ -323,16 +325,19 @@ export class ReplicaRepairer {
 
   /** Discards the replica's log if the leader, which has just sent `answer`, permits it. Returns whether the log was discarded. */
   async #discard(group: RaftGroup, repair: ReplicaRepair, answer: FetchRangeResponse): Promise<boolean> {
-    const { calls, buildOf, env } = this.#options
+    const { calls, buildOf, env, mayHaveDiverged } = this.#options
     const { id, raft, stored } = group
     const { term, leader } = raft
+    const intactTo = stored.damage!.from
     // New damage or a read error may end the acknowledgements during the request, too late for the leader's check.
-    const wasAcknowledging = repair.allows('acknowledging')
+    repair.hasAcknowledged = repair.allows('acknowledging')
     let permit: DiscardAnswer = answer.spared ? 'granted' : 'refused'
     if (DISCARD_PERMIT_RPC.isSupportedBy(buildOf(leader!))) {
       permit = (await DISCARD_PERMIT_RPC.tryCall(calls, leader!, { log: id, term }, CALL_MS_MAX)) ?? 'refused'
     }
     if (!this.#isUnderRepair(group) || raft.term !== term || stored.damage === undefined) return false
+    // A longer intact prefix has been acknowledged meanwhile. After a divergence, this log may be the last of its branch (law R16).
+    if (stored.damage.from > intactTo || mayHaveDiverged?.(leader!) === true) return false
     if (repair.asked(permit)) {
       const what =
         'a corrupt offset range cannot be repaired in place, because compaction has removed tombstones from it: the replica ' +
@@ -342,7 +347,7 @@ export class ReplicaRepairer {
     if (permit !== 'granted') return false
     // Records may have been committed with this replica's acknowledgement since the leader checked that the others hold the commit
     // position. So stop acknowledging, and have the leader check again in the next attempt.
-    if (wasAcknowledging || repair.allows('acknowledging')) {
+    if (repair.hasAcknowledged || repair.allows('acknowledging')) {
       this.#setWithholdsAcks(group, repair, true)
       return false
     }

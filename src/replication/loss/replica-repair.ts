@@ -30,6 +30,8 @@ export class ReplicaRepair {
   #failedBelow = 0
   /** Set while the replica is about to discard its log, so that no new commit relies on its copy. */
   withholdsAcks = false
+  /** Whether the replica may have acknowledged beyond its damage since it last asked for a permit. */
+  hasAcknowledged = false
 
   constructor(group: Pick<RaftGroup, 'raft' | 'stored'>) {
     this.#group = group

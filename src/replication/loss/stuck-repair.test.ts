@@ -119,6 +119,8 @@ test('R5: a log is discarded only with a permit, whatever the range response say
 const VOIDS: Readonly<Record<string, (ward: Ward) => void>> = {
   'the term has ended': reelectLeader,
   'the replica was removed': (ward) => (ward.present = undefined),
+  'the leader has turned out to have diverged': (ward) => (ward.mayHaveDiverged = true),
+  'the intact prefix has grown': (ward) => ward.group.log.damaged(5, 6),
 }
 for (const [what, happens] of Object.entries(VOIDS)) {
   test(`R5: a permit discards nothing if ${what} before it arrives`, async () => {
@@ -196,6 +198,28 @@ test('R5: a permit is not the last one if the replica began to acknowledge durin
   }
   await ward.retry()
   assert.deepEqual([permitsAsked(ward), ward.group.raft.suspect], [1, false])
+})
+
+test('R5: a permit is not the last one if acknowledgements began and ended during the request', async () => {
+  const ward = sick()
+  await ward.heal()
+  await ward.retry(WIDER_SEARCH)
+  ward.tombstonesRemovedBelow = 3
+  let highest = 0
+  ward.permit = async () => {
+    const batches = [buildSingleRecordBatch(2, 6), buildSingleRecordBatch(2, 7)]
+    ward.group.append({ prev: at(2, 6), starts: [], commit: at(2, 6) }, batches)
+    ward.group.sync()
+    const { message } = ward.group.takeSent().at(-1)!
+    if (message.kind === 'ack') highest = message.durable.offset
+    ward.group.log.damaged(2, 7)
+    return 'granted'
+  }
+  await ward.retry()
+  assert.deepEqual([highest, ward.group.raft.suspect], [8, false])
+  ward.permit = answers('granted')
+  await ward.retry()
+  assert.ok(ward.group.raft.suspect)
 })
 
 test('R5: the second request for a permit waits for the last acknowledgements, even after progress', async () => {
