@@ -26,9 +26,14 @@ test('the Helm chart has the same version, and installs the image of that versio
 })
 
 test('the installation instructions name the files and images of this version', () => {
-  for (const name of ['README.md', 'docs/getting-started/install.md']) {
+  for (const name of ['README.md', 'docs/getting-started/install.md', 'docs/getting-started/compose.md']) {
     const page = readFileSync(new URL(`../${name}`, import.meta.url), 'utf8')
     const named = page.match(/(?<=chronik(?:-chart|-dev)?[-_:])\d+\.\d+\.\d+(?:-rc\.\d+)?/g)
     assert.deepEqual([...new Set(named)], [VERSION], name)
   }
+})
+
+test('the security policy names this version as the one that gets fixes', () => {
+  const policy = readFileSync(new URL('../SECURITY.md', import.meta.url), 'utf8')
+  assert.equal(/newest version, (\d+\.\d+)/.exec(policy)?.[1], VERSION.split('.').slice(0, 2).join('.'))
 })
