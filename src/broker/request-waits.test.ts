@@ -152,7 +152,8 @@ test("a batch with a deleted topic's id keeps its place in the successor, if its
 
 test("a client without ACLs can't evict a rejected batch with unknown topic ids", async (t) => {
   let isAllowed = true
-  const { rig, client, write } = await start(t, { authorizer: { allows: () => isAllowed, allowsAny: () => isAllowed } })
+  const allowsAny = t.mock.fn(() => isAllowed)
+  const { rig, client, write } = await start(t, { authorizer: { allows: () => isAllowed, allowsAny } })
   const batchAt = (baseSequence: number) =>
     batchOf(['v'], { producer: { producerId: 7, producerEpoch: 0, baseSequence } })
   assert.deepEqual(await write({ late: batchAt(5) }), ['UNKNOWN_TOPIC_OR_PARTITION'])
@@ -163,6 +164,7 @@ test("a client without ACLs can't evict a rejected batch with unknown topic ids"
   const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }
   const { responses } = await client.send(APIS.Produce, 13, request)
   assert.equal(errorName(responses[0]!.partitionResponses.at(-1)!.errorCode), 'UNKNOWN_TOPIC_ID')
+  assert.equal(allowsAny.mock.callCount(), 1, "each call scans all of the sender's ACLs")
   isAllowed = true
   await rig.createTopic('late')
   assert.deepEqual(await write({ late: batchAt(6) }), ['NOT_LEADER_OR_FOLLOWER'])

@@ -108,6 +108,7 @@ export class ProduceOperation {
     const { services, holds } = this.#shared
     this.#prepared = prepared
     this.#wideTimestampsAllowed = activeFeatureLevelOf(services.controller.image) >= FeatureLevel.WIDE_TIMESTAMPS
+    let mayWrite: ReturnType<typeof writeCheckOf> | undefined
     for (let i = 0; i < this.batches.length; i++) {
       const batch = this.batches[i]!
       const { target } = batch
@@ -117,7 +118,8 @@ export class ProduceOperation {
       const { records } = batch
       batch.records = null
       if (typeof target === 'number' && NOT_OPEN_ERRORS.has(target) && !batch.isRestore) {
-        services.partitions.onRejectedBeforeOpen(batch, records, writeCheckOf(services.authorizer, this.context))
+        mayWrite ??= writeCheckOf(services.authorizer, this.context)
+        services.partitions.onRejectedBeforeOpen(batch, records, mayWrite)
       }
       if (typeof target === 'number') this.#reject(batch, target)
       else if (batch.isRestore) this.#restore(i, target, records)
@@ -276,9 +278,11 @@ export class ProduceOperation {
 function writeCheckOf(authorizer: Authorizer, { principal, clientHost, listener }: Requester) {
   const requester = { principal, clientHost, listener }
   const quiet = withoutDenialLogging(authorizer)
+  // `allowsAny` scans all of the sender's ACLs, and a request can have thousands of batches.
+  let mayWriteAny: boolean | undefined
   return (topic: string | undefined): boolean =>
     topic === undefined
-      ? quiet.allowsAny(requester, AclOperation.write, AclResource.topic)
+      ? (mayWriteAny ??= quiet.allowsAny(requester, AclOperation.write, AclResource.topic))
       : quiet.allows(requester, AclOperation.write, AclResource.topic, topic)
 }
 
