@@ -1,5 +1,5 @@
-// A share group that has moved to a link's destination before the promotion, with today's link and that of 0.5.0. Its state in the source
-// has only a failure history, which must neither hold up the promotion nor replace the group's progress (decision 0178).
+// A share group that has moved to a link's destination before the promotion, with today's link and that of 0.5.0. Its state in the source,
+// such as a failure history alone, must neither hold up the promotion nor replace the group's progress (decision 0178).
 
 import assert from 'node:assert/strict'
 import path from 'node:path'
@@ -22,8 +22,8 @@ async function released(): Promise<typeof TODAY> {
   return Object.assign({}, ...(await Promise.all(urls.map((url) => import(url))))) as typeof TODAY
 }
 
-/** The group has finished offset 0 in the source, and its member in the destination holds `values`. */
-async function moveGroup(values: string[]) {
+/** The group has finished the last of `earlier` in the source. Its member in the destination holds the others, and `values`. */
+async function moveGroup(values: string[], earlier = ['first']) {
   const config = { 'share.coordinator.state.topic.num.partitions': '1' }
   const pair = await LinkedClusters.start({ config }, { config })
   const join = async (client: Cluster, count: number) => {
@@ -34,13 +34,13 @@ async function moveGroup(values: string[]) {
     return { member, records }
   }
   await pair.source.create('q')
-  await pair.settle(writeBatch(pair.from, PLACE, ['first']))
+  await pair.settle(writeBatch(pair.from, PLACE, earlier))
   await pair.settle(resetShareOffsets(pair.from, 'g', [{ ...PLACE, offset: 0 }]))
-  const { member, records } = await join(pair.from, 1)
-  await pair.settle(member.acknowledge(records[0]!, 'accept').then(() => member.close()))
+  const { member, records } = await join(pair.from, earlier.length)
+  await pair.settle(member.acknowledge(records.at(-1)!, 'accept').then(() => member.close()))
   for (const value of values) await pair.settle(writeBatch(pair.from, PLACE, [value]))
   await pair.linkFor(15_000)
-  return { pair, ...(await join(pair.to, values.length)) }
+  return { pair, ...(await join(pair.to, earlier.length - 1 + values.length)) }
 }
 
 function promoteWith(build: typeof TODAY, pair: LinkedClusters) {
@@ -65,5 +65,14 @@ for (const [name, load, skip] of [
     await pair.settle(member.acknowledge(records[1]!, 'accept').then(() => member.close()))
     await promoteWith(await load(), pair)
     assert.partialDeepStrictEqual(await pair.settle(findShareOffsets(pair.to, 'g')), [{ startOffset: 1, lag: 1 }])
+  })
+
+  test(`${name} promotion keeps it also if the group had finished records out of order`, { skip }, async () => {
+    const { pair, member, records } = await moveGroup(['finished here'], ['unfinished', 'finished there'])
+    const finished = records.find(({ offset }) => offset === 2)!
+    await pair.settle(member.acknowledge(finished, 'accept').then(() => member.close()))
+    const { skippedGroups } = await promoteWith(await load(), pair)
+    assert.partialDeepStrictEqual(await pair.settle(findShareOffsets(pair.to, 'g')), [{ startOffset: 0, lag: 1 }])
+    assert.match(skippedGroups.get('g')!, /has read further/)
   })
 }

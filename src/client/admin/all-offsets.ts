@@ -188,7 +188,8 @@ async function committedBy(
   })
 }
 
-async function startOffsetsOf(
+/** The connection is to the share groups' coordinator. */
+export async function startOffsetsOf(
   connection: BrokerConnection,
   groupIds: readonly string[],
   options: OffsetsOptions,

@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
-import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
+import { type GroupCommittedOffsets, startOffsetsOf } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { ConnectionPoolKey } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
@@ -54,6 +54,9 @@ interface CopiedOffset {
 
 const isSameState = (a: CopiedShareState, b = NO_COPIED_STATE): boolean =>
   a.endOffset === b.endOffset && Buffer.compare(a.data, b.data) === 0
+
+/** `ahead`: the group may have progress in the destination that the source lacks. `stale`: it has none, but another state. */
+type HistoryDifference = 'ahead' | 'stale'
 
 interface GroupCopy {
   /** Set once a write has ended. Until then, the group does not count as copied. */
@@ -193,17 +196,21 @@ export class OffsetCopier {
       if (!isSameState(shareState, written?.shareState)) return true
       return written?.offset !== offset || written.metadata !== metadata || atMs - written.atMs > REWRITE_MS
     })
+    let differing = new Map<CopiedOffset, HistoryDifference>()
     try {
       if (of.isShareGroup && due.length > 0) {
         const current = await this.#startOffsets(of.group, group, timeoutMs)
+        const inStep = due.filter(({ copy, offset }) => current.get(clientPartitionKey(copy)) === offset)
+        differing = await this.#compareHistories(of.group, group, inStep, timeoutMs)
         due = due.filter((one) => {
           const here = current.get(clientPartitionKey(one.copy)) ?? -1
-          const isAhead = here > one.offset && here !== group.written.get(one.copy)?.offset
+          const isAhead =
+            differing.get(one) === 'ahead' || (here > one.offset && here !== group.written.get(one.copy)?.offset)
           if (isAhead) errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
           const written = group.written.get(one.copy)?.shareState
-          // A failure history alone came with the offset. Writing it again would erase what a moved group has finished above that.
+          // A failure history alone is no progress. Writing it again would erase what a moved group has finished above the offset.
           const hasState = written ? isSameState(one.shareState, written) : one.shareState.endOffset === 0
-          const isCurrent = here === one.offset && hasState
+          const isCurrent = here === one.offset && hasState && !differing.has(one)
           if (isCurrent) group.written.set(one.copy, { ...one, atMs })
           return !isAhead && !isCurrent
         })
@@ -217,7 +224,11 @@ export class OffsetCopier {
         }
       }
       const hasMembers = errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
-      group.isBehind = hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due, timeoutMs)))
+      group.isBehind =
+        hasMembers &&
+        (of.isShareGroup
+          ? due.some((one) => !differing.has(one))
+          : await this.#isBehind(of.group, group, due, timeoutMs))
     } catch (error) {
       if (!isExpectedLinkError(error)) throw error
       if (error instanceof KafkaError && !error.retriable) errors.add(error.code)
@@ -254,6 +265,39 @@ export class OffsetCopier {
       if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return new Map()
       throw error
     }
+  }
+
+  /**
+   * `offsets` are those that the destination has. Checks the failure histories that this process has not written, because the source's
+   * group may have been reset and have run again while no link ran.
+   */
+  async #compareHistories(
+    groupId: string,
+    { coordinator, written }: GroupCopy,
+    offsets: readonly CopiedOffset[],
+    timeoutMs: number,
+  ): Promise<Map<CopiedOffset, HistoryDifference>> {
+    const differing = new Map<CopiedOffset, HistoryDifference>()
+    const unknown = offsets.filter(
+      ({ copy, shareState }) => !written.has(copy) && shareState.endOffset === 0 && shareState.data.length > 0,
+    )
+    if (unknown.length === 0) return differing
+    const [found] = await coordinator.call({ timeoutMs }, (to) =>
+      startOffsetsOf(to, [groupId], { withShareState: true }),
+    )
+    const states = new Map(
+      found?.topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map((one) => [clientPartitionKey({ topic, partition: one.partition }), one] as const),
+      ),
+    )
+    for (const one of unknown) {
+      const here = states.get(clientPartitionKey(one.copy))
+      if (here?.shareState === undefined || isSameState(one.shareState, here.shareState)) continue
+      // No leader has loaded a state with the epoch -1, so a link has written all of it.
+      const mayHaveMoved = here.offset > one.offset || (here.shareState.endOffset > 0 && here.leaderEpoch >= 0)
+      differing.set(one, mayHaveMoved ? 'ahead' : 'stale')
+    }
+    return differing
   }
 
   /** Returns an error code for each offset. */

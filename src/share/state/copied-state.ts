@@ -8,6 +8,7 @@ import { bytes, field, int64 } from '../../protocol/schema.ts'
 import { type CopiedShareState, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
 import { PackedBatches } from './packed-batches.ts'
 import { DeliveryState, NO_DELIVERY_TOTALS, totalsBelow } from './share-state.ts'
+import type { ShareStateReport } from './state-commands.ts'
 import type { ShareSnapshot } from './state-records.ts'
 
 type CopiedPart = Pick<ShareSnapshot, 'stateBatches' | 'totals'>
@@ -53,6 +54,16 @@ export function importShareState({ data, endOffset }: CopiedShareState, startOff
     if (error instanceof ProtocolError) return undefined
     throw error
   }
+}
+
+/**
+ * Whether the group has ended more records here than in the copy, at the same start offset. A state that no leader has loaded is an
+ * earlier copy. A copy without progress never counts as behind, because a link writes that only after a reset in its source.
+ */
+export function isAheadOfCopy(here: ShareStateReport, startOffset: number, copy: CopiedShareState): boolean {
+  if (here.startOffset !== startOffset || here.leaderEpoch < 0 || copy.endOffset === 0) return false
+  const copied = importShareState(copy, startOffset)
+  return copied !== undefined && here.deliveryCompleteCount + here.archivingCount > copied.stateBatches.doneCount
 }
 
 /** Whether a leader could have written the batches, so that the next one can hold them and count further deliveries. */

@@ -212,3 +212,40 @@ test('a share group that has moved with all its progress does not hold up a prom
   await destination.settle(member.close())
   assert.equal(await statesOf(destination, 'q', 1), 'completed, 0 failed')
 })
+
+test('a link copies the failures of a rerun that began and ended while it was stopped', async () => {
+  const pair = await LinkedClusters.start({ config }, { config })
+  const [source, destination] = [new App(pair.source, 'old-app'), new App(pair.destination, 'new-app')]
+  await run(source, 'q', ['good'])
+  await pair.linkFor(15_000)
+  assert.equal(await statesOf(destination, 'q', 1), 'completed, 0 failed')
+  await reset(source, 'q', 0)
+  const worker = source.worker('q', () => Promise.reject(new UnrecoverableError('bad')), { deadLetterTopic: null })
+  await source.until(/^dead/)
+  await source.settle(worker.close())
+  await pair.settle(promote(pair.process()))
+  assert.equal(await statesOf(destination, 'q', 1), 'unknown, 0 failed')
+})
+
+test('a link replaces the state of a group that has got further in the source at the same start offset', async () => {
+  const pair = await LinkedClusters.start({ config }, { config })
+  const [source, destination] = [new App(pair.source, 'old-app'), new App(pair.destination, 'new-app')]
+  const work = async (...jobs: string[]) => {
+    await source.add('q', ...jobs)
+    const worker = source.worker('q', ({ data }) => (data === 'bad' ? Promise.reject(new Error('bad')) : undefined), {
+      attempts: 2,
+      backoff: { type: 'fixed', delay: 3_600_000 },
+    })
+    await source.until(/^(completed|retried)/, jobs.length)
+    await source.settle(worker.close())
+    await pair.linkFor(15_000)
+  }
+  await work('bad', 'good')
+  // This loads the share partition in the destination, as a worker would.
+  assert.equal(await statesOf(destination, 'q', 2), 'delayed completed, 0 failed')
+  await work('good')
+  assert.equal(await statesOf(destination, 'q', 3), 'delayed completed completed, 0 failed')
+  // A new link can't tell this reset from a group that has moved.
+  await reset(source, 'q', 0)
+  assert.match((await pair.settle(promote(pair.process()))).skippedGroups.get('q')!, /has read further/)
+})

@@ -8,6 +8,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { commitLinkedOffsets } from '../../../protocol/messages/link.ts'
 import { shareGroupIdProblem } from '../../../protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
+import { isAheadOfCopy } from '../../../share/state/copied-state.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 import { BrokerHandler } from '../broker-handler.ts'
@@ -39,7 +40,9 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
     // Catch up on metadata first, or a link process that has been fenced could overwrite the offsets of its replacement.
     if (!(await this.#catchUp())) return this.failed(request, ErrorCode.REQUEST_TIMED_OUT)
     const errors = new Map<Asked, number>(offsets.map((one) => [one, this.#check(context, one)]))
-    const valid = offsets.filter((one) => errors.get(one) === ErrorCode.NONE)
+    const passed = (): Asked[] => offsets.filter((one) => errors.get(one) === ErrorCode.NONE)
+    if (isShareGroup) for (const [one, code] of await this.#checkProgress(groupId, passed())) errors.set(one, code)
+    const valid = passed()
     if (valid.length > 0) {
       const outcomes = await (isShareGroup
         ? this.#setStartOffsets(groupId, valid)
@@ -62,6 +65,21 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
     const link = controller.image.links.get(topicId)
     if (link?.generation !== generation || link.phase !== LinkPhase.linked) return ErrorCode.FENCED_STATE_EPOCH
     return offset < 0 || topic.partitions[partition] === undefined ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE
+  }
+
+  /** Protects what a moved share group has finished above its start offset. The link can't, because only brokers read that state. */
+  async #checkProgress(groupId: string, offsets: readonly Asked[]): Promise<[Asked, ErrorCode][]> {
+    const withProgress = offsets.filter(({ shareState }) => shareState.endOffset > 0)
+    if (withProgress.length === 0) return []
+    const places = withProgress.map(({ topicId, partition }) => ({ topicId, partition }))
+    const { errorCode, states } = await this.services.share.state.list(groupId, places)
+    if (errorCode !== ErrorCode.NONE) return withProgress.map((one) => [one, errorCode])
+    const stored = new Map(states.map((one) => [`${one.topicId}-${one.partition}`, one]))
+    return withProgress.map((one) => {
+      const here = stored.get(`${one.topicId}-${one.partition}`)
+      const isAhead = here !== undefined && isAheadOfCopy(here, one.offset, one.shareState)
+      return [one, isAhead ? ErrorCode.OFFSET_OUT_OF_RANGE : ErrorCode.NONE]
+    })
   }
 
   async #commit({ clientHost }: RequestContext, groupId: string, offsets: readonly Asked[]): Promise<number[]> {
