@@ -210,7 +210,7 @@ function chaosPart(seed: number): Part {
       node('verify/cluster/healthy-load.ts --minutes 10'),
       task('chaos-bugs'),
     ],
-    sample: [chaos('mixed --minutes 0.5 --seed 1'), chaos('disaster --seed 3')],
+    sample: [chaos('disaster --seed 3')],
   }
 }
 

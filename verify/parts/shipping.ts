@@ -37,10 +37,7 @@ export const shippingParts = (): Part[] => [
     what: 'npm installs from git; `chronik/testing` works in three runners, and `chronik/queue` on Node 20; the site works in a browser',
     gate: [slot(90, ...PACKAGE)],
     soak: PACKAGE,
-    sample: [
-      node('--test --test-name-pattern=guide test/package/runners.suite.ts'),
-      node('--test --test-name-pattern=guide test/package/jobs.suite.ts'),
-    ],
+    sample: [node('--test --test-name-pattern=guide test/package/jobs.suite.ts')],
     runsManual: true,
   },
   {

@@ -34,7 +34,7 @@ const PROFILES: readonly Profile[] = [
       slot(25, RECORDED_BUGS),
       slot(45, node('verify/sim/released-determinism.suite.ts')),
     ],
-    // A process costs half a minute of CPU time before it is warm, so the sample runs all profiles in one.
+    // A process costs half a minute of CPU time before it is warm, so the sample runs its profiles in one.
     sample: [sim('--regressions --every-mode --seeds 1 --jobs 1'), [...RECORDED_BUGS, '--jobs', '1']],
   },
   {

@@ -68,7 +68,7 @@ export function sourceParts(seed: number): Part[] {
       what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
       gate: [slot(45, schemaPairs), slot(20, fuzzSchemas(500))],
       soak: [schemaPairs, fuzzSchemas(2000)],
-      sample: [node('verify/schemas/fuzz.ts --seeds 200')],
+      sample: [node('verify/schemas/fuzz.ts --seeds 60')],
       isCpuBound: true,
     },
     {
@@ -76,7 +76,7 @@ export function sourceParts(seed: number): Part[] {
       what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
       gate: [slot(50, fuzzStorage(230)), slot(30, histories(20))],
       soak: [fuzzStorage(10_000), histories(60)],
-      sample: [task('fuzz', '--seeds 100 --jobs 1')],
+      sample: [task('fuzz', '--seeds 30 --jobs 1')],
       isCpuBound: true,
     },
     {

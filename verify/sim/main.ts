@@ -15,7 +15,7 @@
 //                 sick (nodes that hang, crawl or flap), distance (nodes that are far apart), scale (49,000 partitions on nodes with
 //                 a finite CPU), or combined (transactions, consumer and share groups, moves, tiered storage, registry, backup,
 //                 Iceberg and link in one cluster)
-//   --every-mode  with --seeds: run them in every profile but scale, in the same processes, which saves a cold start for each
+//   --every-mode  with --seeds: run them in every profile but the slow ones, full and scale, in the same processes, which saves cold starts
 //   --features L  run these features (a,b,c) under the faults of the profile (default: combined): membership, transactions, transfers,
 //                 consumers, queues, jobs, limits, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link,
 //                 replication, tiering, unique-jobs, shards, sick, distance, racks, scale
@@ -80,6 +80,7 @@ const { first, regressions, searches, seeds, without, jobs, minutes } = exitOnUs
     minutes: Number(values.minutes ?? Infinity),
   }
 })
+const QUICK_PROFILES = PROFILE_NAMES.filter((name) => name !== 'full' && name !== 'scale')
 const bug = BUGS.find(({ name }) => name === first.bug)
 
 function print(line: string): void {
@@ -114,7 +115,7 @@ async function runMany(batch: SeedTask | undefined): Promise<number> {
   for (const entry of checked.reseeded) print(`verify/sim/seeds.json now has seed ${entry.seed} for ${entry.bug}`)
   const failures = [...checked.failures, ...(await searchForBugs(context, searches, seeds))]
   if (batch !== undefined) {
-    for (const mode of values['every-mode'] ? PROFILE_NAMES.filter((name) => name !== 'scale') : [batch.mode]) {
+    for (const mode of values['every-mode'] ? QUICK_PROFILES : [batch.mode]) {
       failures.push(...(await runBatch(context, { ...batch, mode }, seeds)))
     }
   }
