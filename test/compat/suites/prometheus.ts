@@ -9,6 +9,7 @@ import { parseAddresses } from '../../../src/base/parse-options.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
 import { run, runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
@@ -27,7 +28,7 @@ const GROUP = 'billing'
 /** Port offsets: Kafka listeners from 1, HTTP listeners from 21, and Prometheus on the last port. */
 const PORTS = 30
 const SEND_EVERY_MS = 50
-/** The tests of the alert rules simulate many hours, which takes about 30 s of CPU time. */
+/** The tests of the alert rules simulate many hours, which takes about a minute of CPU time. */
 const RULE_TESTS_MS_MAX = 300_000
 /** A node exports the age of its last scrub only once its scrubber has started, after a minute. */
 const SCRUBBER_START_MS_MAX = 90_000
@@ -105,6 +106,7 @@ class MonitoredCluster {
     await this.#send() // creates the topic
     await this.#exceedQuota()
     await this.#createFeatureTopics()
+    await this.#limitWorkers()
     this.#sending = this.#sendOn()
     const working = Promise.withResolvers<void>()
     this.#working = this.#workOn(working.resolve)
@@ -150,6 +152,13 @@ class MonitoredCluster {
     ]
     await admin.createTopics({ topics, waitForLeaders: false })
     await admin.disconnect()
+  }
+
+  /** Only a topic with a limit has the metric of whether it holds records back. */
+  async #limitWorkers(): Promise<void> {
+    await withClusterAt(nodeEnv(), this.cluster.bootstrap(), (cluster) =>
+      alterConfig(cluster, { type: 'topic', name: TOPIC }, { 'chronik.share.concurrency.limit': '1000' }),
+    )
   }
 
   async #sendOn(): Promise<void> {
