@@ -5,8 +5,10 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
+import type { PeerCondition } from '../../replicated-log/replicated-log.ts'
 import { expectAccepted, idempotentProducerFields, produceExpectingError } from '../testing/partition-requests.ts'
-import { batchOf, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
+import { batchOf, createPartitionFixture, NOW_MS, acksAllProduceRequest } from '../testing/fixture.ts'
+import { MissingBatchTracker } from './missing-batches.ts'
 
 test('a producer without state may start at any sequence, but not skip a rejected or lost batch', async () => {
   const { log, clock, partition } = createPartitionFixture()
@@ -239,6 +241,9 @@ test('partitions share the slots for missing batches, and a batch without one is
   clock.stall(601_000)
   partition.producers.expire(86_400_000)
   assert.equal(memory.missingBatchSlots.free, 4)
+  for (let id = 30; id < 60; id++) produceExpectingError(partition, batch(id, 0), { inSyncReplicas: 0 })
+  partition.close()
+  assert.equal(memory.missingBatchSlots.free, 4)
 })
 
 for (const [what, written, rejected, waitMs, outcome] of [
@@ -267,3 +272,45 @@ for (const [what, written, rejected, waitMs, outcome] of [
     assert.equal(send(2), outcome)
   })
 }
+
+const batchAt = (sequence: number, producerEpoch = 0): Uint8Array =>
+  batchOf(['a'], idempotentProducerFields(sequence, producerEpoch))
+
+test('a rejected batch is not skipped because its producer abandoned an earlier one long ago', () => {
+  const { clock, partition } = createPartitionFixture()
+  produceExpectingError(partition, batchAt(3), { inSyncReplicas: 0 })
+  clock.stall(600_001)
+  produceExpectingError(partition, batchAt(7), { inSyncReplicas: 0 })
+  assert.equal(produceExpectingError(partition, batchAt(8)), ErrorCode.NOT_ENOUGH_REPLICAS)
+  assert.equal(expectAccepted(partition, batchAt(7)).baseOffset, 0)
+})
+
+test('a missing batch holds back no batch of another producer epoch', () => {
+  const { partition } = createPartitionFixture()
+  produceExpectingError(partition, batchAt(3), { inSyncReplicas: 0 })
+  assert.equal(expectAccepted(partition, batchAt(4, 1)).baseOffset, 0)
+})
+
+test('a batch that was rejected before the partition was open is not skipped', () => {
+  const { memory, partition } = createPartitionFixture()
+  const missing = new MissingBatchTracker(memory.missingBatchSlots)
+  const error = ErrorCode.NOT_LEADER_OR_FOLLOWER
+  missing.add(5, { producerEpoch: 0, sequence: 0, error, sinceMs: NOW_MS, ledEpoch: undefined })
+  partition.producers.sequences.adopt(missing)
+  assert.equal(produceExpectingError(partition, batchAt(1)), error)
+  for (const sequence of [0, 1]) assert.equal(expectAccepted(partition, batchAt(sequence)).baseOffset, sequence)
+})
+
+test('the wait for a batch that a silent peer may hold goes on when that peer wakes', () => {
+  const { log, clock, partition } = createPartitionFixture()
+  log.loseLeadership()
+  log.lead()
+  const sendAfter = (ms: number, peers: PeerCondition): string => {
+    clock.stall(ms)
+    return partition.produce({ ...acksAllProduceRequest(batchAt(3)), host: { peerCondition: () => peers } }).kind
+  }
+  assert.deepEqual(
+    [sendAfter(60_000, 'silent'), sendAfter(30_000, 'responsive'), sendAfter(1, 'responsive')],
+    ['refused', 'refused', 'accepted'],
+  )
+})

@@ -117,6 +117,13 @@ test('an evicted idle producer continues, but its retry is refused until it expi
   assert.ok(state.evicted.isEmpty)
 })
 
+test('idle producers are kept while their share is less than 80% full', () => {
+  const { partition, memory, clock } = createPartitionFixture({ memory: SMALL })
+  flood(partition, 1_000, 200)
+  clock.stall(IDLE_MS)
+  assert.deepEqual([memory.pressure(), partition.producers.state.size], [0, 200])
+})
+
 test('an idle producer with several batches is kept, and one whose transaction has ended expires early', () => {
   const forgotten = new Set<string>()
   const { log, partition, memory, clock, replicate } = createFollower({

@@ -7,7 +7,10 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
-import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { crcAt, putInt32, setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
+import { fillerBatch } from '../../records/filler.ts'
+import { filterBatch } from '../../records/filter.ts'
 import { batchOf, NOW_MS, withoutCrcs } from '../testing/fixture.ts'
 import { dataBatch, markerBatch } from '../testing/transactional.ts'
 import { entriesOf } from './entry-page.ts'
@@ -116,6 +119,100 @@ test('idle producers expire', () => {
   state.expire(NOW_MS + 1000, 1000)
   assert.equal(state.size, 0)
   assert.equal(state.check(batch(9), 0).kind, 'next')
+})
+
+test('a packed producer expires too', () => {
+  const state = new ProducerState()
+  appender(state)(batch(5))
+  state.pack(1)
+  state.expire(NOW_MS + 999, 1000)
+  assert.equal(state.size, 1)
+  state.expire(NOW_MS + 1000, 1000)
+  assert.equal(state.size, 0)
+})
+
+test('a marker that begins an epoch fixes its first sequence, and frees earlier batches once it is committed', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  const neededFrom = (producerId: number, committedTo: number) =>
+    state.sequencesNeededFrom(producerId, asOffset(0), asOffset(committedTo))
+  for (const bytes of [dataBatch(7, 'v'), markerBatch(7, false, 1), markerBatch(8, false, 1)]) append(bytes)
+  assert.deepEqual([neededFrom(7, 1), neededFrom(7, 2), neededFrom(8, 3)], [0, 1, 0])
+  append(markerBatch(7, false, 1))
+  assert.deepEqual([state.check(batch(3, 1, 1), 0).kind, state.check(batch(0, 1, 1), 0).kind], ['out-of-order', 'next'])
+})
+
+test('an expiry filler expires the producers before it, but one with an open transaction loses only its sequences', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  for (let sequence = 0; sequence < 7; sequence++) append(dataBatch(1, 'open', sequence))
+  append(batch(0))
+  append(fillerBatch(asOffset(8), asOffset(8), asLeaderEpoch(1), true))
+  assert.equal(state.get(7), undefined)
+  assert.deepEqual([state.get(1)?.batches, state.get(1)?.earlierRecords], [[], 0])
+  append(markerBatch(1, true))
+  assert.equal(state.knowsSequence(1, 0), false)
+  append(batch(0, 1, 0, 8))
+  state.expireBelow(asOffset(10))
+  assert.deepEqual([state.get(1), state.check(batch(0, 1, 0, 8), 0).kind], [undefined, 'duplicate'])
+})
+
+test('the batches of an unknown producer count as expired exactly below the highest offset that is proven so', () => {
+  const state = new ProducerState()
+  const neededFrom = () => [8, 9].map((base) => state.sequencesNeededFrom(7, asOffset(base), asOffset(20)))
+  assert.deepEqual(neededFrom(), [0, 0])
+  state.expireBelow(asOffset(9))
+  assert.deepEqual(neededFrom(), [undefined, 0])
+  state.expireBelow(asOffset(3))
+  state.expire(NOW_MS, 1000)
+  assert.deepEqual(neededFrom(), [undefined, 0])
+})
+
+test('forgetting below an offset drops the batches and markers there, and keeps the later ones', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  append(markerBatch(1, true))
+  for (let sequence = 0; sequence < 7; sequence++) append(batch(sequence))
+  append(markerBatch(2, true))
+  const kinds = () => [1, 2, 3].map((sequence) => state.check(batch(sequence), 0).kind)
+  state.forgetBelow(1)
+  assert.deepEqual(kinds(), ['old-duplicate', 'duplicate', 'duplicate'])
+  state.forgetBelow(4)
+  assert.deepEqual(kinds(), ['out-of-order', 'out-of-order', 'duplicate'])
+  assert.deepEqual([state.get(1), state.get(2)?.marker?.offset], [undefined, 8])
+})
+
+test('the CRC of a batch is remembered only if compaction has not changed it', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  const whole = batch(0, 2)
+  append(whole, 2)
+  append(filterBatch(batch(2, 2), 0, ({ offset }) => offset === 1).batch!, 2)
+  assert.deepEqual(
+    state.get(7)?.batches.map(({ crc }) => crc),
+    [crcAt(whole, 0) | 0, undefined],
+  )
+})
+
+test('evicted producers alone need a snapshot, in a format that can hold them', () => {
+  const state = new ProducerState()
+  assert.equal(state.isEmpty, true)
+  state.evicted.restore([{ firstId: 1, lastId: 1, producerEpochMax: 0, evictedMs: NOW_MS }])
+  assert.equal(state.isEmpty, false)
+  assert.throws(() => encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS - 1), /below the feature level/)
+})
+
+test('a snapshot with more entries than it counts is rejected, although its CRC is right', () => {
+  const state = new ProducerState()
+  appender(state)(batch(0))
+  const bytes = encodeProducerSnapshot(state, SUPPORTED_FEATURE_LEVELS.max)
+  const withCount = (count: number) => {
+    putInt32(bytes, 1, count)
+    putInt32(bytes, bytes.length - 4, crc32c(bytes.subarray(0, -4)))
+    return decodeProducerSnapshot(bytes)
+  }
+  assert.notEqual(withCount(1), undefined)
+  assert.equal(withCount(0), undefined)
 })
 
 test('a snapshot round-trips the state, and any corruption is detected', () => {

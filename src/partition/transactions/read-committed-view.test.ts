@@ -8,15 +8,19 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { Prng } from '../../env/sim/prng.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { StoreError, UnreadableError } from '../../storage/store.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
+import { ProducerState } from '../producers/producer-state.ts'
 import { batchOf, createPartitionFixture, NOW_MS, withoutCrcs } from '../testing/fixture.ts'
 import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
 import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
 import { decodeTxnIndexCheckpoint } from '../../storage/indexes/txnindex-checkpoint.ts'
-import { TXNINDEX_ENTRIES_MAX } from './aborted-list.ts'
+import { AbortedTxnIndex } from './aborted-index.ts'
+import { AbortedTxnList, TXNINDEX_ENTRIES_MAX } from './aborted-list.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
@@ -277,6 +281,119 @@ test('a read error discards no index file, and one that stays unreadable is repl
   await clock.advance(1_000)
   await partition.stable.load()
   assert.equal((await fetchCommitted(partition, 2, 1)).aborted?.[0]?.lastOffset, 3)
+})
+
+/** An index alone, whose memory is full, so that its files end early. `open` starts another one on the same log. */
+function bareIndex() {
+  const [log, state, clock] = [new ReplicatedLogDouble(), new ProducerState(), new FakeClock({ nowMs: NOW_MS })]
+  log.autoCommit = false
+  const open = (): AbortedTxnIndex =>
+    new AbortedTxnIndex({
+      log,
+      producers: { isLoaded: true, state },
+      memory: { bytes: 0, bytesMax: 0 },
+      clock,
+      logger: new FakeLogger(),
+      rebuilds: new Limiter(1),
+      onLoaded: () => {},
+    })
+  const index = open()
+  void index.load()
+  const abort = async (count: number): Promise<void> => {
+    const batches = [dataBatch(1, 'x'), markerBatch(1, false)]
+    for (let i = 0; i < 2 * count; i++) {
+      const batch = batches[i % 2]!
+      log.append(batch)
+      state.observe(batch, 0, NOW_MS)
+      index.onAppended(batch)
+    }
+    log.commit()
+    index.onCommitted()
+    await turn()
+  }
+  return { log, clock, index, open, abort }
+}
+
+test('compaction deletes the index files that have no abort marker left, but none during a load', async () => {
+  const { log, index, open, abort } = bareIndex()
+  await abort(200)
+  const bases = [...log.txnIndex.files.keys()]
+  assert.ok(bases.length >= 3)
+  log.append(batchOf(['after the checkpoint']))
+  log.commit()
+  const read = log.read.bind(log)
+  const loading = open()
+  log.read = (request) => {
+    loading.onCompacted(asOffset(400), [])
+    return read(request)
+  }
+  await loading.load()
+  assert.deepEqual([...log.txnIndex.files.keys()], bases)
+  index.onCompacted(bases[2]!, [bases[1]!])
+  await turn()
+  assert.deepEqual([...log.txnIndex.files.keys()], bases.slice(1))
+  assert.equal((await index.search(bases[1]!, asOffset(bases[1]! + 1)))[0]?.lastOffset, bases[1])
+})
+
+test('an index file that the log start passes during a search is not taken for damage', async () => {
+  const { log, index, abort } = bareIndex()
+  await abort(200)
+  log.txnIndex.readFile = () => log.advanceLogStart(asOffset(300)).then(() => undefined)
+  await assert.rejects(async () => index.search(asOffset(0), asOffset(2)), { code: 'not-local' })
+  assert.ok(index.isLoaded && log.txnIndex.checkpoint !== undefined)
+})
+
+test('an index whose files were discarded answers nothing until a load has succeeded', async () => {
+  const { log, clock, index, abort } = bareIndex()
+  await abort(1)
+  await log.txnIndex.discard()
+  const search = () => index.search(asOffset(0), asOffset(2))
+  assert.throws(search, { code: 'not-local' })
+  const read = log.read.bind(log)
+  log.read = () => {
+    throw new StoreError('corrupt', 'a flipped bit')
+  }
+  await index.load()
+  assert.equal(index.hasFailed, true)
+  assert.throws(search, { code: 'not-local' })
+  log.read = read
+  clock.stall(1_000)
+  await index.load()
+  assert.deepEqual([index.hasFailed, (await search()).length], [false, 1])
+})
+
+test('a checkpoint that waits for its commit is dropped when its records are truncated', async () => {
+  const { log, partition } = createPartitionFixture()
+  log.autoCommit = false
+  const start = log.logEnd
+  for (const batch of [dataBatch(1, 'lost'), markerBatch(1, false)]) log.append(batch)
+  partition.checkpoint()
+  log.loseLeadership()
+  log.truncate(start)
+  log.lead()
+  for (const batch of [dataBatch(1, 'committed'), markerBatch(1, true)]) log.append(batch)
+  log.commit()
+  await turn()
+  assert.deepEqual([decodeTxnIndexCheckpoint(log.txnIndex.checkpoint!)?.at, log.txnIndex.files.size], [log.logEnd, 0])
+})
+
+test('after a restart, an abort that follows a full index file begins a new one', async () => {
+  const { txnIndex } = new ReplicatedLogDouble()
+  const memory = { bytes: 0, bytesMax: Infinity }
+  const [list, restarted] = [new AbortedTxnList(txnIndex, memory), new AbortedTxnList(txnIndex, memory)]
+  const abortAt = (offset: number) => ({
+    producerId: 1,
+    firstOffset: asOffset(offset),
+    lastOffset: asOffset(offset + 1),
+    lastStableOffset: asOffset(offset + 2),
+  })
+  const end = 2 * TXNINDEX_ENTRIES_MAX
+  for (let offset = 0; offset < end; offset += 2) list.add(abortAt(offset))
+  const { files, changed } = list.image()
+  for (const { base, bytes } of changed) txnIndex.files.set(base, bytes)
+  assert.ok(await restarted.restore(files))
+  restarted.add(abortAt(end))
+  assert.deepEqual(await restarted.search(asOffset(end - 2), asOffset(end + 2)), [abortAt(end - 2), abortAt(end)])
 })
 
 test('markers and aborted records do not count as lag', async () => {
