@@ -121,14 +121,15 @@ test('idle producers expire', () => {
   assert.equal(state.check(batch(9), 0).kind, 'next')
 })
 
-test('a packed producer expires too', () => {
+test('a packed producer expires too, although its page began with a more recent one', () => {
   const state = new ProducerState()
-  appender(state)(batch(5))
-  state.pack(1)
+  state.observe(batch(0, 1, 0, 6), 0, NOW_MS + 500)
+  state.observe(batch(5), 0, NOW_MS)
+  state.pack(2)
   state.expire(NOW_MS + 999, 1000)
-  assert.equal(state.size, 1)
+  assert.equal(state.size, 2)
   state.expire(NOW_MS + 1000, 1000)
-  assert.equal(state.size, 0)
+  assert.deepEqual([state.size, state.get(7)], [1, undefined])
 })
 
 test('a marker that begins an epoch fixes its first sequence, and frees earlier batches once it is committed', () => {
@@ -199,6 +200,8 @@ test('evicted producers alone need a snapshot, in a format that can hold them', 
   assert.equal(state.isEmpty, true)
   state.evicted.restore([{ firstId: 1, lastId: 1, producerEpochMax: 0, evictedMs: NOW_MS }])
   assert.equal(state.isEmpty, false)
+  const stored = decodeProducerSnapshot(encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS))
+  assert.deepEqual(stored?.packed?.evicted, state.evicted.ranges)
   assert.throws(() => encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS - 1), /below the feature level/)
 })
 

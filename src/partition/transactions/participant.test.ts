@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { firstEpochOfNextEra } from '../../base/era.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, configWith, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
 import {
@@ -92,6 +93,27 @@ test('a late marker does not end the next transaction', async () => {
   assert.equal(partition.transactions.unendedTransactions().length, 1)
   assert.equal(await writeCommitMarkerAt(partition, 21, { producerEpoch: 1, committed: false }), NONE)
   assert.equal(sendBatch(partition, dataBatch(1, 'zombie', 1)), ErrorCode.INVALID_PRODUCER_EPOCH)
+})
+
+test('a join admits only a batch of its own producer and epoch', () => {
+  const { partition } = createPartitionFixture()
+  const join = addToTransactionAt(partition, 10)
+  assert.equal(sendBatch(partition, dataBatch(1, 'a', 0, 1), join), NOT_ENOUGH_REPLICAS)
+  assert.equal(sendBatch(partition, dataBatch(2, 'a'), join), NOT_ENOUGH_REPLICAS)
+  assert.equal(sendBatch(partition, dataBatch(1, 'a'), join), NONE)
+})
+
+test("a marker of an earlier producer epoch does not end a later epoch's transaction", async () => {
+  const { log, partition } = createPartitionFixture()
+  sendBatch(partition, dataBatch(1, 'a', 0, 1), addToTransactionAt(partition, 10, 1))
+  assert.equal(await writeCommitMarkerAt(partition, 11), ErrorCode.INVALID_PRODUCER_EPOCH)
+  assert.equal(log.logEnd.offset, 1)
+})
+
+test('no marker is written below the feature level of transactions', async () => {
+  const { log, partition } = createPartitionFixture({ level: FeatureLevel.TRANSACTIONS - 1 })
+  assert.equal(await writeCommitMarkerAt(partition, 11), NOT_ENOUGH_REPLICAS)
+  assert.equal(log.logEnd.offset, 0)
 })
 
 test('the retries of an uncommitted marker wait for it, but a new coordinator writes its own', async () => {

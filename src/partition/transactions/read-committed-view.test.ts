@@ -112,6 +112,25 @@ test('nothing is returned while the state is loading, and listeners are woken on
   assert.equal((await partition.listOffset({ ...asked, timestampMs: NOW_MS + 1 })).offset, -1)
 })
 
+test('the LSO is unknown while the producer state loads, even if the aborted index has nothing to load', async () => {
+  const { log, partition: before } = mixed()
+  await before.deleteRecords(-1)
+  before.close()
+  const { partition } = createPartitionFixture({ log })
+  assert.equal(partition.lastStableOffset, undefined)
+  await partition.stable.load()
+  assert.equal(partition.lastStableOffset, 7)
+})
+
+test("a follower's readers stop at the high watermark, although the first open transaction lies beyond it", () => {
+  const { log, partition } = createPartitionFixture()
+  log.autoCommit = false
+  for (const batch of [batchOf(['committed']), batchOf(['uncommitted']), dataBatch(1, 'open')]) log.append(batch)
+  log.commit(asOffset(1))
+  log.loseLeadership()
+  assert.equal(partition.stable.readableEnd, 1)
+})
+
 test('an installed replica knows the aborts between its first batch and its snapshot', async () => {
   const { log: source, partition: leader } = mixed()
   const log = new ReplicatedLogDouble({ follower: true })
