@@ -143,3 +143,10 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'followers.ts /FollowerTracker/lagging always: suspect':
     'saves a clock read: the next condition tests `suspect` again, and `inSync` is true for a follower that has caught up',
 }
+
+export const EQUIVALENT_PARTITION_MUTANTS: Readonly<Record<string, string>> = {
+  'duplicate-evidence.ts /isSameRecord only valueBytes: Math.max(0, valueBytes)':
+    "a schedule's stored tombstones are not compared, and a null value differs from any other with or without its length byte",
+  'producer-state.ts /ProducerState/observe always: isControl':
+    'the call changes nothing, and its result is used only for a control batch',
+}

@@ -1,7 +1,7 @@
 // The targets of mutation testing: the source files, the mutations applied to them, and the tests that must kill the mutants.
 
 import type { FileSelection } from './select-files.ts'
-import { EQUIVALENT_RAFT_MUTANTS, EQUIVALENT_STORAGE_MUTANTS } from './equivalent.ts'
+import { EQUIVALENT_PARTITION_MUTANTS, EQUIVALENT_RAFT_MUTANTS, EQUIVALENT_STORAGE_MUTANTS } from './equivalent.ts'
 
 /** Selects the mutations that are applied to a source file. */
 export interface MutationRules {
@@ -278,7 +278,7 @@ const PARTITION: MutationTarget = {
       timeoutMs: 120_000,
     },
   ],
-  equivalent: {},
+  equivalent: EQUIVALENT_PARTITION_MUTANTS,
 }
 
 export const TARGETS: Readonly<Record<string, MutationTarget>> = {
