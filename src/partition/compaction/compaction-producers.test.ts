@@ -6,11 +6,12 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { fillerBatch, isExpiryFillerAt } from '../../records/filler.ts'
+import type { StoredLog } from '../../storage/store.ts'
 import { ProducerState } from '../producers/producer-state.ts'
-import { markerBatch } from '../testing/transactional.ts'
 import { compactOnce } from './compaction.ts'
 import {
   append,
+  appendMarker,
   COMPACTION_NOW,
   CompactionTestMachine,
   sealSegments,
@@ -148,9 +149,8 @@ test("a replay accepts a transactional producer's next batch after compaction ha
       const machine = new CompactionTestMachine()
       const log = await machine.open()
       for (const key of steps.split(' ')) {
-        const marker = markerBatch(1, true)
         if (key !== 'commit') append(log, [{ key, value: 'v' }], transactional(Number(key === 'last')))
-        else log.append(marker, header.assignBatchOffsetsAndEpoch(marker, log.end.offset, log.end.epoch))
+        else appendMarker(log, 1, true)
       }
       const below = log.end.offset
       await sealSegments(machine, log)
@@ -176,4 +176,50 @@ test("a replay accepts a transactional producer's next batch after compaction ha
       assert.equal((await replay()).check(next, 0).kind, 'next', steps)
     }
   }
+})
+
+/** Compacts a log whose first batch is superseded, and tells what has become of that batch. */
+async function fateOfFirstBatch(
+  write: (log: StoredLog) => void,
+  { neededFrom, isRemembered }: { neededFrom: Offset | undefined; isRemembered: boolean },
+): Promise<string> {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  write(log)
+  await sealSegments(machine, log)
+  const below = log.end.offset
+  await machine.do(
+    compactOnce(log, {
+      upTo: below,
+      now: 0,
+      deleteRetentionMs: 0,
+      segmentBytes: 1e6,
+      producers: { sequencesNeededFrom: () => neededFrom },
+      transactions: { abortedIn: () => [], isRemembered: () => isRemembered },
+    }),
+  )
+  const [batch] = (await machine.do((async () => log.read({ from: asOffset(0), below, maxBytes: 1 }))())).chunks
+  assert.equal(header.recordCountAt(batch!, 0), 0)
+  if (isExpiryFillerAt(batch!, 0)) return 'expired'
+  return header.producerIdAt(batch!, 0) >= 0 ? 'emptied' : 'removed'
+}
+
+const commitOnce = (log: StoredLog, baseSequence: number): void => {
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence }
+  append(log, [{ key: 'last', value: 'v' }], { producer, transactional: true })
+  appendMarker(log, 1, true)
+}
+
+test("markers do not take the place of a producer's last batches", async () => {
+  const write = (log: StoredLog): void => {
+    commitOnce(log, 0)
+    for (let i = 0; i < 5; i++) appendMarker(log, 1, false)
+  }
+  assert.equal(await fateOfFirstBatch(write, { neededFrom: asOffset(0), isRemembered: false }), 'emptied')
+})
+
+test("a coordinator's batch has no sequence: it stays while it is remembered, and leaves no expiry filler", async () => {
+  const write = (log: StoredLog): void => commitOnce(log, -1)
+  assert.equal(await fateOfFirstBatch(write, { neededFrom: undefined, isRemembered: true }), 'emptied')
+  assert.equal(await fateOfFirstBatch(write, { neededFrom: undefined, isRemembered: false }), 'removed')
 })

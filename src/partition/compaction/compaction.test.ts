@@ -6,11 +6,13 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
+import { deleteHorizonAt } from '../../records/filter.ts'
 import { recordsOf } from '../../records/read.ts'
-import type { CleanerScratchFile, StoredLog } from '../../storage/store.ts'
+import { type CleanerScratchFile, type StoredLog, StoreError, type StoreErrorCode } from '../../storage/store.ts'
 import type { CompactionOptions } from './pass.ts'
 import {
   append,
+  appendMarker,
   COMPACTION_NOW,
   CompactionTestMachine,
   sealSegments,
@@ -363,6 +365,75 @@ test('a corrupt scratch file ends the pass before it removes anything', async ()
   assert.match(result.kind === 'interrupted' ? result.why : '', /scratch file/)
   assert.deepEqual(await contents(machine, log), before)
   assert.ok(!machine.host.files.files().some(({ path }) => path.endsWith('.swap')))
+})
+
+test('a tombstone stays under the largest delete.retention.ms', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  append(log, [{ key: 'gone', value: null }])
+  await sealSegments(machine, log)
+  for (const now of [NOW, NOW + 1])
+    await compact(machine, log, { now, deleteHorizons: true, deleteRetentionMs: 2 ** 63 })
+  assert.deepEqual((await contents(machine, log))[0], { offset: 0, key: 'gone', value: null })
+})
+
+test('a pass goes on if retention deletes segments that it has scanned but not rewritten', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
+  await sealSegments(machine, log)
+  const [first, second] = log.segments()
+  const rewriteSegments = log.rewriteSegments.bind(log)
+  log.rewriteSegments = async (range) => {
+    const rewriter = (await rewriteSegments(range))!
+    const abandon = rewriter.abandon.bind(rewriter)
+    if (range.to === first!.endOffset)
+      rewriter.abandon = () => abandon().then(() => log.advanceLogStart(second!.endOffset))
+    return rewriter
+  }
+  assert.equal((await compact(machine, log)).kind, 'compacted')
+  assert.equal(log.logStart, second!.endOffset)
+  assert.deepEqual(
+    (await contents(machine, log)).map(({ offset }) => offset),
+    [11, 12, 13],
+  )
+})
+
+/** Makes every rewrite of the log's first segment fail. */
+function failFirstSegment(log: StoredLog, code: StoreErrorCode): void {
+  const rewriteSegments = log.rewriteSegments.bind(log)
+  log.rewriteSegments = (range) =>
+    range.from === 0 ? Promise.reject(new StoreError(code, code)) : rewriteSegments(range)
+}
+
+test('only a full disk makes a pass skip a segment, and any other failure ends it', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  for (let i = 0; i < 6; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
+  await sealSegments(machine, log)
+  const before = log.segments()
+  failFirstSegment(log, 'corrupt')
+  const result = await compact(machine, log)
+  assert.deepEqual(result.kind === 'interrupted' && [result.why, result.skipped], ['corrupt', undefined])
+  assert.deepEqual(log.segments(), before)
+})
+
+test('an abort marker gets no delete horizon while its records are in a skipped segment', async () => {
+  const machine = new CompactionTestMachine()
+  const log = await machine.open()
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
+  append(log, [{ key: 'aborted', value: 'x'.repeat(700) }], { producer, transactional: true })
+  await machine.settle()
+  appendMarker(log, 1, false)
+  appendMarker(log, 2, true)
+  await sealSegments(machine, log)
+  failFirstSegment(log, 'storage-full')
+  const aborted = [{ producerId: 1, firstOffset: asOffset(0), lastOffset: asOffset(1) }]
+  const transactions = { abortedIn: () => aborted, isRemembered: () => false }
+  assert.equal((await compact(machine, log, { transactions })).kind, 'interrupted')
+  const read = await machine.do((async () => log.read({ from: asOffset(1), below: asOffset(2), maxBytes: 1 }))())
+  assert.ok(header.isControlAt(read.chunks[0]!, 0))
+  assert.equal(deleteHorizonAt(read.chunks[0]!, 0), undefined)
 })
 
 test('adjacent segments are merged as long as they fit in one', () => {

@@ -216,6 +216,8 @@ test('a segment that does not fit on the disk is skipped, and its tombstones nei
     world.replica.copyBytesMax = Infinity
     assert.equal((await world.run())?.kind, 'compacted')
     assert.deepEqual(await keysOf(world), ['cold', ...(level === FeatureLevel.FIRST ? [] : ['gone']), ...rest])
+    await write(world, 1)
+    assert.equal(await world.run({ 'min.cleanable.dirty.ratio': 1 }), undefined, 'the dirty ratio applies again')
   }
 })
 
@@ -311,7 +313,7 @@ test('compaction waits until enough of the sealed, committed segments is dirty',
   assert.equal(await world.run(), undefined)
   replica.highWatermark = world.log.end.offset
   assert.equal((await world.run())?.kind, 'compacted')
-  assert.equal(await world.run(), undefined)
+  assert.equal(await world.run({ 'min.cleanable.dirty.ratio': 0 }), undefined)
   await write(world, 20)
   assert.equal((await world.run())?.kind, 'compacted')
 })

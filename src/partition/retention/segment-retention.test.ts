@@ -1,13 +1,16 @@
-// Local retention of tiered segments, and total retention across local disk and tiered storage.
+// Local retention of tiered segments, total retention across local disk and tiered storage, and what may change while a check waits.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import type { TierState } from '../../base/features/tier-state.ts'
+import { LinkPhase, type TopicLink } from '../../base/features/topic-link.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
+import type { PartitionOptions } from '../partition.ts'
 import { expectAccepted } from '../testing/partition-requests.ts'
 import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
 
@@ -53,9 +56,14 @@ class Bucket implements RemoteLog {
 }
 
 /** Five segments of one record each, a second apart, and an empty one; the bucket has the first `copied`. */
-async function tiered(copied: number, config: Partial<TopicConfigs>) {
+async function tiered(
+  copied: number,
+  config: Partial<TopicConfigs>,
+  other: Pick<PartitionOptions, 'link' | 'table'> = {},
+) {
   const bucket = new Bucket()
   const { log, clock, partition } = createPartitionFixture({
+    ...other,
     older: bucket,
     config: { 'remote.storage.enable': true, 'retention.ms': -1, ...config },
   })
@@ -256,4 +264,143 @@ test('during a restore, uploaded segments leave the disk and nothing expires', a
   clock.stall(1000 * SECOND)
   assert.equal(await partition.applyRetention(), true)
   assert.deepEqual(starts(), [0, 3])
+})
+
+test('nothing expires on a linked topic until it is promoted', async () => {
+  let link: TopicLink | undefined
+  const { clock, partition, starts } = await tiered(0, { 'retention.ms': SECOND }, { link: () => link })
+  clock.stall(1000 * SECOND)
+  for (const phase of [LinkPhase.linked, LinkPhase.promoting, LinkPhase.promoted]) {
+    link = { phase } as TopicLink
+    await partition.applyRetention()
+    assert.deepEqual(starts(), phase === LinkPhase.promoted ? [5, 5] : [0, 0])
+  }
+})
+
+test('a queue loses only the expired jobs that are known to be finished', async () => {
+  const { clock, partition, starts } = await tiered(0, { 'retention.ms': SECOND, 'chronik.queue.enable': true })
+  const finishing = (below: number) => partition.applyRetention({ finishedBelow: () => Promise.resolve(below) })
+  clock.stall(5 * SECOND)
+  assert.deepEqual([await partition.applyRetention(), starts()], [false, [0, 0]])
+  assert.deepEqual([await finishing(2), starts()], [true, [2, 2]])
+  assert.deepEqual([await finishing(2), starts()], [false, [2, 2]])
+  await assert.rejects(finishing(5), /jobs that have not expired/)
+  assert.deepEqual([await finishing(4), starts()], [true, [4, 4]])
+})
+
+const STEPS = ['verify', 'release', 'list', 'jobs', 'snapshot', 'advance'] as const
+type Step = (typeof STEPS)[number]
+type Tiered = Awaited<ReturnType<typeof tiered>>
+
+/** Runs a retention check of an expired, tiered queue, and calls `change` while the check waits at the step `at`. */
+async function checkWith(at: Step, change: (world: Tiered) => void) {
+  const world = await tiered(4, { 'local.retention.bytes': 0, 'chronik.queue.enable': true })
+  const { log, clock, partition, bucket } = world
+  await log.release(asOffset(1))
+  partition.config = { ...partition.config, 'retention.ms': SECOND }
+  clock.stall(1000 * SECOND)
+  const steps: Step[] = []
+  const take = async <T>(step: Step, result: () => T | Promise<T>): Promise<T> => {
+    await nextTurn()
+    if (step === at) change(world)
+    steps.push(step)
+    return result()
+  }
+  const oldest = bucket.oldest.bind(bucket)
+  const release = log.release.bind(log)
+  const advanceLogStart = log.advanceLogStart.bind(log)
+  bucket.verifiedUpTo = (_from, to) => take('verify', () => to)
+  log.release = (to) => take('release', () => release(to))
+  bucket.oldest = (wanted) => take('list', () => oldest(wanted))
+  partition.producers.ensureSnapshotCovers = () => take('snapshot', () => true)
+  log.advanceLogStart = (to) => take('advance', () => advanceLogStart(to))
+  await partition.applyRetention({ finishedBelow: (_, expired) => take('jobs', () => expired) })
+  return { steps, starts: world.starts() }
+}
+
+test('the log start moves after the producer snapshot is saved, and before the check ends', async () => {
+  assert.deepEqual(await checkWith('verify', () => {}), { steps: STEPS, starts: [5, 5] })
+})
+
+test('a check goes no further once its partition has closed', async () => {
+  for (const [i, at] of STEPS.slice(0, -1).entries()) {
+    const found = await checkWith(at, ({ partition }) => partition.close())
+    assert.deepEqual(found, { steps: STEPS.slice(0, i + 1), starts: [0, i < STEPS.indexOf('list') ? 1 : 4] })
+  }
+})
+
+test('a check deletes nothing if leadership was lost meanwhile, even if it was won again', async () => {
+  const localSteps = ['verify', 'release']
+  const reelect = ({ log }: Tiered): void => {
+    log.loseLeadership()
+    log.lead()
+  }
+  assert.deepEqual((await checkWith('verify', ({ log }) => log.loseLeadership())).steps, localSteps)
+  assert.deepEqual((await checkWith('verify', ({ log }) => log.lead({ established: false }))).steps, localSteps)
+  assert.deepEqual(await checkWith('list', reelect), { steps: [...localSteps, 'list'], starts: [0, 4] })
+  for (const at of ['jobs', 'snapshot'] as const) assert.deepEqual((await checkWith(at, reelect)).starts, [0, 4], at)
+})
+
+test('a check deletes nothing if a retention config has changed or a restore has begun meanwhile', async () => {
+  const startAfter = async (at: Step, changes: Partial<TopicConfigs>) =>
+    (await checkWith(at, ({ partition }) => (partition.config = { ...partition.config, ...changes }))).starts[0]
+  const changed: readonly Partial<TopicConfigs>[] = [
+    { 'retention.ms': -1 },
+    { 'retention.bytes': 1e9 },
+    { 'cleanup.policy': ['compact'] },
+    { 'chronik.queue.enable': false },
+    { 'chronik.restoring': true },
+  ]
+  for (const changes of changed) assert.equal(await startAfter('snapshot', changes), 0, JSON.stringify(changes))
+  assert.equal(await startAfter('snapshot', { 'segment.ms': 1e9 }), 5)
+})
+
+test('only a failure of the object store is left to the next check', async () => {
+  const failWith = (error: Error) =>
+    checkWith('list', () => {
+      throw error
+    })
+  assert.deepEqual((await failWith(new ObjectStoreError('unavailable', 'down'))).starts, [0, 4])
+  await assert.rejects(failWith(new TypeError('a bug')), /a bug/)
+})
+
+test('a disk that runs short ends the wait for a table only if the deletion frees local space', async () => {
+  const { clock, partition, starts } = await tiered(
+    3,
+    { 'local.retention.bytes': 0, 'retention.ms': 10 * SECOND, 'chronik.iceberg.mode': 'raw' },
+    { table: () => ({ offset: 0, isDiskShort: true }) },
+  )
+  clock.stall(13 * SECOND)
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [0, 3])
+  clock.stall(SECOND)
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [4, 4])
+})
+
+test('a segment with a future timestamp leaves the disk local.retention.ms after it was first seen', async () => {
+  const { clock, partition, starts } = await tiered(4, { 'local.retention.ms': SECOND })
+  await partition.applyRetention()
+  clock.stall(SECOND)
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [0, 0])
+  clock.stall(1)
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [0, 4])
+})
+
+test('the only local segment is rolled for upload once it is past local.retention.ms', async (t) => {
+  const { log, clock, partition } = await tiered(4, { 'local.retention.ms': 10 * SECOND })
+  await log.release(asOffset(4))
+  const roll = t.mock.method(log, 'roll')
+  clock.stall(4 * SECOND)
+  await partition.applyRetention()
+  assert.equal(roll.mock.callCount(), 0)
+  clock.stall(10 * SECOND + 1)
+  await partition.applyRetention()
+  assert.equal(roll.mock.callCount(), 1)
+  const checking = partition.applyRetention()
+  partition.close()
+  await checking
+  assert.equal(roll.mock.callCount(), 1, 'a closed partition leaves its log alone')
 })

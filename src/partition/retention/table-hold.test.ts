@@ -25,7 +25,7 @@ function expiring(config: Partial<TopicConfigs> = {}) {
   }
   const configure = (changes: Partial<TopicConfigs>): void =>
     void (partition.config = { ...partition.config, ...changes })
-  return { log, table, partition, write, startAfter, configure }
+  return { log, clock, table, partition, write, startAfter, configure }
 }
 
 test('retention follows the table, and each record waits for hold.ms from when it became due', async () => {
@@ -78,8 +78,9 @@ test('raising the retention ends the wait, and a later wait begins afresh', asyn
   await startAfter(0)
   configure({ 'retention.ms': -1 })
   assert.deepEqual([await startAfter(HOLD_MS), partition.heldMs], [0, undefined])
-  configure({ 'retention.ms': 1000 })
+  configure({ 'retention.ms': 2000 })
   assert.equal(await startAfter(0), 0)
+  assert.equal(await startAfter(HOLD_MS), 2)
 })
 
 test('a table that is turned on while a check runs keeps the records', async () => {
@@ -90,4 +91,20 @@ test('a table that is turned on while a check runs keeps the records', async () 
     return Promise.resolve(true)
   }
   assert.equal(await startAfter(0), 0)
+})
+
+test('the longer wait is reported, and that of compaction only while the topic is compacted', async () => {
+  const { log, clock, partition, write, startAfter, configure } = expiring()
+  await write()
+  log.roll()
+  await write()
+  configure({ 'cleanup.policy': ['compact', 'delete'] })
+  assert.equal(await partition.compactionDueBytes(), 0)
+  clock.stall(300)
+  assert.equal(partition.heldMs, 300)
+  await startAfter(0)
+  clock.stall(200)
+  assert.equal(partition.heldMs, 500)
+  configure({ 'cleanup.policy': ['delete'] })
+  assert.equal(partition.heldMs, 200)
 })

@@ -8,6 +8,7 @@ import { buildBatch, type BatchOptions } from '../../records/build.ts'
 import { openStore } from '../../storage/open-store.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { SMALL_STORE_OPTIONS } from '../../storage/testing/batches.ts'
+import { markerBatch } from './transactional.ts'
 
 const CONFIG = { segmentBytes: 600, segmentMs: 1e12, indexIntervalBytes: 100 }
 /** Milliseconds since 1970, by the tests' clock. */
@@ -64,6 +65,11 @@ export function append(log: StoredLog, entries: readonly CompactionTestRecord[],
     })),
     options,
   )
+  log.append(bytes, header.assignBatchOffsetsAndEpoch(bytes, log.end.offset, log.end.epoch))
+}
+
+export function appendMarker(log: StoredLog, producerId: number, committed: boolean): void {
+  const bytes = markerBatch(producerId, committed)
   log.append(bytes, header.assignBatchOffsetsAndEpoch(bytes, log.end.offset, log.end.epoch))
 }
 

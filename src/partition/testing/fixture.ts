@@ -30,6 +30,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     readonly level?: number
     readonly older?: RemoteLog
     readonly table?: PartitionOptions['table']
+    readonly link?: PartitionOptions['link']
   } = {},
 ) {
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)
@@ -49,6 +50,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     formatLevel: () => options.level ?? SUPPORTED_FEATURE_LEVELS.max,
     ...(options.older === undefined ? {} : { older: options.older }),
     ...(options.table === undefined ? {} : { table: options.table }),
+    ...(options.link === undefined ? {} : { link: options.link }),
   })
   return { log, clock, logger, memory, partition }
 }
