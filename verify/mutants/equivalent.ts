@@ -145,6 +145,18 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
 }
 
 export const EQUIVALENT_PARTITION_MUTANTS: Readonly<Record<string, string>> = {
+  'offset-marks.ts /MarkCursor/count always: this.#at < distances.length':
+    'past the end the sum is NaN, which ends the loop too',
+  'producer-sequences.ts /ProducerSequences/noteScanned always: at > 0':
+    'before the first element the comparison is with undefined, which ends the loop too',
+  'partition-retention.ts /PartitionRetention/apply never: partition.isClosed':
+    'the release, the roll and the deletion each check it again',
+  "partition-retention.ts /PartitionRetention/apply always: role.kind === 'leader'":
+    'a follower has no `established` field',
+  "partition-retention.ts /PartitionRetention/apply never: typeof allowed === 'number'":
+    'saves a microtask: awaiting a number gives that number, and everything is checked again afterwards',
+  'segment-retention.ts /SegmentRetention/verified only this.#log.localStart: Math.max(this.#log.localStart, this.#log.logStart)':
+    'the local start is never below the log start offset',
   'duplicate-evidence.ts /isSameRecord only valueBytes: Math.max(0, valueBytes)':
     "a schedule's stored tombstones are not compared, and a null value differs from any other with or without its length byte",
   'producer-state.ts /ProducerState/observe always: isControl':
