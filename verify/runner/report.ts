@@ -107,8 +107,11 @@ export function formatReport(plan: Plan, rows: readonly Row[], isCurrent: IsCurr
 
 function cellsOf({ suite, command }: Step, row: Row | undefined): string[] {
   if (row === undefined) return [suite, `\`${command}\``, 'never', '', '', '']
-  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), row.note]
+  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), withoutFolders(row.note)]
 }
+
+/** The report is published, and a path means nothing on another machine. */
+const withoutFolders = (text: string): string => text.replaceAll(/(?<![\w.…])\/+(?:[\w.+@-]+\/)+/g, '…/')
 
 /** A sentence that accounts for each command, given its last run. */
 function countsOf(rows: readonly (Row | undefined)[], isCurrent: IsCurrent): string {

@@ -245,3 +245,10 @@ test('the sample runs CPU-bound jobs beside the others at a lower priority, and 
   assert.equal(lines.at(-1), '1 passed, 1 failed, 1 skipped')
   assert.equal(summarize(finished, true).failed, 2)
 })
+
+test('the report names no folder of the machine', (t) => {
+  const { record, text } = checkout(t)
+  record(FIRST, 'failed', 'share 3/24 of verify/main.ts: see /var/logs/run-1')
+  record(SECOND, 'passed')
+  assert.ok(text().includes('| share 3/24 of verify/main.ts: see …/run-1 |'))
+})
