@@ -7,7 +7,7 @@
 //   --known             only those that are recorded as killed
 //   --survivors         only those that are recorded as survivors
 //   --sample N          only N of those, drawn by --sample-seed (default: 1)
-//   --new               and of those, only the ones without a recorded result; with --write, repeating the command resumes it
+//   --new               and of those and their duplicates, only the ones without a recorded result; with --write, repeating the command resumes it
 //   --skip N            leave out the first N
 //   --test NAME         run only this test file, such as raft.test.ts, and record only kills; may be repeated
 //   --write             record each result at once in the target's killers-*.txt
@@ -33,7 +33,7 @@ import { countsTable, type MutantState, stateOf } from './counts.ts'
 import type { Mutant } from './find-mutants.ts'
 import { describeKiller, readKillers, writeKillers } from './killers.ts'
 import { readMutants } from './read-mutants.ts'
-import { sampleOf } from './sample.ts'
+import { sampleOf, withDuplicates } from './sample.ts'
 import { TARGETS } from './targets.ts'
 import { copyTree, type Effort, type TestResult, testsOf, tryIntact, tryMutant } from './try-mutant.ts'
 
@@ -95,7 +95,8 @@ function select(all: readonly Mutant[]): Mutant[] {
     .filter(onlyIf(values.known, 'killed'))
     .filter(onlyIf(values.survivors, 'survived'))
   // The sample is drawn first, so that a resumed run finishes it instead of drawing another.
-  return sampleOf(candidates, sample).filter(onlyIf(values.new, 'never tried')).slice(skip)
+  const drawn = sampleOf(candidates, sample)
+  return (values.new ? withDuplicates(drawn, all) : drawn).filter(onlyIf(values.new, 'never tried')).slice(skip)
 }
 
 function outcomeOf({ key }: Mutant, { kind }: TestResult): Outcome {

@@ -6,7 +6,7 @@ import { ROOT } from '../../harness/paths.ts'
 import { addedLines } from './changed-lines.ts'
 import { readKillers } from './killers.ts'
 import { readMutants } from './read-mutants.ts'
-import { sampleOf } from './sample.ts'
+import { firstKeyOf, sampleOf, withDuplicates } from './sample.ts'
 import { selectFiles } from './select-files.ts'
 import { TARGETS } from './targets.ts'
 import { COPIED_PATHS } from './try-mutant.ts'
@@ -67,7 +67,7 @@ for (const [name, target] of Object.entries(TARGETS)) {
     assertAll(killers.keys(), (key) => keys.has(key), `these mutants no longer exist (${remedy})`)
     // Duplicates are numbered by position, so a new one that comes first takes over the recorded result of the old one.
     const hasOwnResult = (key: string): boolean =>
-      killers.has(key) || key in equivalent || !killers.has(key.replace(/ #\d+$/, ''))
+      killers.has(key) || key in equivalent || !killers.has(firstKeyOf(key))
     assertAll(
       keys,
       hasOwnResult,
@@ -78,6 +78,11 @@ for (const [name, target] of Object.entries(TARGETS)) {
     assertAll(named, (file) => files.includes(file), 'killers that no stage runs')
   })
 }
+
+test('a mutant is tried together with its duplicates', () => {
+  const all = ['a', 'b', 'a #2', 'b #2', 'a #3'].map((key) => ({ key }))
+  assert.deepEqual(withDuplicates([all[2]!], all), [all[0], all[2], all[4]])
+})
 
 test('a diff selects the lines that it adds or replaces, and none for a deletion', () => {
   const first = ['--- a.ts', '+++ a.ts', '@@ -3 +3 @@ class A {', '-x', '+y', '@@ -9 +8,0 @@', '-z']

@@ -18,3 +18,12 @@ export function sampleOf<T extends { readonly key: string }>(
   const chosen = new Set(ranked.slice(0, count).map(({ mutant }) => mutant))
   return mutants.filter((mutant) => chosen.has(mutant))
 }
+
+/** The key of the first mutant with the same text in the same function. */
+export const firstKeyOf = (key: string): string => key.replace(/ #\d+$/, '')
+
+/** Adds the duplicates of the chosen mutants. They are numbered by position, so only results for all of them reveal a new one. */
+export function withDuplicates<T extends { readonly key: string }>(chosen: readonly T[], all: readonly T[]): T[] {
+  const firstKeys = new Set(chosen.map(({ key }) => firstKeyOf(key)))
+  return all.filter(({ key }) => firstKeys.has(firstKeyOf(key)))
+}
