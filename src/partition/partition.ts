@@ -260,7 +260,9 @@ export class Partition implements LogObserver {
     if (to < 0 || to > this.log.highWatermark) {
       return { error: ErrorCode.OFFSET_OUT_OF_RANGE, logStart: -1 }
     }
-    const error = to > this.log.logStart ? await this.#advanceLogStart(to) : ErrorCode.NONE
+    // Wait even if this replica's log start is already there, because an earlier request may not have reached a majority (law R10).
+    const error =
+      to > this.log.logStart ? await this.#advanceLogStart(to) : commitErrorCode(await this.log.advanceLogStart(to))
     return { error, logStart: error === ErrorCode.NONE ? this.log.logStart : -1 }
   }
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
@@ -93,4 +94,20 @@ test('compacted logs, and logs that are read in full at startup, keep all their 
   assert.equal(await world.do(all.log.release(asOffset(2))), true)
   all.partition.close()
   assert.equal(await world.do(all.log.release(asOffset(3))), false, 'nobody keeps what is known')
+})
+
+test('R10: a repeated DeleteRecords gets its response only once the log start offset is durable', async () => {
+  const world = new StoreTestMachine()
+  const all = await opened(world)
+  await writeFour(world, all)
+  const moved = Promise.withResolvers<void>()
+  all.log.observe({ onLogStartChanged: () => moved.resolve() })
+  void all.partition.deleteRecords(2)
+  const repeated = moved.promise.then(async () => {
+    const response = await all.partition.deleteRecords(2)
+    world.host.powerCut('lose')
+    return response
+  })
+  assert.deepEqual(await world.do(repeated), { error: ErrorCode.NONE, logStart: 2 })
+  assert.equal((await opened(world)).log.logStart, 2)
 })
