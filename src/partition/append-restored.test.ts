@@ -3,8 +3,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ATTRIBUTES_FIELD_POS, setBatchOffsetAndEpoch } from '../records/batch-header.ts'
+import {
+  ATTRIBUTES_FIELD_POS,
+  BASE_TIMESTAMP_FIELD_POS,
+  putInt64,
+  setBatchOffsetAndEpoch,
+} from '../records/batch-header.ts'
+import { updateBatchCrc } from '../records/rewrite.ts'
 import {
   fetchRequestAt as readAt,
   awaitCommitErrorCode,
@@ -77,4 +84,17 @@ test('a restore blocks producers and retention; afterwards no batch counts as a 
   const next = expectAccepted(partition, batchOf(['next'], idempotentProducerFields(7)))
   assert.deepEqual([next.baseOffset, await next.completed], [1, ErrorCode.NONE])
   assert.deepEqual(await fetchedRecordValues(partition.fetch(readAt(0))), ['0:record 0', '1:next'])
+})
+
+test('timestamps beyond 2^53 are restored only at a feature level at which every replica can read them', () => {
+  const restoredAt = (level: number, timestampMs: number): string => {
+    const { partition } = createPartitionFixture({ config: RESTORING, level })
+    const records = batchAt(0, 1)
+    putInt64(records, BASE_TIMESTAMP_FIELD_POS, timestampMs)
+    updateBatchCrc(records, 0)
+    return partition.restore({ records, at: 0 }).kind
+  }
+  assert.equal(restoredAt(FeatureLevel.WIDE_TIMESTAMPS - 1, 2 ** 52), 'accepted')
+  assert.equal(restoredAt(FeatureLevel.WIDE_TIMESTAMPS - 1, 2 ** 60), 'refused')
+  assert.equal(restoredAt(FeatureLevel.WIDE_TIMESTAMPS, 2 ** 60), 'accepted')
 })

@@ -3,9 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
+import { ATTEMPTS_HEADER } from '../base/features/queue-terms.ts'
+import { DELIVER_AT_HEADER, REPEAT_HEADERS, scheduleTopicOf } from '../base/features/schedule-terms.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
+import { buildBatch } from '../records/build.ts'
 import { recordsOf } from '../records/read.ts'
+import { setTimestamps } from '../records/rewrite.ts'
 import {
   fetchRequestAt,
   errorOf,
@@ -90,6 +94,44 @@ test('min.insync.replicas is capped at the number of replicas', async () => {
   assert.ok(both.kind === 'accepted')
   // With two replicas a majority is both of them, so no acknowledgements are needed beyond the commit.
   assert.equal(both.voters, undefined)
+})
+
+test('with acks=all, a min.insync.replicas above the majority needs that many copies', () => {
+  const copies = (minInSync: number, acks: number): number | undefined => {
+    const { log, partition } = createPartitionFixture({ config: { 'min.insync.replicas': minInSync } })
+    log.voters = [1, 2, 3, 4, 5].map(asNodeId)
+    const result = partition.produce({ ...acksAllProduceRequest(batchOf(['a'])), acks, inSyncReplicas: 5 })
+    assert.ok(result.kind === 'accepted')
+    return result.voters
+  }
+  assert.deepEqual([copies(3, -1), copies(4, -1), copies(9, -1), copies(4, 1)], [undefined, 4, 5, undefined])
+})
+
+test('a header is refused only where it would promise something that the topic does not do', () => {
+  const isAccepted = (options: Parameters<typeof createPartitionFixture>[0], name: string): boolean => {
+    const headers = [{ key: Buffer.from(name), value: Buffer.from('many') }]
+    const batch = buildBatch([{ key: null, value: null, timestampMs: NOW_MS, headers }])
+    return createPartitionFixture(options).partition.produce(acksAllProduceRequest(batch)).kind === 'accepted'
+  }
+  const topics = [{}, { config: { 'chronik.queue.enable': true } }, { topic: scheduleTopicOf('jobs') }]
+  const acceptedBy = (name: string): boolean[] => topics.map((topic) => isAccepted(topic, name))
+  assert.deepEqual(acceptedBy(ATTEMPTS_HEADER), [true, false, true])
+  assert.deepEqual(acceptedBy(REPEAT_HEADERS.everyMs), [true, false, false])
+  assert.deepEqual(acceptedBy(DELIVER_AT_HEADER), [true, true, false])
+  assert.deepEqual(acceptedBy(`${DELIVER_AT_HEADER}-home`), [true, true, true])
+})
+
+test('a batch is stored with the true maximum timestamp of its records, on which retention relies', () => {
+  const { log, partition } = createPartitionFixture()
+  const understated = batchOf(['a', 'b'], { timestampsMs: [2000, 1000] })
+  setTimestamps(understated, 0, { type: 'CreateTime', maxTimestampMs: 1000 })
+  expectAccepted(partition, understated)
+  assert.equal(log.segments()[0]?.maxTimestampMs, 2000)
+  // A schedule topic may store another batch than it was sent.
+  const admit = () => batchOf(['c'], { timestampsMs: [4000] })
+  partition.schedules = { appliedTo: asOffset(0), admit, close: () => {} }
+  expectAccepted(partition, batchOf(['c'], { timestampsMs: [3000] }))
+  assert.equal(log.segments()[0]?.maxTimestampMs, 4000)
 })
 
 test('message sizes and timestamps are validated against the topic config', () => {

@@ -112,3 +112,28 @@ test('a topic without tiered storage has no tiered or pending offsets', async ()
     assert.deepEqual([found.error, found.offset, found.leaderEpoch], [ErrorCode.NONE, -1, -1])
   }
 })
+
+test('a failed local read is not retried in tiered storage, unless the records have moved there', async () => {
+  const { log, partition } = await tiered()
+  log.read = () => {
+    throw new StoreError('corrupt', 'damaged')
+  }
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(8))), ErrorCode.KAFKA_STORAGE_ERROR)
+})
+
+test('before the first upload, the earliest pending offset is the log start, if all records are local', async () => {
+  const { log, older } = await tiered()
+  Object.defineProperty(older, 'state', { value: undefined })
+  const { partition } = createPartitionFixture({ log, older, config: { 'remote.storage.enable': true } })
+  const pending = async () => (await partition.listOffset({ timestampMs: -6, currentLeaderEpoch: -1 })).offset
+  assert.equal(await pending(), -1)
+  await log.advanceLogStart(asOffset(4))
+  assert.equal(await pending(), 4)
+})
+
+test('a new replica may skip the tiered records, unless the topic is compacted', async () => {
+  const { partition } = await tiered()
+  assert.equal(partition.remoteEnd(), 6)
+  partition.config = { ...partition.config, 'cleanup.policy': ['compact'] }
+  assert.equal(partition.remoteEnd(), undefined)
+})

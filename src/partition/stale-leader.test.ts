@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { asNodeId, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { StoreError, type LogReadResult } from '../storage/store.ts'
@@ -66,4 +67,30 @@ test('no offset is reported out of range if a new leader reset the log during a 
   log.loseLeadership()
   disk.reject(new StoreError('offset-out-of-range', 'offset 0 is outside 0 … 0'))
   assert.equal(await errorOf(fetched), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+test('an offset that is deleted during a disk read is out of range', async () => {
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'])).completed
+  log.read = () => Promise.reject(new StoreError('offset-out-of-range', 'deleted')) as unknown as LogReadResult
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
+})
+
+test('a follower serves what it holds, and leaves it to the leader to make a client reset or truncate', async () => {
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'])).completed
+  await expectAccepted(partition, batchOf(['b'])).completed
+  log.lead()
+  await expectAccepted(partition, batchOf(['c'])).completed
+  await log.advanceLogStart(asOffset(1))
+  const fetchAt = (offset: number, lastFetchedEpoch = -1, allowsFollower = true) =>
+    partition.fetch(fetchRequestAt(offset, { lastFetchedEpoch, allowsFollower }))
+  log.loseLeadership({ leader: asNodeId(2) })
+  assert.deepEqual(await fetchedRecordValues(fetchAt(1)), ['1:b', '2:c'])
+  assert.deepEqual(await fetchedRecordValues(fetchAt(2, 1)), ['2:c'])
+  const refused = { deleted: fetchAt(0), beyond: fetchAt(4), diverging: fetchAt(3, 1), old: fetchAt(1, -1, false) }
+  log.loseLeadership()
+  for (const [why, answer] of Object.entries({ ...refused, leaderless: fetchAt(1) })) {
+    assert.equal(await errorOf(answer), ErrorCode.NOT_LEADER_OR_FOLLOWER, why)
+  }
 })

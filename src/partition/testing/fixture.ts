@@ -22,6 +22,8 @@ export function configWith(changes: Partial<TopicConfigs> = {}): TopicConfigs {
 
 export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
   options: {
+    readonly topic?: string
+    readonly link?: PartitionOptions['link']
     readonly log?: Log
     readonly config?: Partial<TopicConfigs>
     readonly rebuilds?: Limiter
@@ -38,7 +40,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
   const logger = new FakeLogger('warn')
   const memory = new ProducerMemory({ clock, bytesMax: 2 ** 27, idleMsMin: 3_600_000, ...options.memory })
   const partition = new Partition({
-    topic: 'topic',
+    topic: options.topic ?? 'topic',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
     index: 0,
     log,
@@ -48,6 +50,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     rebuilds: options.rebuilds ?? new Limiter(1),
     producerMemory: memory,
     formatLevel: () => options.level ?? SUPPORTED_FEATURE_LEVELS.max,
+    ...(options.link === undefined ? {} : { link: options.link }),
     ...(options.older === undefined ? {} : { older: options.older }),
     ...(options.table === undefined ? {} : { table: options.table }),
     ...(options.link === undefined ? {} : { link: options.link }),

@@ -23,6 +23,8 @@ const WRITE_MS = 3_000
  */
 class Nodes {
   readonly suspects = new Set<NodeId>(IDS.slice(1))
+  /** Nodes whose logs are incomplete after a reset. */
+  readonly incomplete = new Set<NodeId>()
   readonly silent = new Set<NodeId>()
   /** Nodes that send malformed responses. */
   readonly garbled = new Set<NodeId>()
@@ -30,6 +32,8 @@ class Nodes {
   readonly busy = new Set<NodeId>()
   /** Nodes that are waiting with replacement disks. */
   readonly newDisks = new Set<NodeId>()
+  /** The nodes that were told to accept the loss. */
+  readonly ordered: NodeId[] = []
   /** The voters with which a node was told to begin an epoch. */
   readonly reconfigured = new Map<NodeId, readonly Voter[]>()
   /** Nothing becomes durable until this promise resolves. */
@@ -53,10 +57,11 @@ class Nodes {
         term: asLeaderEpoch(3),
         suspect: this.suspects.has(id),
         led: false,
-        torso: false,
+        torso: this.incomplete.has(id),
         end: { epoch: asLeaderEpoch(3), offset: this.#endOf(id) },
       }),
       acceptLoss: (_term: number, voters?: readonly Voter[]) => {
+        this.ordered.push(id)
         if (this.busy.has(id)) return false
         if (voters !== undefined) this.reconfigured.set(id, voters)
         return this.suspects.delete(id) || voters !== undefined
@@ -131,6 +136,10 @@ test('R16: a node accepts its own loss only if its fenced query finds the other 
     return (await nodes.acceptances.get(IDS[1]!)!.accept(groups, { isOwnOnly: true })).get(GROUP)?.kind
   }
   assert.deepEqual([await acceptOwn(IDS[2]!), [...nodes.suspects]], ['unsure', [2, 3, 4, 5]])
+  nodes.incomplete.add(IDS[0]!)
+  assert.equal(await acceptOwn(IDS[0]!), 'unsure')
+  assert.deepEqual(nodes.ordered, [])
+  nodes.incomplete.clear()
   assert.deepEqual([await acceptOwn(IDS[0]!), [...nodes.suspects]], ['lost', [3, 4, 5]])
 })
 

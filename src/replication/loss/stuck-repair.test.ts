@@ -222,6 +222,23 @@ test('R5: a permit is not the last one if acknowledgements began and ended durin
   assert.ok(ward.group.raft.suspect)
 })
 
+test('R5: one permit is enough for a replica that may lead, but has acknowledged nothing beyond its damage', async () => {
+  const ward = sick()
+  ward.corrupt.add(2).add(3)
+  await ward.heal()
+  await ward.retry(WIDER_SEARCH + 1)
+  ward.group.append({ prev: at(2, 6), starts: [] }, [buildSingleRecordBatch(2, 6)])
+  ward.group.log.damaged(2, 7)
+  ward.tombstonesRemovedBelow = 3
+  let mayLead = false
+  ward.permit = async () => {
+    mayLead = ward.healing.toleratesDamage(ward.group.group, 'leading')
+    return 'granted'
+  }
+  await ward.retry()
+  assert.deepEqual([mayLead, permitsAsked(ward), ward.group.raft.suspect], [true, 1, true])
+})
+
 test('R5: the second request for a permit waits for the last acknowledgements, even after progress', async () => {
   const { ward, askedFrom, run } = thriceSick()
   ward.group.append({ commit: at(2, 6) })
