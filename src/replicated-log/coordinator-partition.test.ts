@@ -84,11 +84,26 @@ test('a timed-out write reports an unknown outcome, and is still applied when it
   assert.deepEqual(words, ['a', 'b', 'ended'])
 })
 
+test('each write has the whole commit timeout, and no timer remains once all have ended', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard: coordinator, time } = shardOver(log)
+  log.autoCommit = false
+  const first = coordinator.append(['a']).settled
+  await time.advance(3_000)
+  const second = coordinator.append(['b']).settled
+  await time.advance(4_999)
+  log.commit()
+  assert.deepEqual([errorName(await first), errorName(await second)], ['COORDINATOR_NOT_AVAILABLE', 'NONE'])
+  assert.equal(time.timerCount, 0)
+})
+
 test('a rejected write is not appended', async () => {
   const log = new ReplicatedLogDouble()
   const { shard: coordinator, time } = shardOver(log)
-  const large = coordinator.append(['x'.repeat(16 * 1024 * 1024)])
-  assert.deepEqual([large.accepted, errorName(await large.settled)], [false, 'UNKNOWN_SERVER_ERROR'])
+  const entries = ['x'.repeat(16 * 1024 * 1024)]
+  for (const large of [coordinator.append(entries), coordinator.appendSplitting(entries)]) {
+    assert.deepEqual([large.accepted, errorName(await large.settled)], [false, 'UNKNOWN_SERVER_ERROR'])
+  }
   log.refuseWith = 'storage-full'
   const full = coordinator.append(['x'])
   assert.deepEqual([full.accepted, errorName(await full.settled)], [false, 'NOT_COORDINATOR'])
@@ -201,6 +216,7 @@ test('a follower is loading until it has replayed its log, unless it finds no le
   log.append(buildBatch(Array.from({ length: 1_000 }, () => ({ key: null, value: Buffer.from('a'), timestampMs: 1 }))))
   log.loseLeadership()
   const { shard: coordinator, time } = shardOver(log)
+  assert.equal(shardOver(new ReplicatedLogDouble()).shard.isLoading, false)
   const seen = [coordinator.isLoading]
   await time.advance(30_000)
   seen.push(coordinator.isLoading)

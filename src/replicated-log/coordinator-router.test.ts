@@ -64,11 +64,11 @@ test('closing the router closes its partitions, and it accepts no new ones', () 
 })
 
 test('looking up a coordinator creates its topic', async () => {
-  const { router, answer } = routerOf()
+  const { router, log, answer } = routerOf()
   assert.equal(answer('5'), 'COORDINATOR_NOT_AVAILABLE')
   assert.deepEqual(await router.find('5'), { errorCode: ErrorCode.NONE, errorMessage: null, partition: 2 })
   const refused = routerOf({ created: ErrorCode.INVALID_REPLICATION_FACTOR })
   const { errorCode, partition } = await refused.router.find('5')
   assert.deepEqual([errorName(errorCode), partition], ['COORDINATOR_NOT_AVAILABLE', -1])
-  assert.deepEqual(refused.log.messages, ['the topic of words was not created'])
+  assert.deepEqual([log.messages, refused.log.messages], [[], ['the topic of words was not created']])
 })

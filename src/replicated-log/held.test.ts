@@ -1,5 +1,5 @@
 // Tests `ReplicatedLog` with three voters: waiting until all replicas have a batch (min.insync.replicas above a majority), even if
-// the leader persists it last, reporting a leadership transfer in progress, and what a leader reports once its followers are gone.
+// the leader persists it last, reporting a leadership transfer in progress, and what a leader reports about followers that fail.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,9 +7,12 @@ import { asNodeId } from '../base/brand.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import type { RaftGroup } from '../replication/group/group.ts'
 import { GROUP, SimMember } from '../replication/testing/sim-members.ts'
+import { MemoryStore } from '../storage/testing/memory-store.ts'
+import { RaftLogHost } from './raft-log-host.ts'
 import { RaftLog } from './raft-log.ts'
 import type { CommitOutcome } from './replicated-log.ts'
 import { opaqueBatch } from './testing/batches.ts'
+import { standaloneLogHost } from './testing/standalone.ts'
 
 const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1e9, indexIntervalBytes: 4096 }
 
@@ -40,8 +43,9 @@ async function ledByOne() {
     logs.every(({ highWatermark, role }) => highWatermark === log.highWatermark && role.epoch === log.role.epoch),
   )
   await simulation.run({ untilMs: simulation.nowMs + 1_000 })
-  const [{ host }, next] = [members[at]!, members[(at + 1) % members.length]!]
-  return { until, log, group: groups[at]!, host, successor: asNodeId(next.nodeId), followers: members.toSpliced(at, 1) }
+  const [{ host, node }, next] = [members[at]!, members[(at + 1) % members.length]!]
+  const followers = members.toSpliced(at, 1)
+  return { until, log, group: groups[at]!, host, node: node!, successor: asNodeId(next.nodeId), followers }
 }
 
 test('whenHeld resolves for a batch that the followers persist before their leader', async () => {
@@ -53,6 +57,29 @@ test('whenHeld resolves for a batch that the followers persist before their lead
   void log.whenHeld(result.end, 3).then(({ kind }) => (outcome = kind))
   await until(() => outcome !== undefined)
   assert.equal(outcome, 'committed')
+})
+
+test('whenHeld waits for the last replica, and its outcome is unknown if the leadership ends first', async () => {
+  const { until, log, followers } = await ledByOne()
+  const outcomes: string[] = []
+  const appendForAll = async (): Promise<number> => {
+    const result = log.append(opaqueBatch(1))
+    assert.ok(result.kind === 'accepted')
+    void log.whenHeld(result.end, 3).then(({ kind }) => outcomes.push(kind))
+    await until(() => log.highWatermark === log.logEnd.offset)
+    // A second commit brings further acknowledgements, but none from the last replica.
+    log.append(opaqueBatch(1))
+    await until(() => log.highWatermark === log.logEnd.offset)
+    return outcomes.length
+  }
+  followers[0]!.host.stallDisk(200)
+  assert.equal(await appendForAll(), 0)
+  await until(() => outcomes.length === 1)
+  followers[0]!.kill()
+  assert.equal(await appendForAll(), 1)
+  followers[1]!.kill()
+  await until(() => outcomes.length === 2)
+  assert.deepEqual(outcomes, ['committed', 'unknown'])
 })
 
 test('a leader that is transferring leadership reports handsOver and rejects new appends', async () => {
@@ -81,4 +108,27 @@ test('a leader that loses its followers confirms no read, and leaves the outcome
     append: { kind: 'unknown', reason: 'quorum-lost' },
     read: { kind: 'unknown', reason: 'leadership-lost' },
   })
+})
+
+test('a peer is silent while requests to it may hang, and not once it refuses connections', async (t) => {
+  assert.equal(standaloneLogHost(new MemoryStore()).peerCondition(), 'none')
+  const { until, node, followers } = await ledByOne()
+  const logs = new RaftLogHost({ node, host: { fatal: () => assert.fail('fatal') } })
+  assert.equal(logs.peerCondition(), 'responsive')
+  for (const [method, whenSick] of [
+    ['isDemoted', true],
+    ['isLeaderEligible', false],
+  ] as const) {
+    const { mock } = t.mock.method(node.cluster, method, () => whenSick)
+    assert.equal(logs.peerCondition(), 'silent', method)
+    mock.restore()
+  }
+  const follower = followers[0]!
+  const peer = asNodeId(follower.nodeId)
+  follower.host.pause()
+  await until(() => !logs.isUp(peer) && logs.doubtOf(peer) === undefined)
+  assert.deepEqual([logs.isUp(peer), logs.doubtOf(peer), logs.peerCondition()], [false, undefined, 'silent'])
+  follower.kill()
+  await until(() => node.cluster.refusesConnections(peer))
+  assert.equal(logs.peerCondition(), 'responsive')
 })

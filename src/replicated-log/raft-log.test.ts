@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asLogId, asOffset } from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { ClusterNode } from '../peers/cluster-node.ts'
 import { baseOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
+import { RaftLog } from './raft-log.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 import { soleVoterOf, standaloneLogHost } from './testing/standalone.ts'
 import { opaqueBatch } from './testing/batches.ts'
@@ -16,6 +19,8 @@ const spec = {
   config: { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 },
   voters: soleVoterOf(new MemoryStore()),
 }
+const CLOSED = { kind: 'unknown', reason: 'closed' }
+const position = (epoch: number, offset: number) => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 const hostOver = (store: MemoryStore) => standaloneLogHost(store)
 
 function appended(log: ReplicatedLog, batch: Uint8Array) {
@@ -31,10 +36,23 @@ async function waiting(promise: Promise<unknown>): Promise<boolean> {
   return (await Promise.race([promise, turn])) === idle
 }
 
-async function manual(): Promise<{ store: MemoryStore; log: ReplicatedLog }> {
+async function manual(): Promise<{ store: MemoryStore; log: RaftLog }> {
   const store = new MemoryStore()
   const log = await hostOver(store).open(spec)
+  assert.ok(log instanceof RaftLog)
   store.autoSync = false
+  return { store, log }
+}
+
+/** A log of five segments with two records each, which is committed up to offset 6. */
+async function segmented(): Promise<{ store: MemoryStore; log: RaftLog }> {
+  const { store, log } = await manual()
+  store.level = FeatureLevel.TIERS
+  for (let segment = 0; segment < 5; segment++) {
+    appended(log, opaqueBatch(2))
+    log.roll()
+    if (segment < 3) store.sync()
+  }
   return { store, log }
 }
 
@@ -188,4 +206,164 @@ test('an observer that fails ends the process', async () => {
   appended(log, opaqueBatch(1))
   assert.throws(() => store.sync())
   assert.equal(deaths.length, 1)
+})
+
+test('R10: local records are released only if there are observers, and all of them allow it', async () => {
+  const { store, log } = await segmented()
+  store.autoSync = true
+  const release = async () => [await log.release(asOffset(2)), log.localStart]
+  log.observe({})()
+  assert.deepEqual(await release(), [false, 0])
+  for (const objector of [{}, { allowsRelease: () => false }]) {
+    const stops = [objector, { allowsRelease: () => true }].map((observer) => log.observe(observer))
+    assert.deepEqual(await release(), [false, 0])
+    for (const stop of stops) stop()
+  }
+  log.observe({ allowsRelease: () => true })
+  assert.deepEqual(await release(), [true, 2])
+})
+
+test('R10: a release deletes only whole segments below both its offset and the commit', async () => {
+  for (const [to, localStart] of [
+    [1, 0],
+    [3, 2],
+    [4, 4],
+    [10, 6],
+  ] as const) {
+    const { store, log } = await segmented()
+    log.observe({ allowsRelease: () => true })
+    const released = log.release(asOffset(to))
+    await waiting(released)
+    store.sync()
+    assert.deepEqual([await released, log.localStart, log.logStart], [localStart > 0, localStart, 0], `to ${to}`)
+  }
+})
+
+test('R10: only committed segments are rewritten', async (t) => {
+  const { store, log } = await segmented()
+  const rewrite = t.mock.method(store.get(id)!, 'rewriteSegments')
+  for (const to of [6, 8]) await log.rewriteSegments({ from: asOffset(0), to: asOffset(to) })
+  assert.deepEqual(
+    rewrite.mock.calls.map((call) => call.arguments),
+    [[{ from: 0, to: 6 }]],
+  )
+})
+
+test('while its host closes, a log accepts no append and deletes nothing', async (t) => {
+  const store = new MemoryStore()
+  store.level = FeatureLevel.TIERS
+  const host = hostOver(store)
+  const log = await host.open(spec)
+  log.observe({ allowsRelease: () => true })
+  await appended(log, opaqueBatch(2)).committed
+  log.roll()
+  await appended(log, opaqueBatch(2)).committed
+  const rewrite = t.mock.method(store.get(id)!, 'rewriteSegments')
+  store.autoSync = false
+  const closing = host.close()
+  assert.ok(await waiting(closing))
+  assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'closed' })
+  const to = asOffset(2)
+  const deletions = Promise.all([
+    log.release(to),
+    log.advanceLogStart(to),
+    log.rewriteSegments({ from: asOffset(0), to }),
+  ])
+  assert.equal(await waiting(deletions), false)
+  assert.deepEqual(await deletions, [false, CLOSED, undefined])
+  assert.deepEqual([log.localStart, rewrite.mock.callCount()], [0, 0])
+  store.sync()
+  await closing
+})
+
+test('a closed log ends every wait as unknown, and ignores later commits', async () => {
+  const { store, log } = await manual()
+  const first = appended(log, opaqueBatch(1))
+  store.sync()
+  const second = appended(log, opaqueBatch(1))
+  const waits = () => Promise.all([log.whenHeld(first.end, 2), log.whenCommitted(second.end), log.readBarrier()])
+  const held = log.whenHeld(first.end, 2)
+  assert.ok(await waiting(held))
+  const seen: string[] = []
+  log.observe({ onClosed: () => seen.push('closed'), onCommitted: () => seen.push('committed') })
+  log.end()
+  log.refuseAppends()
+  log.end()
+  assert.equal(await waiting(held), false)
+  assert.deepEqual([await held, await second.committed, ...(await waits())], Array(5).fill(CLOSED))
+  store.sync()
+  log.onRole()
+  assert.deepEqual([log.highWatermark, log.role.kind, seen], [1, 'follower', ['closed']])
+})
+
+test('R10: a truncation never raises the high watermark, and a reset moves it to the new log start', async () => {
+  const { log } = await segmented()
+  const commits: number[] = []
+  log.observe({ onCommitted: (offset) => commits.push(offset) })
+  const highWatermarks = [
+    () => log.onTruncated(position(1, 8)),
+    () => log.onLogStart(asOffset(2)),
+    () => log.onCommitted(position(2, 6)),
+    () => log.onTruncated(position(-1, 0)),
+    () => log.onLogStart(asOffset(4)),
+    () => log.onCommitted(position(2, 5)),
+  ].map((event) => {
+    event()
+    return log.highWatermark
+  })
+  assert.deepEqual([highWatermarks, commits], [[6, 6, 6, 0, 4, 5], [5]])
+})
+
+test('the first observer that knows tiered storage says which records a new replica may skip', async () => {
+  const { log } = await manual()
+  const range = { from: asOffset(0), to: asOffset(9) }
+  log.observe({})
+  assert.deepEqual([log.remoteEnd(), log.verifyRemote(range)], [undefined, undefined])
+  log.observe({ remoteEnd: () => asOffset(4), verifyRemote: () => Promise.resolve(asOffset(2)) })
+  log.observe({})
+  assert.deepEqual([log.remoteEnd(), await log.verifyRemote(range)], [4, 2])
+})
+
+test('R5: a sole voter that may have lost data opens as a follower, which confirms and deletes nothing', async () => {
+  const store = new MemoryStore()
+  await hostOver(store).open(spec)
+  store.crash()
+  store.get(id)!.saveHardState({ term: 2, votedFor: undefined, suspect: true })
+  store.sync()
+  const opening = hostOver(store).open(spec)
+  assert.equal(await waiting(opening), false)
+  const log = await opening
+  const outcomes = [log.readBarrier(), log.whenCommitted(position(2, 1)), log.advanceLogStart(asOffset(1))]
+  assert.deepEqual(await Promise.all(outcomes), Array(3).fill({ kind: 'unknown', reason: 'leadership-lost' }))
+})
+
+test('R7: a removed replica is deleted, and leaves a tombstone that keeps it from voting again', async () => {
+  const store = new MemoryStore()
+  const host = hostOver(store)
+  const log = await host.open(spec)
+  await host.remove(id, asLeaderEpoch(3))
+  assert.deepEqual([host.isStored(id), host.get(id), log.role.kind], [false, undefined, 'follower'])
+  assert.deepEqual(store.tombstones.get(id), { term: 3, votedFor: 1, suspect: false, floor: position(3, 0) })
+  await host.drop(id)
+  assert.equal(store.tombstones.size, 0)
+})
+
+test('R7: a replica is not removed for an epoch that its log has passed, or in which it is a voter', async () => {
+  for (const epoch of [0, 1]) {
+    const host = hostOver(new MemoryStore())
+    await host.open(spec)
+    await assert.rejects(() => host.remove(id, asLeaderEpoch(epoch)), /an invariant of a log was violated/)
+    assert.ok(host.isStored(id))
+  }
+})
+
+test('a log is short of disk only if the local disk is nearly full, or the disk of one of its own nodes is full', (t) => {
+  const store = new MemoryStore()
+  const logs = hostOver(store)
+  const seen = () => [logs.peerStorageFull, ...[2, 3].map((node) => logs.isShortOfDisk([1, node].map(asNodeId)))]
+  assert.deepEqual(seen(), [false, false, false])
+  t.mock.getter(ClusterNode.prototype, 'fullPeers', () => new Set([asNodeId(3)]))
+  assert.deepEqual(seen(), [true, false, true])
+  store.nearlyFull = true
+  assert.deepEqual(seen(), [true, true, true])
 })
