@@ -7,6 +7,7 @@ import { FakeClock } from '../env/testing/fake-clock.ts'
 import { assignBatchOffsetsAndEpoch, leaderEpochAt } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { fillerBatch } from '../records/filler.ts'
+import { buildMarker } from '../records/markers.ts'
 import { StoreError, UnreadableError } from '../storage/store.ts'
 import { LogApplier, type LogApplierHandlers } from './log-applier.ts'
 import { readRecordBatches } from './record-batches.ts'
@@ -307,4 +308,23 @@ test('the startup backlog counts the records that the log had at startup and sti
     return applier.startupBacklog
   })
   assert.deepEqual(backlogs, [2, 1])
+})
+
+test('a marker is replayed without records, and only a transactional batch belongs to a transaction', () => {
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+  const record = { key: null, value: null, timestampMs: 0 }
+  const batches = Buffer.concat([
+    buildBatch([record], { producer }),
+    buildBatch([record], { producer, transactional: true }),
+    ...[true, false].map((committed) => buildMarker({ ...producer, committed, coordinatorEpoch: 0 }, 0)),
+  ])
+  assert.deepEqual(
+    readRecordBatches(batches).map(({ records, producerId, marker }) => [records.length, producerId, marker]),
+    [
+      [1, -1, undefined],
+      [1, 7, undefined],
+      [0, 7, 'commit'],
+      [0, 7, 'abort'],
+    ],
+  )
 })

@@ -6,8 +6,9 @@ import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { ClusterNode } from '../peers/cluster-node.ts'
 import { baseOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
+import type { RaftGroup } from '../replication/group/group.ts'
 import { RaftLog } from './raft-log.ts'
-import type { ReplicatedLog } from './replicated-log.ts'
+import type { CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 import { soleVoterOf, standaloneLogHost } from './testing/standalone.ts'
 import { opaqueBatch } from './testing/batches.ts'
 import { MemoryStore } from '../storage/testing/memory-store.ts'
@@ -143,6 +144,7 @@ test('each whenCommitted waits for its own position, in whatever order they are 
 
 test('a full disk and a stale epoch refuse the append and leave no trace', async () => {
   const { store, log } = await manual()
+  log.observe({ onAppended: () => assert.fail('an observer saw a rejected append') })
   assert.deepEqual(log.append(opaqueBatch(1), { expectedEpoch: asLeaderEpoch(2) }), {
     kind: 'rejected',
     reason: 'fenced-epoch',
@@ -172,6 +174,7 @@ test('closing the host commits what becomes durable, and a drop leaves pending a
   await host.close()
   assert.deepEqual(await last, { kind: 'committed' })
   assert.equal(closed, 1)
+  await assert.rejects(host.open(spec), { code: 'closed' })
   assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'closed' })
 })
 
@@ -366,4 +369,44 @@ test('a log is short of disk only if the local disk is nearly full, or the disk 
   assert.deepEqual(seen(), [true, false, true])
   store.nearlyFull = true
   assert.deepEqual(seen(), [true, true, true])
+})
+
+test('a defect in an append halts the node and rejects the append, and any other error reaches the caller', async (t) => {
+  const store = new MemoryStore()
+  const deaths: unknown[] = []
+  const log = await standaloneLogHost(store, { fatal: (_, cause) => deaths.push(cause) as never }).open(spec)
+  const errors = [new Error('an I/O error'), new TypeError('a defect')]
+  const thrown = errors.values()
+  t.mock.method(store.get(id)!, 'append', () => {
+    throw thrown.next().value!
+  })
+  assert.throws(() => log.append(opaqueBatch(1)), /an I\/O error/)
+  assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'closed' })
+  assert.deepEqual(deaths, [errors[1]])
+})
+
+test('observers hear of each change of role once, and a wait never outlives the leadership of its epoch', () => {
+  const leader = { role: 'leader', term: 1, established: false, leader: 1 }
+  const follower = { role: 'follower', term: 1, established: false, leader: 2 }
+  for (const [before, change, notifications, reason] of [
+    [leader, {}, 0, undefined],
+    [leader, { established: true }, 1, undefined],
+    [leader, { term: 2 }, 1, 'leadership-lost'],
+    [leader, { role: 'follower', term: 2 }, 1, 'leadership-lost'],
+    [leader, { role: 'follower' }, 1, 'quorum-lost'],
+    [follower, {}, 0, undefined],
+    [follower, { leader: undefined }, 1, undefined],
+    [follower, { term: 2 }, 1, undefined],
+    [{ ...follower, leader: undefined }, { role: 'leader' }, 1, undefined],
+  ] as const) {
+    const raft = { ...before, commit: position(1, 0) }
+    const log = new RaftLog({ id, raft } as unknown as RaftGroup, { fatal: (message) => assert.fail(message) })
+    const seen = { notifications: 0, outcome: undefined as CommitOutcome | undefined }
+    log.observe({ onRoleChanged: () => seen.notifications++ })
+    if (before === leader) log.onceCommitted(position(1, 1), (outcome) => (seen.outcome = outcome))
+    Object.assign(raft, change)
+    log.onRole()
+    const outcome = reason && { kind: 'unknown', reason }
+    assert.deepEqual(seen, { notifications, outcome }, JSON.stringify([before, change]))
+  }
 })

@@ -8,6 +8,7 @@ import { assignBatchOffsetsAndEpoch } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { soleVoterOf, standaloneLogHost } from './testing/standalone.ts'
 import { ReplicatedStateMachine, type StateMachineDefinition } from './state-machine.ts'
+import { StateSnapshotter } from './state-snapshotter.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 import { StoreError } from '../storage/store.ts'
 import { MemoryStore } from '../storage/testing/memory-store.ts'
@@ -67,6 +68,15 @@ test('a response waits for the commit, and later commands see pending changes', 
   await Promise.all([first, duplicate])
   assert.deepEqual(answers, ['first done new', 'duplicate done known'])
   assert.deepEqual([machine.state, applied], [{ words: ['a'], offset: 1 }, ['a']])
+})
+
+test('a command without changes has an unknown outcome if the pending changes that it saw have one', async () => {
+  const log = new ReplicatedLogDouble()
+  log.autoCommit = false
+  const { machine } = machineOver(log)
+  const outcomes = Promise.all([machine.submit(add('a')), machine.submit(add('a'))])
+  log.failWaiting()
+  assert.deepEqual(await outcomes, Array(2).fill({ kind: 'unknown', reason: 'quorum-lost' }))
 })
 
 test('pending changes are discarded when leadership is lost, and return only through the log', async () => {
@@ -353,4 +363,74 @@ test('a snapshot from the leader replaces a damaged range, and the log start can
   log.read = read
   await second.time.advance(1000)
   assert.deepEqual([second.restored, second.applied], [['a'], ['b']])
+})
+
+test('a leader that restores a snapshot decides later commands on the restored state', async (t) => {
+  const log = new ReplicatedLogDouble()
+  log.voters = [1, 2, 3].map(asNodeId)
+  const { machine, time, restored } = keptMachine(log)
+  await time.settle()
+  t.mock.method(log, 'read', () => {
+    throw new StoreError('corrupt', 'offset 0 is damaged')
+  })
+  log.append(foreignBatch(['a'], 0, 1))
+  await log.snapshots.adopt(log.logEnd, SNAPSHOTS.encode({ words: ['a'], offset: 1 }))
+  await time.advance(1000)
+  assert.deepEqual([restored, await machine.submit(add('a'))], [['a'], { kind: 'done', response: 'known' }])
+})
+
+/** A snapshotter on a log of four records that starts at offset 2. They are applied up to `offset`. */
+async function snapshotterAt(offset: number) {
+  const log = new ReplicatedLogDouble()
+  for (const word of ['a', 'b', 'c', 'd']) log.append(foreignBatch([word], 0, 1))
+  log.commit()
+  await log.advanceLogStart(asOffset(2))
+  const time = new FakeClock()
+  const snapshotter = new StateSnapshotter({
+    log,
+    timers: time.timers,
+    every: SNAPSHOTS.every,
+    take: () => new Uint8Array(),
+    appliedTo: () => asOffset(offset),
+    whenApplied: () => Promise.resolve(),
+    failed: assert.ifError,
+  })
+  return { log, time, snapshotter }
+}
+
+test('R10: a snapshot for a follower is taken only of a state that reaches the local start', async (t) => {
+  for (const appliedTo of [1, 2]) {
+    const { log, snapshotter } = await snapshotterAt(appliedTo)
+    const { mock } = t.mock.method(log.snapshots, 'save')
+    assert.deepEqual([snapshotter.wanted(), mock.callCount()], [true, appliedTo === 2 ? 1 : 0])
+  }
+})
+
+test('R10: the log start waits while its snapshot cannot be saved, and for ever after a close', async (t) => {
+  for (const closes of [false, true]) {
+    const { log, time, snapshotter } = await snapshotterAt(4)
+    const { mock } = t.mock.method(log.snapshots, 'save', () => Promise.resolve(false))
+    let mayMove = false
+    void snapshotter.beforeLogStart(asOffset(3))?.then(() => (mayMove = true))
+    await time.advance(2_000)
+    assert.equal(mayMove, false)
+    mock.restore()
+    if (closes) snapshotter.close()
+    await time.advance(1_000)
+    assert.equal(mayMove, !closes)
+  }
+})
+
+test('R5: a replica asks for a snapshot while its own is unreadable, and withdraws that once it can be read', async (t) => {
+  const { log, time, snapshotter } = await snapshotterAt(0)
+  await log.snapshots.save(log.logEnd, new Uint8Array())
+  const calls: string[] = []
+  log.needSnapshot = () => calls.push('needs') > 0
+  log.foundSnapshot = () => void calls.push('found')
+  assert.deepEqual([(await snapshotter.find(asOffset(0)))?.at, calls], [log.logEnd, []])
+  const unreadable = { held: [log.logEnd], ahead: [], read: () => Promise.resolve(undefined), isUnreadable: true }
+  t.mock.method(log.snapshots, 'survey', () => Promise.resolve(unreadable), { times: 1 })
+  const finding = snapshotter.find(asOffset(0))
+  await time.advance(1_000)
+  assert.deepEqual([(await finding)?.at, calls], [log.logEnd, ['needs', 'found']])
 })

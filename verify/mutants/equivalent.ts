@@ -16,6 +16,19 @@ export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
   "journal-record.ts /typeOf always: record.type === 'epoch-start'": 'no other record has a `voters` field',
 }
 
+export const EQUIVALENT_REPLICATED_LOG_MUTANTS: Readonly<Record<string, string>> = {
+  'commit-deadlines.ts /CommitDeadlines/expire never: waiting.settled #2':
+    'a settled wait has resolved its promise, which ignores the timeout',
+  'raft-log.ts /RaftLog/observe unset: this.#observed = undefined':
+    'only frees memory: nothing waits for this promise once the log has been observed',
+  'raft-log.ts /RaftLog/onAcknowledged unset: this.#replicaCountWaiters = holding.filter((each) => !isHeld(each))':
+    'only frees memory: a waiter that stays in the list has resolved its promise, which ignores later outcomes',
+  'raft-log.ts /RaftLog/onAcknowledged never: isHeld(each)':
+    'only frees memory: a waiter that stays in the list has resolved its promise, which ignores later outcomes',
+  'raft-log.ts /RaftLog/failReplicaCountWaiters unset: this.#replicaCountWaiters = []':
+    'only frees memory: a failed waiter has resolved its promise, which ignores later outcomes',
+}
+
 export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'elections.ts /Elections/hasPendingVote always: this.#replica.hardState.votedFor === this.#grant.to':
     'only a clearance replaces a vote within its term, and it needs entries to be durable that were accepted after the vote: ' +

@@ -1,7 +1,12 @@
 // The targets of mutation testing: the source files, the mutations applied to them, and the tests that must kill the mutants.
 
 import type { FileSelection } from './select-files.ts'
-import { EQUIVALENT_PARTITION_MUTANTS, EQUIVALENT_RAFT_MUTANTS, EQUIVALENT_STORAGE_MUTANTS } from './equivalent.ts'
+import {
+  EQUIVALENT_PARTITION_MUTANTS,
+  EQUIVALENT_RAFT_MUTANTS,
+  EQUIVALENT_REPLICATED_LOG_MUTANTS,
+  EQUIVALENT_STORAGE_MUTANTS,
+} from './equivalent.ts'
 
 /** Selects the mutations that are applied to a source file. */
 export interface MutationRules {
@@ -257,7 +262,7 @@ const REPLICATED_LOG: MutationTarget = {
       timeoutMs: 180_000,
     },
   ],
-  equivalent: {},
+  equivalent: EQUIVALENT_REPLICATED_LOG_MUTANTS,
 }
 
 /** Decides what a produce acknowledges, and what retention and compaction delete. */
