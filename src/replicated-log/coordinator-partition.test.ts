@@ -10,6 +10,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { buildBatch } from '../records/build.ts'
 import { CoordinatorPartition, type CoordinatorState } from './coordinator-partition.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
+import { isTxnLogPositionBefore } from './transaction-ports.ts'
 
 const textOf = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
 
@@ -224,4 +225,15 @@ test('a follower is loading until it has replayed its log, unless it finds no le
   seen.push(coordinator.isLoading)
   await time.settle()
   assert.deepEqual([...seen, coordinator.isLoading], [true, false, true, false])
+})
+
+test('positions in the log of a transaction coordinator are ordered by its epoch, and then by offset', () => {
+  const ascending = [
+    { coordinatorEpoch: 1, offset: 5 },
+    { coordinatorEpoch: 1, offset: 9 },
+    { coordinatorEpoch: 2, offset: 3 },
+  ]
+  for (const [i, a] of ascending.entries()) {
+    for (const [j, b] of ascending.entries()) assert.equal(isTxnLogPositionBefore(a, b), i < j, `${i} before ${j}`)
+  }
 })

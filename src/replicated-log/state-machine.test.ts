@@ -1,4 +1,5 @@
-// Tests decide → replicate → apply over the log double: which responses are sent, what is discarded, and what replay produces.
+// Tests decide → replicate → apply over the log double: which responses are sent, what is discarded, what replay produces, and when
+// snapshots let the log start advance.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -379,23 +380,24 @@ test('a leader that restores a snapshot decides later commands on the restored s
   assert.deepEqual([restored, await machine.submit(add('a'))], [['a'], { kind: 'done', response: 'known' }])
 })
 
-/** A snapshotter on a log of four records that starts at offset 2. They are applied up to `offset`. */
-async function snapshotterAt(offset: number) {
+/** A snapshotter on a log of four records that starts at `logStart`. They are applied up to `applied.to`. */
+async function snapshotterAt(to: number, logStart = 2) {
+  const applied = { to }
   const log = new ReplicatedLogDouble()
   for (const word of ['a', 'b', 'c', 'd']) log.append(foreignBatch([word], 0, 1))
   log.commit()
-  await log.advanceLogStart(asOffset(2))
+  await log.advanceLogStart(asOffset(logStart))
   const time = new FakeClock()
   const snapshotter = new StateSnapshotter({
     log,
     timers: time.timers,
     every: SNAPSHOTS.every,
     take: () => new Uint8Array(),
-    appliedTo: () => asOffset(offset),
+    appliedTo: () => asOffset(applied.to),
     whenApplied: () => Promise.resolve(),
     failed: assert.ifError,
   })
-  return { log, time, snapshotter }
+  return { log, time, snapshotter, applied }
 }
 
 test('R10: a snapshot for a follower is taken only of a state that reaches the local start', async (t) => {
@@ -403,6 +405,37 @@ test('R10: a snapshot for a follower is taken only of a state that reaches the l
     const { log, snapshotter } = await snapshotterAt(appliedTo)
     const { mock } = t.mock.method(log.snapshots, 'save')
     assert.deepEqual([snapshotter.wanted(), mock.callCount()], [true, appliedTo === 2 ? 1 : 0])
+  }
+})
+
+test('no snapshot is taken of an empty state, or after a close', async (t) => {
+  const { log, snapshotter, applied } = await snapshotterAt(0, 0)
+  const { mock } = t.mock.method(log.snapshots, 'save')
+  snapshotter.wanted()
+  applied.to = 4
+  snapshotter.close()
+  snapshotter.wanted()
+  assert.equal(mock.callCount(), 0)
+})
+
+test('R10: only an established leader advances the log start, and only after a second snapshot is durable', async (t) => {
+  const obstacles: Record<string, (log: ReplicatedLogDouble) => void> = {
+    none: () => {},
+    follower: (log) => log.loseLeadership(),
+    'not established': (log) => log.lead({ established: false }),
+    'not durable': (log) => void (log.snapshots.save = () => Promise.resolve(false)),
+  }
+  for (const [name, obstruct] of Object.entries(obstacles)) {
+    const { log, time, snapshotter, applied } = await snapshotterAt(3)
+    const { mock } = t.mock.method(log, 'advanceLogStart')
+    snapshotter.wanted()
+    await time.settle()
+    obstruct(log)
+    applied.to = 4
+    snapshotter.wanted()
+    await time.settle()
+    const requested = mock.calls.flatMap((call) => call.arguments)
+    assert.deepEqual(requested, name === 'none' ? [3] : [], name)
   }
 })
 

@@ -27,6 +27,8 @@ export const EQUIVALENT_REPLICATED_LOG_MUTANTS: Readonly<Record<string, string>>
     'only frees memory: a waiter that stays in the list has resolved its promise, which ignores later outcomes',
   'raft-log.ts /RaftLog/failReplicaCountWaiters unset: this.#replicaCountWaiters = []':
     'only frees memory: a failed waiter has resolved its promise, which ignores later outcomes',
+  "raft-log.ts /sameRole always: b.kind === 'leader'":
+    'a follower has no `established` field, so the next comparison is false for it',
 }
 
 export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
