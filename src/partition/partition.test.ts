@@ -153,6 +153,11 @@ test('a batch that does not fit into a frame between nodes is refused, whatever 
   assert.equal(produceExpectingError(partition, huge), ErrorCode.MESSAGE_TOO_LARGE)
 })
 
+test('with CreateTime, the response has no log append time', () => {
+  const { partition } = createPartitionFixture()
+  assert.equal(expectAccepted(partition, batchOf(['a'])).logAppendTimeMs, -1)
+})
+
 test("LogAppendTime sets the broker's time and a correct CRC", async () => {
   const { partition } = createPartitionFixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
   const result = expectAccepted(partition, batchOf(['a'], { timestampsMs: [123] }))

@@ -7,7 +7,8 @@
 //   --known             only those that are recorded as killed
 //   --survivors         only those that are recorded as survivors
 //   --sample N          only N of those, drawn by --sample-seed (default: 1)
-//   --new               and of those and their duplicates, only the ones without a recorded result; with --write, repeating the command resumes it
+//   --new               and of those and their duplicates, only the ones without a recorded result;
+//                       with --write, repeating the command resumes it
 //   --skip N            leave out the first N
 //   --test NAME         run only this test file, such as raft.test.ts, and record only kills; may be repeated
 //   --write             record each result at once in the target's killers-*.txt

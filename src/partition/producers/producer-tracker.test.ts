@@ -285,6 +285,43 @@ test('a node limits its concurrent rebuilds', async () => {
   assert.equal(expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(0))).baseOffset, 0)
 })
 
+for (const step of ['snapshot', 'log'] as const) {
+  test(`a rebuild that a truncation has overtaken while it read the ${step} loads nothing`, async () => {
+    const { log, partition } = createPartitionFixture()
+    await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
+    const image = encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max)
+    await log.snapshots.save(log.logEnd, image)
+    log.autoCommit = false
+    expectAccepted(partition, batchOf(['lost'], idempotentProducerFields(1)))
+    partition.close()
+    log.loseLeadership()
+    const waiting: (() => void)[] = []
+    const delayed = async <T>(result: T): Promise<Awaited<T>> => {
+      await new Promise<void>((resolve) => waiting.push(resolve))
+      return await result
+    }
+    const [survey, read] = [log.snapshots.survey.bind(log.snapshots), log.read.bind(log)]
+    if (step === 'snapshot') log.snapshots.survey = () => delayed(survey())
+    else log.read = (request) => delayed(read(request))
+    const rebuilds = new Limiter(1)
+    const { partition: restarted } = createPartitionFixture({ log, rebuilds })
+    await new Promise((resolve) => setImmediate(resolve))
+    assert.equal(waiting.length, 1)
+    // Another partition's rebuild comes before the second one.
+    rebuilds.run(() => {})
+    log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
+    log.snapshots.survey = survey
+    log.read = read
+    waiting[0]!()
+    await new Promise((resolve) => setImmediate(resolve))
+    assert.equal(restarted.producers.isLoaded, false)
+    rebuilds.release()
+    await restarted.producers.settled()
+    log.lead()
+    assert.equal(expectAccepted(restarted, batchOf(['b'], idempotentProducerFields(1))).baseOffset, 1)
+  })
+}
+
 /** A follower with two batches of the producer, the first committed. Snapshots become durable only when `written` is called. */
 function followerWithSlowDisk() {
   const log = new ReplicatedLogDouble({ follower: true })

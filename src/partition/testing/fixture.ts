@@ -23,7 +23,6 @@ export function configWith(changes: Partial<TopicConfigs> = {}): TopicConfigs {
 export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
   options: {
     readonly topic?: string
-    readonly link?: PartitionOptions['link']
     readonly log?: Log
     readonly config?: Partial<TopicConfigs>
     readonly rebuilds?: Limiter
@@ -50,7 +49,6 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     rebuilds: options.rebuilds ?? new Limiter(1),
     producerMemory: memory,
     formatLevel: () => options.level ?? SUPPORTED_FEATURE_LEVELS.max,
-    ...(options.link === undefined ? {} : { link: options.link }),
     ...(options.older === undefined ? {} : { older: options.older }),
     ...(options.table === undefined ? {} : { table: options.table }),
     ...(options.link === undefined ? {} : { link: options.link }),
