@@ -7,6 +7,7 @@ import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { soleVoterOf, standaloneLogHost } from '../../replicated-log/testing/standalone.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { MemoryStore } from '../../storage/testing/memory-store.ts'
@@ -302,7 +303,7 @@ for (const step of ['snapshot', 'log'] as const) {
     }
     const [survey, read] = [log.snapshots.survey.bind(log.snapshots), log.read.bind(log)]
     if (step === 'snapshot') log.snapshots.survey = () => delayed(survey())
-    else log.read = (request) => delayed(read(request))
+    else (log as ReplicatedLog).read = (request) => delayed(read(request))
     const rebuilds = new Limiter(1)
     const { partition: restarted } = createPartitionFixture({ log, rebuilds })
     await new Promise((resolve) => setImmediate(resolve))
