@@ -27,8 +27,14 @@ async function dump(...args: string[]): Promise<string> {
   return printed
 }
 
+/** A store writes segments and indexes for a limited time when it closes. This one's clock stands still, so it writes all on any disk. */
+function openUnhurriedStore(directory: string) {
+  const clock = { nowMs: Date.now, monotonicMs: () => 0 }
+  return openStore({ ...nodeEnv({ log: { level: 'silent' } }), clock }, { directory })
+}
+
 before(async () => {
-  const store = await openStore(nodeEnv({ log: { level: 'silent' } }), { directory: data })
+  const store = await openUnhurriedStore(data)
   const config = { segmentBytes: 1024 * 1024, segmentMs: 60_000, indexIntervalBytes: 64 }
   const log = store.create(asLogId('t-0'), { directory: 'greetings-3', config })
   log.startEpoch(asLeaderEpoch(1))
@@ -45,6 +51,7 @@ test("users' credentials are hidden", async () => {
   const dataDir = join(folder, 'users')
   const firstUser = { name: 'alice', password: 'secret' }
   await (await Chronik.start({ dataDir, firstUser })).stop()
+  await (await openUnhurriedStore(dataDir)).close()
   // The data directory must be accessible only to its owner.
   assert.equal(statSync(dataDir).mode & 0o777, 0o700)
   const logs = join(dataDir, 'logs')
