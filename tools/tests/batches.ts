@@ -15,8 +15,16 @@ const ORDER = [
   /^/,
 ]
 
-/** Files that need a process of their own, because they count its handles, or force garbage collections, which a large heap makes slow. */
-const ALONE = ['src/env/node/tls/node-shared-key.test.ts', 'src/storage/log/dropped-logs.test.ts']
+/** Files that need a process of their own. */
+const ALONE = [
+  // It counts the handles of its process.
+  'src/env/node/tls/node-shared-key.test.ts',
+  // They force garbage collections or run git hundreds of times. A large heap makes both slow, because a fork copies its page tables.
+  'src/storage/log/dropped-logs.test.ts',
+  'tools/tests/selection.test.ts',
+  'verify/runner/parts.test.ts',
+  'verify/runner/runner.test.ts',
+]
 
 /** The test runner retains much of what tests allocate, which slows later tests. So a new process takes over after this many files. */
 const BATCH_FILES = 80
