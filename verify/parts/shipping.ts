@@ -37,7 +37,7 @@ export const shippingParts = (): Part[] => [
     what: 'npm installs from git; `chronik/testing` works in three runners, and `chronik/queue` on Node 20; the site works in a browser',
     gate: [slot(90, ...PACKAGE)],
     soak: PACKAGE,
-    sample: [node('--test --test-name-pattern=guide test/package/jobs.suite.ts')],
+    sample: [],
     runsManual: true,
   },
   {
@@ -45,7 +45,7 @@ export const shippingParts = (): Part[] => [
     what: 'the Helm chart renders valid manifests',
     gate: [slot(70, ...shares(HELM, 10))],
     soak: [HELM],
-    sample: [[...HELM, '--share', '1/16']],
+    sample: [],
   },
   {
     name: 'image',

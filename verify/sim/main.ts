@@ -15,7 +15,8 @@
 //                 sick (nodes that hang, crawl or flap), distance (nodes that are far apart), scale (49,000 partitions on nodes with
 //                 a finite CPU), or combined (transactions, consumer and share groups, moves, tiered storage, registry, backup,
 //                 Iceberg and link in one cluster)
-//   --every-mode  with --seeds: run them in every profile but the slow ones, full and scale, in the same processes, which saves cold starts
+//   --every-mode  with --seeds: run them in the same processes, which saves cold starts, in every profile but the slow ones: full, scale,
+//                 compaction, shards, racks and iceberg-takeover
 //   --features L  run these features (a,b,c) under the faults of the profile (default: combined): membership, transactions, transfers,
 //                 consumers, queues, jobs, limits, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link,
 //                 replication, tiering, unique-jobs, shards, sick, distance, racks, scale
@@ -43,7 +44,7 @@ import { availableParallelism } from 'node:os'
 import { exitOnUsageError, parseProgramArguments, UsageError, wholeNumberOf } from '../../harness/command-line.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { seedRangeOf } from '../../harness/seed-range.ts'
-import { BUGS, PROFILE_NAMES } from './profiles.ts'
+import { BUGS, PROFILE_NAMES, type ProfileName } from './profiles.ts'
 import { formatSeedResult, reportCoverage, runBatch } from './runner/batch.ts'
 import type { RunContext } from './runner/context.ts'
 import { searchForBugs } from './runner/hunt.ts'
@@ -80,7 +81,8 @@ const { first, regressions, searches, seeds, without, jobs, minutes } = exitOnUs
     minutes: Number(values.minutes ?? Infinity),
   }
 })
-const QUICK_PROFILES = PROFILE_NAMES.filter((name) => name !== 'full' && name !== 'scale')
+const SLOW_PROFILES: readonly ProfileName[] = ['full', 'scale', 'compaction', 'shards', 'racks', 'iceberg-takeover']
+const QUICK_PROFILES = PROFILE_NAMES.filter((name) => !SLOW_PROFILES.includes(name))
 const bug = BUGS.find(({ name }) => name === first.bug)
 
 function print(line: string): void {
