@@ -72,6 +72,16 @@ test("the source's log start is adopted up to the log end, and only after the co
   assert.deepEqual([(await uncommitted).errorCode, log.logStart], [ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, 1])
 })
 
+test('R10: a repeated write does not succeed while only the leader has the log start offset', async () => {
+  const { log, write } = linked()
+  await write([batchOf(['a']), batchOf(['b'])])
+  await log.advanceLogStart(asOffset(2))
+  log.advanceLogStart = () => Promise.resolve({ kind: 'unknown', reason: 'leadership-lost' })
+  const errorWith = async (logStart: number) => (await write([], { logStart })).errorCode
+  for (const logStart of [1, 2]) assert.equal(await errorWith(logStart), ErrorCode.REQUEST_TIMED_OUT)
+  assert.equal(await errorWith(0), ErrorCode.NONE, "a failover's query of the log end does not wait")
+})
+
 test('R9: only a confirmed leader that is not handing over reports the log end', async () => {
   const { log, write } = linked()
   await write([batchOf(['a'])])

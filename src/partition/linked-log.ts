@@ -65,6 +65,7 @@ interface LinkedLogOptions extends CopiedBatchTarget, Pick<ProduceTarget, 'produ
   readonly logger: Pick<Logger, 'warn'>
   /** From this node's current metadata. */
   readonly link: () => TopicLink | undefined
+  /** Resolves once a majority has that log start offset, also if this replica had it before. */
   readonly advanceLogStart: (to: number) => Promise<ErrorCode>
 }
 
@@ -129,7 +130,7 @@ export class LinkedLog {
     const end = log.logEnd
     let errorCode = commitErrorCode(await log.whenCommitted(end))
     const logStart = Math.min(write.logStart, end.offset)
-    if (errorCode === ErrorCode.NONE && logStart > log.logStart) {
+    if (errorCode === ErrorCode.NONE && logStart > 0) {
       errorCode = await this.#options.advanceLogStart(logStart)
     }
     return { errorCode, errorMessage: null, logStart: log.logStart, end: end.offset }

@@ -260,13 +260,13 @@ export class Partition implements LogObserver {
     if (to < 0 || to > this.log.highWatermark) {
       return { error: ErrorCode.OFFSET_OUT_OF_RANGE, logStart: -1 }
     }
-    // Wait even if this replica's log start is already there, because an earlier request may not have reached a majority (law R10).
-    const error =
-      to > this.log.logStart ? await this.#advanceLogStart(to) : commitErrorCode(await this.log.advanceLogStart(to))
+    const error = await this.#advanceLogStart(to)
     return { error, logStart: error === ErrorCode.NONE ? this.log.logStart : -1 }
   }
 
   async #advanceLogStart(to: Offset): Promise<ErrorCode> {
+    // Wait even if this replica's log start is already there, because an earlier request may not have reached a majority (law R10).
+    if (to <= this.log.logStart) return commitErrorCode(await this.log.advanceLogStart(to))
     const areKept = await this.producers.ensureSnapshotCovers(to)
     // A closed partition saves no producer snapshot, so its log start must stay.
     const lost = this.#closed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : checkLeader(this.log.role, -1)
