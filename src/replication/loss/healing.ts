@@ -130,6 +130,9 @@ export class ReplicaRepairer {
 
   /** Starts repairing a damaged replica, and retries until it succeeds. Only logs the corruption of a sole voter. Idempotent. */
   heal(group: RaftGroup): void {
+    // The earlier damage may have vanished before this one was found. In between, the replica acknowledged its whole log.
+    const running = this.#damaged.get(group)
+    if (running !== undefined) running.hasAcknowledged = true
     if (this.#closing.signal.aborted || this.#damaged.has(group)) return
     const { id, stored } = group
     const { log } = this.#options.env

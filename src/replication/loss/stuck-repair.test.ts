@@ -222,6 +222,26 @@ test('R5: a permit is not the last one if acknowledgements began and ended durin
   assert.ok(ward.group.raft.suspect)
 })
 
+test('R5: a permit is not the last one if the damage vanished and returned during the request', async () => {
+  const ward = compacted(async () => {
+    const { group } = ward
+    group.log.damage = undefined
+    group.append({ prev: at(2, 6), starts: [] }, [buildSingleRecordBatch(2, 6)])
+    group.sync()
+    const { message } = group.takeSent().at(-1)!
+    assert.ok(message.kind === 'ack' && message.durable.offset === 7)
+    group.log.damaged(1, 2)
+    assert.ok(group.takeTrace().includes('heal'))
+    ward.healing.heal(group.group)
+    return 'granted'
+  })
+  await ward.heal()
+  assert.deepEqual([permitsAsked(ward), ward.group.raft.suspect], [1, false])
+  ward.permit = answers('granted')
+  await ward.retry()
+  assert.ok(ward.group.raft.suspect)
+})
+
 test('R5: one permit is enough for a replica that may lead, but has acknowledged nothing beyond its damage', async () => {
   const ward = sick()
   ward.corrupt.add(2).add(3)
