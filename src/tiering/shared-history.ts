@@ -54,6 +54,18 @@ export async function differsUnlessDamaged(
   }
 }
 
+/** Whether the last segment that is neither missing nor corrupt differs from the records on disk. Throws ObjectStoreError. */
+export async function endsWithOtherRecords(store: Store, log: LocalRecords, list: TieredSegmentList): Promise<boolean> {
+  for (let end = list.manifest.end.offset; end > firstOnDisk(log);) {
+    const segment = await list.holding(asOffset(end - 1))
+    if (segment === undefined) break
+    const differs = await differsUnlessDamaged(store, log, segment)
+    if (differs !== undefined) return differs
+    end = segment.from
+  }
+  return false
+}
+
 /**
  * Returns the offset up to which the manifest has this log's history. That is at least the first offset on disk, because the records
  * below were compared before they left it. Throws ObjectStoreError.

@@ -17,7 +17,7 @@ import type { Manifest, TieredSegment } from '../manifest.ts'
 import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
 import { type SegmentPartToUpload, type PartitionTxnState, SegmentUpload } from './segment-upload.ts'
-import { differsUnlessDamaged, findSharedEnd, firstOnDisk } from '../shared-history.ts'
+import { endsWithOtherRecords, findSharedEnd, firstOnDisk } from '../shared-history.ts'
 import {
   emptyManifest,
   objectsOfSegment,
@@ -250,12 +250,8 @@ export class TierWriter {
   /** Whether the tiered data ends with records that the log has too. */
   async #matchesLog({ name, list }: CommittedManifest): Promise<boolean> {
     const { store, log } = this.#options
-    const { end } = list.manifest
     if (!this.#holds(list.manifest)) return false
-    if (name !== this.#compared && end.offset > firstOnDisk(log)) {
-      const last = await list.holding(asOffset(end.offset - 1))
-      if (last !== undefined && (await differsUnlessDamaged(store, log, last))) return false
-    }
+    if (name !== this.#compared && (await endsWithOtherRecords(store, log, list))) return false
     this.#compared = name
     return true
   }

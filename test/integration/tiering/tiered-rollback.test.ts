@@ -118,6 +118,18 @@ for (const [what, nodes, restarts] of [
   })
 }
 
+test('a corrupt last object does not hide that the ones before it are from before the rollback', async () => {
+  const drill = await new Drill(1).begin()
+  const revert = await drill.snapshot()
+  await drill.write('bbbb')
+  const [key, last] = drill.segments.at(-1)!
+  drill.world.s3.server.objects.set(key, { ...last, bytes: new Uint8Array(last.bytes.length) })
+  await revert()
+  await drill.write('ccccc')
+  await drill.claim()
+  await drill.assertTiered('aaccccc')
+})
+
 test('a second rollback does not adopt the manifest that the first one has set aside', async () => {
   const drill = await new Drill(1).begin()
   const revert = await drill.snapshot()
