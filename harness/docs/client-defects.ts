@@ -37,13 +37,13 @@ export const clientDefects = {
   concurrentSends: {
     client: 'kafkajs 2.2',
     what:
-      '**Loses and duplicates records.** After a lost response, an idempotent producer gives the same sequence number to a ' +
-      'concurrent `send`, which the broker acknowledges as a duplicate.',
+      'After a lost response, an idempotent producer gives the same sequence number to a concurrent `send`. ' +
+      'Chronik fails that `send` with `OUT_OF_ORDER_SEQUENCE_NUMBER`. Kafka acknowledges it, and drops its records.',
     remedy: 'Await each `send` before the next one to that partition. `maxInFlightRequests: 1` is not enough.',
   },
   sendAfterFailure: {
     client: 'kafkajs 2.2',
-    what: '**Loses records.** An idempotent producer also reuses the sequence number of a `send` that has failed, but was written.',
+    what: 'An idempotent producer also reuses the sequence number of a `send` that has failed, but was written. The result is the same.',
     remedy: 'Replace the producer after a failed `send`.',
   },
   leaderlessPartition: {

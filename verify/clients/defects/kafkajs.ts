@@ -6,12 +6,13 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { CLIENT_ID } from './responses.ts'
 import type { Reproduction, Site } from './site.ts'
 
-/** A producer that keeps the values of partition 0 whose `send` has succeeded. */
+/** A producer that keeps the values of partition 0 whose `send` has succeeded, or was refused for its sequence number. */
 class Application {
   readonly #site: Site
   readonly #topic: string
   readonly #config: kafkajs.ProducerConfig
   readonly #acknowledged: string[] = []
+  readonly #refused: string[] = []
   #producer: kafkajs.Producer | undefined
 
   constructor(site: Site, topic: string, config: kafkajs.ProducerConfig = {}) {
@@ -27,8 +28,13 @@ class Application {
       this.#producer = kafka.producer(this.#config)
       await this.#producer.connect()
     }
-    await this.#producer.send({ topic: this.#topic, messages: partitions.map((partition) => ({ partition, value })) })
-    if (partitions.includes(0)) this.#acknowledged.push(value)
+    try {
+      await this.#producer.send({ topic: this.#topic, messages: partitions.map((partition) => ({ partition, value })) })
+      if (partitions.includes(0)) this.#acknowledged.push(value)
+    } catch (error) {
+      if ((error as kafkajs.KafkaJSProtocolError).type !== 'OUT_OF_ORDER_SEQUENCE_NUMBER') throw error
+      this.#refused.push(value)
+    }
   }
 
   async discardProducer(): Promise<void> {
@@ -39,7 +45,8 @@ class Application {
   async finish(): Promise<string> {
     await this.discardProducer()
     const stored = await this.#site.read(this.#topic)
-    return `acknowledged ${this.#acknowledged.toSorted().join(' ')}, stored ${stored.join(' ')}`
+    const refused = this.#refused.length === 0 ? '' : `, refused ${this.#refused.join(' ')}`
+    return `acknowledged ${this.#acknowledged.toSorted().join(' ')}${refused}, stored ${stored.join(' ')}`
   }
 }
 
@@ -67,6 +74,7 @@ export const sendToSeveralPartitions: Reproduction = {
 /** The response for b is lost, so the client takes b's sequence number back. It gives it to c, which then looks like a retry of b. */
 export const concurrentSends: Reproduction = {
   outcome: 'acknowledged a b c, stored a b b',
+  outcomeOnChronik: 'acknowledged a b, refused c, stored a b',
   outcomeWithRemedy: 'acknowledged a b c, stored a b c',
   async run(site, withRemedy) {
     // A long backoff ensures that c goes before the retry.
@@ -84,6 +92,7 @@ export const concurrentSends: Reproduction = {
 /** As above, but b has used up its retries. */
 export const sendAfterFailure: Reproduction = {
   outcome: 'acknowledged a c, stored a b',
+  outcomeOnChronik: 'acknowledged a, refused c, stored a b',
   outcomeWithRemedy: 'acknowledged a c, stored a b c',
   async run(site, withRemedy) {
     const retries = 1

@@ -47,8 +47,10 @@ for (const system of systems) {
   try {
     await site.open()
     for (const name of names) {
+      const { outcome, outcomeOnChronik = outcome, outcomeWithRemedy } = REPRODUCTIONS[name]
+      const outcomeWithoutRemedy = system === 'chronik' ? outcomeOnChronik : outcome
       for (const withRemedy of [false, true]) {
-        const expected = REPRODUCTIONS[name][withRemedy ? 'outcomeWithRemedy' : 'outcome']
+        const expected = withRemedy ? outcomeWithRemedy : outcomeWithoutRemedy
         const actual = await REPRODUCTIONS[name].run(site, withRemedy)
         console.log(`${system.padEnd(8)}${name}${withRemedy ? ' with its remedy' : ''}: ${actual}`)
         if (actual === expected) continue

@@ -24,6 +24,8 @@ export interface Reproduction {
   /** Runs an application with or without the manual's remedy, and describes the outcome. */
   run(site: Site, withRemedy: boolean): Promise<string>
   readonly outcome: string
+  /** The outcome without the remedy, if Chronik turns the loss into an error. */
+  readonly outcomeOnChronik?: string
   readonly outcomeWithRemedy: string
 }
 
