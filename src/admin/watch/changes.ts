@@ -94,7 +94,8 @@ function logMemberChanges(log: Logger, { before, image }: MetadataChange): void 
   }
   for (const [id, { nodeId: node, rack }] of image.brokers) {
     const old = before.brokers.get(id)
-    if (old === undefined || old.rack === rack) continue
+    // A founding node has neither listeners nor a rack until it registers itself.
+    if (old === undefined || old.listeners.length === 0 || old.rack === rack) continue
     const fields = { event: 'node', node, from: old.rack ?? 'none', to: rack ?? 'none' }
     log.warn('a node changed its rack; check with "chronik cluster status" what the cluster survives', fields)
   }
