@@ -61,6 +61,7 @@ test('a manual assignment that depends on one rack is reported everywhere, until
   assert.doesNotMatch((await runClusterCommand(operator, 'remove 4 --dry-run')).said, /warning/)
   await expect('reassign orders 0 --to 1,2,4 --no-wait', 0, /warning: orders: one rack holds/)
 
+  assert.doesNotMatch(lines.join('\n'), /changed its rack/)
   await cluster.stop(5)
   cluster.racks.set(5, 'B')
   cluster.configs.set(5, { 'chronik.leader.racks': 'z', 'leader.imbalance.check.interval.seconds': '1' })
@@ -70,5 +71,6 @@ test('a manual assignment that depends on one rack is reported everywhere, until
   await cluster.pass(3_000)
   assert.ok(lines.some((line) => /no node is in a rack that chronik.leader.racks names.*rack=z/.test(line)))
   assert.ok(lines.some((line) => /changed its rack.*node=5.*from=b.*to=B/.test(line)))
+  await expect('status', 0, /can stop writes\.[^]*\nTo see what depends on a node: chronik cluster what-if --node ID\n/)
   await expect('what-if --rack c', 0, /warning: "B" and "b" count as different racks/)
 })

@@ -40,7 +40,10 @@ export function clusterText(status: ClusterStatus): string {
 function survivalLines(status: ClusterStatus): string[] {
   if (status.survival === undefined || status.nodes.length === 1) return []
   const racks = rackSurvivalSentences(status)
-  return [[nodeSurvivalSentence(status), ...racks.slice(0, 1)].join(' '), ...racks.slice(1), '']
+  // With all replicas in sync, nothing else in the status says why no node is spare.
+  const isUnexplained = status.spareNodes === 0 && status.partitions.underReplicated + status.partitions.offline === 0
+  const hint = isUnexplained ? ['To see what depends on a node: chronik cluster what-if --node ID'] : []
+  return [[nodeSurvivalSentence(status), ...racks.slice(0, 1)].join(' '), ...racks.slice(1), ...hint, '']
 }
 
 function totalsText(totals: ClusterStatus['partitions']): string {
