@@ -31,7 +31,7 @@ export function kafkaSuiteSection(): string[] {
     [
       `A test that needs a refused feature counts as failed. In the last row, ${clientsRefused} of the failed tests need Kerberos,`,
       "streams groups, the APIs between Kafka's brokers and share coordinators, or a switch for the consumer protocol. Of the",
-      `other tests in that row, ${shareOfOthers} pass. [One list](../../verify/kafka-suite/failures.txt) has every failure with`,
+      `other tests in that row, ${shareOfOthers} pass. [One list](../../verify/kafka-suite/README.md#results) has every failure with`,
       'its reason.',
     ].join('\n'),
     [
