@@ -34,9 +34,10 @@ async function started(partitions: number) {
 
 const skip = process.env['EXHAUSTIVE_TESTS'] === undefined
 
-test('a commit whose records would take 13 GB is refused before they are built', { skip }, async () => {
+// No request can carry more offsets with this id, because each counts 65 times towards the limit of array elements.
+test('a commit whose records would take 500 MB is refused before they are built', { skip }, async () => {
   const { commit, committed } = await started(1)
-  await assert.rejects(commit(400_000), /INVALID_COMMIT_OFFSET_SIZE/)
+  await assert.rejects(commit(15_380), /INVALID_COMMIT_OFFSET_SIZE/)
   assert.equal(await committed(), 0)
 })
 
