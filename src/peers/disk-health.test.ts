@@ -127,6 +127,16 @@ test('flush latency is reported, including that of a pending flush', async () =>
   assert.ok(watched.diskHealth.syncMs < 100, 'a long stall is forgotten as soon as a short one')
 })
 
+test('one slow flush moves the reported latency by a quarter', async () => {
+  const watched = new Watched()
+  watched.stalls = true
+  watched.diskHealth.start()
+  await watched.time.advance(400)
+  watched.recover()
+  await watched.time.settle()
+  assert.equal(watched.diskHealth.syncMs, 100)
+})
+
 test('a slow disk that stalls again much later is back to the one-second timeout', async () => {
   const watched = new Watched()
   watched.stalls = true
