@@ -13,7 +13,7 @@
 //   --again                             also run the commands that have passed
 //   --check-release                     run nothing, and fail unless this commit may be tagged (verify/releasing.md)
 //
-// The seed is derived from the latest commit that changed more than Markdown and the benchmarks' results. It decides the seeds of all
+// The seed is derived from the latest commit that changed more than Markdown, pictures and benchmark results. It decides the seeds of all
 // random searches, and which clients and scenarios the gate takes.
 //
 // Each result goes into the report at once, with its commit. A run skips the commands that have passed on the same sources, so repeating

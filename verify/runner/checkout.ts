@@ -1,5 +1,5 @@
 // What `npm run verify` needs to know about the git checkout: the commit that decides its seeds, and whether an earlier result still
-// applies. Neither depends on the benchmarks' results, nor on prose, which is Markdown outside of code blocks.
+// applies. Neither depends on the benchmarks' results, the manual's pictures, or prose, which is Markdown outside of code blocks.
 
 import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
@@ -22,7 +22,7 @@ export const seedOfDay = (timeMs: number): number =>
   SEED_MIN + ((Math.floor(timeMs / DAY_MS) * SEEDS_PER_DAY) % SEED_COUNT)
 
 /** Git pathspecs. These files describe a release, so they are written after its commit is frozen. */
-const DESCRIPTIONS = ['*.md', 'bench/results']
+const DESCRIPTIONS = ['*.md', 'bench/results', 'docs/images']
 
 export class Checkout {
   readonly #root: string
@@ -47,7 +47,7 @@ export class Checkout {
     return this.#git('log', '-1', '--format=%H', '--', ...this.#sources) || undefined
   }
 
-  /** Whether the working tree equals the commit in everything but Markdown and the benchmarks' results. */
+  /** Whether the working tree equals the commit in everything but the files that describe a release. */
   hasSourcesOf(commit: string): boolean {
     return this.#changedSince(commit, this.#sources)?.length === 0
   }

@@ -142,6 +142,8 @@ test('a release needs the gate and the hour of soak on its sources, and each cho
   for (const step of [CHOICE, FIRST, SECOND, HOUR]) record(step, 'passed')
   mkdirSync(path.join(root, 'bench/results'), { recursive: true })
   write('bench/results/figures.json', '{}')
+  mkdirSync(path.join(root, 'docs/images'))
+  write('docs/images/latency.svg', '<svg/>')
   commit()
   assert.deepEqual(missing(), [])
   write('source', 'three')
