@@ -31,7 +31,6 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
     private static boolean isControl;
     private static String className;
     private static Set<String> methods;
-    private static String nextTest;
     private static volatile String runningTest;
 
     public static void main(String[] args) throws Exception {
@@ -92,17 +91,26 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
         if (context.getTestMethod().isEmpty()) return ConditionEvaluationResult.enabled("a class");
         String method = context.getRequiredTestMethod().getName(), id = context.getUniqueId();
         if (!methods.contains(method)) return ConditionEvaluationResult.disabled("not selected");
-        nextTest = className + "#" + method;
-        if (id.contains("invocation:")) nextTest += id.substring(id.lastIndexOf('#'), id.length() - 1);
-        else if (id.contains("[test-template:")) return ConditionEvaluationResult.enabled("a template");
+        if (id.contains("[test-template:") && !id.contains("invocation:")) return ConditionEvaluationResult.enabled("a template");
         if (isTwin(className + "#" + method, context.getDisplayName())) return ConditionEvaluationResult.disabled("a twin");
-        send("ask", nextTest);
+        send("ask", nameOf(method, id));
         try {
             if (!"run".equals(FROM_LANE.readLine())) return ConditionEvaluationResult.disabled("skipped");
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }
         return ConditionEvaluationResult.enabled("selected");
+    }
+
+    private static String nameOf(String method, String uniqueId) {
+        String invocation = uniqueId.contains("invocation:") ? uniqueId.substring(uniqueId.lastIndexOf('#'), uniqueId.length() - 1) : "";
+        return className + "#" + method + invocation;
+    }
+
+    /** If the constructor of its class fails, a test starts and fails without any condition, even if it is not selected. */
+    private static Optional<String> selectedName(TestIdentifier id) {
+        String method = ((MethodSource) id.getSource().orElseThrow()).getMethodName();
+        return methods.contains(method) ? Optional.of(nameOf(method, id.getUniqueId())) : Optional.empty();
     }
 
     /** A case with combined controllers would only repeat the one with separate controllers, because Chronik has one kind of node. */
@@ -113,10 +121,10 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
 
     @Override
     public void executionStarted(TestIdentifier id) {
-        if (!id.isTest()) return;
+        if (!id.isTest() || selectedName(id).isEmpty()) return;
         Outcome outcome = Outcome.begin();
         if (isControl) outcome.useNode();
-        runningTest = nextTest;
+        runningTest = selectedName(id).get();
         System.err.println("=== " + runningTest + " " + id.getDisplayName());
     }
 
@@ -134,6 +142,7 @@ public final class Runner implements TestExecutionListener, ExecutionCondition, 
             if (error != null) reportFailedContainer(id, error);
             return;
         }
+        if (runningTest == null) return;
         boolean isAborted = result.getStatus() == TestExecutionResult.Status.ABORTED;
         if (isAborted) Outcome.inapplicable("disabled", error.toString());
         // Nothing may be left of a test that has failed to stop its cluster.
