@@ -17,7 +17,7 @@ export interface KafkaSuiteCounts {
 }
 
 export const kafkaSuiteCounts: KafkaSuiteCounts = {
-  '4.4.0': { passed: 1000, failed: 457, inapplicable: 278 },
+  '4.4.0': { passed: 1000, failed: 457, inapplicable: 280 },
   '4.0.2': { passed: 370, failed: 34, inapplicable: 292 },
   clients: { passed: 733, failed: 118, inapplicable: 177 },
   clientsRefused: 104,
