@@ -38,7 +38,8 @@ export const clientDefects = {
     client: 'kafkajs 2.2',
     what:
       'After a lost response, an idempotent producer gives the same sequence number to a concurrent `send`. ' +
-      'Chronik fails that `send` with `OUT_OF_ORDER_SEQUENCE_NUMBER`. Kafka acknowledges it, and drops its records.',
+      'Kafka acknowledges it, and drops its records. Chronik does so only if both have equal records, and otherwise returns ' +
+      '`OUT_OF_ORDER_SEQUENCE_NUMBER`.',
     remedy: 'Await each `send` before the next one to that partition. `maxInFlightRequests: 1` is not enough.',
   },
   sendAfterFailure: {
