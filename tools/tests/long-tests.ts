@@ -1,10 +1,14 @@
-// The slow test files that `npm test` skips to stay under three minutes. CI and `npm test -- --long` run them.
+// The slow test files that `npm test` skips to stay under three minutes. `npm test -- --long` runs them.
+
+/** CI's sample leaves out the long tests of commands, the HTTP API, SQL, the package and the tools. The gate runs them. */
+export const GATE_ONLY = /^(src\/(cli|query)|test\/(integration\/http|package)|tools|verify\/runner)\//
 
 export const LONG_TESTS: readonly string[] = [
   'harness/command-line.test.ts',
   'src/broker/access.test.ts',
   'src/broker/login/jwks-cache.test.ts',
   'src/broker/login/login.test.ts',
+  'src/broker/produce-memory.test.ts',
   'src/broker/quotas/client-quotas.test.ts',
   'src/chaos/history/check.test.ts',
   'src/chaos/run.test.ts',
@@ -42,6 +46,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/iceberg/convert/rows/conversion-plan.test.ts',
   'src/iceberg/maintenance/table-maintenance.test.ts',
   'src/objects/s3-store.test.ts',
+  'src/protocol/fuzz.test.ts',
   'src/query/columns/avro/read.test.ts',
   'src/query/columns/json/read.test.ts',
   'src/query/columns/protobuf/read.test.ts',
@@ -143,6 +148,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/storage/full-followers.test.ts',
   'test/integration/storage/installs.test.ts',
   'test/integration/storage/journal-damage.test.ts',
+  'test/integration/storage/losses.test.ts',
   'test/integration/storage/new-disk.test.ts',
   'test/integration/storage/read-errors.test.ts',
   'test/integration/storage/reissued-ids.test.ts',
@@ -175,12 +181,14 @@ export const LONG_TESTS: readonly string[] = [
   'test/node/heap.test.ts',
   'test/node/logins.test.ts',
   'test/node/query.test.ts',
+  'test/node/start.test.ts',
   'test/node/supervised.test.ts',
   'test/node/transport.test.ts',
   'test/package/package.test.ts',
   'tools/launcher.test.ts',
   'tools/tests/selection.test.ts',
   'verify/chaos/bugs/planted.test.ts',
+  'verify/released/formats.test.ts',
   'verify/released/moved-share-groups.test.ts',
   'verify/released/queue-programs.test.ts',
   'verify/released/stopping.test.ts',

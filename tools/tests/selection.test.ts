@@ -57,6 +57,15 @@ test('paths select by substring, --long selects the long files, and other flags 
   assert.throws(() => files('src/a', 'foreign'), /no test file matches foreign$/)
 })
 
+test('--sample leaves the long tests of commands to the gate', () => {
+  const checkout = new Checkout()
+  const command = LONG_TESTS.find((path) => path.startsWith('src/cli/'))!
+  checkout.write(command)
+  assert.deepEqual(checkout.files('--long'), [LONG, command])
+  assert.deepEqual(checkout.select('--long', '--sample'), { files: [LONG], runnerFlags: [], notes: [] })
+  assert.throws(() => checkout.files('--sample'), /--sample needs --long/)
+})
+
 test('--changed says what it selects, why, and what it leaves to --long', () => {
   const checkout = new Checkout()
   checkout.write('src/a.ts')

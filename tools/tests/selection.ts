@@ -2,6 +2,7 @@
 //
 //   PATH…            the files whose path contains one of these, including long ones
 //   --long           without a path: the long files instead of the others
+//   --sample         with --long: only the long files that CI runs
 //   --changed[=REF]  of that selection, only the files that the change can affect
 //
 // Every other flag goes to Node's test runner.
@@ -10,7 +11,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Change, changeIn, filesIn, isRef, SelectionError } from './change.ts'
 import { affectedBy, DECLARED_PATHS } from './dependencies.ts'
-import { LONG_TESTS } from './long-tests.ts'
+import { GATE_ONLY, LONG_TESTS } from './long-tests.ts'
 
 export interface Selection {
   readonly files: readonly string[]
@@ -19,6 +20,7 @@ export interface Selection {
   readonly notes: readonly string[]
 }
 
+const OWN_FLAGS = ['--long', '--sample']
 const CHANGED_FLAG = /^--changed(?:=(.*))?$/s
 /** The flags of Node's test runner, most of which `NODE_OPTIONS` does not allow. */
 const RUNNER_FLAG = /^--(experimental-)?test|^--watch/
@@ -28,7 +30,7 @@ const CAUSES_SHOWN_MAX = 10
 
 export function selectTests(root: string, args: readonly string[]): Selection {
   const parts = args.filter((arg) => !arg.startsWith('-'))
-  const runnerFlags = args.filter((arg) => arg.startsWith('-') && arg !== '--long' && !CHANGED_FLAG.test(arg))
+  const runnerFlags = args.filter((arg) => arg.startsWith('-') && !OWN_FLAGS.includes(arg) && !CHANGED_FLAG.test(arg))
   const ref = args.includes('--changed') ? parts.find((part) => isRef(root, part)) : undefined
   if (ref !== undefined) throw new SelectionError(`${ref} is a git ref, not a path: write --changed=${ref}`)
   const unknown = runnerFlags.find((one) => !process.allowedNodeEnvironmentFlags.has(one) && !RUNNER_FLAG.test(one))
@@ -37,9 +39,13 @@ export function selectTests(root: string, args: readonly string[]): Selection {
   const unmatched = parts.filter((part) => !all.some((path) => path.includes(part)))
   if (unmatched.length > 0) throw new SelectionError(`no test file matches ${unmatched.join(', ')}`)
   const isLong = args.includes('--long')
-  const candidates = all.filter((path) =>
-    parts.length === 0 ? LONG_TESTS.includes(path) === isLong : parts.some((part) => path.includes(part)),
-  )
+  const isSample = args.includes('--sample')
+  if (isSample && (!isLong || parts.length > 0)) throw new SelectionError('--sample needs --long, and takes no path')
+  const candidates = all
+    .filter((path) =>
+      parts.length === 0 ? LONG_TESTS.includes(path) === isLong : parts.some((part) => path.includes(part)),
+    )
+    .filter((path) => !(isSample && GATE_ONLY.test(path)))
   const flag = args.findLast((arg) => CHANGED_FLAG.test(arg))
   if (flag === undefined) return { files: candidates, runnerFlags, notes: [] }
 

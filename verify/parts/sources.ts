@@ -46,7 +46,7 @@ export function sourceParts(seed: number): Part[] {
       name: 'long-tests',
       what: 'the longest tests of whole nodes and commands, which `npm test` leaves out',
       ...whole(340, task('test', '--long')),
-      sample: [task('test', '--long')],
+      sample: [task('test', '--long --sample')],
     },
     {
       name: 'released',
