@@ -38,6 +38,7 @@ const CAPPED: readonly (readonly [item: RegExp, limit: string])[] = [
   [/^UuidCache\.#\w+$/, '2,048 ids'],
   [/^StaleTopicIdTracker\./, '1,000 topics'],
   [/^(DeletedTopics\.#ids|PendingClusterState\.#deletedTopics)/, '10,000 topics'],
+  [/^EarlyBatches\.#deletedNames/, '10,000 topics'],
   [/^NonMemberCommitTracker\./, '100,000 offsets'],
   [/^(FetchSessions|FetchPartitionSet|FetchEntry)\./, 'the slots of the fetch session cache'],
   [/^EpochTable\.#entries/, 'none: a compacted log keeps an entry for each election (law R1.7)'],
