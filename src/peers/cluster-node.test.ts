@@ -35,6 +35,7 @@ class Member {
   /** Maps a lost directory to the directory that replaced it. */
   readonly replaced = new Map<string, string>()
   readonly frames: string[] = []
+  replicas = 0
   readonly store
   readonly #others: readonly PeerAddress[]
 
@@ -71,7 +72,7 @@ class Member {
         return kind === KNOWN_KIND
       },
       onFit: () => {},
-      replicaCount: () => 0,
+      replicaCount: () => this.replicas,
       hasReportedOn: () => true,
       onHandOver: () => {},
       onClaim: () => {},
@@ -333,3 +334,25 @@ function formationOf({ cluster, env, store }: Member): ClusterFormation {
     adopt: () => assert.fail('it forms none'),
   })
 }
+
+test('after a stall of its own, a node with many replicas waits as much longer for a peer and for its connection', async () => {
+  for (const [replicas, downAfterS, closedAfterS] of [
+    [999, 1, 5],
+    [5_000, 5, 9],
+  ] as const) {
+    const { simulation, one, pass } = await twoNodes((member) => (member.replicas = replicas))
+    const hosts = [1, 2].map((id) => simulation.host(hostName(id)))
+    for (const host of hosts) host.pause()
+    await pass(4_000)
+    for (const host of hosts) host.resume()
+    await pass(1_500)
+    hosts[1]!.pause()
+    const pausedMs = simulation.nowMs
+    const secondsUntil = async (until: () => boolean): Promise<number> => {
+      await simulation.run({ until, untilMs: pausedMs + 20_000 })
+      return (simulation.nowMs - pausedMs) / 1_000
+    }
+    assert.equal(Math.round(await secondsUntil(() => !one.cluster.isLeaderEligible(TWO))), downAfterS)
+    assert.equal(Math.floor(await secondsUntil(() => one.cluster.buildOf(TWO) === undefined)), closedAfterS)
+  }
+})

@@ -27,18 +27,12 @@ import type {
   ClusterTiming,
   HealthPolicy,
 } from './cluster-node-options.ts'
+import { graceMsFor, stallGraceMsFor } from './grace.ts'
 import { RollbackGuard } from './history/rollback-guard.ts'
 
 /** RPC requests and responses are refused while more than this is queued on the control lane. Raft messages are not. */
 const CALL_PENDING_BYTES_MAX = 4 << 20
 
-/**
- * A node with many replicas has longer GC pauses, and replacing it costs far more than waiting for it. So a silent node and a stalled
- * disk get 50 ms more for each full 1,000 replicas. A node whose connection closes is still down at once.
- */
-const GRACE_MS = 50
-export const GRACE_STEP = { replicas: 1_000 }
-const graceMsFor = (replicas: number): number => GRACE_MS * Math.floor(replicas / GRACE_STEP.replicas)
 /** Estimates a peer's replicas from its leaderships. */
 const REPLICAS_PER_LEADERSHIP = 3
 
@@ -114,6 +108,7 @@ export class ClusterNode {
       ...(encryption === undefined ? {} : { encryption }),
       frameBytesMax,
       memory: options.memory,
+      graceMs: () => stallGraceMsFor(handlers.replicaCount(), liveness.ownStallMs),
       clusterId: () => this.#formation?.clusterId,
       handlers: {
         onFrame: (from, lane, frame) => this.#onFrame(from, lane, frame, handlers),
@@ -174,14 +169,16 @@ export class ClusterNode {
   }
 
   #watchPeers(env: Env, timing: ClusterTiming, handlers: ClusterHandlers): Liveness {
-    return new Liveness({
+    const liveness: Liveness = new Liveness({
       env,
       self: { nodeId: this.nodeId, bootId: this.bootId },
       peers: this.peers,
       intervalMs: timing.heartbeatMs,
       electionTimeoutMs: timing.electionTimeoutMs,
-      graceMsOf: (peer) =>
-        graceMsFor(Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))),
+      graceMsOf: (peer) => {
+        const replicas = Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))
+        return graceMsFor(replicas) + stallGraceMsFor(replicas, liveness.ownStallMs)
+      },
       onInterval: () => this.#rollbacks?.tick(),
       send: (to, frame) => this.send(to, 'control', [LIVENESS_HEAD, ...frame]),
       handlers: {
@@ -208,6 +205,7 @@ export class ClusterNode {
         },
       },
     })
+    return liveness
   }
 
   /** Law R8: with a stalled disk the node does not campaign, and with a stalled or full disk it transfers its leaderships. */

@@ -96,6 +96,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     // A storm, not a single wrong declaration.
     'election-storm-of-0.3.0': { seed: 1, finding: /^wrongly-down: [^:]*: \d{2,} times/ },
     'elections-unpaced': from(1, 'wrongly-down'),
+    'own-stalls-ignored': { seed: 1, finding: /^wrongly-down: stall all, then each/ },
   },
   // Bugs of each feature. The seeds draw that feature but not all features, so they are cheap.
   combined: {

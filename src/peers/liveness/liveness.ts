@@ -23,6 +23,7 @@ import {
   type ClaimObjectionChange,
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, NodeIncarnation } from './liveness-options.ts'
+import { OwnStalls } from './own-stalls.ts'
 import { PeerHeartbeatState, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
@@ -44,6 +45,7 @@ export class Liveness {
   readonly #peers: Map<NodeId, PeerHeartbeatState>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
   readonly #rounds: ReadIndexBatcher
+  readonly #ownStalls: OwnStalls
   #status: VersionedNodeStatus = { version: 0, bytes: new Uint8Array() }
   #sessions = 0
   #ticks = 0
@@ -59,6 +61,7 @@ export class Liveness {
     this.#options = options
     this.#intervalMs = intervalMs
     this.#electionTimeoutMs = electionTimeoutMs
+    this.#ownStalls = new OwnStalls(intervalMs)
     this.#peers = new Map(peers.map((node) => [node, new PeerHeartbeatState(node)]))
     this.#rounds = new ReadIndexBatcher({
       env,
@@ -86,6 +89,11 @@ export class Liveness {
   }
 
   // ── Queries ───────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** The longest that this node's own heartbeats were late in the last 30 to 60 s. */
+  get ownStallMs(): number {
+    return this.#ownStalls.longestMs
+  }
 
   isUp(node: NodeId): boolean {
     return node === this.#options.self.nodeId || this.#peers.get(node)?.up === true
@@ -346,6 +354,7 @@ export class Liveness {
   #onTick(): void {
     this.#schedule(this.#intervalMs)
     this.#ticks += 1
+    this.#ownStalls.tick(this.#nowMs)
     this.#options.onInterval?.()
     const skipsIdle = this.#peers.size > FULL_RATE_PEERS_MAX && this.#ticks % 2 === 0
     for (const peer of this.#peers.values()) {

@@ -196,3 +196,23 @@ test('seven idle nodes send half as many heartbeats, and still detect silence wi
   await world.runFor(400)
   assert.deepEqual(world.node(2).takeEvents(), ['down 1 silent'])
 })
+
+test('a node that has stalled itself waits longer for a silent peer, for up to a minute', async () => {
+  let ownStallMs = (): number => 0
+  const world = await startLivenessCluster({ nodes: 2, graceMsOf: () => ownStallMs() })
+  ownStallMs = () => world.node(1).liveness.ownStallMs
+  const eventsDuringPause = async (ids: number[], ms: number): Promise<string[]> => {
+    for (const id of ids) world.node(id).pause()
+    await world.runFor(ms)
+    const events = world.node(1).takeEvents()
+    for (const id of ids) world.node(id).resume()
+    await world.runFor(500)
+    world.node(1).takeEvents()
+    return events
+  }
+  assert.deepEqual(await eventsDuringPause([1, 2], 3_000), [])
+  assert.deepEqual(await eventsDuringPause([2], 3_500), [])
+  assert.deepEqual(await eventsDuringPause([2], 4_500), ['down 2 silent'])
+  await world.runFor(60_000)
+  assert.deepEqual(await eventsDuringPause([2], 1_300), ['down 2 silent'])
+})

@@ -152,7 +152,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     // to give up.
     const isDataQuiet = isUp && session.incoming.get('data')?.takeHeard() === false
     session.quietDataTicks = isDataQuiet ? session.quietDataTicks + 1 : 0
-    if (session.quietTicks > QUIET_TICKS_MAX) {
+    if (session.quietTicks > QUIET_TICKS_MAX + this.#context.graceTicks()) {
       this.#endSession(session, isUp ? 'silent' : 'connected one way only')
     } else if (session.quietDataTicks > QUIET_DATA_TICKS_MAX) {
       this.#endSession(session, 'its data lane is silent')

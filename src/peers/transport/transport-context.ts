@@ -13,6 +13,8 @@ export interface TransportContext {
   readonly frameBytesMax: number
   /** One peer's part of the memory for queued batches. */
   dataBytesPerPeer(): number
+  /** How many more ticks than usual a peer may be silent. */
+  graceTicks(): number
   readonly handlers: TransportHandlers
   readonly quietLog: QuietLog
   /** Returns a fresh nonce for one handshake. */

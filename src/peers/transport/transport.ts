@@ -58,6 +58,8 @@ export interface TransportOptions {
   readonly frameBytesMax: number
   /** The peers split its share for replication. Absent: each data lane has its default limit. */
   readonly memory?: MemoryBudget | undefined
+  /** How much longer than usual a peer may be silent before its session is closed. Default 0. */
+  readonly graceMs?: () => number
   readonly handlers: TransportHandlers
 }
 
@@ -150,6 +152,7 @@ export class Transport {
       encryption: transportEncryption(encryption, secret),
       frameBytesMax,
       dataBytesPerPeer: () => (options.memory?.bytesOf('replication') ?? Infinity) / this.#peers.size,
+      graceTicks: () => Math.round((options.graceMs?.() ?? 0) / TICK_MS),
       handlers,
       nonce: () => withClusterMark(env.random.bytes(NONCE_BYTES), options.clusterId?.()),
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),

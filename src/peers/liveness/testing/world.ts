@@ -6,6 +6,7 @@ import { assert } from '../../../base/assert.ts'
 import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId, type NodeId } from '../../../base/brand.ts'
 import type { Timer, Timers } from '../../../env/env.ts'
 import { Simulation } from '../../../env/sim/simulation.ts'
+import type { LivenessOptions } from '../liveness-options.ts'
 import { Liveness } from '../liveness.ts'
 
 /** The default group for tests. */
@@ -36,6 +37,7 @@ export interface LivenessTestClusterOptions {
   readonly intervalMs?: number
   readonly electionTimeoutMs?: number
   readonly confirmTimeoutMs?: number
+  readonly graceMsOf?: LivenessOptions['graceMsOf']
 }
 
 export class LivenessTestCluster {
@@ -204,7 +206,7 @@ export class TestNode {
     const env = this.#world.sim.host(`node-${this.id}`).boot()
     this.boot += 1
     this.alive = true
-    const { intervalMs, electionTimeoutMs, confirmTimeoutMs } = this.#world.options
+    const { intervalMs, electionTimeoutMs, confirmTimeoutMs, graceMsOf } = this.#world.options
     const tell = (event: string): void => void this.events.push(event)
     this.#liveness = new Liveness({
       env: { ...env, timers: this.#pausable(env.timers) },
@@ -213,6 +215,7 @@ export class TestNode {
       ...(intervalMs === undefined ? {} : { intervalMs }),
       ...(electionTimeoutMs === undefined ? {} : { electionTimeoutMs }),
       ...(confirmTimeoutMs === undefined ? {} : { confirmTimeoutMs }),
+      ...(graceMsOf === undefined ? {} : { graceMsOf }),
       send: (to, frame) => this.#world.send(this, to, frame),
       handlers: {
         onPeerUp: (node) => tell(`up ${node}`),

@@ -1,10 +1,12 @@
 // The bugs that the scale simulation must find.
 
 import { PASS_LIMITS } from '../../../../src/env/turns.ts'
-import { GRACE_STEP } from '../../../../src/peers/cluster-node.ts'
+import { GRACE_STEP } from '../../../../src/peers/grace.ts'
+import { OwnStalls } from '../../../../src/peers/liveness/own-stalls.ts'
 import { ELECTION_LIMITS } from '../../../../src/replication/election-queue.ts'
 import { SCHEDULER_LIMITS } from '../../../../src/replication/group-scheduler.ts'
 import type { Bug } from '../../world/bug.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 export const SCALE_BUGS: readonly Bug[] = [
   {
@@ -21,5 +23,10 @@ export const SCALE_BUGS: readonly Bug[] = [
       for (const limit of limits) for (const name of Object.keys(limit)) limit[name] = 1_000_000
       return () => limits.forEach((limit, i) => Object.assign(limit, before[i]))
     },
+  },
+  {
+    name: 'own-stalls-ignored',
+    what: 'a node that has just stalled itself waits no longer for a silent peer',
+    plant: () => replaceMethod(OwnStalls.prototype, 'tick', () => undefined),
   },
 ]

@@ -1,5 +1,6 @@
-// Tens of thousands of partitions on nodes with a finite CPU. The cluster is filled, loses one node, loses all, and restarts node by
-// node. No running node may be declared down, every partition must accept a write after each step, and the cluster must go quiet.
+// Tens of thousands of partitions on nodes with a finite CPU. The cluster is filled, loses one node, loses all, restarts node by
+// node, and stalls. No running node may be declared down, every partition must accept a write after each step, and the cluster must go
+// quiet.
 
 import type { CpuProfile } from '../../../../src/env/sim/cpu-profile.ts'
 import { requireQuiet } from '../../invariants/quiet.ts'
@@ -16,6 +17,8 @@ import { BulkWriter } from './writer.ts'
 const STEP_MS_MAX = 400_000
 /** The time for moving leaderships back and for writebacks, after the last step. */
 const SETTLING_MS = 90_000
+/** Longer than a node with this many replicas may be silent while its peers run smoothly. */
+const STALL_MS = 5_000
 /** A step is given up after this many wrong declarations, because simulating a storm is slow. */
 const STORM_DOWNS = 40
 /** The part of each second that the CPU of a quiet node may be busy. */
@@ -66,6 +69,14 @@ class ScaleScenario {
       },
       'rolling restart': async () => {
         for (const node of nodes) await node.stop().then(() => this.#untilServing())
+      },
+      'stall all, then each': async () => {
+        for (const stalled of [nodes, ...nodes.map((node) => [node])]) {
+          for (const { host } of stalled) host.pause()
+          await world.sleep(STALL_MS)
+          for (const { host } of stalled) host.resume()
+          await world.sleep(1_000)
+        }
       },
     }
     world.note(`${partitionsOf(world.spec)} partitions stand for ${MODELLED_PARTITIONS}`)

@@ -4,7 +4,7 @@
 import { CONCURRENT_TRANSFERS } from '../../../../src/broker/leader-balancer.ts'
 import { LOG_CHANGES } from '../../../../src/broker/partitions.ts'
 import { PASS_LIMITS } from '../../../../src/env/turns.ts'
-import { GRACE_STEP } from '../../../../src/peers/cluster-node.ts'
+import { GRACE_STEP } from '../../../../src/peers/grace.ts'
 import { ELECTION_LIMITS } from '../../../../src/replication/election-queue.ts'
 import { SCHEDULER_LIMITS } from '../../../../src/replication/group-scheduler.ts'
 import { TRANSFER_LIMITS } from '../../../../src/replication/leader/leader-transfers.ts'

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { OwnStalls } from './own-stalls.ts'
+
+test('the longest stall is remembered for 30 to 60 s', () => {
+  const stalls = new OwnStalls(100)
+  let nowMs = 7_000
+  const tickFor = (ms: number, stepMs = 100): number => {
+    for (const endMs = nowMs + ms; nowMs < endMs;) stalls.tick((nowMs += stepMs))
+    return stalls.longestMs
+  }
+  assert.equal(tickFor(1_000), 0, 'the time before the first tick is no stall')
+  assert.equal(tickFor(2_100, 2_100), 2_000)
+  assert.equal(tickFor(600, 600), 2_000)
+  assert.equal(tickFor(56_000), 2_000)
+  assert.equal(tickFor(1_000), 0)
+  assert.equal(tickFor(28_000), 0)
+  assert.equal(tickFor(900, 900), 800)
+  assert.equal(tickFor(30_000), 800)
+  assert.equal(tickFor(1_000), 0)
+})

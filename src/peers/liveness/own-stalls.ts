@@ -1,0 +1,32 @@
+// Measures how late this node's heartbeat timer has recently fired. A node that stalls itself can't tell a failed peer from one that is
+// as slow as it is, and would be no better a leader (decision 0180).
+
+/** A stall is remembered for one to two of these. */
+const PERIOD_MS = 30_000
+
+export class OwnStalls {
+  readonly #intervalMs: number
+  #lastTickMs: number | undefined
+  #periodEndMs = -Infinity
+  #currentMs = 0
+  #previousMs = 0
+
+  constructor(intervalMs: number) {
+    this.#intervalMs = intervalMs
+  }
+
+  /** The longest recent stall, as of the last tick. */
+  get longestMs(): number {
+    return Math.max(this.#currentMs, this.#previousMs)
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs >= this.#periodEndMs) {
+      this.#previousMs = this.#currentMs
+      this.#currentMs = 0
+      this.#periodEndMs = nowMs + PERIOD_MS
+    }
+    this.#currentMs = Math.max(this.#currentMs, nowMs - (this.#lastTickMs ?? nowMs) - this.#intervalMs)
+    this.#lastTickMs = nowMs
+  }
+}
