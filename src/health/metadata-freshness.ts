@@ -17,8 +17,10 @@ export interface MetadataProgress {
   readonly committed: number
   readonly isController: boolean
   readonly knowsController: boolean
-  /** True if no controller is known, and the nodes that this one cannot reach could have elected one. */
+  /** True if no other node responds as the controller, and the nodes that this one cannot reach could have elected one. */
   readonly isCutOff: boolean
+  /** The longest time since a peer that is still up has responded. Default 0. */
+  readonly silenceMs?: number
 }
 
 export interface MetadataFreshnessOptions {
@@ -43,14 +45,16 @@ export class MetadataFreshness {
   }
 
   /** Must be called about once a second. */
-  check({ committed, isController, knowsController, isCutOff, applied }: MetadataProgress): void {
+  check({ committed, isController, knowsController, isCutOff, applied, silenceMs = 0 }: MetadataProgress): void {
     const nowMs = this.#options.clock.monotonicMs()
     const fromMs = this.#checkedMs ?? nowMs
     if (nowMs - fromMs >= STALE_MS) this.#pause = { fromMs, untilMs: nowMs }
-    else if (nowMs - (this.#pause?.untilMs ?? nowMs) >= CONFIRM_MS_MAX) this.#pause = undefined
     this.#checkedMs = nowMs
     this.#isLeaderless = !knowsController
     this.#cutOffSinceMs = isCutOff ? (this.#cutOffSinceMs ?? this.#pause?.fromMs ?? nowMs) : undefined
+    // A silent peer may yet turn out to be unreachable, which takes longer among large nodes.
+    const hasWaited = nowMs - (this.#pause?.untilMs ?? nowMs) >= CONFIRM_MS_MAX
+    if (hasWaited && silenceMs < CONFIRM_MS_MAX / 2) this.#pause = undefined
     if (isController && applied >= committed && this.#pause === undefined) this.#missing = []
     this.#learn(committed, nowMs)
   }

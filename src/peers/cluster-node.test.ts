@@ -352,7 +352,10 @@ test('after a stall of its own, a node with many replicas waits as much longer f
       await simulation.run({ until, untilMs: pausedMs + 20_000 })
       return (simulation.nowMs - pausedMs) / 1_000
     }
-    assert.equal(Math.round(await secondsUntil(() => !one.cluster.isLeaderEligible(TWO))), downAfterS)
+    assert.ok(!one.cluster.isOverdue(TWO))
+    assert.equal(Math.round(await secondsUntil(() => one.cluster.isOverdue(TWO) || !one.cluster.isUp(TWO))), 1)
+    assert.equal(Math.round(await secondsUntil(() => !one.cluster.isUp(TWO))), downAfterS)
+    assert.ok(!one.cluster.isOverdue(TWO))
     assert.equal(Math.floor(await secondsUntil(() => one.cluster.buildOf(TWO) === undefined)), closedAfterS)
   }
 })

@@ -169,16 +169,16 @@ export class ClusterNode {
   }
 
   #watchPeers(env: Env, timing: ClusterTiming, handlers: ClusterHandlers): Liveness {
+    const replicasWith = (peer: NodeId): number =>
+      Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))
     const liveness: Liveness = new Liveness({
       env,
       self: { nodeId: this.nodeId, bootId: this.bootId },
       peers: this.peers,
       intervalMs: timing.heartbeatMs,
       electionTimeoutMs: timing.electionTimeoutMs,
-      graceMsOf: (peer) => {
-        const replicas = Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))
-        return graceMsFor(replicas) + stallGraceMsFor(replicas, liveness.ownStallMs)
-      },
+      graceMsOf: (peer) => graceMsFor(replicasWith(peer)),
+      overdueMsOf: (peer) => stallGraceMsFor(replicasWith(peer), liveness.ownStallMs),
       onInterval: () => this.#rollbacks?.tick(),
       send: (to, frame) => this.send(to, 'control', [LIVENESS_HEAD, ...frame]),
       handlers: {
@@ -257,6 +257,16 @@ export class ClusterNode {
 
   isUp(node: NodeId): boolean {
     return this.#liveness?.isUp(node) ?? false
+  }
+
+  /** See `Liveness.longestSilenceMs`. */
+  get longestSilenceMs(): number {
+    return this.#liveness?.longestSilenceMs ?? 0
+  }
+
+  /** See `Liveness.isOverdue`. A rule that needs a recent response must not count such a peer. */
+  isOverdue(node: NodeId): boolean {
+    return this.#liveness?.isOverdue(node) ?? false
   }
 
   /** The monotonic time at which the peer last came up, or undefined if it never did. */

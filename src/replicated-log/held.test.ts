@@ -117,6 +117,7 @@ test('a peer is silent while requests to it may hang, and not once it refuses co
   assert.equal(logs.peerCondition(), 'responsive')
   for (const [method, whenSick] of [
     ['isDemoted', true],
+    ['isOverdue', true],
     ['isLeaderEligible', false],
   ] as const) {
     const { mock } = t.mock.method(node.cluster, method, () => whenSick)

@@ -79,7 +79,7 @@ export class RaftLogHost implements ReplicatedLogHost {
     if (cluster.peers.length === 0) return 'none'
     const responds = (peer: NodeId): boolean =>
       cluster.isUp(peer)
-        ? cluster.isLeaderEligible(peer) && !cluster.isDemoted(peer)
+        ? cluster.isLeaderEligible(peer) && !cluster.isDemoted(peer) && !cluster.isOverdue(peer)
         : cluster.refusesConnections(peer) && this.doubtOf(peer) === undefined
     return cluster.peers.every(responds) ? 'responsive' : 'silent'
   }

@@ -48,6 +48,8 @@ export interface LivenessOptions {
   readonly electionTimeoutMs?: number
   /** Added to the election timeout of a peer. Default 0. */
   readonly graceMsOf?: (peer: NodeId) => number
+  /** For how long an overdue peer still counts as up. Default 0. */
+  readonly overdueMsOf?: (peer: NodeId) => number
   /** Called in each interval, just before the heartbeats are sent. */
   readonly onInterval?: () => void
   /** The timeout of `confirm`. Default twice the election timeout. */

@@ -99,6 +99,18 @@ export class Liveness {
     return node === this.#options.self.nodeId || this.#peers.get(node)?.up === true
   }
 
+  /** Whether the peer has exceeded its timeout, and is up only to spare the cluster its elections. */
+  isOverdue(node: NodeId): boolean {
+    const peer = this.#peers.get(node)
+    return peer?.up === true && peer.overdueSinceMs !== undefined
+  }
+
+  /** The longest time since a peer that is up has acknowledged a heartbeat. */
+  get longestSilenceMs(): number {
+    const nowMs = this.#nowMs
+    return Math.max(0, ...[...this.#peers.values()].filter(({ up }) => up).map(({ answeredMs }) => nowMs - answeredMs))
+  }
+
   /** The groups that the node claims to lead. Empty while it is down. */
   claimsOf(node: NodeId): ReadonlyMap<LogId, PeerLeaderClaim> {
     return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
@@ -358,7 +370,7 @@ export class Liveness {
     this.#options.onInterval?.()
     const skipsIdle = this.#peers.size > FULL_RATE_PEERS_MAX && this.#ticks % 2 === 0
     for (const peer of this.#peers.values()) {
-      if (peer.up && this.#isSilent(peer)) {
+      if (peer.up && this.#isSilent(peer) && this.#isTooLate(peer)) {
         peer.session = this.#newSession()
         this.#fellSilent(peer)
       }
@@ -377,6 +389,13 @@ export class Liveness {
   #isSilent(peer: PeerHeartbeatState): boolean {
     const timeoutMs = this.#electionTimeoutMs * peer.timeoutFactor(this.#nowMs)
     return peer.unanswered * this.#intervalMs >= timeoutMs + (this.#options.graceMsOf?.(peer.nodeId) ?? 0)
+  }
+
+  /** Marks the peer as overdue, and tells whether it has been so for too long. */
+  #isTooLate(peer: PeerHeartbeatState): boolean {
+    const nowMs = this.#nowMs
+    peer.overdueSinceMs ??= nowMs
+    return nowMs - peer.overdueSinceMs >= (this.#options.overdueMsOf?.(peer.nodeId) ?? 0)
   }
 
   #remindOfContests(): void {

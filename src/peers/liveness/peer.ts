@@ -124,6 +124,8 @@ export class PeerHeartbeatState {
   answeredMs = 0
   /** The number of heartbeat intervals since the last acknowledgement. */
   unanswered = 0
+  /** Since when the peer has exceeded its timeout, without an acknowledgement meanwhile. */
+  overdueSinceMs: number | undefined
   /** The time of the last acknowledgement before the peer timed out on this connection. */
   #silentSinceMs = -Infinity
   #graceUntilMs = -Infinity
@@ -172,6 +174,7 @@ export class PeerHeartbeatState {
     this.answeredSeq = receipt.seq
     this.answeredMs = nowMs
     this.unanswered = 0
+    this.overdueSinceMs = undefined
     return true
   }
 

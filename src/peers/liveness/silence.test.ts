@@ -199,18 +199,24 @@ test('seven idle nodes send half as many heartbeats, and still detect silence wi
 
 test('a node that has stalled itself waits longer for a silent peer, for up to a minute', async () => {
   let ownStallMs = (): number => 0
-  const world = await startLivenessCluster({ nodes: 2, graceMsOf: () => ownStallMs() })
+  const world = await startLivenessCluster({ nodes: 2, overdueMsOf: () => ownStallMs() })
   ownStallMs = () => world.node(1).liveness.ownStallMs
   const eventsDuringPause = async (ids: number[], ms: number): Promise<string[]> => {
     for (const id of ids) world.node(id).pause()
     await world.runFor(ms)
     const events = world.node(1).takeEvents()
+    const { liveness } = world.node(1)
+    const isAwaited = ids.length === 1 && events.length === 0
+    assert.equal(liveness.isOverdue(world.node(2).id), isAwaited)
+    if (ids.length === 1) assert.equal(Math.round(liveness.longestSilenceMs / 500) * 500, isAwaited ? ms : 0)
     for (const id of ids) world.node(id).resume()
     await world.runFor(500)
     world.node(1).takeEvents()
     return events
   }
   assert.deepEqual(await eventsDuringPause([1, 2], 3_000), [])
+  assert.deepEqual(await eventsDuringPause([2], 3_500), [])
+  assert.ok(!world.node(1).liveness.isOverdue(world.node(2).id))
   assert.deepEqual(await eventsDuringPause([2], 3_500), [])
   assert.deepEqual(await eventsDuringPause([2], 4_500), ['down 2 silent'])
   await world.runFor(60_000)

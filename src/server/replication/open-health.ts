@@ -63,14 +63,18 @@ export function openHealth(parts: {
 
 function metadataProgress(controller: MetadataView, log: ReplicatedLog, cluster: ClusterNode): MetadataProgress {
   const { role, highWatermark, voterSet } = log
+  const responds = (peer: NodeId): boolean => cluster.isUp(peer) && !cluster.isOverdue(peer)
+  const { controllerId } = controller
+  const followsController = controllerId !== undefined && controllerId !== cluster.nodeId && responds(controllerId)
   // A node that reaches most nodes would hear of a change from one of them.
-  const reachesMajority = 2 * (cluster.peers.filter((peer) => cluster.isUp(peer)).length + 1) > cluster.peers.length + 1
-  const couldOthersDecide = voterSet.hasQuorum((voter) => voter !== cluster.nodeId && !cluster.isUp(voter))
+  const reachesMajority = 2 * (cluster.peers.filter(responds).length + 1) > cluster.peers.length + 1
+  const couldOthersDecide = voterSet.hasQuorum((voter) => voter !== cluster.nodeId && !responds(voter))
   return {
     applied: controller.image.offset,
     committed: highWatermark,
     isController: role.kind === 'leader' && role.established,
-    knowsController: controller.controllerId !== undefined,
-    isCutOff: controller.controllerId === undefined && !reachesMajority && couldOthersDecide,
+    knowsController: controllerId !== undefined,
+    isCutOff: !followsController && !reachesMajority && couldOthersDecide,
+    silenceMs: cluster.longestSilenceMs,
   }
 }

@@ -7,6 +7,7 @@ import { authenticatePlain } from '../../../src/broker/testing/logins.ts'
 import { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { batchOf, fetchRequest, produce } from '../../../src/broker/testing/requests.ts'
 import type { Sickness } from '../../../src/env/sickness.ts'
+import { GRACE_STEP } from '../../../src/peers/grace.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { createAcls } from '../../../src/protocol/messages/create-acls.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
@@ -327,6 +328,23 @@ test('a node without a majority refuses clients only if it enforces ACLs', async
     await cluster.boot(2)
     await cluster.pass(2_000)
     assert.deepEqual((await metadataFrom(cluster, 1, ['t'])).errors, [0])
+  }
+})
+
+test('a large node that is cut off during a long pause refuses clients while it still waits for its peers', async (t) => {
+  t.mock.property(GRACE_STEP, 'replicas', 0.05)
+  for (const id of [1, 2, 3]) {
+    const cluster = await start({ config: ACLS })
+    const others = cluster.ids.filter((other) => other !== id).map((other) => `node-${other}`)
+    cluster.host(id).pause()
+    cluster.simulation.network.partition([[`node-${id}`], others])
+    await cluster.pass(12_000)
+    cluster.host(id).resume()
+    for (let second = 0; second < 15; second++) {
+      await cluster.pass(1_000)
+      const { errors } = await metadataFrom(cluster, id, ['t'])
+      assert.deepEqual(errors, [ErrorCode.LEADER_NOT_AVAILABLE], `node ${id}, second ${second}`)
+    }
   }
 })
 

@@ -37,7 +37,7 @@ export interface LivenessTestClusterOptions {
   readonly intervalMs?: number
   readonly electionTimeoutMs?: number
   readonly confirmTimeoutMs?: number
-  readonly graceMsOf?: LivenessOptions['graceMsOf']
+  readonly overdueMsOf?: LivenessOptions['overdueMsOf']
 }
 
 export class LivenessTestCluster {
@@ -206,7 +206,7 @@ export class TestNode {
     const env = this.#world.sim.host(`node-${this.id}`).boot()
     this.boot += 1
     this.alive = true
-    const { intervalMs, electionTimeoutMs, confirmTimeoutMs, graceMsOf } = this.#world.options
+    const { intervalMs, electionTimeoutMs, confirmTimeoutMs, overdueMsOf } = this.#world.options
     const tell = (event: string): void => void this.events.push(event)
     this.#liveness = new Liveness({
       env: { ...env, timers: this.#pausable(env.timers) },
@@ -215,7 +215,7 @@ export class TestNode {
       ...(intervalMs === undefined ? {} : { intervalMs }),
       ...(electionTimeoutMs === undefined ? {} : { electionTimeoutMs }),
       ...(confirmTimeoutMs === undefined ? {} : { confirmTimeoutMs }),
-      ...(graceMsOf === undefined ? {} : { graceMsOf }),
+      ...(overdueMsOf === undefined ? {} : { overdueMsOf }),
       send: (to, frame) => this.#world.send(this, to, frame),
       handlers: {
         onPeerUp: (node) => tell(`up ${node}`),
