@@ -1,5 +1,6 @@
 // Connects the health monitor to this node's metadata, replication and metrics.
 
+import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { BucketFindings } from '../../base/features/bucket-findings.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
