@@ -12,7 +12,7 @@ import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC
 import { isSpreading, type SignalLimits, signalLimits, symptomsOf, Urgency } from './symptoms.ts'
 import { LinkCapacity } from './link-capacity.ts'
 import { FROZEN_MS, type LoopSample, LoopWatch } from './loop-watch.ts'
-import { MetadataFreshness, type MetadataProgress } from './metadata-freshness.ts'
+import { MetadataFreshness, type MetadataFreshnessOptions, type MetadataProgress } from './metadata-freshness.ts'
 import { MovingBacklog } from './moving-backlog.ts'
 import { PeerLink } from './peer-link.ts'
 import { PeerOutages } from './peer-outages.ts'
@@ -40,7 +40,9 @@ export interface HealthMonitorOptions {
   readonly disk: DiskWatch
   /** A file in the data directory that always exists. */
   readonly probePath: string
-  readonly metadata: { readonly appliedOffset: () => number; readonly progress: () => MetadataProgress }
+  readonly metadata: Pick<MetadataFreshnessOptions, 'appliedOffset' | 'couldCommitWithout'> & {
+    readonly progress: () => MetadataProgress
+  }
   readonly enforcesAcls: boolean
   /** `chronik.health.demotion.enable`. */
   readonly mayDemote: boolean
@@ -91,6 +93,7 @@ export class HealthMonitor implements NodeHealthView {
     this.#freshness = new MetadataFreshness({
       clock: env.clock,
       appliedOffset: metadata.appliedOffset,
+      couldCommitWithout: metadata.couldCommitWithout,
       needsConfirmation: () => options.enforcesAcls && cluster.peers.length > 0,
     })
     HEALTH_REPORT_RPC.serve(cluster.calls, (_, from) => this.#reportFor(from))
@@ -279,10 +282,10 @@ export class HealthMonitor implements NodeHealthView {
   /** The links to probe now. The others record an empty sample. */
   #probedLinks(): ReadonlyMap<NodeId, PeerLink> {
     const { env, cluster } = this.#options
-    const onReport = (report: HealthReport, askedMs: number): void => this.#freshness.reported(report, askedMs)
     const probed = new Map<NodeId, PeerLink>()
     for (const peer of this.#links.keys()) if (!cluster.peers.includes(peer)) this.#links.delete(peer)
     for (const peer of cluster.peers) {
+      const onReport = (report: HealthReport, askedMs: number): void => this.#freshness.reported(peer, report, askedMs)
       const link = getOrInsert(this.#links, peer, () => new PeerLink({ peer, clock: env.clock, cluster, onReport }))
       if (!cluster.isUp(peer)) this.#outages.stillDown(peer, this.#nowMs)
       if (cluster.isUp(peer) && this.#reports(peer)) probed.set(peer, link)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { asNodeId } from '../base/brand.ts'
 import type { Clock } from '../env/env.ts'
 import { MetadataFreshness } from './metadata-freshness.ts'
 
@@ -9,8 +10,10 @@ function rig({ enforcesAcls = false } = {}) {
     clock: { monotonicMs: () => state.nowMs } as Clock,
     appliedOffset: () => state.applied,
     needsConfirmation: () => enforcesAcls,
+    couldCommitWithout: (peers) => peers.size === 0,
   })
-  const check = () => freshness.check({ ...state, committed: state.applied, isController: false, isCutOff: false })
+  const follower = { isController: false, followsController: true, isCutOff: false }
+  const check = () => freshness.check({ ...state, ...follower, committed: state.applied })
   const pass = (seconds: number, each = (): void => undefined): void => {
     for (let i = 0; i < seconds; i++) {
       state.nowMs += 1_000
@@ -19,7 +22,7 @@ function rig({ enforcesAcls = false } = {}) {
     }
   }
   const report = (metadataOffset: number, { isController = false, askedMs = state.nowMs } = {}): void =>
-    freshness.reported({ metadataOffset, isController }, askedMs)
+    freshness.reported(asNodeId(2), { metadataOffset, isController }, askedMs)
   check()
   return { freshness, state, check, pass, report, kind: () => freshness.staleness()?.kind }
 }

@@ -1,13 +1,14 @@
 // Tracks whether this node's metadata may be used to authorize and answer requests (law R8). A node whose disk hangs keeps its
 // connections, and would otherwise enforce revoked ACLs for as long as it runs.
 
+import type { NodeId } from '../base/brand.ts'
 import type { Clock } from '../env/env.ts'
 import { STALE_MS } from './symptoms.ts'
 import type { Staleness } from './verdict.ts'
 
 /** Bounds the list of missing offsets. An offset that is left out is reported again a second later. */
 const MISSING_MAX = 32
-/** After a long pause, how long to wait for a peer's report. Peers of older versions send none. */
+/** After a long pause, how long to wait for the peers' reports. Peers of older versions send none. */
 const CONFIRM_MS_MAX = 3_000
 
 export interface MetadataProgress {
@@ -17,7 +18,9 @@ export interface MetadataProgress {
   readonly committed: number
   readonly isController: boolean
   readonly knowsController: boolean
-  /** True if no other node responds as the controller, and the nodes that this one cannot reach could have elected one. */
+  /** True if another node is the controller, and responds. */
+  readonly followsController: boolean
+  /** True if the nodes that this one cannot reach could commit a change by themselves. */
   readonly isCutOff: boolean
   /** The longest time since a peer that is still up has responded. Default 0. */
   readonly silenceMs?: number
@@ -28,6 +31,8 @@ export interface MetadataFreshnessOptions {
   readonly appliedOffset: () => number
   /** True if ACLs are enforced and other nodes can change them. Doubt about the metadata is then enough to refuse clients. */
   readonly needsConfirmation: () => boolean
+  /** Whether the other nodes could commit a change without this one and `peers`. */
+  readonly couldCommitWithout: (peers: ReadonlySet<NodeId>) => boolean
 }
 
 export class MetadataFreshness {
@@ -36,36 +41,42 @@ export class MetadataFreshness {
   #missing: { readonly offset: number; readonly sinceMs: number }[] = []
   #checkedMs: number | undefined
   #cutOffSinceMs: number | undefined
+  #followsController = false
   #isLeaderless = false
-  /** Set after a long pause of the process, until a peer has reported. */
-  #pause: { readonly fromMs: number; readonly untilMs: number } | undefined
+  /** Set after a long pause of the process, until enough peers have reported. */
+  #pause: { readonly fromMs: number; readonly untilMs: number; readonly reporters: Set<NodeId> } | undefined
 
   constructor(options: MetadataFreshnessOptions) {
     this.#options = options
   }
 
   /** Must be called about once a second. */
-  check({ committed, isController, knowsController, isCutOff, applied, silenceMs = 0 }: MetadataProgress): void {
+  check(progress: MetadataProgress): void {
+    const { committed, isController, knowsController, isCutOff, applied, silenceMs = 0 } = progress
     const nowMs = this.#options.clock.monotonicMs()
     const fromMs = this.#checkedMs ?? nowMs
-    if (nowMs - fromMs >= STALE_MS) this.#pause = { fromMs, untilMs: nowMs }
+    if (nowMs - fromMs >= STALE_MS) this.#pause = { fromMs, untilMs: nowMs, reporters: new Set() }
     this.#checkedMs = nowMs
     this.#isLeaderless = !knowsController
+    this.#followsController = progress.followsController
     this.#cutOffSinceMs = isCutOff ? (this.#cutOffSinceMs ?? this.#pause?.fromMs ?? nowMs) : undefined
-    // A silent peer may yet turn out to be unreachable, which takes longer among large nodes.
-    const hasWaited = nowMs - (this.#pause?.untilMs ?? nowMs) >= CONFIRM_MS_MAX
+    // A controller that was paused with this node may yet step down, and a silent peer may yet turn out to be unreachable.
+    const hasWaited = nowMs - (this.#pause?.untilMs ?? nowMs) >= (isCutOff ? STALE_MS : CONFIRM_MS_MAX)
     if (hasWaited && silenceMs < CONFIRM_MS_MAX / 2) this.#pause = undefined
     if (isController && applied >= committed && this.#pause === undefined) this.#missing = []
     this.#learn(committed, nowMs)
   }
 
   /** Records what a peer had applied at some time after `askedMs`. */
-  reported({ metadataOffset, isController }: { metadataOffset: number; isController: boolean }, askedMs: number): void {
+  reported(peer: NodeId, report: { metadataOffset: number; isController: boolean }, askedMs: number): void {
+    const { metadataOffset, isController } = report
     // The controller's offset overrules the others, which may belong to a history whose loss an operator has accepted.
     if (isController) this.#missing = this.#missing.filter(({ offset }) => offset <= metadataOffset)
     const pause = this.#pause
     this.#learn(metadataOffset, pause?.fromMs ?? this.#options.clock.monotonicMs())
-    if (pause !== undefined && askedMs >= pause.untilMs) this.#pause = undefined
+    if (pause === undefined || askedMs < pause.untilMs) return
+    // One report is not enough, because the shards of a machine are paused together.
+    if (!this.#options.couldCommitWithout(pause.reporters.add(peer))) this.#pause = undefined
   }
 
   /** For how long this node has lacked a change that it knows to be committed. */
@@ -89,10 +100,11 @@ export class MetadataFreshness {
     }
     if (this.#checkedMs === undefined || !this.#options.needsConfirmation()) return undefined
     const nowMs = this.#options.clock.monotonicMs()
-    if (nowMs - (this.#cutOffSinceMs ?? nowMs) >= STALE_MS) {
+    // A controller that is cut off too steps down within this time.
+    if (nowMs - (this.#cutOffSinceMs ?? nowMs) >= STALE_MS && !this.#followsController) {
       return {
         kind: 'unconfirmed',
-        reason: 'it cannot reach a majority of the nodes, so its ACLs may be out of date',
+        reason: 'it cannot reach a majority of the metadata voters, so its ACLs may be out of date',
         isLeaderless,
       }
     }

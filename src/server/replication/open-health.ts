@@ -44,6 +44,7 @@ export function openHealth(parts: {
     probePath: `${dataDir}/${IDENTITY_FILE}`,
     metadata: {
       appliedOffset: () => controller.image.offset,
+      couldCommitWithout: (peers) => couldCommitWithout(log, node.cluster, (peer) => peers.has(peer)),
       progress: () => metadataProgress(controller, log, node.cluster),
     },
     enforcesAcls: parts.authorizer !== ALLOWS_ALL,
@@ -62,20 +63,20 @@ export function openHealth(parts: {
   return health
 }
 
+const couldCommitWithout = (log: ReplicatedLog, cluster: ClusterNode, isLeftOut: (peer: NodeId) => boolean): boolean =>
+  log.voterSet.hasQuorum((voter) => voter !== cluster.nodeId && !isLeftOut(voter))
+
 function metadataProgress(controller: MetadataView, log: ReplicatedLog, cluster: ClusterNode): MetadataProgress {
-  const { role, highWatermark, voterSet } = log
+  const { role, highWatermark } = log
   const responds = (peer: NodeId): boolean => cluster.isUp(peer) && !cluster.isOverdue(peer)
   const { controllerId } = controller
-  const followsController = controllerId !== undefined && controllerId !== cluster.nodeId && responds(controllerId)
-  // A node that reaches most nodes would hear of a change from one of them.
-  const reachesMajority = 2 * (cluster.peers.filter(responds).length + 1) > cluster.peers.length + 1
-  const couldOthersDecide = voterSet.hasQuorum((voter) => voter !== cluster.nodeId && !responds(voter))
   return {
     applied: controller.image.offset,
     committed: highWatermark,
     isController: role.kind === 'leader' && role.established,
     knowsController: controllerId !== undefined,
-    isCutOff: !followsController && !reachesMajority && couldOthersDecide,
+    followsController: controllerId !== undefined && controllerId !== cluster.nodeId && responds(controllerId),
+    isCutOff: couldCommitWithout(log, cluster, responds),
     silenceMs: cluster.longestSilenceMs,
   }
 }

@@ -348,6 +348,88 @@ test('a large node that is cut off during a long pause refuses clients while it 
   }
 })
 
+const controllerOf = (cluster: SimCluster) => cluster.node(1).admin.view().controller.leader!
+
+/** The nodes that close the connection of a client which asks for all topics. */
+async function refusing(cluster: SimCluster): Promise<number[]> {
+  const ids: number[] = []
+  for (const id of cluster.up) {
+    await metadataFrom(cluster, id, null).catch((error: unknown) => {
+      assert.match(String(error), /closed/)
+      ids.push(id)
+    })
+  }
+  return ids
+}
+
+function cutOff(cluster: SimCluster, ids: readonly number[]): void {
+  const sides = [ids, cluster.up.filter((id) => !ids.includes(id))]
+  cluster.simulation.network.partition(sides.map((side) => side.map((id) => `node-${id}`)))
+}
+
+test('most of the nodes refuse clients if they are cut off from most of the metadata voters', async () => {
+  const cluster = await start({ nodes: 5, config: ACLS })
+  await cluster.join(6, 7)
+  await cluster.pass(2_000)
+  const { nodes } = cluster.node(1).admin.view()
+  const voters = nodes.filter(({ role }) => role === 'voter').map(({ nodeId }) => nodeId)
+  assert.equal(voters.length, 5)
+  const many = cluster.up.filter((id) => !voters.slice(0, 3).includes(id))
+  cutOff(cluster, many)
+  await cluster.pass(14_000)
+  assert.deepEqual(await refusing(cluster), many)
+})
+
+test('a controller that is cut off does not extend the time for which its follower serves', async (t) => {
+  t.mock.property(GRACE_STEP, 'replicas', 0.05)
+  const cluster = await start({ nodes: 5, config: ACLS })
+  const controller = controllerOf(cluster)
+  const pair = cluster.ids.filter((id) => id === controller || id === (controller % 5) + 1)
+  // After this stall, the controller waits longer for its peers before it steps down.
+  cluster.host(controller).pause()
+  await cluster.pass(5_000)
+  cluster.host(controller).resume()
+  await cluster.pass(3_000)
+  assert.equal(controllerOf(cluster), controller)
+  cutOff(cluster, pair)
+  await cluster.pass(14_000)
+  assert.deepEqual(await refusing(cluster), pair)
+})
+
+test("nodes that were paused together, as the shards of a machine are, do not confirm each other's metadata", async () => {
+  for (const hasController of [false, true]) {
+    const cluster = await start({ nodes: 5, config: ACLS })
+    const controller = controllerOf(cluster)
+    const others = cluster.ids.filter((id) => id !== controller)
+    const pair = [others[0]!, hasController ? controller : others[1]!].sort()
+    for (const id of pair) cluster.host(id).pause()
+    cutOff(cluster, pair)
+    await cluster.pass(12_000)
+    for (const id of pair) cluster.host(id).resume()
+    for (let ms = 0; ms < 15_000; ms += 250) {
+      await cluster.pass(250)
+      assert.deepEqual(await refusing(cluster), pair, `after ${ms} ms`)
+    }
+  }
+})
+
+test('a node that reaches only the controller serves, also after a long pause', async () => {
+  const cluster = await start({ nodes: 5, config: ACLS })
+  const controller = controllerOf(cluster)
+  const [id, ...others] = cluster.ids.filter((other) => other !== controller)
+  for (const other of others) {
+    cluster.simulation.network.block(`node-${id}`, `node-${other}`)
+    cluster.simulation.network.block(`node-${other}`, `node-${id}`)
+  }
+  await cluster.pass(14_000)
+  assert.deepEqual(await refusing(cluster), [])
+  cluster.host(id!).pause()
+  await cluster.pass(12_000)
+  cluster.host(id!).resume()
+  await cluster.pass(12_000)
+  assert.deepEqual(await refusing(cluster), [])
+})
+
 test('a stale node sends its clients elsewhere, and gives them no error that they take for final', async () => {
   const cluster = await start({ asksForLogin: true, config: { ...ACLS, 'sasl.enabled.mechanisms': 'PLAIN' } })
   const { network } = cluster.simulation.host('program').boot()
