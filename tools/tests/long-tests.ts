@@ -1,7 +1,8 @@
 // The slow test files that `npm test` skips to stay under three minutes. `npm test -- --long` runs them.
 
 /** CI's sample leaves out the long tests of commands, the HTTP API, SQL, the package and the tools. The gate runs them. */
-export const GATE_ONLY = /^(src\/(cli|query)|test\/(integration\/http|package)|tools|verify\/runner)\//
+export const GATE_ONLY =
+  /^(src\/(chaos|cli|query)|test\/(integration\/http|node\/(dev|query)|package)|tools|verify\/(chaos|runner|storage))[/.]/
 
 export const LONG_TESTS: readonly string[] = [
   'harness/command-line.test.ts',
