@@ -60,8 +60,8 @@ export const APPLY_BUGS: Readonly<Record<string, ApplyBug>> = {
   },
   'removed-override-is-harmless': {
     file: 'retention.ts',
-    from: '? inheritedValue(name, broker) :',
-    to: '? before(name) :',
+    from: '?? inheritedValue(name, broker))',
+    to: '?? before(name))',
     symptom: /without consent to shorter/,
   },
   'caller-is-a-superuser': {

@@ -83,12 +83,16 @@ const UPPER_TIME_BOUND = {
     const ranges = pushdown ? cut : whole`,
 }
 
+export function editsOf(bug: string): Omit<PlantedBug, 'check'>[] {
+  return [PLANTED_BUGS[bug]!, ...(bug === 'upper-time-bound-ends-scan' ? [UPPER_TIME_BOUND] : [])]
+}
+
 /** Imports a file of `src/query`. With a bug, the whole module is loaded again as a separate copy that has it. */
 export async function importQueryFile<Module>(file: string, bug: string | undefined): Promise<Module> {
   const root = new URL('../../src/query/', import.meta.url).href
   if (bug === undefined) return (await import(root + file)) as Module
   const suffix = `?bug=${bug}`
-  const edits = [PLANTED_BUGS[bug]!, ...(bug === 'upper-time-bound-ends-scan' ? [UPPER_TIME_BOUND] : [])]
+  const edits = editsOf(bug)
   registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context)
