@@ -33,7 +33,8 @@ export class Ending {
   /** Waits until every table has caught up, stops the writers, and checks the tables' histories. */
   async settle(): Promise<void> {
     const lake = this.#lake
-    const obstacle = await this.#until(() => this.#obstacle())
+    // A writer may have been killed between its last commit and its report, which the table's next writer then makes.
+    const obstacle = await this.#until(async () => (await this.#obstacle()) ?? this.#unreported())
     for (const process of lake.writers) {
       await lake.stopWriter(process)
       const left = process.converter.liveFiles
@@ -43,7 +44,8 @@ export class Ending {
     for (const { name: topic, topicId, partitionCount } of (await lake.insist(() => describeIceberg(lake.client)))
       .topics) {
       truths.set(topic, await this.#readTruth(topic, partitionCount))
-      if (obstacle === undefined) await this.#checkReport((await this.#tableOf(topicId))!)
+      const difference = obstacle === undefined ? await this.#misreport((await this.#tableOf(topicId))!) : undefined
+      if (difference !== undefined) lake.report('table-differs', topic, difference)
     }
     await this.#history.check(truths)
     if (obstacle !== undefined) lake.report('table-stuck', 'after the faults', obstacle)
@@ -68,8 +70,16 @@ export class Ending {
     return undefined
   }
 
-  /** The status must say what the table says. */
-  async #checkReport(state: IcebergTableState): Promise<void> {
+  async #unreported(): Promise<string | undefined> {
+    for (const { name: topic, topicId } of (await describeIceberg(this.#lake.client)).topics) {
+      const difference = await this.#misreport((await this.#tableOf(topicId))!)
+      if (difference !== undefined) return `${topic}: ${difference}`
+    }
+    return undefined
+  }
+
+  /** The status must say what the table says. Returns the difference. */
+  async #misreport(state: IcebergTableState): Promise<string | undefined> {
     const { client: cluster, warehouse } = this.#lake
     const contexts = new TableContexts({
       cluster,
@@ -77,12 +87,8 @@ export class Ending {
     })
     const table = (await IcebergTable.load(await contexts.of(state)))!
     const expected = { ...state.report, ...reportedLedgerOf(table.properties) }
-    if (isDeepStrictEqual({ ...state.report }, expected)) return
-    this.#lake.report(
-      'table-differs',
-      state.topic,
-      `the status is ${JSON.stringify(state.report)}, not ${JSON.stringify(expected)}`,
-    )
+    if (isDeepStrictEqual({ ...state.report }, expected)) return undefined
+    return `the status is ${JSON.stringify(state.report)}, not ${JSON.stringify(expected)}`
   }
 
   /** Destroys a partition's only replica, and reuses its offsets. The table must stop unchanged, and start again after a drop. */
