@@ -281,7 +281,7 @@ test('an operator chooses among several tables of the topic, also to replace a n
   const { location } = await lake.tableOf('a')
   await trim(lake, 1)
   await lake.settle(dropIcebergTable(lake.client, await lake.stateOf('a')))
-  // Until the writer notices the drop, it may write one more version of the old table. Its commit is refused, but a takeover finds the file.
+  // Until the writer notices the drop, it may write another version of the old table. Its commit is refused, but a takeover finds the file.
   await lake.nodes.pass(4_000)
   await write(lake, '2')
   const next = await restore(await backUp(lake), await beside(lake))
