@@ -20,7 +20,7 @@ export interface MetadataProgress {
   readonly knowsController: boolean
   /** True if another node is the controller, and responds. */
   readonly followsController: boolean
-  /** True if the nodes that this one cannot reach could commit a change by themselves. */
+  /** True if the metadata voters that this node cannot reach form a quorum. */
   readonly isCutOff: boolean
   /** The longest time since a peer that is still up has responded. Default 0. */
   readonly silenceMs?: number
@@ -31,7 +31,7 @@ export interface MetadataFreshnessOptions {
   readonly appliedOffset: () => number
   /** True if ACLs are enforced and other nodes can change them. Doubt about the metadata is then enough to refuse clients. */
   readonly needsConfirmation: () => boolean
-  /** Whether the other nodes could commit a change without this one and `peers`. */
+  /** Whether the metadata voters form a quorum without this node and `peers`. */
   readonly couldCommitWithout: (peers: ReadonlySet<NodeId>) => boolean
 }
 
