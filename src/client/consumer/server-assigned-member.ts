@@ -136,11 +136,14 @@ export class ServerAssignedMember implements Membership {
     const failure = this.#failure
     this.#failure = undefined
     if (failure !== undefined) throw failure
-    this.#epoch = Epoch.JOIN
-    this.#assigned = []
-    this.#owned = this.#target = []
     const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, signal: this.#stop.signal }
-    await this.coordinator.call(limits, (connection) => this.#beat(connection))
+    await this.coordinator.call(limits, (connection) => {
+      // Every attempt joins anew. An earlier one may have joined and then failed to look up its topics, and its session may be over.
+      this.#epoch = Epoch.JOIN
+      this.#assigned = []
+      this.#owned = this.#target = []
+      return this.#beat(connection)
+    })
     if (this.#stop.signal.aborted) throw new ClientError('closed', 'the consumer is closed')
     this.#isMember = true
     this.#beating = this.#keepBeating()
