@@ -49,8 +49,22 @@ export const RELEASE_0_5 = {
   level: FeatureLevel.GLOBAL_ID_RESERVATIONS,
 } as const satisfies Release
 
+export const RELEASE_0_6 = {
+  version: '0.6.0',
+  commit: 'dd59f963a3a56a4f75d2125f0af371d677f77531',
+  level: FeatureLevel.FAILURE_HISTORY,
+} as const satisfies Release
+
 /** Oldest first. */
-export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5] as const
+export const RELEASES = [
+  FIRST_RELEASE,
+  RELEASE_0_2,
+  RELEASE_0_3_RC,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  RELEASE_0_5,
+  RELEASE_0_6,
+] as const
 
 /** The release that upgrades are tested from, and that the next release's checks count from. */
 export const LAST_RELEASE: Release = RELEASES.at(-1)!

@@ -151,6 +151,7 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = [
   'upgrade',
+  'upgrade-from-0.5',
   'upgrade-from-0.4',
   'upgrade-from-0.3',
   'upgrade-from-0.3-rc',
@@ -158,7 +159,9 @@ const UPGRADES = [
   'upgrade-from-0.1',
   'upgrade-in-zones',
 ]
-const LOADED_UPGRADES = ['', '--from 0.4.0'].map((from) => node(`verify/released/loaded/upgrade.ts ${from}`))
+const LOADED_UPGRADES = ['', '--from 0.5.0', '--from 0.4.0'].map((from) =>
+  node(`verify/released/loaded/upgrade.ts ${from}`),
+)
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)

@@ -32,6 +32,13 @@ export function connectionTo(site: Site): QueueOptions {
   }
 }
 
+/** Returns a listener that passes on every warning but one: from 0.6.0 on, the library says that a new queue has no retention. */
+export function unexpectedWarningsTo(note: (warning: string) => void): (warning: string) => void {
+  return (warning) => {
+    if (!warning.includes('was created without a retention')) note(warning)
+  }
+}
+
 const KINDS = ['plain', 'delayed', 'slow', 'flaky', 'plain', 'hopeless'] as const
 const ADD_INTERVAL_MS = 200
 const DELAY_MS = 2000
@@ -65,13 +72,13 @@ export class BusyQueue {
   constructor(site: Site, { Queue, Worker }: QueueLibrary) {
     const note = (problem: string): void => void this.#problems.push(problem)
     this.#site = site
-    this.#queue = new Queue<Email>(BUSY, connectionTo(site)).on('warning', note)
+    this.#queue = new Queue<Email>(BUSY, connectionTo(site)).on('warning', unexpectedWarningsTo(note))
     const options = { ...connectionTo(site), concurrency: 8, attempts: 3, backoff: 300 }
     this.#worker = new Worker<Email, void>(BUSY, (job) => this.#run(job), options)
       .on('completed', ({ offset }) => this.#completed.add(offset))
       .on('failed', ({ data }, _, willRetry) => willRetry || this.#finished.add(data.id))
       .on('error', (error) => RESTART_ERRORS.includes((error as QueueError).code) || note(String(error)))
-      .on('warning', note)
+      .on('warning', unexpectedWarningsTo(note))
   }
 
   get count(): number {

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
-import { connectionTo, type QueueLibrary } from './jobs.ts'
+import { connectionTo, type QueueLibrary, unexpectedWarningsTo } from './jobs.ts'
 import { type Site, WAIT_MS } from './site.ts'
 
 /** Leaves the users, ACLs and quotas as they were. */
@@ -36,11 +36,11 @@ export async function runAdministration(site: Site, program: string): Promise<vo
 export async function runNewQueue(site: Site, { Queue, Worker }: QueueLibrary): Promise<void> {
   const seen: string[] = []
   const note = (text: unknown): void => void seen.push(String(text))
-  const queue = new Queue<string>('invoices', connectionTo(site)).on('warning', note)
+  const queue = new Queue<string>('invoices', connectionTo(site)).on('warning', unexpectedWarningsTo(note))
   const worker = new Worker<string, void>('invoices', () => undefined, connectionTo(site))
     .on('completed', ({ data }) => note(data))
     .on('error', note)
-    .on('warning', note)
+    .on('warning', unexpectedWarningsTo(note))
   try {
     await worker.waitUntilReady()
     await queue.add('plain')

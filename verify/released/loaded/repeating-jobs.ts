@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import * as currentLibrary from '../../../src/queue/library.ts'
 import type { JobScheduler, Queue, QueueError, Worker } from '../../../src/queue/library.ts'
-import { connectionTo, type QueueLibrary, RESTART_ERRORS } from './jobs.ts'
+import { connectionTo, type QueueLibrary, RESTART_ERRORS, unexpectedWarningsTo } from './jobs.ts'
 import { type Site, WAIT_MS } from './site.ts'
 
 const QUEUE = 'digests'
@@ -24,10 +24,10 @@ export class RepeatingJobs {
   private constructor(site: Site, { Queue, Worker }: QueueLibrary) {
     const note = (problem: string): void => void this.#problems.push(problem)
     this.#site = site
-    this.#queue = new Queue<string>(QUEUE, connectionTo(site)).on('warning', note)
+    this.#queue = new Queue<string>(QUEUE, connectionTo(site)).on('warning', unexpectedWarningsTo(note))
     this.#worker = new Worker<string, void>(QUEUE, ({ data }) => void this.#runs.push(data), connectionTo(site))
       .on('error', (error) => RESTART_ERRORS.includes((error as QueueError).code) || note(String(error)))
-      .on('warning', note)
+      .on('warning', unexpectedWarningsTo(note))
   }
 
   static async start(site: Site, released: QueueLibrary): Promise<RepeatingJobs> {

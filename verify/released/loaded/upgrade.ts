@@ -30,6 +30,7 @@ import { Load, type NumberedRecord, type Seen } from './load.ts'
 import { runAdministration, runNewQueue } from './new-programs.ts'
 import { breaksOfOutputs, recordCommands, recordRoutes } from './outputs.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
+import { checkRules, setRules } from './rules.ts'
 import { PASSWORD, Site, WAIT_MS } from './site.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
@@ -39,6 +40,7 @@ const VERSIONS = RELEASES.filter(({ level }) => level >= FeatureLevel.SCHEDULES)
 const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from, VERSIONS)))!
 /** False for 0.4.0, whose jobs are in ordinary topics, and neither repeat nor deduplicate. */
 const HAS_QUEUES = RELEASE.level >= FeatureLevel.QUEUES
+const HAS_RULES = RELEASE.level >= FeatureLevel.UNIQUE_JOBS
 
 const CHECKOUT = buildRelease(RELEASE)
 const RELEASED = path.join(CHECKOUT, 'bin/chronik')
@@ -239,6 +241,7 @@ async function createData(site: Site): Promise<void> {
   await site.run(RELEASED, 'produce reminders --delay 720h --key-separator = --key-as-id', 'a=1\nb=2\nc=3\n')
   await site.run(RELEASED, 'schedule cancel reminders b')
   await parkJobs(site, releasedLibrary, HAS_QUEUES)
+  if (HAS_RULES) await setRules(site, RELEASED, releasedLibrary)
 }
 
 /** Version 0.4.0 may be unable to read a backup that the current one has continued, so its rollback needs another. */
@@ -382,6 +385,8 @@ async function main(directory: string): Promise<void> {
   })
   const offsets = await Promise.all(GROUPS.map((group) => offsetsOf(site, group)))
   await check('the waiting, dead and retrying jobs of the released worker run', () => finishParkedJobs(site))
+  if (HAS_RULES)
+    await check('the protection, the revocation, the unique id and the limits hold', () => checkRules(site))
   await check('no node crashed', () => assert.deepEqual(site.crashes, []))
   await site.nodes.close()
 

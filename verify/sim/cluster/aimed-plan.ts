@@ -1,16 +1,7 @@
 // Plans a short run with few faults. Most are "aimed": they fire when a client reaches a labelled step, such as sending a commit.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import {
-  findRelease,
-  FIRST_RELEASE,
-  type Release,
-  RELEASE_0_2,
-  RELEASE_0_3,
-  RELEASE_0_3_RC,
-  RELEASE_0_4,
-  RELEASE_0_5,
-} from '../../../harness/released/releases.ts'
+import { findRelease, FIRST_RELEASE, type Release, RELEASE_0_2, RELEASES } from '../../../harness/released/releases.ts'
 import { planTiering, SLOW_TIERING_INTERVALS } from './bucket.ts'
 import type { Build, BuildMix } from './builds.ts'
 import {
@@ -95,7 +86,7 @@ export function upgradePhaseFor(release: Release | undefined): Plan['upgrade'] {
 export function chooseReleasedVersion(chance: Prng, builds: BuildMix | undefined): Release {
   const wanted = findRelease(builds ?? '')
   if (wanted === FIRST_RELEASE) throw new Error(`this mode runs beside ${RELEASE_0_2.version} or later`)
-  return wanted ?? chance.split('release').pick([RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])
+  return wanted ?? chance.split('release').pick(RELEASES.filter((release) => release !== FIRST_RELEASE))
 }
 
 function planBuilds(chance: Prng, nodes: number, wanted: BuildMix | undefined): Build[] | undefined {
