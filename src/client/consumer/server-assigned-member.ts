@@ -138,7 +138,7 @@ export class ServerAssignedMember implements Membership {
     if (failure !== undefined) throw failure
     const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, signal: this.#stop.signal }
     await this.coordinator.call(limits, (connection) => {
-      // Every attempt joins anew. An earlier one may have joined and then failed to look up its topics, and its session may be over.
+      // Every attempt rejoins. An earlier one may have joined and then failed to look up its topics, and its session may be over.
       this.#epoch = Epoch.JOIN
       this.#assigned = []
       this.#owned = this.#target = []
