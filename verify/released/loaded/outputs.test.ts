@@ -17,3 +17,11 @@ test('new keys, nulls, empty arrays and optional keys are no breaks', () => {
   const before = { a: 1, b: null, c: [1], rows: [{ d: 1 }, {}] }
   assert.deepEqual(breaksOf(before, { a: null, b: 1, c: [], rows: [{}], added: 1 }), [])
 })
+
+test("a queue's count of retries may be absent, but keeps its type", () => {
+  const before = { retrying: 1, progress: [{ retrying: 1 }] }
+  assert.deepEqual(breaksOf(before, { progress: [{}] }), ['.retrying is undefined, and was number'])
+  assert.deepEqual(breaksOf(before, { retrying: 0, progress: [{ retrying: '1' }] }), [
+    '.progress[].retrying is string, and was number',
+  ])
+})

@@ -55,6 +55,9 @@ export async function recordRoutes(site: Site, hasQueues: boolean): Promise<Outp
   return outputs.set('a new schedule', await site.create('/api/v1/topics/reports/schedules', schedule))
 }
 
+/** Keys that a command prints only while they are not zero. One recording can't tell them from keys that are always there. */
+const MOMENTARY_KEYS = ['.progress[].retrying']
+
 const kindOf = (value: unknown): string => (Array.isArray(value) ? 'array' : typeof value)
 
 /**
@@ -62,7 +65,9 @@ const kindOf = (value: unknown): string => (Array.isArray(value) ? 'array' : typ
  * everything, because it depends on the moment.
  */
 export function breaksOfShape(before: readonly unknown[], after: readonly unknown[], where: string): string[] {
-  const [old, now] = [before, after].map((values) => values.filter((value) => value !== null)) as [unknown[], unknown[]]
+  const isMomentary = MOMENTARY_KEYS.some((key) => where.endsWith(key))
+  const isKnown = (value: unknown): boolean => value !== null && !(isMomentary && value === undefined)
+  const [old, now] = [before, after].map((values) => values.filter(isKnown)) as [unknown[], unknown[]]
   if (old.length === 0 || now.length === 0) return []
   const kinds = new Set(old.map(kindOf))
   const added = [...new Set(now.map(kindOf))].filter((kind) => !kinds.has(kind))
