@@ -4,7 +4,7 @@ import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { fetchClusterFeatureLevel } from '../client/admin/feature-level.ts'
 
-const LAST_RELEVANT = FeatureLevel.CUTS
+const LAST_RELEVANT = FeatureLevel.QUEUES
 
 export class DestinationFeatureLevel {
   readonly #destination: Cluster

@@ -81,7 +81,7 @@ export class RunningClusterLink {
     })
     this.writer = new LinkStateWriter(destination, this.copier, this.#quietLog)
     this.#unconfirmed = new UnconfirmedTopics(destination, this.copier.topics, this.#quietLog)
-    this.offsets = new OffsetCopier(options)
+    this.offsets = new OffsetCopier(options, this.level)
     this.routes = new DeadLetterRouteCopier(options)
     this.problems = new LinkProblems(source.env.clock, log)
     this.completion = new LinkCompletionDetector(options)
@@ -287,7 +287,11 @@ export class RunningClusterLink {
       return { kind: 'group', severity, name, message: `not copied: ${message}` }
     })
     const asOfMs = Math.min(readMs, this.#confirmedOffsets.asOfMs(running()))
-    this.problems.copied('group', [...problems, ...this.routes.problems], unlisted === undefined ? asOfMs : -Infinity)
+    this.problems.copied(
+      'group',
+      [...problems, ...this.offsets.problems, ...this.routes.problems],
+      unlisted === undefined ? asOfMs : -Infinity,
+    )
     if (unlisted !== undefined) this.#fail('list all groups', 'group', unlisted)
     const all = committed.flatMap(({ topics }) => topics.flatMap((topic) => topic.partitions))
     const bytes = all.reduce((sum, { shareState }) => sum + (shareState?.data.length ?? 0), 0)

@@ -9,7 +9,7 @@ import { bytes, field, int64Clamped, struct } from './schema.ts'
 export interface CopiedShareState {
   /** The state above the start offset counts only below this offset. A backup or link lowers this to the end of the copied log. */
   readonly endOffset: number
-  /** Only brokers read it. Empty if the start offset says everything. With an `endOffset` of 0, it has only a failure history. */
+  /** Only brokers and links read it. Empty if the start offset says everything. With an `endOffset` of 0, it has only a failure history. */
   readonly data: Uint8Array
 }
 

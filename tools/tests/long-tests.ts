@@ -127,6 +127,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/link/link-metadata.test.ts',
   'test/integration/link/link-open-topics.test.ts',
   'test/integration/link/link-problems.test.ts',
+  'test/integration/link/link-share-groups.test.ts',
   'test/integration/link/wide-link.test.ts',
   'test/integration/schedules/delivery.test.ts',
   'test/integration/schedules/other-clusters.test.ts',

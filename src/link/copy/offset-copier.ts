@@ -2,6 +2,8 @@
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
+import type { LinkProblem } from '../../base/features/link-report.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { type GroupCommittedOffsets, startOffsetsOf } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { ConnectionPoolKey } from '../../client/cluster.ts'
@@ -9,13 +11,14 @@ import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
-import { shareOffsetsAtCoordinator } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
 import type { RequestInputOf } from '../../protocol/message.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
 import { type CopiedShareState, copiedStateBelow, NO_COPIED_STATE } from '../../protocol/share-state-port.ts'
+import type { DestinationFeatureLevel } from '../destination-level.ts'
 import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopyState } from './partition-copy.ts'
+import { compareShareProgress, type DestinationProgress, type ShareProgress } from './share-progress.ts'
 import type { TopicCopyState } from './topic-copy.ts'
 
 /** The number of groups copied concurrently. Their requests are pipelined to hide the round trips. */
@@ -35,6 +38,11 @@ export const MOVED_GROUP_REASONS: ReadonlyMap<number, string> = new Map([
 ])
 const BEHIND =
   'it has active members in the destination, and would repeat or skip records: stop them during the promotion'
+const WORKED_IN_BOTH = 'it has finished different records in each cluster'
+const MERGED = `${WORKED_IN_BOTH}, and the destination counts all of them as finished; the source may deliver some again`
+const REPEATS = 'will deliver records again that are finished in the source'
+const NOT_MERGED_WITH_MEMBERS = `${WORKED_IN_BOTH}, and the destination ${REPEATS}, unless its members stop before the promotion`
+const NOT_MERGED = `${WORKED_IN_BOTH}, and the destination, which can't store both, ${REPEATS}`
 
 /** Leaves out the group's name, so that groups with the same problem are listed together. */
 const groupReason = (error: unknown): string =>
@@ -50,13 +58,24 @@ interface CopiedOffset {
   readonly offset: number
   readonly metadata: string | null
   readonly shareState: CopiedShareState
+  /** Written in place of the source's progress, if a share group has also worked in the destination. */
+  readonly union?: ShareProgress
+  /** With `union`: the group has got further in the destination, so its members there do not hold up a promotion. */
+  readonly isDestinationFurther?: boolean
 }
 
 const isSameState = (a: CopiedShareState, b = NO_COPIED_STATE): boolean =>
   a.endOffset === b.endOffset && Buffer.compare(a.data, b.data) === 0
 
-/** `ahead`: the group may have progress in the destination that the source lacks. `stale`: it has none, but another state. */
-type HistoryDifference = 'ahead' | 'stale'
+/** What one round does with a group's changed offsets. */
+interface GroupWrites {
+  readonly due: CopiedOffset[]
+  /** Those of `due` in which the destination lacks only a share group's failure history. */
+  readonly historyOnly: Set<CopiedOffset>
+  readonly errors: Set<number>
+  /** Why the source's progress was not merged into the destination's. */
+  unmerged?: string
+}
 
 interface GroupCopy {
   /** Set once a write has ended. Until then, the group does not count as copied. */
@@ -68,18 +87,24 @@ interface GroupCopy {
   errors: Set<number>
   /** Why the last round ended early. */
   failure?: string | undefined
+  /** Why the last round did not merge the source's progress into the destination's. */
+  unmerged?: string | undefined
+  /** True if the destination holds the union of both clusters' progress in some partition. */
+  isMerged?: boolean
   /** True if the group has members in the destination, and a lower offset there than in the source. */
   isBehind?: boolean
 }
 
 export class OffsetCopier {
   readonly #options: LinkOptions
+  readonly #level: DestinationFeatureLevel
   #groups = new Map<string, GroupCopy>()
   readonly #lanes: readonly ConnectionPoolKey[]
   #isCopying = false
   readonly #closing = new AbortController()
 
-  constructor(options: LinkOptions) {
+  constructor(options: LinkOptions, level: DestinationFeatureLevel) {
+    this.#level = level
     this.#options = options
     this.#lanes = Array.from({ length: LANES }, () => options.destination.openLane())
   }
@@ -87,16 +112,23 @@ export class OffsetCopier {
   /** The result of the last round. `failed` lists the skipped groups that have not moved to the destination. */
   get outcome(): { copied: number; skipped: Map<string, string>; failed: Map<string, string> } {
     const [skipped, failed] = [new Map<string, string>(), new Map<string, string>()]
-    for (const [groupId, { errors, failure, isBehind }] of this.#groups) {
+    for (const [groupId, { errors, failure, isBehind, unmerged }] of this.#groups) {
       if (isBehind === true) failed.set(groupId, BEHIND)
       for (const code of errors) {
         skipped.set(groupId, MOVED_GROUP_REASONS.get(code) ?? errorMessage(code))
         if (!MOVED_GROUP_REASONS.has(code)) failed.set(groupId, errorMessage(code))
       }
+      if (unmerged !== undefined) skipped.set(groupId, unmerged)
       if (failure !== undefined) for (const map of [skipped, failed]) map.set(groupId, failure)
     }
     const copied = [...this.#groups].filter(([groupId, { wasTried }]) => wasTried === true && !skipped.has(groupId))
     return { copied: copied.length, skipped, failed }
+  }
+
+  /** Warns of the share groups whose progress in the two clusters was merged. */
+  get problems(): LinkProblem[] {
+    const merged = [...this.#groups].filter(([, { isMerged }]) => isMerged === true)
+    return merged.map(([name]) => ({ kind: 'group', severity: 'warning', name, message: MERGED }))
   }
 
   /**
@@ -185,56 +217,46 @@ export class OffsetCopier {
   ): Promise<void> {
     let failure: string | undefined
     const atMs = this.#options.destination.env.clock.monotonicMs()
-    const errors = new Set<number>()
     const clamped = offsets.map((one) => ({
       ...one,
       offset: this.clamp(one.offset, one.copy),
       shareState: copiedStateBelow(one.copy.queue.end, one.shareState),
     }))
-    let due = clamped.filter(({ copy, offset, metadata, shareState }) => {
+    const changed = clamped.filter(({ copy, offset, metadata, shareState }) => {
       const written = group.written.get(copy)
       if (!isSameState(shareState, written?.shareState)) return true
       return written?.offset !== offset || written.metadata !== metadata || atMs - written.atMs > REWRITE_MS
     })
-    let differing = new Map<CopiedOffset, HistoryDifference>()
+    let writes: GroupWrites = { due: changed, historyOnly: new Set(), errors: new Set() }
     try {
-      if (of.isShareGroup && due.length > 0) {
-        const current = await this.#startOffsets(of.group, group, timeoutMs)
-        const inStep = due.filter(({ copy, offset }) => current.get(clientPartitionKey(copy)) === offset)
-        differing = await this.#compareHistories(of.group, group, inStep, timeoutMs)
-        due = due.filter((one) => {
-          const here = current.get(clientPartitionKey(one.copy)) ?? -1
-          const isAhead =
-            differing.get(one) === 'ahead' || (here > one.offset && here !== group.written.get(one.copy)?.offset)
-          if (isAhead) errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
-          const written = group.written.get(one.copy)?.shareState
-          // A failure history alone is no progress. Writing it again would erase what a moved group has finished above the offset.
-          const hasState = written ? isSameState(one.shareState, written) : one.shareState.endOffset === 0
-          const isCurrent = here === one.offset && hasState && !differing.has(one)
-          if (isCurrent) group.written.set(one.copy, { ...one, atMs })
-          return !isAhead && !isCurrent
-        })
-      }
+      if (of.isShareGroup && changed.length > 0)
+        writes = await this.#planShareWrites(group, of.group, changed, timeoutMs)
+      const { due, historyOnly, errors } = writes
       for (let from = 0; from < due.length; from += OFFSETS_PER_REQUEST) {
         const some = due.slice(from, from + OFFSETS_PER_REQUEST)
         for (const { copy } of some) group.written.delete(copy)
         for (const [i, code] of (await this.#commit(of, group, some, timeoutMs)).entries()) {
-          if (code === ErrorCode.NONE) group.written.set(some[i]!.copy, { ...some[i]!, atMs })
+          const copied = some[i]!
+          if (code === ErrorCode.NONE) group.written.set(copied.copy, { ...copied, atMs })
           else if (code !== ErrorCode.FENCED_STATE_EPOCH) errors.add(code)
+          if (copied.union !== undefined && MOVED_GROUP_REASONS.has(code))
+            writes.unmerged = code === ErrorCode.NON_EMPTY_GROUP ? NOT_MERGED_WITH_MEMBERS : NOT_MERGED
         }
       }
       const hasMembers = errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
       group.isBehind =
         hasMembers &&
         (of.isShareGroup
-          ? due.some((one) => !differing.has(one))
+          ? due.some((copied) => !historyOnly.has(copied) && copied.isDestinationFurther !== true)
           : await this.#isBehind(of.group, group, due, timeoutMs))
     } catch (error) {
       if (!isExpectedLinkError(error)) throw error
-      if (error instanceof KafkaError && !error.retriable) errors.add(error.code)
+      if (error instanceof KafkaError && !error.retriable) writes.errors.add(error.code)
       else failure = `this cluster does not take its offsets (${groupReason(error)})`
     }
-    group.errors = errors
+    group.errors = writes.errors
+    group.unmerged = writes.unmerged
+    group.isMerged = offsets.some(({ copy }) => group.written.get(copy)?.union !== undefined)
     group.failure = failure
   }
 
@@ -249,55 +271,42 @@ export class OffsetCopier {
     return offsets.some(({ copy, offset }) => (here.get(clientPartitionKey(copy)) ?? -1) < offset)
   }
 
-  /**
-   * Returns the share group's start offsets in the destination, by `clientPartitionKey`. The link compares them before it writes, so
-   * that it does not overwrite progress made there.
-   */
-  async #startOffsets(
-    groupId: string,
-    { coordinator }: GroupCopy,
-    timeoutMs: number,
-  ): Promise<Map<string, number | null>> {
-    try {
-      const found = await coordinator.call({ timeoutMs }, (to) => shareOffsetsAtCoordinator(to, groupId))
-      return new Map(found.map((one) => [clientPartitionKey(one), one.startOffset]))
-    } catch (error) {
-      if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return new Map()
-      throw error
-    }
-  }
-
-  /**
-   * `offsets` are those that the destination has. Checks the failure histories that this process has not written, because the source's
-   * group may have been reset and have run again while no link ran.
-   */
-  async #compareHistories(
-    groupId: string,
+  /** Compares a share group's changed offsets with the destination's, so that no write erases progress that was made there. */
+  async #planShareWrites(
     { coordinator, written }: GroupCopy,
-    offsets: readonly CopiedOffset[],
+    groupId: string,
+    changed: readonly CopiedOffset[],
     timeoutMs: number,
-  ): Promise<Map<CopiedOffset, HistoryDifference>> {
-    const differing = new Map<CopiedOffset, HistoryDifference>()
-    const unknown = offsets.filter(
-      ({ copy, shareState }) => !written.has(copy) && shareState.endOffset === 0 && shareState.data.length > 0,
-    )
-    if (unknown.length === 0) return differing
-    const [found] = await coordinator.call({ timeoutMs }, (to) =>
-      startOffsetsOf(to, [groupId], { withShareState: true }),
-    )
-    const states = new Map(
-      found?.topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map((one) => [clientPartitionKey({ topic, partition: one.partition }), one] as const),
-      ),
-    )
-    for (const one of unknown) {
-      const here = states.get(clientPartitionKey(one.copy))
-      if (here?.shareState === undefined || isSameState(one.shareState, here.shareState)) continue
-      // No leader has loaded a state with the epoch -1, so a link has written all of it.
-      const mayHaveMoved = here.offset > one.offset || (here.shareState.endOffset > 0 && here.leaderEpoch >= 0)
-      differing.set(one, mayHaveMoved ? 'ahead' : 'stale')
+  ): Promise<GroupWrites> {
+    const atMs = this.#options.destination.env.clock.monotonicMs()
+    let stored = await readShareProgress(coordinator, groupId, { withShareState: false, timeoutMs })
+    // The state above the start offsets can be large, so it is read only if it may differ from what this process has copied.
+    const isOwnCopy = ({ copy }: CopiedOffset): boolean => {
+      const [destination, last] = [stored.get(clientPartitionKey(copy)), written.get(copy)]
+      if (destination === undefined) return true
+      return !destination.wasLoaded && last?.offset === destination.offset && last.union === undefined
     }
-    return differing
+    const hasState = !changed.every(isOwnCopy)
+    if (hasState) stored = await readShareProgress(coordinator, groupId, { withShareState: true, timeoutMs })
+
+    const writes: GroupWrites = { due: [], historyOnly: new Set(), errors: new Set() }
+    for (const source of changed) {
+      const [destination, lastCopied] = [stored.get(clientPartitionKey(source.copy)), written.get(source.copy)]
+      const comparison = hasState && destination ? compareShareProgress({ source, destination, lastCopied }) : undefined
+      if (comparison?.kind === 'both') {
+        const { union, isDestinationFurther } = comparison
+        const canStore = union !== undefined && this.#level.has(FeatureLevel.QUEUES)
+        if (canStore) writes.due.push({ ...source, union, isDestinationFurther })
+        else writes.unmerged = NOT_MERGED
+        continue
+      }
+      const step = comparison?.kind === 'ahead' ? 'skip' : plainCopyStep(source, destination, lastCopied)
+      if (step === 'skip') writes.errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
+      else if (step === 'current') written.set(source.copy, { ...source, atMs })
+      else writes.due.push(source)
+      if (step === 'write-history') writes.historyOnly.add(source)
+    }
+    return writes
   }
 
   /** Returns an error code for each offset. */
@@ -307,13 +316,50 @@ export class OffsetCopier {
     some: readonly CopiedOffset[],
     timeoutMs: number,
   ): Promise<number[]> {
-    const offsets = some.map(({ copy: { owner, partition }, offset, metadata, shareState }) => {
-      const { topicId, generation } = owner.link
-      return { topicId, generation, partition, offset, metadata, shareState }
+    const offsets = some.map((copied) => {
+      const { copy, metadata } = copied
+      const { offset, shareState } = copied.union ?? copied
+      const { topicId, generation } = copy.owner.link
+      return { topicId, generation, partition: copy.partition, offset, metadata, shareState }
     })
     const limits = { timeoutMs, signal: this.#closing.signal }
     return commitCopiedOffsets(coordinator, { groupId, isShareGroup, offsets }, limits)
   }
+}
+
+/** Returns a share group's progress in the destination, by `clientPartitionKey`. */
+async function readShareProgress(
+  coordinator: Coordinator,
+  groupId: string,
+  { withShareState, timeoutMs }: { readonly withShareState: boolean; readonly timeoutMs: number },
+): Promise<Map<string, DestinationProgress>> {
+  const [found] = await coordinator.call({ timeoutMs }, (to) => startOffsetsOf(to, [groupId], { withShareState }))
+  return new Map(
+    found?.topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partition, offset, leaderEpoch, shareState = NO_COPIED_STATE }) => [
+        clientPartitionKey({ topic, partition }),
+        { offset, shareState, wasLoaded: leaderEpoch >= 0 },
+      ]),
+    ),
+  )
+}
+
+/** Decides about a share partition that has no progress of its own in the destination. */
+function plainCopyStep(
+  source: CopiedOffset,
+  destination: DestinationProgress | undefined,
+  lastCopied: CopiedOffset | undefined,
+): 'write' | 'write-history' | 'current' | 'skip' {
+  if (destination === undefined) return 'write'
+  // Only the process that wrote the higher offset knows that the source's group was reset.
+  if (destination.offset > source.offset && destination.offset !== lastCopied?.offset) return 'skip'
+  if (destination.offset !== source.offset || lastCopied?.union !== undefined) return 'write'
+  if (lastCopied !== undefined) return isSameState(source.shareState, lastCopied.shareState) ? 'current' : 'write'
+  if (source.shareState.endOffset > 0) return 'write'
+  // The source's group may have been reset and have run again while no link ran, which leaves only another failure history.
+  const areComparable = source.shareState.data.length > 0 && destination.shareState.data.length > 0
+  if (!areComparable || isSameState(source.shareState, destination.shareState)) return 'current'
+  return destination.wasLoaded && destination.shareState.endOffset > 0 ? 'skip' : 'write-history'
 }
 
 /** Returns an error code for each offset. Throws KafkaError, RequestError. */

@@ -47,7 +47,8 @@ export class PromotionCatchUp {
 
   /** The problems with individual topics, such as configs that were not copied. */
   get problems(): LinkProblem[] {
-    return [...this.#run.problems.all.filter(({ name }) => name !== null), ...this.#run.routes.problems]
+    const { problems, offsets, routes } = this.#run
+    return [...problems.all.filter(({ name }) => name !== null), ...offsets.problems, ...routes.problems]
   }
 
   async copyOffsets({ committed }: SourceOffsetsSample): Promise<void> {

@@ -67,7 +67,7 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
     return offset < 0 || topic.partitions[partition] === undefined ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE
   }
 
-  /** Protects what a moved share group has finished above its start offset. The link can't, because only brokers read that state. */
+  /** Protects what a moved share group has finished above its start offset. Links up to 0.6.0 do not compare that state. */
   async #checkProgress(groupId: string, offsets: readonly Asked[]): Promise<[Asked, ErrorCode][]> {
     const withProgress = offsets.filter(({ shareState }) => shareState.endOffset > 0)
     if (withProgress.length === 0) return []
