@@ -18,6 +18,7 @@ import {
   membershipOf,
   nodeIdsOf,
 } from '../controller/reassignment/membership.ts'
+import { LossTerms, type LossTermsOptions } from './loss-terms.ts'
 import type { Logger } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
 import {
@@ -32,9 +33,10 @@ import type { LossJudgement, VotersKnownToMetadata } from '../replication/loss/l
 
 export interface DataLossAdminOptions {
   readonly log: Logger
+  readonly clock: LossTermsOptions['clock']
   readonly node: Pick<MultiRaft, 'leaderOf' | 'cluster'>
   /** Returns undefined until the metadata log first has a leader. */
-  readonly metadata: () => Pick<MetadataView, 'image' | 'catchUp'> | undefined
+  readonly metadata: () => Pick<MetadataView, 'image' | 'catchUp' | 'reserveEra'> | undefined
   /** The initial voters of the metadata log. */
   readonly voters: readonly Voter[]
   readonly losses: LossAcceptance
@@ -75,9 +77,11 @@ const NO_LOSSES: DataLossAdmin = {
 
 class NodeLossAdmin implements NodeDataLossAdmin {
   readonly #options: DataLossAdminOptions
+  readonly #terms: LossTerms
 
   constructor(options: DataLossAdminOptions) {
     this.#options = options
+    this.#terms = new LossTerms(options)
   }
 
   async losses(): Promise<DataLossReport | undefined> {
@@ -116,7 +120,11 @@ class NodeLossAdmin implements NodeDataLossAdmin {
     const ids = new Map([...leaderless].map(([id, one]) => [nameOf(one), id]))
     const wanted = new Set(partitions.map((one) => ids.get(nameOf(one))))
     const asked = new Map([...leaderless].filter(([id]) => wanted.has(id)))
-    const verdicts = await losses.accept(votersOf(asked), { isOwnOnly: cause === 'rollback' })
+    const isOwnOnly = cause === 'rollback'
+    const verdicts = await losses.accept(votersOf(asked), {
+      isOwnOnly,
+      chooseTerms: (lowest) => this.#terms.choose(lowest, isOwnOnly),
+    })
     const done: (PartitionName & { readonly epoch: number })[] = []
     const refused: (PartitionName & { readonly why: string })[] = []
     for (const { topic, partition } of partitions) {

@@ -6,12 +6,75 @@ import { asLeaderEpoch, type LeaderEpoch } from './brand.ts'
 
 const EPOCHS_PER_ERA = 1_000_000
 
-/** Returns the zero-based era of an epoch, which is the number of times that data loss was accepted. */
+/** Returns the zero-based era of an epoch, which rises each time that data loss is accepted. */
 export function epochEraOf(epoch: LeaderEpoch): number {
   return Math.max(0, Math.floor(epoch / EPOCHS_PER_ERA))
 }
 
+export const firstEpochOfEra = (era: number): LeaderEpoch => asLeaderEpoch(era * EPOCHS_PER_ERA)
+
 /** Returns the first epoch of the next era. That epoch has no leader; the era's first leader gets the following one. */
 export function firstEpochOfNextEra(epoch: LeaderEpoch): LeaderEpoch {
-  return asLeaderEpoch((epochEraOf(epoch) + 1) * EPOCHS_PER_ERA)
+  return firstEpochOfEra(epochEraOf(epoch) + 1)
+}
+
+/**
+ * From `FeatureLevel.TRACKED_ERAS` on, an era skips at least this many of its epochs, which marks it as *tracked*: every position that
+ * a coordinator has stored since it began names it (`StoredPosition.checkedEra`).
+ */
+const TRACKED_EPOCHS_FROM = 100_000
+/** The clock chooses among this many first epochs, which leaves 100,000 elections to every era. It wraps after 4.6 days. */
+const CLOCK_EPOCHS = 800_000
+const MS_PER_CLOCK_EPOCH = 500
+
+/** The last era whose epochs fit in Kafka's int32. */
+export const ERA_MAX = Math.floor(2 ** 31 / EPOCHS_PER_ERA) - 1
+
+/**
+ * Returns the term that begins a tracked era. If every disk was rolled back, nothing remembers that the era has been used before. The
+ * clock then keeps the two histories from sharing epochs.
+ */
+export function firstEpochOfTrackedEra(era: number, nowMs: number): LeaderEpoch {
+  const ticks = Math.floor(Math.max(0, nowMs) / MS_PER_CLOCK_EPOCH) % CLOCK_EPOCHS
+  return asLeaderEpoch(era * EPOCHS_PER_ERA + TRACKED_EPOCHS_FROM + ticks)
+}
+
+export interface Era {
+  readonly era: number
+  readonly isTracked: boolean
+}
+
+export function eraOf(epoch: LeaderEpoch): Era {
+  const era = epochEraOf(epoch)
+  return { era, isTracked: era > 0 && epoch % EPOCHS_PER_ERA >= TRACKED_EPOCHS_FROM }
+}
+
+/** Except in era 0, `startOffset` is where the log was cut. The offsets from there on may have held other records before. */
+export interface EraStart extends Era {
+  readonly startOffset: number
+}
+
+/** Returns the eras of an epoch table, ascending. */
+export function eraStartsOf(entries: readonly { readonly epoch: LeaderEpoch; readonly start: number }[]): EraStart[] {
+  const eras = Map.groupBy(entries, ({ epoch }) => epochEraOf(epoch))
+  return Array.from(eras.values(), ([first]) => ({ ...eraOf(first!.epoch), startOffset: first!.start }))
+}
+
+/** What a group's stored position says about the history of the log that it refers to. */
+export interface StoredPosition {
+  /** Negative if the position has none. */
+  readonly leaderEpoch: number
+  /** The latest tracked era whose cut the position takes into account. Absent if there is none. */
+  readonly checkedEra?: number | undefined
+}
+
+/** Whether the position may refer to records that were lost when this era began (law R17). */
+export function predatesEra({ leaderEpoch, checkedEra = 0 }: StoredPosition, { era, isTracked }: Era): boolean {
+  // A position without an epoch may have been stored after an untracked era began, so nothing is proved against it.
+  return leaderEpoch >= 0 ? epochEraOf(asLeaderEpoch(leaderEpoch)) < era : isTracked && checkedEra < era
+}
+
+/** Returns the lowest offset at which the log has been cut since the position was taken, or undefined if it has not been cut. */
+export function firstLostOffset(position: StoredPosition, eraStarts: readonly EraStart[]): number | undefined {
+  return eraStarts.find((start) => predatesEra(position, start))?.startOffset
 }

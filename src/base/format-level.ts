@@ -115,12 +115,11 @@ export const FeatureLevel = {
   CHECKED_LOCKS: 25,
   /** Share state, its copies and a queue's dead letters hold a digest of the failed records (decision 0178). */
   FAILURE_HISTORY: 26,
+  /** The metadata reserves eras, and groups' positions name the era in which they were checked (law R17). */
+  TRACKED_ERAS: 27,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
-  min: FeatureLevel.FIRST,
-  max: FeatureLevel.FAILURE_HISTORY,
-}
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.TRACKED_ERAS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

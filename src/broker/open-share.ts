@@ -21,6 +21,7 @@ import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus, type ShareTopi
 import { ShareManager } from '../share/share.ts'
 import { openBudgetedLimit } from './budgeted-limit.ts'
 import { coalesceCalls, createMetadataBarrier, whileControllerKnown } from './controller-waits.ts'
+import { createLossView } from './loss-view.ts'
 import type { Services } from './services.ts'
 import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
 
@@ -64,6 +65,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
   return {
     nodeId: host.nodeId,
     calls,
+    losses: createLossView(controller, host),
     buildOf: (node) => options.buildOf?.(node),
     stateTopic,
     statePartitionOf: offsetsPartitionForGroup,

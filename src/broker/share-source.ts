@@ -1,7 +1,7 @@
 // A partition of this node as share groups use it (`src/share/ports.ts`).
 
 import { asOffset } from '../base/brand.ts'
-import { epochEraOf } from '../base/era.ts'
+import { eraStartsOf } from '../base/era.ts'
 import { commitErrorCode } from '../partition/errors.ts'
 import type { PartitionFetchResult, FetchBounds } from '../partition/fetch.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -42,9 +42,7 @@ export class PartitionShareSource implements ShareSourceReplica {
 
   get eraStarts(): ShareSourceReplica['eraStarts'] {
     const { epochs, role, logEnd } = this.#partition.log
-    const entries = [...epochs.entries, { epoch: role.epoch, start: logEnd.offset }]
-    const eras = Map.groupBy(entries, ({ epoch }) => epochEraOf(epoch))
-    return Array.from(eras, ([era, [first]]) => ({ era, startOffset: first!.start }))
+    return eraStartsOf([...epochs.entries, { epoch: role.epoch, start: logEnd.offset }])
   }
 
   get isRestoring(): boolean {

@@ -1,5 +1,6 @@
-// The commands that concern a node rather than topics: its registration, its drain, its producer ids, and its view of the metadata.
+// The commands that concern a node rather than topics: its registration, its drain, producer ids, eras, and its view of the metadata.
 
+import { ERA_MAX } from '../base/era.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import { afterRandomLeap, nextProducerIdBlockStart, RANDOM_LEAP_BYTES } from '../base/producer-id-leap.ts'
 import { json } from '../protocol/json.ts'
@@ -69,6 +70,17 @@ export const nodeCommands = {
       return outcome.kind === 'done' ? outcome.response : { ...resultOfFailedOutcome(outcome), ...NO_BLOCK }
     },
   }),
+  /** Returns an era of leader epochs, at least the given one, that no accepted loss has begun; 0 if none can be reserved. */
+  reserveEra: defineCustomCommand({
+    since: FeatureLevel.TRACKED_ERAS,
+    args: json.tuple(json.integer),
+    result: json.object({ ...COMMAND_RESULT_FIELDS, era: json.integer }),
+    refuse: (error) => ({ ...error, era: 0 }),
+    run: async (host, [eraMin]) => {
+      const outcome = await submitDecision(host, (state) => decideEra(host, state, eraMin))
+      return outcome.kind === 'done' ? outcome.response : { ...resultOfFailedOutcome(outcome), era: 0 }
+    },
+  }),
   /** A read barrier: once it succeeds, the caller's image holds everything that was committed before the call. */
   catchUp: defineCustomCommand({
     since: FeatureLevel.FIRST,
@@ -99,6 +111,19 @@ function decideProducerIds(
     changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
     response: { ...COMMAND_OK, first, count: PRODUCER_ID_BLOCK },
   }
+}
+
+function decideEra(
+  host: CommandHost,
+  state: MetadataState,
+  eraMin: number,
+): MetadataDecision<CommandResult & { readonly era: number }> {
+  const era = Math.max(eraMin, state.reservedEra + 1, host.contextOf(state).era + 1)
+  // Half of the eras are left to the partitions' own counts, so that a loss can always be accepted.
+  if (activeFeatureLevelOf(state) < FeatureLevel.TRACKED_ERAS || era > ERA_MAX / 2) {
+    return { changes: [], response: { ...COMMAND_OK, era: 0 } }
+  }
+  return { changes: [{ type: 'reservedEra', era }], response: { ...COMMAND_OK, era } }
 }
 
 function decideRegistration(

@@ -17,6 +17,7 @@ import type { offsetDelete } from '../protocol/messages/offset-delete.ts'
 import type { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import type { syncGroup } from '../protocol/messages/sync-group.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
+import type { LossView } from '../replicated-log/position-mending.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { ConsumerGroupDescription } from './consumer/describe.ts'
@@ -132,6 +133,8 @@ export interface GroupCoordinatorOptions {
   /** Returns the current broker configs. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
+  /** Absent: no log is ever cut. */
+  readonly losses?: LossView | undefined
   /** Returns the current memory limit for committed offsets. Absent: no limit. */
   readonly offsetsBytesMax?: (() => number) | undefined
   /** The memory for group members. Absent: no limit. */

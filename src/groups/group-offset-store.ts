@@ -3,7 +3,7 @@
 import { NO_PRODUCER_ID } from '../records/batch-header.ts'
 import type { TransactionEnd } from '../replicated-log/coordinator-partition.ts'
 import { type CommittedOffsetEntry, CommittedOffsets } from './committed-offsets.ts'
-import { LINKED_OFFSET_EPOCH, type OffsetRecord } from './group-records.ts'
+import { LINKED_OFFSET_EPOCH, type OffsetEntry, type OffsetRecord } from './group-records.ts'
 import { InFlightOffsets, partitionKey } from './in-flight-offsets.ts'
 import { TransactionalOffsets } from './transactional-offsets.ts'
 
@@ -53,6 +53,11 @@ export class GroupOffsetStore {
   /** Whether the group has in-flight or transactional offsets, which may still commit. */
   hasPending(group: string): boolean {
     return this.inFlight.hasGroup(group) || this.#transactional.hasGroup(group)
+  }
+
+  /** The offset that was appended last, leaving out those of open transactions that are already applied. */
+  appended(group: string, topic: string, partition: number): OffsetEntry | undefined {
+    return this.inFlight.get(group, topic, partition)?.offset.entry ?? this.committed.get(group, topic, partition)
   }
 
   isPending(group: string, topic: string, partition: number): boolean {

@@ -25,6 +25,10 @@ export interface OffsetEntry {
   readonly expireTimestampMs: number
   /** The topic's id at commit time, which distinguishes the topic from a recreated one of the same name. The zero UUID if unknown. */
   readonly topicId: string
+  /** See `StoredPosition`. */
+  readonly checkedEra?: number
+  /** When the coordinator checked this offset against a new cut of the log. Absent in an offset that a client has committed. */
+  readonly mendedAtMs?: number
 }
 
 export type GroupMetadata = DecodedMessageOf<typeof groupMetadataValue>
@@ -90,11 +94,17 @@ function encodeOffset(entry: OffsetEntry): Uint8Array {
     commitTimestamp: commitTimestampMs,
     expireTimestamp: expireTimestampMs,
     topicId,
+    ...(entry.checkedEra !== undefined && {
+      checkedEra: entry.checkedEra,
+      mendedTimestamp: entry.mendedAtMs ?? 0,
+      ownExpireTimestamp: expireTimestampMs,
+    }),
   }
   return encodeVersioned(offsetCommitValue, versionOf(entry), value)
 }
 
-function versionOf({ expireTimestampMs, topicId }: OffsetEntry): number {
+function versionOf({ expireTimestampMs, topicId, checkedEra }: OffsetEntry): number {
+  if (checkedEra !== undefined) return OFFSET_VALUE_VERSION
   if (expireTimestampMs !== -1) return EXPIRING_OFFSET_VALUE_VERSION
   return topicId === ZERO_UUID ? NAMED_OFFSET_VALUE_VERSION : OFFSET_VALUE_VERSION
 }
@@ -126,8 +136,10 @@ function decodeOffset(value: Uint8Array): OffsetEntry {
     leaderEpoch: read.leaderEpoch,
     metadata: read.metadata,
     commitTimestampMs: read.commitTimestamp,
-    expireTimestampMs: read.expireTimestamp,
+    expireTimestampMs: read.checkedEra > 0 ? read.ownExpireTimestamp : read.expireTimestamp,
     topicId: read.topicId,
+    ...(read.checkedEra > 0 && { checkedEra: read.checkedEra }),
+    ...(read.mendedTimestamp > 0 && { mendedAtMs: read.mendedTimestamp }),
   }
 }
 

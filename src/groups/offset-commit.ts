@@ -1,6 +1,8 @@
 // OffsetCommit and TxnOffsetCommit: validates each offset, appends the valid ones as one batch, and returns a result per partition.
 
+import { asLeaderEpoch } from '../base/brand.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
+import { epochEraOf } from '../base/era.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { CommittedOffsetEntry } from './committed-offsets.ts'
@@ -44,10 +46,13 @@ export async function commitGroupOffsets(
   if (needsMetadataCatchUp(request, byId, metadata) && !(await refreshMetadataForCommit(metadata))) {
     return offsetCommitErrorResponse(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
+  const isTrusted = request.generationIdOrMemberEpoch >= 0 || context.isOfLink === true || context.isOfRestore === true
+  const preparing = isTrusted ? undefined : routeOf().coordinatorPartition?.mender?.prepareCommit(request.groupId)
+  const isBeyondLogEnd = preparing && (await preparing)
   const { coordinatorPartition: offsetsPartition, errorCode } = routeOf()
   const append: OffsetCommitStrategy['append'] = (commit) =>
     offsetsPartition?.commit(commit) ?? Promise.resolve(errorCode)
-  const isAhead = context.isOfLink === true ? offsetsPartition?.offsets.localAheadTest(request.groupId) : undefined
+  const isAhead = context.isOfLink === true ? offsetsPartition?.offsets.localAheadTest(request.groupId) : isBeyondLogEnd
   const admit = offsetsPartition?.host.limits.offsetAdmission(offsetsPartition.offsets, request.groupId, false)
   return appendOffsets(request, context, options, { byId, isTransactional: false, append, admit, isAhead })
 }
@@ -150,6 +155,8 @@ function epochOf(
   // Keep the epoch where it can't cause a false truncation: a group member got it from this cluster, the current epoch has not ended,
   // and epoch 0 is reported as ending at the log end (`EpochTable.endOf`).
   if (isOfMember || epoch === current || epoch === 0) return epoch
+  // An epoch from before a loss shows that the offset must be compared with the cut (law R17).
+  if (epochEraOf(asLeaderEpoch(epoch)) < epochEraOf(asLeaderEpoch(current))) return epoch
   // The commit has no generation, so it may come from a tool that copies offsets between clusters, or from a consumer that uses
   // `assign()`. Keep the epoch only if the local log agrees with it.
   const endOffset = metadata.endOfEpoch(topic, partitionIndex, epoch)

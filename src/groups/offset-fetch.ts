@@ -94,6 +94,12 @@ async function fetchGroup(
     error = (await metadata.caughtUp()) ? offsetsPartition.unavailable : ErrorCode.COORDINATOR_NOT_AVAILABLE
     if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
   }
+  const { mender } = offsetsPartition
+  const mending = mender?.mendNow(groupId, () => committedOf(offsetsPartition, groupId, asked))
+  if (mending !== undefined) {
+    await mending
+    if (offsetsPartition.unavailable !== ErrorCode.NONE) return failedGroup(groupId, offsetsPartition.unavailable)
+  }
   error = offsetsPartition.group(groupId)?.checkFetch(memberId, memberEpoch) ?? ErrorCode.NONE
   if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
   const { offsets } = offsetsPartition
@@ -104,7 +110,9 @@ async function fetchGroup(
     if (topic === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
     if (isUnstable(topic, partition)) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
     const entry = offsets.committed.get(groupId, topic, partition)
-    return entry === undefined || isOutlived({ topic, partition, entry }) ? undefined : present(entry)
+    if (entry === undefined || isOutlived({ topic, partition, entry })) return undefined
+    const reported = mender === undefined ? entry : mender.reported({ topic, partition, entry })
+    return reported === undefined ? absent(ErrorCode.UNSTABLE_OFFSET_COMMIT) : present(reported)
   }
   const topics =
     asked?.map((topic) => fetchTopic(topic, (name, partition) => answer(name, partition) ?? absent(ErrorCode.NONE))) ??

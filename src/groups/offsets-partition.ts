@@ -2,6 +2,8 @@
 // This file holds what all group types share: loading, offset commits and deletion.
 
 import { assert } from '../base/assert.ts'
+import { asOffset } from '../base/brand.ts'
+import { epochEraOf } from '../base/era.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { type CoordinatorWriteOptions, CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
@@ -14,6 +16,7 @@ import type { OffsetRecord } from './group-records.ts'
 import { GroupCleanup } from './group-cleanup.ts'
 import type { GroupLimits } from './group-limits.ts'
 import { offsetTombstone, GroupOffsetStore } from './group-offset-store.ts'
+import { OffsetMender } from './offset-mender.ts'
 import {
   decodeOffsetsTopicRecord,
   encodeOffsetsTopicRecord,
@@ -45,6 +48,9 @@ const TOMBSTONE_BYTES = 32
 export class OffsetsPartition {
   readonly host: CoordinatedGroups
   readonly offsets = new GroupOffsetStore()
+  /** Undefined if no log is ever cut. */
+  readonly mender: OffsetMender | undefined
+  readonly #log: ReplicatedLog
   readonly #stored = new StoredGroups()
   readonly #partition: CoordinatorPartition<OffsetsTopicRecord>
   readonly #cleanUp: GroupCleanup
@@ -76,6 +82,8 @@ export class OffsetsPartition {
     const parts = { coordinatorPartition: this.#partition, stored: this.#stored, offsets: this.offsets }
     this.host = new CoordinatedGroups({ ...options, ...parts })
     this.#cleanUp = new GroupCleanup(this.host)
+    this.#log = log
+    this.mender = options.losses && new OffsetMender(this.host, options.losses)
     this.#partition.start()
   }
 
@@ -85,6 +93,7 @@ export class OffsetsPartition {
 
   close(): void {
     this.#partition.close()
+    this.mender?.close()
     this.#stored.memory.setParent(undefined)
   }
 
@@ -116,12 +125,13 @@ export class OffsetsPartition {
 
   /** Validates the member and appends in the same event loop turn. Resolves with NONE once the records are committed. */
   async commit(commit: OffsetCommit): Promise<ErrorCode> {
-    const { groupId, offsets, transaction } = commit
+    const { groupId, transaction } = commit
     // A transactional commit may have been routed before the deletion began.
     if (this.isDeleting(groupId)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     const { classic } = this.host
+    const offsets = this.mender?.stamp(commit, commit.offsets) ?? commit.offsets
     const records = offsets.map((one): OffsetRecord => ({ type: 'offset', group: groupId, ...one }))
-    const error = this.#checkCommit(commit, records)
+    const error = this.#checkCommit(commit, records) || (this.mender?.checkCommit(commit, offsets) ?? ErrorCode.NONE)
     if (error !== ErrorCode.NONE || records.length === 0) {
       classic.releaseIfUnused(groupId)
       return error
@@ -231,6 +241,9 @@ export class OffsetsPartition {
       if (!host.groups.has(groupId)) host.add(new ClassicGroup(groupId))
     }
     this.#cleanUp.start()
+    const { epochs, logEnd, role } = this.#log
+    const lastWriteEpoch = epochs.epochAt(asOffset(logEnd.offset - 1))
+    this.mender?.start(epochEraOf(lastWriteEpoch) < epochEraOf(role.epoch))
   }
 
   #resign(): void {

@@ -40,6 +40,7 @@ export const RpcMethodId = {
   SESSION_GROUPS: 36,
   SCHEDULE_FIND_COPIES: 37,
   SHARE_JOB_PROGRESS: 38,
+  LOG_ERAS: 39,
 } as const
 
 /** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */

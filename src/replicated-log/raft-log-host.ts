@@ -3,11 +3,13 @@
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/collections/get-or-insert.ts'
+import { eraStartsOf } from '../base/era.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
 import { haltOnDefects } from '../env/halt-on-defects.ts'
 import type { PeerDoubt } from '../peers/peer-doubts.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from '../raft/removal.ts'
+import { type KnownEras, LogCutReader, type LogCuts } from '../replication/loss/log-eras.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { declareReplicationMetrics } from '../replication/replication-metrics.ts'
 import { StoreError } from '../storage/store.ts'
@@ -27,6 +29,8 @@ import type {
 
 export class RaftLogHost implements ReplicatedLogHost {
   readonly nodeId: NodeId
+  readonly eras: KnownEras
+  readonly #cuts: LogCutReader
   readonly #node: MultiRaft
   readonly #host: Pick<Host, 'fatal'>
   readonly #metrics: LogMetrics | undefined
@@ -48,6 +52,14 @@ export class RaftLogHost implements ReplicatedLogHost {
     this.#node = options.node
     this.nodeId = options.node.nodeId
     this.#host = options.host
+    this.eras = options.node.eras
+    this.#cuts = new LogCutReader({
+      nodeId: this.nodeId,
+      calls: options.node.cluster.calls,
+      buildOf: (peer) => options.node.cluster.buildOf(peer),
+      leaderOf: (id) => this.leaderOf(id)?.nodeId,
+      readLocal: (id) => cutsAsLeader(this.#logs.get(id)),
+    })
     if (options.metrics === undefined) return
     const { clock } = options.node.services
     this.#metrics = new LogMetrics(options.metrics, { clock, isUp: (node) => this.isUp(node) })
@@ -123,6 +135,10 @@ export class RaftLogHost implements ReplicatedLogHost {
 
   describeQuorum(id: LogId): Promise<QuorumDescription | undefined> {
     return this.#node.quorums.describe(id)
+  }
+
+  readCuts(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogCuts>> {
+    return this.#cuts.read(ids)
   }
 
   describeCatchUps(): Promise<readonly CatchUp[]> {
@@ -236,6 +252,14 @@ export class RaftLogHost implements ReplicatedLogHost {
     for (const log of this.#logs.values()) log.end()
     this.#logs.clear()
   }
+}
+
+/** Only a committed epoch start fixes where an era begins. */
+async function cutsAsLeader(log: RaftLog | undefined): Promise<LogCuts | null> {
+  if (log?.role.kind !== 'leader' || (await log.readBarrier()).kind !== 'committed') return null
+  const { role, epochs, logStart, logEnd } = log
+  if (role.kind !== 'leader' || !role.established) return null
+  return { eraStarts: eraStartsOf(epochs.entries), logStart, logEnd: logEnd.offset }
 }
 
 /** Resolves when this replica is leader and has committed its epoch start, or when the log closes. */

@@ -2,6 +2,7 @@
 // node and several in a cluster; `raft-log.ts` implements it. Every state change above it follows decide → append → apply: nothing
 // takes effect, and no response is sent, before the commit.
 
+import type { KnownEras, LogCuts } from '../replication/loss/log-eras.ts'
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
@@ -231,6 +232,10 @@ export interface ReplicatedLogHost {
    * in the middle of that change, so it must only take note of the id.
    */
   onReplicaChanged(listener: (id: LogId) => void): () => void
+  /** Which logs of the cluster have been cut by an accepted loss or a rollback. */
+  readonly eras: Pick<KnownEras, 'isEmpty' | 'of' | 'onNewEra'>
+  /** Asks the leaders where these logs were cut. A log whose leader does not respond has no entry. */
+  readCuts(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogCuts>>
   /** Keeps this node from starting elections for partitions of user topics, until the returned function is called. It still votes. */
   holdElections(): () => void
   /** Lets the local replica start its election before those of other logs, because a client is waiting for a leader. */

@@ -10,6 +10,7 @@ import type { Env } from '../env/env.ts'
 import { forEachInTurns, type PassEnv } from '../env/turns.ts'
 import { ClusterNode } from '../peers/cluster-node.ts'
 import type { ClusterHandlers } from '../peers/cluster-node-options.ts'
+import { KnownEras } from './loss/log-eras.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import { hardStateAfterRemoval } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
@@ -48,6 +49,7 @@ export class MultiRaft {
   readonly transfers: LeaderTransfers
   readonly quorums: QuorumDescriber
   readonly catchUps: LearnerProgressReporter
+  readonly eras = new KnownEras()
   readonly #groups = new Map<LogId, RaftGroup>()
   /** By descriptor. */
   readonly #initialVoters = new InternPool<VoterSet | undefined>()
@@ -65,6 +67,8 @@ export class MultiRaft {
     const { clock, timers } = env
     const get = (id: LogId): RaftGroup | undefined => this.#groups.get(id)
     const onChanged = (id: LogId): void => {
+      const raft = get(id)?.raft
+      if (raft?.leader !== undefined) this.eras.notice(id, raft.term)
       for (const listener of this.#changeListeners) listener(id)
     }
     this.#env = env
@@ -152,6 +156,7 @@ export class MultiRaft {
       },
       onClaim: (group, leader, epoch) => {
         this.services.peerElected()
+        this.eras.notice(group, epoch)
         this.#groups.get(group)?.claimed(leader, epoch)
       },
       onClaimGone: (group, leader) => this.#groups.get(group)?.claimGone(leader),

@@ -23,6 +23,6 @@ test('jobs count as finished only if one group has run them, and every group is 
     ['both deleted by the operator', [reader('a', 50, { uncopiedBelow: 10, skippedBelow: 10 })], 50],
     ['offsets reused after an accepted loss', [reader('a', 90)], 70],
   ]
-  const source = { logStartOffset: 10, eraStarts: [{ era: 1, startOffset: 70 }] }
+  const source = { logStartOffset: 10, eraStarts: [{ era: 1, isTracked: false, startOffset: 70 }] }
   for (const [name, readers, below] of cases) assert.equal(finishedJobsOf(readers, 0, source).below, below, name)
 })

@@ -1,11 +1,11 @@
 // The proof that retention needs before it deletes records of a queue (law R10.25).
 
 import { assert } from '../base/assert.ts'
+import { firstLostOffset, type StoredPosition } from '../base/era.ts'
 import type { ShareSourceReplica } from './ports.ts'
-import { firstLostOffset } from './state/decide-state.ts'
 import type { ShareStateReport } from './state/state-commands.ts'
 
-export type QueueReader = Pick<ShareStateReport, 'groupId' | 'partition' | 'leaderEpoch' | 'startOffset' | 'totals'>
+export type QueueReader = Pick<ShareStateReport, 'groupId' | 'partition' | 'startOffset' | 'totals'> & StoredPosition
 
 export interface FinishedJobs {
   /** Every job from the log start offset up to this offset has run, and every share group has finished it. */
@@ -40,8 +40,8 @@ export function finishedJobsOf(
     const job = `the job at offset ${uncopied.totals.uncopiedBelow - 1} failed in group ${uncopied.groupId}`
     return none(`${job}, and no dead letter has a copy of it; redrive it, then delete the records up to it`, true)
   }
-  const progressOf = ({ startOffset, leaderEpoch }: QueueReader): number =>
-    Math.min(startOffset, firstLostOffset(leaderEpoch, eraStarts) ?? Infinity)
+  const progressOf = (reader: QueueReader): number =>
+    Math.min(reader.startOffset, firstLostOffset(reader, eraStarts) ?? Infinity)
   const slowest = started.reduce((a, b) => (progressOf(b) < progressOf(a) ? b : a))
   const below = progressOf(slowest)
   assert(

@@ -5,10 +5,12 @@ import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { TopicLimits } from '../base/config/limit-configs.ts'
 import type { QueueTopicSettings, ShareConfigs } from '../base/config/queue-configs.ts'
 import type { NodeId } from '../base/brand.ts'
+import type { EraStart } from '../base/era.ts'
 import type { PeerBuild } from '../peers/define-rpc.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
+import type { LossView } from '../replicated-log/position-mending.ts'
 import type { LogReadResult } from '../storage/store.ts'
 
 export interface SharePartitionId extends ShareTopicPartition {
@@ -48,7 +50,7 @@ export interface ShareSourceReplica {
    * The start offset of each era, ascending. An era is a range of leader epochs; a new one begins when an operator accepts a data
    * loss, after which the lost offsets are reused for new records.
    */
-  readonly eraStarts: readonly { readonly era: number; readonly startOffset: number }[]
+  readonly eraStarts: readonly EraStart[]
   /** True while a restore is filling the log. Nothing may be delivered meanwhile. */
   readonly isRestoring: boolean
   /** The high watermark, or the last stable offset; -1 while that is not known. */
@@ -85,6 +87,8 @@ export interface ShareCluster {
   readonly nodeId: NodeId
   /** Undefined if there are no other nodes. */
   readonly calls: RpcTransport | undefined
+  /** Absent: no log is ever cut. */
+  readonly losses?: LossView
   /** Undefined if the node has not reported its build. */
   buildOf(node: NodeId): PeerBuild | undefined
   /** The other live nodes. Empty below feature level `FeatureLevel.SHARE_PAUSES`. */

@@ -42,7 +42,7 @@ function sample<Value, Context>(body: RpcBody<Value, Context>, value: NoInfer<Va
 }
 
 test('the RPC formats of feature level 10 are unchanged', () => {
-  const eraStarts = [{ era: 1, startOffset: 8 }]
+  const eraStarts = [{ era: 1, startOffset: 8, isTracked: false }]
   const samples = [
     sample(SHARE_STATE_RPC.request, {
       commands: Object.values(StateCommandKind)
@@ -63,6 +63,7 @@ test('the RPC formats of feature level 10 are unchanged', () => {
               packedBatches: new Uint8Array(0),
               retryingCount: 0,
               groupId: '',
+              checkedEra: 0,
             },
           ],
         },
@@ -124,7 +125,9 @@ test('the fields that feature level 22 adds to these RPCs are unchanged', () => 
     sample(SHARE_STATE_RPC.request, {
       commands: kinds.map((kind) => ({ kind, shard: 6, ...more, eraStarts: [], ...noPermits })),
     }),
-    sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report], grant: null }] }),
+    sample(SHARE_STATE_RPC.response, {
+      results: [{ errorCode: 0, states: [{ ...report, checkedEra: 0 }], grant: null }],
+    }),
     sample(SHARE_PARTITION_RPC.response, {
       appended: [],
       described: [{ ...figures, retrying: 4, isFullOfRetries: true, isLimited: false }],

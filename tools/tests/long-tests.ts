@@ -146,6 +146,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/security/users.test.ts',
   'test/integration/storage/accepted-loss-api.test.ts',
   'test/integration/storage/accepted-loss.test.ts',
+  'test/integration/storage/cut-positions.test.ts',
   'test/integration/storage/full-disks.test.ts',
   'test/integration/storage/full-followers.test.ts',
   'test/integration/storage/installs.test.ts',

@@ -153,6 +153,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [],
   },
   {
+    name: 'positions',
+    what: 'classic, consumer and share groups whose log is cut by rollbacks and accepted losses in the simulation',
+    seeds: { gate: 16, soak: 300 },
+    budgetSeconds: 25,
+    fixed: [slot(20, sim('--mode positions --bugs'))],
+  },
+  {
     name: 'compaction',
     what: 'compaction with little memory, expiring producers, repairs and power cuts in the simulation',
     seeds: { gate: 6, soak: 300 },

@@ -13,6 +13,7 @@ import { limits } from './features/limits/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
+import { positions } from './features/positions/feature.ts'
 import { queues } from './features/queues/feature.ts'
 import { racks } from './features/racks/feature.ts'
 import { registry } from './features/registry/feature.ts'
@@ -57,6 +58,7 @@ export const FEATURES: readonly Feature[] = [
   shards,
   scrub,
   rollback,
+  positions,
   compaction,
   expiry,
   sick,
@@ -161,6 +163,7 @@ export const PROFILES = {
     unreached: rollback.counters!,
     needs: () => ({ rollback: { reverts: false } }),
   },
+  positions: { faults: 'own', features: [positions] },
   compaction: { faults: 'own', features: [compaction] },
   expiry: { faults: 'own', features: [expiry] },
   iceberg: { faults: 'own', features: [iceberg] },

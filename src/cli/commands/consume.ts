@@ -4,6 +4,7 @@ import { Command, Option, type ParseOptionsResult } from 'commander'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '../../client/consumer/consumer.ts'
+import type { Truncation } from '../../client/consumer/truncation.ts'
 import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { addHttpOptions } from '../connect/admin-client.ts'
@@ -232,7 +233,7 @@ async function consume(
 ): Promise<void> {
   const source =
     plan.group === undefined
-      ? await standaloneSource(cluster, plan, partitions)
+      ? await standaloneSource(world, cluster, plan, partitions)
       : groupSource(world, cluster, { plan, given, partitions, groupId: plan.group })
   let stoppedAtMs: number | undefined
   const off = world.onStop(() => {
@@ -351,12 +352,19 @@ class StallDetector {
   }
 }
 
+/** Reported even with --quiet, because printed records no longer exist. */
+function reportTruncation(world: CliContext, { topic, partition, from, to }: Truncation): void {
+  world.say(`${topic}-${partition} has lost its records from offset ${to} on; going back there from offset ${from}`)
+}
+
 async function standaloneSource(
+  world: CliContext,
   cluster: Cluster,
   plan: ConsumePlan,
   partitions: readonly TopicPartition[],
 ): Promise<Source> {
-  const consumer = new Consumer(cluster, { isolation: plan.isolation })
+  const onTruncation = (truncation: Truncation): void => reportTruncation(world, truncation)
+  const consumer = new Consumer(cluster, { isolation: plan.isolation, onTruncation })
   consumer.assign(await resolveStartPositions(cluster, partitions, plan.from, plan.isolation))
   return {
     poll: (waitMs) => consumer.poll(waitMs),
@@ -384,21 +392,29 @@ function groupSource(
     topics: topicsOf(partitions),
     startAt: plan.from === 'end' ? 'end' : 'beginning',
     autoCommitMs: undefined,
-    consumer: { isolation: plan.isolation },
+    consumer: {
+      isolation: plan.isolation,
+      onTruncation: (truncation) => {
+        printed.delete(clientPartitionKey(truncation))
+        reportTruncation(world, truncation)
+      },
+    },
   })
   const { clock } = world.env
   let nextCommitMs = clock.monotonicMs() + COMMIT_MS
   /** The offsets to commit. Cleared at each rebalance, because another member may since have committed higher offsets. */
   const printed = new Map<string, TopicPartition & { readonly offset: number }>()
-  let generation = consumer.generation
+  // A coordinator that was rolled back repeats generations, but never member ids.
+  const membership = (): string => `${consumer.generation} ${consumer.memberId}`
+  let printedAs = membership()
   const commit = (): Promise<void> => consumer.tryCommit([...printed.values()])
   return {
     poll: async (waitMs) => {
       if (!consumer.isStable) await commit()
       const records = await consumer.poll(waitMs)
       pending.check(consumer.hasPendingOffsets)
-      if (generation !== consumer.generation) printed.clear()
-      generation = consumer.generation
+      if (printedAs !== membership()) printed.clear()
+      printedAs = membership()
       return records
     },
     assigned: () =>

@@ -1,5 +1,7 @@
 // Consumer options. Their names follow Kafka's configs, with units.
 
+import type { Truncation } from './truncation.ts'
+
 /** Under `read_committed` a reader stops at the last stable offset, and skips the records of aborted transactions. */
 export type Isolation = 'read_uncommitted' | 'read_committed'
 
@@ -24,6 +26,8 @@ export interface ConsumerOptions {
   readonly retryBackoffMs: number
   /** Whether each record has `isLogAppendTime`. */
   readonly withTimestampTypes?: boolean
+  /** Called when the consumer goes back to where a log was cut, to read the new records that have the offsets of lost ones. */
+  readonly onTruncation?: (truncation: Truncation) => void
 }
 
 export const CONSUMER_DEFAULTS: ConsumerOptions = {

@@ -8,6 +8,7 @@ import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
 import { fetchRecordsFromBroker, type FetchedPartition, type FetchedRecord } from './fetch-request.ts'
+import { findEndOfEpoch, mayBeTruncated } from './truncation.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import {
   findOffsets,
@@ -32,6 +33,8 @@ interface Progress extends TopicPartition {
   /** The high watermark from the last fetch response, or -1 before the first. */
   highWatermark: number
   lastStableOffset: number
+  /** The leader epoch in which `position` was last found valid, or -1 before the first fetch response. */
+  readIn: number
   fetching: boolean
   notBeforeMs: number
 }
@@ -174,6 +177,7 @@ export class Consumer {
       if (progress.position === undefined) continue
       const leader = this.#cluster.leaderOf(progress.topic, progress.partition)
       if (leader === undefined) leaderless.push(progress)
+      else if (mayBeTruncated(progress.readIn, leader.epoch)) this.#validate(progress, leader)
       else if (this.#fetching.has(leader.node.id)) continue
       else groups.set(leader.node, [...(groups.get(leader.node) ?? []), progress])
     }
@@ -199,6 +203,33 @@ export class Consumer {
     this.#wake?.()
   }
 
+  /** Moves the position back if the new leader's log was cut below it. */
+  #validate(progress: Progress, leader: Parameters<typeof findEndOfEpoch>[1]): void {
+    const { topic, partition } = progress
+    const isAssigned = (): boolean => this.#partitions.get(clientPartitionKey(progress)) === progress
+    progress.fetching = true
+    findEndOfEpoch(this.#cluster, leader, progress).then(
+      (end) => {
+        progress.fetching = false
+        if (!isAssigned()) return
+        progress.readIn = leader.epoch
+        const from = progress.position ?? end
+        if (end < from) {
+          startAt(progress, end)
+          this.#options.onTruncation?.({ topic, partition, from, to: end })
+        }
+        this.#pump()
+      },
+      (error: unknown) => {
+        progress.fetching = false
+        if (!isAssigned()) return
+        this.#refresh([progress])
+        const isFenced = error instanceof KafkaError && error.code === ErrorCode.FENCED_LEADER_EPOCH
+        if (!isTransient(error) && !isFenced) this.#fail(error)
+      },
+    )
+  }
+
   #fetch(node: NodeInfo, partitions: readonly Progress[]): void {
     this.#fetching.add(node.id)
     for (const progress of partitions) progress.fetching = true
@@ -219,9 +250,10 @@ export class Consumer {
     const watched = { waiting: () => waiting, moved, answerMs }
     const unwatch = watchLeaders(this.#cluster, node, watched)
     const wanted = partitions.map(({ topic, partition, position }) => ({ topic, partition, offset: position ?? 0 }))
+    const epochs = partitions.map(({ topic, partition }) => this.#cluster.leaderOf(topic, partition)?.epoch ?? -1)
     fetchRecordsFromBroker(this.#cluster, { node, lane: this.#lane }, wanted, this.#options).then(
       (answers) => {
-        if (end()) this.#take(partitions, answers)
+        if (end()) this.#take(partitions, epochs, answers)
       },
       (error: unknown) => {
         if (!end()) return
@@ -231,14 +263,19 @@ export class Consumer {
     )
   }
 
-  #take(partitions: readonly Progress[], answers: ReadonlyMap<string, FetchedPartition>): void {
+  #take(
+    partitions: readonly Progress[],
+    epochs: readonly number[],
+    answers: ReadonlyMap<string, FetchedPartition>,
+  ): void {
     const failed: Progress[] = []
-    for (const progress of partitions) {
+    for (const [i, progress] of partitions.entries()) {
       const answer = answers.get(clientPartitionKey(progress))
       if (this.#partitions.get(clientPartitionKey(progress)) !== progress) continue
       if (answer === undefined) failed.push(progress)
       else if (answer.errorCode !== 0) this.#takeError(progress, answer.errorCode, failed)
       else {
+        progress.readIn = epochs[i]!
         progress.highWatermark = answer.highWatermark
         progress.lastStableOffset = answer.lastStableOffset
         if (answer.next === undefined) continue
@@ -256,6 +293,7 @@ export class Consumer {
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE && onOutOfRange !== 'fail') {
       progress.from = onOutOfRange
       progress.position = undefined
+      progress.readIn = -1
     } else if (isRetriable(code) || code === ErrorCode.FENCED_LEADER_EPOCH) {
       failed.push(progress)
     } else {
@@ -328,6 +366,7 @@ function progressOf({ topic, partition, from }: AssignedPartition): Progress {
     consumed: start,
     highWatermark: -1,
     lastStableOffset: -1,
+    readIn: -1,
     fetching: false,
     notBeforeMs: 0,
   }

@@ -44,6 +44,7 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
     members: new Map(),
     removedMembers: new Map(),
     bucketLease: undefined,
+    reservedEra: 0,
     // See `revocationsForBackup`.
     revocations: new Map(),
     // Another cluster accepts none of these sessions, and learns groups from the tokens that it sees.

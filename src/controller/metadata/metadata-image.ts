@@ -52,6 +52,8 @@ export interface MetadataImage extends MembersImage {
   readonly partitionCount: number
   /** The first producer id that has not been allocated in a block. */
   readonly nextProducerId: number
+  /** The highest era of leader epochs that has been reserved for accepting a loss in a partition; 0 if none has. */
+  readonly reservedEra: number
   /** The ACLs, which apply if authorization is enabled. */
   readonly accessRules: AclIndex
   /** Keyed by `quotaEntityKey`. */

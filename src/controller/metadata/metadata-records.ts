@@ -34,6 +34,7 @@ import { topicLink } from '../records/topic-link.ts'
 import { metadataVoters, partitionVoters } from '../records/voters.ts'
 import { partitionsAddedRecord } from '../records/partitions.ts'
 import { producerIds } from '../records/producer-ids.ts'
+import { reservedEraRecord } from '../records/reserved-era.ts'
 import { logoutsRecord, revocationRecord } from '../records/revocation.ts'
 import { tierStateRecord } from '../records/tier.ts'
 import { topic } from '../records/topic.ts'
@@ -55,6 +56,7 @@ const KINDS = {
   draining: nodeDrainRecord,
   accessRule: aclRecord,
   producerIds,
+  reservedEra: reservedEraRecord,
   user,
   decoySeed,
   delegationToken,

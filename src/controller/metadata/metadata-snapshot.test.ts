@@ -324,6 +324,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-users': WITH_USERS,
   'metadata-snapshot-delegation-tokens': TOKENS.reduce(applyRecord, STATE),
   'metadata-snapshot-revocations': REVOCATIONS.reduce(applyRecord, STATE),
+  'metadata-snapshot-reserved-era': applyRecord(STATE, { type: 'reservedEra', era: 3 }),
   'metadata-snapshot-client-quotas': QUOTAS.reduce(applyRecord, STATE),
   'metadata-snapshot-tiers': TIERS.reduce(applyRecord, STATE),
   'metadata-snapshot-bucket-lease': BUCKET_LEASE.reduce(applyRecord, STATE),

@@ -60,6 +60,7 @@ export const EMPTY_METADATA: MetadataState = {
   partitionCount: 0,
   replicaCounts: new Map(),
   nextProducerId: 0,
+  reservedEra: 0,
   accessRules: AclIndex.EMPTY,
   clientQuotas: PersistentMap.empty(),
   tiers: PersistentMap.empty(),

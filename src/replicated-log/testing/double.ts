@@ -2,6 +2,7 @@
 // the high watermark behind the log end, lose leadership, report unknown outcomes, be truncated by a later leader, and reject
 // appends.
 
+import { KnownEras } from '../../replication/loss/log-eras.ts'
 import { assert } from '../../base/assert.ts'
 import {
   asLeaderEpoch,
@@ -361,6 +362,13 @@ export class LogHostDouble implements ReplicatedLogHost {
   }
 
   /** Never calls the listener, because a double has no other replica to share its leadership with. */
+  readonly eras = new KnownEras()
+
+  /** No log of this host is ever cut. */
+  readCuts(): Promise<ReadonlyMap<LogId, never>> {
+    return Promise.resolve(new Map<LogId, never>())
+  }
+
   onReplicaChanged(): () => void {
     return () => {}
   }

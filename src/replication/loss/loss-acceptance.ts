@@ -6,7 +6,7 @@
 // a new, highest fencing number, and a node obeys only orders with the latest number. Orders that a node has already carried out show
 // in its response, and older orders still in flight are ignored.
 
-import type { LogId, NodeId } from '../../base/brand.ts'
+import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { Random } from '../../env/env.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import {
@@ -62,6 +62,15 @@ export interface ReplicaLossReports {
 
 /** The result of accepting loss for one group. `unsure` means that some replica did not confirm; it is safe to retry. */
 export type LossAcceptanceOutcome = GroupLossVerdict | { readonly kind: 'unsure' }
+
+export interface AcceptOptions {
+  /** Leaves a group alone if another node has lost data too (law R16.7). */
+  readonly isOwnOnly?: boolean
+  /** May raise the terms in which the groups resume. If it resolves with undefined, no loss is accepted. */
+  readonly chooseTerms?: (
+    lowest: ReadonlyMap<LogId, LeaderEpoch>,
+  ) => Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined>
+}
 
 const replicaReport: json.Type<ReplicaDataLossReport> = json.object({
   term: json.leaderEpoch,
@@ -174,11 +183,11 @@ export class LossAcceptance {
 
   /**
    * Accepts the data loss in each group that cannot elect a leader because of it. Resolves once the chosen replicas have durably
-   * recorded that they may vote again. With `isOwnOnly`, it leaves a group alone if another node has lost data too (law R16.7).
+   * recorded that they may vote again.
    */
   async accept(
     groups: GroupsToCheckForDataLoss,
-    { isOwnOnly = false } = {},
+    { isOwnOnly = false, chooseTerms }: AcceptOptions = {},
   ): Promise<ReadonlyMap<LogId, LossAcceptanceOutcome>> {
     const known = [...(await this.#ask(groups)).values()].map((answer) => answer?.number ?? 0)
     const number = Math.floor(Math.max(...known)) + 1 + this.#options.random.float()
@@ -187,7 +196,7 @@ export class LossAcceptance {
       if (answer?.number !== number) answers.set(node, undefined)
     }
     const verdicts = new Map<LogId, LossAcceptanceOutcome>()
-    const orders = new Map<NodeId, Clearance[]>()
+    const lost = new Map<LogId, Extract<GroupLossVerdict, { kind: 'lost' }> & Pick<LossJudgement, 'reconfigure'>>()
     for (const [id, states] of lossSurveyOf(groups, answers).groups) {
       const { verdict, reconfigure, replicas } = lossJudgementOf(groups, id, states)
       verdicts.set(id, verdict)
@@ -197,9 +206,18 @@ export class LossAcceptance {
         verdicts.set(id, { kind: 'unsure' })
         continue
       }
-      for (const node of verdict.clear) {
+      lost.set(id, { ...verdict, ...(reconfigure && { reconfigure }) })
+    }
+    const lowest = new Map(Array.from(lost, ([id, { term }]) => [id, term]))
+    const terms = chooseTerms === undefined ? lowest : await chooseTerms(lowest)
+    const orders = new Map<NodeId, Clearance[]>()
+    for (const [id, { clear, reconfigure }] of lost) {
+      const term = terms?.get(id)
+      verdicts.set(id, term === undefined ? { kind: 'unsure' } : { kind: 'lost', clear, term })
+      if (term === undefined) continue
+      for (const node of clear) {
         const order = orders.get(node) ?? []
-        order.push(node === reconfigure?.node ? [id, verdict.term, reconfigure.voters] : [id, verdict.term])
+        order.push(node === reconfigure?.node ? [id, term, reconfigure.voters] : [id, term])
         orders.set(node, order)
       }
     }

@@ -2,6 +2,7 @@
 
 import type { MemoryBudget } from '../../base/memory-budget.ts'
 import { createCoordinatorMetadataView } from '../../broker/group-metadata.ts'
+import { createLossView } from '../../broker/loss-view.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
 import { GroupCoordinator } from '../../groups/group-coordinator.ts'
@@ -32,6 +33,7 @@ export function openGroups(
     frozenMs: () => health.frozenMs,
     configs: () => controller.brokerConfigs(),
     metadata: createCoordinatorMetadataView(env, controller, host),
+    losses: createLossView(controller, host),
     shareState,
     offsetsBytesMax: () => memory.limitOf('groupState'),
     membersBytesMax: memory.bytesOf('groupMembers'),

@@ -71,6 +71,7 @@ export async function openMetadata(
   const losses = createDataLossAdmin({
     ...parts,
     log: env.log,
+    clock: env.clock,
     metadata: () => known.metadata,
     checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
   })

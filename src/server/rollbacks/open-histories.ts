@@ -3,7 +3,8 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, type NodeId } from '../../base/brand.ts'
-import { firstEpochOfNextEra } from '../../base/era.ts'
+import { epochEraOf, firstEpochOfNextEra, firstEpochOfTrackedEra } from '../../base/era.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ROLLED_BACK_FILE } from '../../base/features/rollback-terms.ts'
 import type { Env } from '../../env/env.ts'
 import { HISTORY_FILE } from '../../peers/history/history-file.ts'
@@ -87,7 +88,10 @@ async function beginRecovery(
   for (const log of store.logs()) {
     const { hardState } = log
     // A node alone has nobody to recover from. As after an accepted loss, it skips the epochs that it may have used.
-    const skipped = { term: firstEpochOfNextEra(asLeaderEpoch(hardState.term)), votedFor: undefined }
+    const next = firstEpochOfNextEra(asLeaderEpoch(hardState.term))
+    const isTracked = store.level >= FeatureLevel.TRACKED_ERAS
+    const term = isTracked ? firstEpochOfTrackedEra(epochEraOf(next), env.clock.nowMs()) : next
+    const skipped = { term, votedFor: undefined }
     log.saveHardState({ ...hardState, ...(isAlone ? skipped : { suspect: true }) })
   }
   await store.flush()

@@ -1,8 +1,7 @@
 // Decides one command of the share coordinator against the state: the record to append, if any, and the result.
 
 import { assert } from '../../base/assert.ts'
-import { asLeaderEpoch } from '../../base/brand.ts'
-import { epochEraOf } from '../../base/era.ts'
+import { type EraStart, firstEpochOfEra, firstLostOffset } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { NO_COPIED_STATE, UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
@@ -35,6 +34,8 @@ export interface StateDecisionContext {
   readonly hasQueueFormats: boolean
   readonly hasFailureHistory: boolean
   readonly isQueue: (topicId: string) => boolean
+  /** See `LossView`. */
+  readonly checkedEraOf: (id: SharePartitionId) => number
 }
 
 export interface StateDecision {
@@ -98,7 +99,7 @@ function initialize(
   id: SharePartitionId,
   state: ShareSnapshot | undefined,
   command: StateCommand,
-  { nowMs, hasRoom, hasFailureHistory }: StateDecisionContext,
+  { nowMs, hasRoom, hasFailureHistory, checkedEraOf }: StateDecisionContext,
 ): StateDecision {
   const { stateEpoch, startOffset } = command
   if (stateEpoch < 0 || startOffset < UNSET_START_OFFSET) return refuse(ErrorCode.INVALID_REQUEST)
@@ -110,7 +111,9 @@ function initialize(
   const copied = importShareState(command.shareState, startOffset)
   if (copied === undefined) return refuse(ErrorCode.INVALID_REQUEST)
   const totals = state && command.shareState.data.length === 0 ? totalsAfterReset(state, startOffset) : copied.totals
+  const checkedEra = checkedEraOf(id)
   const value: ShareSnapshot = {
+    ...(checkedEra > 0 && { checkedEra }),
     snapshotEpoch: nextSnapshotEpoch(state),
     stateEpoch,
     leaderEpoch: -1,
@@ -142,7 +145,7 @@ function read(
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  const lostFrom = firstLostOffset(state.leaderEpoch, eraStarts)
+  const lostFrom = firstLostOffset(state, eraStarts)
   const kept = lostFrom === undefined ? state : { ...withoutLost(state, lostFrom), leaderEpoch }
   const details = { ...encodeBatches(kept.stateBatches, context.hasQueueFormats), locks: kept.locks }
   const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }, context), ...details }] }
@@ -151,13 +154,14 @@ function read(
   return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
 }
 
-/**
- * Returns where the earliest accepted data loss begins that a state of this leader epoch does not reflect yet. A state that no leader
- * has read (epoch -1) has none, to keep what the operator set.
- */
-export function firstLostOffset(leaderEpoch: number, eraStarts: StateCommand['eraStarts']): number | undefined {
-  if (leaderEpoch < 0) return undefined
-  return eraStarts.find(({ era }) => era > epochEraOf(asLeaderEpoch(leaderEpoch)))?.startOffset
+/** Returns the state without what it says about lost records, or undefined if it predates no cut (law R17). */
+export function stateAfterCuts(state: ShareSnapshot, eraStarts: readonly EraStart[]): ShareSnapshot | undefined {
+  const lostFrom = firstLostOffset(state, eraStarts)
+  if (lostFrom === undefined) return undefined
+  const { era, isTracked } = eraStarts.at(-1)!
+  // The epoch is below those of the era's leaders, and fences the late writes of all earlier ones.
+  const leaderEpoch = state.leaderEpoch < 0 ? state.leaderEpoch : firstEpochOfEra(era)
+  return { ...withoutLost(state, lostFrom), leaderEpoch, ...(isTracked && { checkedEra: era }) }
 }
 
 /** Discards state from `lostFrom` on. After an accepted data loss those offsets hold new records, which must not count as finished. */
@@ -267,5 +271,6 @@ function summaryOf({ id, state }: StoredShareState, { hasQueueFormats }: StateDe
     locks: [],
     shareState: NO_COPIED_STATE,
     groupId: '',
+    checkedEra: state.checkedEra ?? 0,
   }
 }

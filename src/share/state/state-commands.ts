@@ -7,6 +7,7 @@ import { defineRpc } from '../../peers/define-rpc.ts'
 import { structBody } from '../../peers/rpc-bodies.ts'
 import {
   array,
+  bool,
   bytes,
   field,
   int16,
@@ -61,7 +62,10 @@ const stateCommand = struct([
   /** Used by INITIALIZE and DELETE. See `SharePartitionWithCreateTime`. */
   field('createTimestamp', int64),
   /** Used by READ. See `ShareSourceReplica`. */
-  field('eraStarts', array(struct([field('era', int32), field('startOffset', int64)]))),
+  field(
+    'eraStarts',
+    array(struct([field('era', int32), field('startOffset', int64), field('isTracked', bool, { tag: 0 })])),
+  ),
   /** Used by a leader's last WRITE. */
   field('locks', array(lockSchema), { tag: 0 }),
   field('shareState', copiedShareState, { tag: 1 }),
@@ -86,6 +90,8 @@ const reportedState = struct([
   field('retryingCount', int64, { tag: 3 }),
   /** Set by LIST_READERS. */
   field('groupId', string, { tag: 4 }),
+  /** See `ShareSnapshot`. */
+  field('checkedEra', int32, { tag: 9 }),
 ])
 
 const stateResult = struct([

@@ -120,7 +120,7 @@ test('the state of an unknown topic is removed only when the metadata is current
 test('offsets reused after an accepted data loss do not count as finished', async () => {
   const { run, startOffset } = await statePartitionRig()
   await run(INITIALIZE, { stateEpoch: 1, startOffset: 9 })
-  const eras = (...starts: number[]) => starts.map((start, era) => ({ era, startOffset: start }))
+  const eras = (...starts: number[]) => starts.map((start, era) => ({ era, startOffset: start, isTracked: false }))
   await run(READ, { leaderEpoch: 1, eraStarts: eras(0) })
   await run(READ, { leaderEpoch: 2, eraStarts: eras(0) })
   assert.equal(await startOffset(), 9)

@@ -3,13 +3,21 @@
 
 import { assert } from '../../base/assert.ts'
 import { asOffset } from '../../base/brand.ts'
+import { predatesEra } from '../../base/era.ts'
 import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../../replicated-log/coordinator-partition.ts'
+import { MendingLoop } from '../../replicated-log/position-mending.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
-import { decideStateCommand, nextShareSnapshotRecord, type StateDecision } from './decide-state.ts'
-import { emptyStateResult, type StateCommand, type StateCommandResult, stateWeightOf } from './state-commands.ts'
+import { decideStateCommand, nextShareSnapshotRecord, stateAfterCuts, type StateDecision } from './decide-state.ts'
+import {
+  emptyStateResult,
+  type StateCommand,
+  StateCommandKind,
+  type StateCommandResult,
+  stateWeightOf,
+} from './state-commands.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 import { applyShareStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
 
@@ -18,7 +26,7 @@ export interface ShareStatePartitionOptions {
   readonly log: ReplicatedLog
   readonly cluster: Pick<
     ShareCluster,
-    'brokerConfigs' | 'topicById' | 'catchUp' | 'hasQueueFormats' | 'hasFailureHistory'
+    'brokerConfigs' | 'topicById' | 'catchUp' | 'hasQueueFormats' | 'hasFailureHistory' | 'losses'
   >
   readonly hasRoom: () => boolean
   /**
@@ -35,10 +43,14 @@ const REMINDER_INTERVAL_MS = 10_000
 const LONG_LOG = { records: 1_000, recordsPerPartition: 4 }
 /** Limits the rate of early pruning, and lets followers read the records first. */
 const EARLY_PRUNE_DELAY_MS = 10_000
+const { SUMMARIZE, LIST, LIST_READERS, EXPORT } = StateCommandKind
+const REPORT_KINDS: ReadonlySet<number> = new Set([SUMMARIZE, LIST, LIST_READERS, EXPORT])
 
 export class ShareStatePartition {
   readonly #options: ShareStatePartitionOptions
   readonly #partition: CoordinatorPartition<ShareStateRecord>
+  readonly #mending: MendingLoop
+  readonly #stopListening: (() => void) | undefined
   #committed = new ShareStateTable()
   /** The offset after the last record in `#committed`. */
   #appliedTo = 0
@@ -68,6 +80,8 @@ export class ShareStatePartition {
         resign: () => (this.#latest = undefined),
       },
     })
+    this.#mending = new MendingLoop({ env: options.env, partition: this.#partition, mend: () => this.#mendAll() })
+    this.#stopListening = options.cluster.losses?.onNewEra(() => this.#mending.request())
     this.#partition.start()
   }
 
@@ -76,6 +90,7 @@ export class ShareStatePartition {
   }
 
   close(): void {
+    this.#stopListening?.()
     this.#partition.close()
   }
 
@@ -101,6 +116,9 @@ export class ShareStatePartition {
   /** Decides the commands in order and appends their records together. Resolves once all state that they read is committed. */
   async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
     const { env, cluster, hasRoom } = this.#options
+    // A report must not count the offsets of lost records as finished. Deliveries don't wait, because their leader brings the cuts.
+    const mending = commands.every(({ kind }) => REPORT_KINDS.has(kind)) ? this.#mending.settled : undefined
+    if (mending !== undefined) await mending
     const context = {
       nowMs: env.clock.nowMs(),
       updatesPerSnapshot: cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
@@ -108,6 +126,7 @@ export class ShareStatePartition {
       hasQueueFormats: cluster.hasQueueFormats(),
       hasFailureHistory: cluster.hasFailureHistory(),
       isQueue: (topicId: string) => cluster.topicById(topicId)?.queue !== undefined,
+      checkedEraOf: (id: SharePartitionId) => cluster.losses?.checkedEraOf(id) ?? 0,
     }
     const results: StateCommandResult[] = []
     const written = this.#write(commands, (tip, command) => {
@@ -131,6 +150,25 @@ export class ShareStatePartition {
     await this.#write(unknown.filter(isUnknown), (tip, { id }) =>
       tip.get(id) === undefined ? undefined : { id, type: 'tombstone' },
     )
+  }
+
+  /** Discards what the states say about lost records (law R17). Resolves with false if a partition's leader did not respond. */
+  async #mendAll(): Promise<boolean> {
+    const { env, cluster } = this.#options
+    const findStale = (): SharePartitionId[] =>
+      [...(this.#latest?.all() ?? [])].flatMap(({ id, state }) => {
+        const era = cluster.losses?.eraOf(id)
+        return era !== undefined && predatesEra(state, era) ? [id] : []
+      })
+    const stale = findStale()
+    if (stale.length === 0 || cluster.losses === undefined) return true
+    const cutsOf = await cluster.losses.readCuts(stale)
+    await this.#write(stale, (tip, id) => {
+      const [stored, cuts] = [tip.get(id), cutsOf(id)]
+      const kept = stored && cuts && stateAfterCuts(stored.state, cuts.eraStarts)
+      return kept && nextShareSnapshotRecord(id, kept, env.clock.nowMs())
+    })
+    return findStale().length === 0
   }
 
   /**
@@ -173,6 +211,7 @@ export class ShareStatePartition {
     this.#pruneEarlyIfLong()
     this.#isReminderSet = false
     this.#setReminder()
+    if (cluster.losses?.hasLosses === true) this.#mending.request()
     this.#partition.every(
       () => cluster.brokerConfigs()['share.coordinator.state.topic.prune.interval.ms'],
       () => void this.#prune(),

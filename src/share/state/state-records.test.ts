@@ -173,3 +173,11 @@ test('overlapping state batches are rejected', () => {
     ProtocolError,
   )
 })
+
+test('the era of a reset of feature level 27 is unchanged', () => {
+  checkRecords(
+    'share-checked-era',
+    [{ id, type: 'snapshot', value: { ...large, checkedEra: 3, stateBatches: PackedBatches.EMPTY } }],
+    true,
+  )
+})

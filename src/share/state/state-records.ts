@@ -67,6 +67,7 @@ const snapshotFormat = defineVersionedRecord({
     field('locks', array(lockSchema), { tag: FIRST_OWN_TAG + 1 }),
     field('packedBatches', bytes, { tag: FIRST_OWN_TAG + 2 }),
     field('ledger', bytes, { tag: FIRST_OWN_TAG + 3 }),
+    field('checkedEra', int32, { tag: FIRST_OWN_TAG + 9 }),
   ],
 })
 
@@ -103,6 +104,8 @@ export interface ShareSnapshot extends Omit<ShareUpdate, 'stateBatches'> {
   readonly stateEpoch: number
   readonly createTimestamp: number
   readonly writeTimestamp: number
+  /** See `StoredPosition`. It matters only until a leader has read the state. */
+  readonly checkedEra?: number
 }
 
 export type ShareStateRecord = { readonly id: SharePartitionId } & (
@@ -151,8 +154,11 @@ export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateR
   const { version: type, value: id } = decodeVersioned(keyFormat, key)
   if (value === null) return type === SNAPSHOT ? { id, type: 'tombstone' } : undefined
   if (type === SNAPSHOT) {
-    const { packedBatches, stateBatches, ...rest } = withLedger(decodeVersioned(snapshotFormat, value).value)
-    return { id, type: 'snapshot', value: { ...rest, stateBatches: decodeBatches({ packedBatches, stateBatches }) } }
+    const { packedBatches, stateBatches, checkedEra, ...rest } = withLedger(
+      decodeVersioned(snapshotFormat, value).value,
+    )
+    const batches = decodeBatches({ packedBatches, stateBatches })
+    return { id, type: 'snapshot', value: { ...rest, ...(checkedEra > 0 && { checkedEra }), stateBatches: batches } }
   }
   const update = withLedger(decodeVersioned(updateFormat, value).value)
   checkStoredBatches(update.stateBatches)

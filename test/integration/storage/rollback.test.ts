@@ -234,7 +234,7 @@ test('a single node that is told of its rollback reports it, and reuses no epoch
   assert.deepEqual(nodeSeenBy(cluster, 1, 1).rollback?.shortened?.partitions, [
     { topic: 'orders', partition: 0, endOffset: 1 },
   ])
-  assert.equal(cluster.partition(1, 'orders').leaderEpoch, 1_000_001)
+  assert.equal(Math.floor(cluster.partition(1, 'orders').leaderEpoch / 1_000_000), 1)
   assert.equal(cluster.host(1).files.find('/data/rolled-back'), undefined)
 })
 

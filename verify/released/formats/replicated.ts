@@ -69,6 +69,7 @@ type Later =
   | 'revocation'
   | 'logouts'
   | 'deniedGroups'
+  | 'reservedEra'
   | 'clientQuota'
   | 'partitionVoters'
   | 'metadataVoters'

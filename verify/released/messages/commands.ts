@@ -77,6 +77,7 @@ const memberChanges: { readonly [Kind in MemberChange['kind']]: MemberChange & {
 
 const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[] } = {
   updateFeatures: [[[[{ feature: 'chronik.version', maxVersionLevel: 14, upgradeType: 1 }], validateOnly], COMMAND_OK]],
+  reserveEra: [[[2], { ...COMMAND_OK, era: 3 }]],
   changeMember: Object.values(memberChanges).map((change) => [[change], { ...COMMAND_OK, nodeId }]),
   alterUsers: [
     [

@@ -27,6 +27,7 @@ import {
 import { BUILD_INFO_RPC } from '../../../src/peers/peer-build-tracker.ts'
 import { LIVE_PEERS_RPC, PEER_CLAIMS_RPC } from '../../../src/peers/witness-rpc.ts'
 import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
+import { LOG_ERAS_RPC } from '../../../src/replication/loss/log-eras.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
 import { LEARNER_PROGRESS_RPC } from '../../../src/replication/catch-up/learner-progress.ts'
 import { VERIFY_TIERED_RANGE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
@@ -445,6 +446,11 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   exchange(ADD_GROUP_LIST_RPC, { groups: ['sso:a', 'sso:b'], expiresMs: 2 ** 41 }, null),
   exchange(FIND_GROUP_LIST_RPC, 'digest', { groups: ['sso:a', 'sso:b'], expiresMs: 2 ** 41 }),
   exchange(COPY_GROUP_LISTS_RPC, 'digest', [{ groups: ['sso:a', 'sso:b'], expiresMs: 2 ** 41 }]),
+  exchange(
+    LOG_ERAS_RPC,
+    [log, log],
+    [null, { eraStarts: [{ era: 1, isTracked: true, startOffset: 2 ** 40 }], logStart: 7, logEnd: 2 ** 41 }],
+  ),
   exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
   exchange(VERIFY_TIERED_RANGE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
 ]

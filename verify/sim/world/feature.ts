@@ -11,6 +11,7 @@ import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
+import type { ForcedPositionChoices } from '../features/positions/plan.ts'
 import type { ForcedProducerChoices } from '../features/replication/clients/short-lived-producers.ts'
 import type { ForcedScheduleChoices } from '../features/schedules/clients.ts'
 import type { ForcedSickChoices } from '../features/sick/plan.ts'
@@ -27,6 +28,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedLinkChoices &
   ForcedMembershipChoices &
   ForcedOperatorChoices &
+  ForcedPositionChoices &
   ForcedProducerChoices &
   ForcedRollbackChoices &
   ForcedScheduleChoices &

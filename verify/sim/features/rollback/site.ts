@@ -28,10 +28,10 @@ export class RollbackSite {
   readonly #chance: Prng
   #writers = 0
 
-  constructor(world: World, chance: Prng, nodes: number) {
+  constructor(world: World, chance: Prng, nodes: number, configs: Readonly<Record<string, string>> = {}) {
     this.#world = world
     this.#chance = chance
-    const config = { 'chronik.metadata.snapshot.records': '20' }
+    const config = { 'chronik.metadata.snapshot.records': '20', ...configs }
     this.cluster = SimCluster.off({
       simulation: world.simulation,
       hostPrefix: 'reverted',

@@ -1,0 +1,53 @@
+// Chooses the term in which a partition resumes after an accepted loss (law R17). Its replicas may have been rolled back to a state
+// from before an earlier loss, so their own terms do not show which eras it has used. The metadata remembers that.
+
+import type { LeaderEpoch, LogId } from '../base/brand.ts'
+import { epochEraOf, firstEpochOfTrackedEra } from '../base/era.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { activeFeatureLevelOf, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import type { Clock } from '../env/env.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+
+export interface LossTermsOptions {
+  readonly clock: Pick<Clock, 'nowMs'>
+  /** Returns undefined until the metadata log first has a leader. */
+  readonly metadata: () => Pick<MetadataView, 'image' | 'reserveEra'> | undefined
+}
+
+export class LossTerms {
+  readonly #options: LossTermsOptions
+  /** The era that this process reserved last, and the partitions that it has offered it to. */
+  #reserved = { era: 0, offeredTo: new Set<LogId>() }
+
+  constructor(options: LossTermsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * `lowest` has the lowest term that is safe for each partition by its replicas' terms. `isOwnRollback` says that this node resumes
+   * its own replicas. Resolves with undefined if the controller is not available.
+   */
+  async choose(
+    lowest: ReadonlyMap<LogId, LeaderEpoch>,
+    isOwnRollback: boolean,
+  ): Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined> {
+    const controller = this.#options.metadata()
+    if (lowest.size === 0 || controller === undefined || lowest.has(METADATA_LOG_ID)) return lowest
+    if (activeFeatureLevelOf(controller.image) < FeatureLevel.TRACKED_ERAS) return lowest
+    const eraMin = [...lowest.values()].reduce((most, term) => Math.max(most, epochEraOf(term)), 0)
+    // Eras are few, so one serves many requests if no partition can have used it. Another rollback of this node would end this process.
+    const isUsed = !isOwnRollback && [...lowest.keys()].some((id) => this.#reserved.offeredTo.has(id))
+    let reserved = this.#reserved
+    if (isUsed || reserved.era < eraMin || reserved.era !== controller.image.reservedEra) {
+      const { errorCode, era } = await controller.reserveEra(eraMin)
+      if (errorCode !== ErrorCode.NONE) return undefined
+      reserved = this.#reserved = { era, offeredTo: new Set() }
+    }
+    for (const id of lowest.keys()) reserved.offeredTo.add(id)
+    const nowMs = this.#options.clock.nowMs()
+    const termAbove = (term: LeaderEpoch): LeaderEpoch =>
+      firstEpochOfTrackedEra(Math.max(reserved.era, epochEraOf(term)), nowMs)
+    return new Map(Array.from(lowest, ([id, term]) => [id, termAbove(term)]))
+  }
+}

@@ -1,0 +1,46 @@
+// The coordinators' view of which partitions have been cut by an accepted loss or a rollback (law R17).
+
+import { asLeaderEpoch, asLogId, type LogId } from '../base/brand.ts'
+import { eraOf } from '../base/era.ts'
+import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import type { LogCuts, LossView, TopicIdPartition } from '../replicated-log/position-mending.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
+
+const idOf = ({ topicId, partition }: TopicIdPartition): LogId => asLogId(`${topicId}-${partition}`)
+
+export function createLossView(
+  controller: Pick<MetadataView, 'image'>,
+  host: Pick<ReplicatedLogHost, 'eras' | 'readCuts' | 'leaderOf' | 'lastLeaderOf'>,
+): LossView {
+  const { eras } = host
+  const cached = new Map<LogId, LogCuts['eraStarts']>()
+  const isCurrent = (id: LogId, eraStarts: LogCuts['eraStarts'] | undefined): boolean =>
+    (eraStarts?.at(-1)?.era ?? -1) >= (eras.of(id)?.era ?? 0)
+  return {
+    get hasLosses() {
+      return !eras.isEmpty
+    },
+    get clusterEra() {
+      return Math.max(controller.image.reservedEra, eras.of(METADATA_LOG_ID)?.era ?? 0)
+    },
+    eraOf: (of) => (eras.isEmpty || !controller.image.topicsById.has(of.topicId) ? undefined : eras.of(idOf(of))),
+    checkedEraOf: (of) => {
+      const { reservedEra } = controller.image
+      if (eras.isEmpty && reservedEra === 0) return 0
+      const id = idOf(of)
+      const epoch = host.leaderOf(id)?.epoch ?? host.lastLeaderOf(id).epoch
+      // This node may have started after the partition's last leader stopped. No era so far is above the reserved one.
+      if (epoch < 0 && eras.of(id) === undefined) return reservedEra
+      const { era, isTracked } = eras.of(id) ?? eraOf(asLeaderEpoch(epoch))
+      return isTracked ? era : 0
+    },
+    readCuts: async (partitions) => {
+      const found = await host.readCuts(new Set(Array.from(partitions, idOf)))
+      for (const [id, { eraStarts }] of found) cached.set(id, eraStarts)
+      return (of) => (isCurrent(idOf(of), found.get(idOf(of))?.eraStarts) ? found.get(idOf(of)) : undefined)
+    },
+    cachedCuts: (of) => (isCurrent(idOf(of), cached.get(idOf(of))) ? cached.get(idOf(of)) : undefined),
+    onNewEra: (listener) => eras.onNewEra(listener),
+  }
+}

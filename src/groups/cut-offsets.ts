@@ -1,0 +1,48 @@
+// The rules for a committed offset in a log that has been cut by an accepted loss or a rollback (law R17). The offsets from the cut on
+// are reused, so a group that has read the lost records would skip as many new ones.
+
+import { type Era, predatesEra, type StoredPosition } from '../base/era.ts'
+import { NO_EPOCH } from '../base/epoch-table.ts'
+import type { LogCuts } from '../replicated-log/position-mending.ts'
+import type { OffsetEntry } from './group-records.ts'
+
+/** Epoch 0 comes from Apache Kafka, and says nothing about this log. */
+function positionOf({ leaderEpoch, checkedEra }: OffsetEntry): StoredPosition {
+  return { leaderEpoch: leaderEpoch > 0 ? leaderEpoch : NO_EPOCH, checkedEra }
+}
+
+/** Whether the group may still have members that read the partition before this era began. */
+export function isUnchecked({ checkedEra }: OffsetEntry, era: Era): boolean {
+  return predatesEra({ leaderEpoch: NO_EPOCH, checkedEra }, era)
+}
+
+export function needsMending(entry: OffsetEntry, era: Era): boolean {
+  return isUnchecked(entry, era) || predatesEra(positionOf(entry), era)
+}
+
+/**
+ * Returns the offset at which the group must continue. It is never above the committed one, and never below the first cut since the
+ * commit. Records below the log start offset are gone, and an offset there would make the consumer follow `auto.offset.reset`.
+ */
+export function offsetAfterCuts(entry: OffsetEntry, cuts: Pick<LogCuts, 'eraStarts' | 'logStart'>): number {
+  // A later epoch proves nothing by itself: a consumer that has read on across the cut commits it too.
+  const lostFrom = cuts.eraStarts.find((start) => needsMending(entry, start))?.startOffset ?? Infinity
+  return Math.min(entry.offset, Math.max(lostFrom, cuts.logStart))
+}
+
+/**
+ * Drops an epoch from before the era, once the offset is known to be valid. Some clients commit the epoch that they have fetched with
+ * every later offset, which would then look like a position among the lost records.
+ */
+export function withoutEarlierEpoch(entry: OffsetEntry, era: Era): OffsetEntry {
+  return entry.leaderEpoch > 0 && predatesEra(positionOf(entry), era) ? { ...entry, leaderEpoch: NO_EPOCH } : entry
+}
+
+export function mendedEntry(entry: OffsetEntry, cuts: LogCuts, nowMs: number): OffsetEntry {
+  const era = cuts.eraStarts.at(-1)!
+  return {
+    ...withoutEarlierEpoch(entry, era),
+    offset: offsetAfterCuts(entry, cuts),
+    ...(era.isTracked && { checkedEra: era.era, mendedAtMs: Math.floor(nowMs) }),
+  }
+}

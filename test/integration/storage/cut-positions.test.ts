@@ -1,0 +1,148 @@
+// Groups' positions after a rollback has cut their partition (law R17): the cases that the simulation's `positions` profile lacks.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
+import type { Cluster } from '../../../src/client/cluster.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { fetchCommittedWithEpochs } from '../../../src/client/consumer/group-offsets.ts'
+import type { Truncation } from '../../../src/client/consumer/truncation.ts'
+import { Coordinator } from '../../../src/client/coordinator.ts'
+import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
+import { declareRollback, snapshotDisk } from '../../../src/server/testing/rollbacks.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const PARTITION = { topic: 'audit', partition: 0 }
+const WAIT_MS = 30_000
+
+/** Node 2 has the only replica. Its snapshot has two records, and its log four. */
+async function withDoomedRecords(levelMax?: number) {
+  const cluster = SimCluster.off({
+    config: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
+  })
+  if (levelMax !== undefined) for (const id of cluster.ids) cluster.levels.set(id, { min: 1, max: levelMax })
+  await cluster.boot(...cluster.ids)
+  await cluster.create('audit', { assignments: [[2]] })
+  await cluster.writeEach('audit', ['kept 0', 'kept 1'])
+  let revert = snapshotDisk(cluster, 2)
+  await cluster.writeEach('audit', ['lost 2', 'lost 3'])
+  const epoch = (): number => cluster.partition(1, 'audit').leaderEpoch
+  const rollBack = async (): Promise<void> => {
+    const before = epoch()
+    revert()
+    revert = snapshotDisk(cluster, 2)
+    declareRollback(cluster, 2)
+    await cluster.boot(2)
+    await cluster.until('the partition resumes', () => cluster.leaderOf('audit') === 2 && epoch() !== before, WAIT_MS)
+  }
+  return { cluster, client: cluster.client(), epoch, rollBack }
+}
+
+/** Commits as a consumer with manually assigned partitions does, and returns the error code. */
+function commit(
+  cluster: SimCluster,
+  client: Cluster,
+  groupId: string,
+  committedOffset: number,
+  committedLeaderEpoch = -1,
+) {
+  const partitions = [{ partitionIndex: 0, committedOffset, committedLeaderEpoch, committedMetadata: '' }]
+  const request = { groupId, generationIdOrMemberEpoch: -1, memberId: '', topics: [{ name: 'audit', partitions }] }
+  const sent = new Coordinator(client, groupId).call({ timeoutMs: WAIT_MS }, (connection) =>
+    connection.request(offsetCommit, () => request, { versionMax: 9 }),
+  )
+  return cluster.settle(
+    sent.then(({ topics }) => topics[0]!.partitions[0]!.errorCode),
+    WAIT_MS,
+  )
+}
+
+async function committed(cluster: SimCluster, client: Cluster, groupId: string): Promise<number | undefined> {
+  const fetched = fetchCommittedWithEpochs(new Coordinator(client, groupId), groupId, [PARTITION], WAIT_MS)
+  return (await cluster.settle(fetched, WAIT_MS))[0]?.offset
+}
+
+test('a consumer outside its group cannot commit a position among the lost records', async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  const lostEpoch = epoch()
+  assert.equal(await commit(cluster, client, 'assigned', 4), ErrorCode.NONE)
+  await rollBack()
+  assert.equal(await commit(cluster, client, 'assigned', 4), ErrorCode.OFFSET_OUT_OF_RANGE)
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  assert.equal(await committed(cluster, client, 'assigned'), 2)
+  assert.equal(await commit(cluster, client, 'assigned', 4, lostEpoch), ErrorCode.NONE)
+  assert.equal(await committed(cluster, client, 'assigned'), 2, 'the epoch gives the position away')
+  assert.equal(await commit(cluster, client, 'assigned', 1, lostEpoch), ErrorCode.NONE)
+  assert.equal(await committed(cluster, client, 'assigned'), 1, 'a position below the cut is valid')
+  assert.equal(await commit(cluster, client, 'assigned', 4), ErrorCode.NONE)
+  assert.equal(await committed(cluster, client, 'assigned'), 4, 'a reset stays')
+})
+
+test("a mend waits for an open transaction's offset, and then applies to it", async () => {
+  const { cluster, client, rollBack } = await withDoomedRecords()
+  const producer = new TransactionalProducer(client, { transactionalId: 'pipeline' })
+  await cluster.settle(producer.init().then(() => producer.begin()))
+  for (const [groupId, pending] of [
+    ['below', 2],
+    ['beyond', 4],
+  ] as const) {
+    assert.equal(await commit(cluster, client, groupId, 1), ErrorCode.NONE)
+    await cluster.settle(producer.sendOffsets(groupId, [{ ...PARTITION, offset: pending }]))
+  }
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  assert.equal(await committed(cluster, client, 'below'), 1)
+  await cluster.settle(producer.commit(), WAIT_MS)
+  await cluster.pass(500)
+  assert.deepEqual([await committed(cluster, client, 'below'), await committed(cluster, client, 'beyond')], [2, 2])
+})
+
+test('our consumer goes back to the cut after each rollback to one snapshot, although the log has regrown', async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  const truncations: Truncation[] = []
+  const consumer = new Consumer(client, { onTruncation: (truncation) => truncations.push(truncation) })
+  consumer.assign([{ ...PARTITION, from: 'beginning' }])
+  const receive = async (count: number): Promise<string[]> => {
+    const values: string[] = []
+    for (let polls = 0; polls < 20 && values.length < count; polls++) {
+      values.push(...(await cluster.settle(consumer.poll(500))).map(({ value }) => Buffer.from(value!).toString()))
+    }
+    return values
+  }
+  assert.equal((await receive(4)).length, 4)
+  for (const round of [1, 2, 3]) {
+    await rollBack()
+    assert.equal(Math.floor(epoch() / 1_000_000), round)
+    const values = [2, 3, 4].map((offset) => `round ${round}: ${offset}`)
+    await cluster.writeEach('audit', values)
+    assert.deepEqual(await receive(3), values)
+  }
+  assert.deepEqual(
+    truncations.map(({ from, to }) => [from, to]),
+    [
+      [4, 2],
+      [5, 2],
+      [5, 2],
+    ],
+  )
+  consumer.close()
+})
+
+test('after a rollback below the feature level, an upgrade moves only the offsets whose leader epoch proves the loss', async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords(FeatureLevel.TRACKED_ERAS - 1)
+  assert.equal(await commit(cluster, client, 'with epoch', 4, epoch()), ErrorCode.NONE)
+  await rollBack()
+  assert.equal(epoch(), 1_000_001)
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  assert.equal(await commit(cluster, client, 'without', 5), ErrorCode.NONE)
+  cluster.levels.clear()
+  for (const id of cluster.ids) cluster.kill(id)
+  await cluster.boot(...cluster.ids)
+  await cluster.until('the partition is led', () => cluster.leaderOf('audit') === 2)
+  assert.deepEqual(
+    [await committed(cluster, client, 'with epoch'), await committed(cluster, client, 'without')],
+    [2, 5],
+  )
+})

@@ -1,0 +1,66 @@
+// Planted bugs in the mending of groups' positions (law R17).
+
+import { LossTerms } from '../../../../src/admin/loss-terms.ts'
+import { OffsetMender } from '../../../../src/groups/offset-mender.ts'
+import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
+import { KnownEras } from '../../../../src/replication/loss/log-eras.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replaceMethod } from '../../world/replace.ts'
+
+const ROLLBACK = { loss: 'rollback of its only replica', rounds: 2, hasFaults: false } as const
+const NAIVE = { kind: 'classic', client: 'no epoch' } as const
+
+export const POSITION_BUGS: readonly Bug[] = [
+  {
+    name: 'era-used-again',
+    what: 'R17: a second rollback to one snapshot begins the era of the first',
+    needs: { positions: ROLLBACK },
+    plant: () => replaceMethod(LossTerms.prototype, 'choose', (_self, _original, [lowest]) => Promise.resolve(lowest)),
+  },
+  {
+    name: 'cut-unnoticed',
+    what: 'R17: the group coordinator never learns that a log was cut',
+    needs: { positions: { ...ROLLBACK, group: { kind: 'consumer', life: 'stopped' } } },
+    plant: () => replaceMethod(KnownEras.prototype, 'notice', () => undefined),
+  },
+  {
+    name: 'share-state-mended-late',
+    what: "R17: a share group's state is mended only when a consumer returns, so its lag is wrong until then",
+    needs: { positions: { ...ROLLBACK, group: { kind: 'share', life: 'stopped' } } },
+    plant: () => replaceMethod(KnownEras.prototype, 'onNewEra', () => () => undefined),
+  },
+  {
+    name: 'members-keep-positions',
+    what: 'R17: offsets are mended, but the members stay in their group',
+    needs: { positions: { ...ROLLBACK, group: { ...NAIVE, life: 'running' } } },
+    plant: () => replaceMethod(OffsetMender.prototype, 'removeMembers', () => true),
+  },
+  {
+    name: 'first-commit-trusted',
+    what: "R17: a member's first commit after a cut counts as checked, although it read the partition before",
+    needs: { positions: { ...ROLLBACK, rounds: 1, group: { ...NAIVE, life: 'silent' } } },
+    plant: () =>
+      replaceMethod(OffsetMender.prototype, 'stamp', (_self, original, [commit, offsets]) =>
+        original({ ...commit, generationIdOrMemberEpoch: -1 }, offsets),
+      ),
+  },
+  {
+    name: 'reset-taken-for-stale',
+    what: "R17: an operator's reset after a cut is moved back to the cut",
+    needs: { positions: { ...ROLLBACK, rounds: 3, group: { ...NAIVE, life: 'reset' } } },
+    plant: () => replaceMethod(OffsetMender.prototype, 'stamp', (_self, _original, [, offsets]) => offsets),
+  },
+  {
+    name: 'mended-to-log-end',
+    what: 'R17: a position is compared with the log end offset, so a log that has regrown hides the cut',
+    needs: { positions: { ...ROLLBACK, hasFaults: true } },
+    plant: () =>
+      replaceMethod(RaftLogHost.prototype, 'readCuts', async (_self, original, args) => {
+        const found = Array.from(await original(...args), ([id, cuts]) => {
+          const eraStarts = cuts.eraStarts.map((start) => ({ ...start, startOffset: cuts.logEnd }))
+          return [id, { ...cuts, eraStarts }] as const
+        })
+        return new Map(found)
+      }),
+  },
+]
