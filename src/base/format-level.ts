@@ -117,6 +117,8 @@ export const FeatureLevel = {
   FAILURE_HISTORY: 26,
   /** The metadata reserves eras, and groups' positions name the era in which they were checked (law R17). */
   TRACKED_ERAS: 27,
+  /** The progress file holds each replica's commit position (decision 0186). */
+  STORED_COMMITS: 27,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.TRACKED_ERAS }

@@ -190,7 +190,13 @@ test('R16: a peer is ignored until the histories are compared, and its progress 
   simulation.host(hostName(1)).files.makeDirectory('/data')
   const [one, two] = [new Member(simulation, 1, levels), new Member(simulation, 2, levels)]
   const histories = await simulation.settle(HistoryStore.open(one.env, '/data'))
-  const store = { presentId: 'd1', level: FeatureLevel.ROLLBACKS, durableLsn: 0, writeBackTails: () => {} }
+  const store = {
+    presentId: 'd1',
+    level: FeatureLevel.ROLLBACKS,
+    durableLsn: 0,
+    writeBackTails() {},
+    logs: () => [].values(),
+  }
   const compared = Promise.withResolvers<void>()
   HISTORY_RPC.serve(two.cluster.calls, async () => {
     await compared.promise

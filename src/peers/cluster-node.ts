@@ -98,6 +98,7 @@ export class ClusterNode {
         cluster: this,
         onAdmitted: (peer) => liveness.transportUp(peer),
         onRefused: (peer) => liveness.transportDown(peer),
+        reconnect: (peer) => this.#transport?.reconnect(peer, 'its refusal has ended'),
       })
     this.#transport = await Transport.open({
       env,
@@ -469,6 +470,12 @@ export class ClusterNode {
    */
   isCurrentDirectory(directoryId: string): boolean {
     return this.store.replacedDirectories.current(originalDirectoryId(directoryId)) === directoryId
+  }
+
+  /** The member's current data directory. Undefined until the cluster is formed. */
+  directoryOf(peer: NodeId): string | undefined {
+    const original = this.#formation?.originalDirectoryOf(peer)
+    return original && this.store.replacedDirectories.current(original)
   }
 
   async close(): Promise<void> {

@@ -160,6 +160,11 @@ export class ClusterFormation {
     return (list?.members ?? founders).find(({ nodeId }) => nodeId === node)?.directoryId
   }
 
+  /** Undefined if the node is not a member, or this one does not know its cluster yet. */
+  originalDirectoryOf(node: NodeId): string | undefined {
+    return this.#directoryOf(node, this.#formed?.voters ?? [])
+  }
+
   /** Sends this node's status to a rejected peer, so that the peer learns why it must not take part. */
   turnAway(node: NodeId): void {
     this.#sendStatus(node)
@@ -168,7 +173,7 @@ export class ClusterFormation {
   /** Records a peer's replacement disk, and acknowledges it once that is durable. */
   async #accept({ nodeId, directoryId }: NodeIdentity, as: string): Promise<void> {
     const { store, log } = this.#options
-    const voter = this.#directoryOf(nodeId, this.#formed?.voters ?? [])
+    const voter = this.originalDirectoryOf(nodeId)
     const isItsOwn = voter === undefined || voter === originalDirectoryId(as)
     if (!isSuccessorDirectoryId(as, directoryId) || !isItsOwn) return
     if (store.replacedDirectories.current(originalDirectoryId(as)) !== as) {

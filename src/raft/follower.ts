@@ -100,7 +100,7 @@ export class Follower<B extends BatchOffsetRange> {
 
   /** Truncates the log. Returns false if the whole log had to be discarded instead, or if it must be kept (law R16). */
   #truncate(to: Position): boolean {
-    if (comparePositions(to, this.#replica.commit) < 0) {
+    if (comparePositions(to, this.#replica.keptPosition) < 0) {
       if (this.#commitPredatesLoss) this.discardLog()
       else this.#replica.out.conflict(this.#leader!)
       return false
@@ -118,12 +118,12 @@ export class Follower<B extends BatchOffsetRange> {
    * entries that this replica knows as committed (law R5).
    */
   get #commitPredatesLoss(): boolean {
-    const { suspect, term, commit } = this.#replica
+    const { suspect, term, keptPosition: commit } = this.#replica
     return suspect && epochEraOf(term) > epochEraOf(commit.epoch)
   }
 
   install(from: NodeId, point: InstallRequest): void {
-    const { log, commit } = this.#replica
+    const { log, keptPosition: commit } = this.#replica
     const { logStart, begin, epochs, keep, tombstonesRemovedBelow } = point
     const last = epochs.at(-1)
     assert(last !== undefined, 'an install without an epoch')

@@ -107,6 +107,11 @@ export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
     return this.#replica.commit
   }
 
+  /** See `Replica.keptPosition`. */
+  get keptPosition(): Position {
+    return this.#replica.keptPosition
+  }
+
   get end(): Position {
     return this.#replica.log.end
   }

@@ -3,6 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
+import { epochEraOf } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import { DurableStateTracker, type HardState } from './durability.ts'
@@ -21,6 +22,8 @@ export interface ReplicaOptions {
   readonly hardState: HardState
   /** The recovered log, which must be fully durable. */
   readonly log: LogBoundsAndEpochs
+  /** A commit position that an earlier process of this replica has stored (law R16.9). It may lie beyond the log end. */
+  readonly storedCommit?: Position | undefined
 }
 
 export class Replica<B extends BatchOffsetRange> {
@@ -31,8 +34,10 @@ export class Replica<B extends BatchOffsetRange> {
   readonly #directoryId: string
   #hardState: HardState
   #commit: Position
+  /** The part of the recovered log that an earlier process knew as committed. */
+  #storedCommit: Position | undefined
 
-  constructor({ self, directoryId, voters, hardState, log }: ReplicaOptions) {
+  constructor({ self, directoryId, voters, hardState, log, storedCommit }: ReplicaOptions) {
     assert(hardState.term >= log.end.epoch, () => `the log ends in ${log.end.epoch}, above the term ${hardState.term}`)
     this.self = self
     this.#directoryId = directoryId
@@ -41,6 +46,9 @@ export class Replica<B extends BatchOffsetRange> {
     this.#hardState = hardState
     // Only committed records are ever deleted from disk, so the commit position starts at the local log start offset.
     this.#commit = this.log.before(asOffset(log.localStart))
+    // A crash may have cost the log its last entries. Those that remain of the same epoch precede the position, so they are committed.
+    const held = storedCommit?.epoch === log.end.epoch && storedCommit.offset > log.end.offset ? log.end : storedCommit
+    this.#storedCommit = held !== undefined && this.log.holds(held) ? held : undefined
   }
 
   get hardState(): HardState {
@@ -57,6 +65,16 @@ export class Replica<B extends BatchOffsetRange> {
 
   get commit(): Position {
     return this.#commit
+  }
+
+  /**
+   * The position below which no leader may make this replica drop entries (law R16.6). A stored commit position serves only this
+   * purpose, and lapses once an operator has accepted a loss, which may have been of those very entries.
+   */
+  get keptPosition(): Position {
+    const stored = this.#storedCommit
+    if (stored === undefined || epochEraOf(this.term) > epochEraOf(stored.epoch)) return this.#commit
+    return comparePositions(stored, this.#commit) > 0 ? stored : this.#commit
   }
 
   get voters(): VoterSet {
@@ -128,6 +146,7 @@ export class Replica<B extends BatchOffsetRange> {
   resetLog(point: LogResetPoint): void {
     this.log.install(point)
     this.durability.replaced()
+    this.#storedCommit = undefined
     const first = this.log.before(point.begin)
     if (comparePositions(this.#commit, first) > 0) this.#commit = first
   }

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
+import type { Position } from '../base/position.ts'
 import type { AppendRequest, BatchOffsetRange, InstallRequest } from './messages.ts'
 import { APPEND, at, batch, INSTALL, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
@@ -67,4 +68,18 @@ test('R16: an install below the commit replaces only the log of a suspect after 
 test('R16: a second leader of one epoch is reported, and not followed', () => {
   const { conflictWith, log, send } = committedUpTo6({ suspect: false }).receive(3, { ...shorter(1), starts: [] })
   assert.deepEqual([conflictWith, log, send], [3, [], []])
+})
+
+test('R16.9: a stored commit position protects what the log holds of it, until a loss is accepted', () => {
+  const conflictOf = (storedCommit: Position, message: AppendRequest<BatchOffsetRange> | InstallRequest) => {
+    const single = new SingleReplicaHarness({ storedCommit })
+    assert.equal(single.raft.commit.offset, 0)
+    return single.receive(3, message).conflictWith
+  }
+  assert.equal(conflictOf(at(1, 5), shorter(2)), 3)
+  assert.equal(conflictOf(at(1, 6), installAt5(2)), 3)
+  assert.equal(conflictOf(at(1, 9), shorter(2)), 3, 'a crash has shortened the log')
+  assert.equal(conflictOf(at(1, 4), shorter(2)), undefined)
+  assert.equal(conflictOf(at(2, 5), shorter(3)), undefined, 'the log lacks that epoch')
+  assert.equal(conflictOf(at(1, 6), shorter(1_000_001)), undefined)
 })

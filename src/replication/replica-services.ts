@@ -285,6 +285,10 @@ export class ReplicaServices implements RaftGroupServices {
     return this.#healing.damaged()
   }
 
+  get storedCommits(): RaftGroupServices['storedCommits'] {
+    return this.cluster.rollbacks?.commits
+  }
+
   mayVoteWith(peer: NodeId): boolean {
     return this.cluster.rollbacks?.mayVoteWith(peer) ?? true
   }
@@ -292,7 +296,7 @@ export class ReplicaServices implements RaftGroupServices {
   keepCommitted({ id, raft }: RaftGroup, leader: NodeId): void {
     const { rollbacks } = this.cluster
     assert(rollbacks !== undefined, () => `${id}: node ${leader} truncates below the commit`)
-    rollbacks.keepCommitted({ log: id, leader, commitOffset: raft.commit.offset })
+    rollbacks.keepCommitted({ log: id, leader, commitOffset: raft.keptPosition.offset })
   }
 
   roleChanged(group: RaftGroup): void {

@@ -53,22 +53,19 @@ export class HistoryCheck {
     return this.#options.store.state.separations.filter(this.#options.isPeer)
   }
 
-  get conflict(): CommitConflict | undefined {
-    const { conflict } = this.#options.store.state
-    return conflict?.peers.some(this.#options.isPeer) === true ? conflict : undefined
-  }
-
   beginRun(run: Pick<Run, 'id' | 'lsn'>): void {
     const { store, self, isRecovering, isPeer } = this.#options
     assert(!store.state.isRunOpen, 'a process has one run (law R16)')
     const runs = withNewRun(store.runsOf(self.directory), { ...run, isRecovery: isRecovering })
     store.update({ isRunOpen: true, histories: store.state.histories.filter(isPeer), separations: this.separations })
     store.setHistory({ ...self, runs })
+    assert(store.runsOf(self.directory).at(-1)?.id === run.id, "the new run ends this directory's history (law R16.1)")
   }
 
   /** Compares the peer's histories with this node's, and adopts the later ones if all agree. */
   compareAndAdopt(peer: Directory, theirs: readonly RunHistory[]): HistoryVerdict {
     const { store, self, isRecovering, isPeer } = this.#options
+    assert(peer.node !== self.node, 'a node compares histories only with other nodes')
     const known = store.state.separations.find(({ directory }) => directory === peer.directory)
     if (known !== undefined && !this.#lift(known, theirs)) return { kind: 'forked', separation: known, isNew: false }
     const orders = Map.groupBy(theirs, ({ directory, runs }) => compareHistories(store.runsOf(directory), runs))
@@ -86,6 +83,7 @@ export class HistoryCheck {
     }
     const advanced = later.filter(isPeer)
     for (const history of advanced) {
+      assert(history.node !== self.node, "only a recovery adopts a peer's account of this node (law R16.4)")
       if (!store.advance({ node: history.node, ...history.runs.at(-1)! })) store.setHistory(history)
     }
     return { kind: 'agrees', advanced: advanced.map(({ node }) => node) }
@@ -97,6 +95,7 @@ export class HistoryCheck {
    */
   #lift(separation: Separation, theirs: readonly RunHistory[]): boolean {
     const { store } = this.#options
+    assert(store.state.separations.includes(separation), 'only a stored separation is lifted (law R16.5)')
     const { directory } = separation.forked
     const runs = theirs.find((history) => history.directory === directory)?.runs ?? []
     if (!historiesAgree(store.runsOf(directory), runs)) return false
@@ -111,6 +110,16 @@ export const describeSeparation = (self: NodeId, { node, forked }: Separation): 
   `nodes ${Math.min(self, node)} and ${Math.max(self, node)} have diverged, because node ${forked.node} was rolled back and served ` +
   `before that was detected. Each keeps its records, and they do not replicate to each other; ${SEE_DIVERGED}`
 
-export const describeConflict = (self: NodeId, { leader }: Pick<CommitConflict, 'leader'>): string =>
-  `node ${self} has diverged: node ${leader} told it to drop committed records, so a disk was rolled back or has lost writes. ` +
-  `It keeps its records, and replicates with no node; ${SEE_DIVERGED}`
+/** A text that peers keep must not name the `remaining` nodes, because that list changes. */
+export function describeConflict(
+  self: NodeId,
+  { leader }: Pick<CommitConflict, 'leader'>,
+  remaining: readonly NodeId[] = [],
+): string {
+  const names = remaining.map((node) => `node ${node}`).join(', ')
+  return (
+    `node ${self} has diverged: node ${leader} told it to drop committed records, so a disk was rolled back or has lost writes. ` +
+    `It keeps its records, and replicates with no node. Either replace the disk of node ${self}, or stop all other nodes and then ` +
+    `replace all of their disks${names === '' ? '' : ` (not yet running on an unused disk: ${names})`}; ${SEE_DIVERGED}`
+  )
+}

@@ -28,7 +28,7 @@ export interface CommitConflict {
   readonly log: LogId
   readonly leader: NodeId
   readonly commitOffset: number
-  /** The peers at that time. The conflict ends once none of these directories is left. */
+  /** Every member, including this node, with the directory that it had when the conflict began, or when it joined. */
   readonly peers: readonly Directory[]
 }
 

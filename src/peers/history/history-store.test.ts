@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { asNodeId, type LogId } from '../../base/brand.ts'
+import { asLeaderEpoch, asNodeId, asOffset, type LogId } from '../../base/brand.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { readWholeFile } from '../../storage/files.ts'
@@ -10,6 +10,7 @@ import { HISTORY_FILE, type StoredHistories } from './history-file.ts'
 import { decodeProgress, encodeProgress } from './history-messages.ts'
 import { HistoryStore } from './history-store.ts'
 import { PROGRESS_FILE } from './progress-file.ts'
+import { StoredCommits } from './stored-commits.ts'
 
 const two = { node: asNodeId(2), directory: 'two' }
 const run = { number: 3, id: 4_000_000_000, recoveries: 1, lsn: 10 }
@@ -82,4 +83,63 @@ test('a bad sector in the progress file stops neither the history file nor a sta
   store.expediteSync()
   await simulation.settle(store.save())
   assert.equal((await reopen()).runsOf('two')[0]?.lsn, LSN + 1)
+})
+
+const replica = (incarnation: number, id = `log-${incarnation}`) => ({ id: id as LogId, incarnation })
+const position = (epoch: number, offset: number) => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
+
+test('the commit positions of feature level 27 keep their bytes, and share the fsync of the progress', async () => {
+  const { simulation, env, store, reopen } = await saved()
+  store.commits.raise(replica(1), position(1_000_002, 2 ** 40))
+  store.commits.raise(replica(7), position(0, 5))
+  store.commits.raise(replica(7), position(0, 4))
+  store.expediteSync()
+  await simulation.settle(store.save())
+  const fixture = new URL(`fixtures/v2-${PROGRESS_FILE}.bin`, import.meta.url)
+  const bytes = Buffer.from(await simulation.settle(readWholeFile(env.disk, `/data/${PROGRESS_FILE}`)))
+  if (process.env.CHRONIK_WRITE_FIXTURE === 'commits') writeFileSync(fixture, bytes, { flag: 'wx' })
+  assert.deepEqual(bytes, readFileSync(fixture))
+  store.commits.raise(replica(7), position(0, 6))
+  await simulation.settle(store.save())
+  const reopened = await reopen()
+  assert.deepEqual(
+    [replica(1), replica(7), replica(7, 'another'), replica(8, 'log-7')].map((log) => reopened.commits.get(log)),
+    [position(1_000_002, 2 ** 40), position(0, 5), undefined, undefined],
+  )
+  assert.equal(reopened.runsOf('two')[0]?.lsn, LSN)
+})
+
+test('a corrupt commit position is ignored, and a failed write of one is repeated', async () => {
+  const { simulation, host, store, reopen } = await saved()
+  host.faults.add({ operation: 'write', path: /progress/, code: 'ENOSPC', times: 1 })
+  for (const incarnation of [1, 2]) store.commits.raise(replica(incarnation), position(1, 9))
+  await simulation.settle(store.save())
+  await simulation.settle(store.close())
+  host.files.file(`/data/${PROGRESS_FILE}`, 'rot').rot(4096 + 17, 7)
+  const { commits } = await reopen()
+  assert.deepEqual([commits.get(replica(1)), commits.get(replica(2))], [undefined, position(1, 9)])
+})
+
+test('the slots of deleted replicas are used again, and a large table is written at a bounded rate', async () => {
+  const { simulation, host, env, store } = await saved()
+  let live = [replica(0)]
+  const logs = () => live.values() as never
+  const commits = new StoredCommits({ log: env.log, histories: store, store: { level: 27, logs } })
+  for (let incarnation = 1; incarnation <= 1_000; incarnation++) {
+    live = [replica(incarnation)]
+    commits.record(replica(incarnation), position(0, 1))
+  }
+  await simulation.settle(store.save())
+  assert.ok(host.files.file(`/data/${PROGRESS_FILE}`, 'read').bytes <= 4096 + 131 * 32)
+  live = Array.from({ length: 10_000 }, (_, index) => replica(2_000 + index))
+  const isWrittenAfter = async (ms: number, offset: number): Promise<boolean> => {
+    await simulation.run({ untilMs: simulation.nowMs + ms })
+    for (const log of live) commits.record(log, position(0, offset))
+    await simulation.settle(store.save())
+    return !store.commits.hasChanges
+  }
+  assert.deepEqual(
+    [await isWrittenAfter(10, 1), await isWrittenAfter(200, 2), await isWrittenAfter(200, 3)],
+    [true, false, true],
+  )
 })

@@ -1,15 +1,19 @@
-// Owns what a node knows of its own history and of its peers', and keeps it on disk (law R16). All writes are in the background, so no
-// request waits for them. A write that fails is logged and repeated.
+// Owns what a node knows of its own history, of its peers' and of its replicas' commit positions, and keeps it on disk (law R16). All
+// writes are in the background, so no request waits for them. A write that fails is logged and repeated.
 
+import { assert } from '../../base/assert.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
+import { CommitTable } from './commit-table.ts'
 import { readHistoryFile, type StoredHistories, writeHistoryFile } from './history-file.ts'
-import { ProgressFile, type PeerProgress } from './progress-file.ts'
+import { PROGRESS_ENTRIES_MAX, ProgressFile, type PeerProgress } from './progress-file.ts'
 import { type Run, type RunHistory, withLsn } from './run-history.ts'
 
 /** The peers' progress is fsynced this often, and whenever a peer goes down. */
 export const PROGRESS_SYNC_MS = 5_000
+/** Paces the writes of commit positions, so that a node with many busy replicas writes them less often. */
+const COMMIT_BYTES_PER_MS = 1_000
 const LOG_INTERVAL_MS = 60_000
 
 type HistoryEnv = Pick<Env, 'disk' | 'clock' | 'log' | 'host'>
@@ -24,6 +28,8 @@ export class HistoryStore {
   /** Counts the changes of the state, apart from progress. */
   readonly #changes = { made: 0, saved: 0 }
   readonly #progress = { made: 0, written: 0, synced: 0 }
+  #commits = new CommitTable()
+  #commitsDueMs = 0
   #syncDueMs = 0
   #writing: Promise<void> = Promise.resolve()
   #isWriteQueued = false
@@ -42,8 +48,19 @@ export class HistoryStore {
   static async open(env: HistoryEnv, dataDir: string): Promise<HistoryStore> {
     const store = new HistoryStore(env, dataDir, await readHistoryFile(env, dataDir))
     if (store.state.histories.length === 0) return store
-    await store.#attempt(store.#progressFile.read().then((entries) => entries.forEach((entry) => store.advance(entry))))
+    await store.#attempt(store.#readProgress())
     return store
+  }
+
+  async #readProgress(): Promise<void> {
+    const { entries, commits } = await this.#progressFile.read()
+    for (const entry of entries) this.advance(entry)
+    this.#commits = commits
+  }
+
+  /** The next `save` writes its changes, unless the pacing delays them. */
+  get commits(): CommitTable {
+    return this.#commits
   }
 
   get state(): StoredHistories {
@@ -65,9 +82,11 @@ export class HistoryStore {
     this.#changes.made++
   }
 
-  /** Replaces the node's history, whichever directory that was of. */
+  /** Replaces the node's history, whichever directory that was of. A directory belongs to one node. */
   setHistory(history: RunHistory): void {
-    const others = this.#state.histories.filter(({ node }) => node !== history.node)
+    const others = this.#state.histories.filter(
+      ({ node, directory }) => node !== history.node && directory !== history.directory,
+    )
     this.update({ histories: [...others, history].sort((a, b) => a.node - b.node) })
   }
 
@@ -107,14 +126,20 @@ export class HistoryStore {
 
   get #isProgressDue(): boolean {
     const { made, written, synced } = this.#progress
-    return made > written || (made > synced && this.#env.clock.monotonicMs() >= this.#syncDueMs)
+    return made > written || this.#areCommitsDue || (made > synced && this.#env.clock.monotonicMs() >= this.#syncDueMs)
+  }
+
+  get #areCommitsDue(): boolean {
+    return this.#commits.hasChanges && this.#env.clock.monotonicMs() >= Math.min(this.#commitsDueMs, this.#syncDueMs)
   }
 
   async #write(): Promise<void> {
     this.#isWriteQueued = false
+    if (this.#areCommitsDue) await this.#writeCommits()
     if (this.#isProgressDue) await this.#writeProgress()
     const [state, { made, saved }] = [this.#state, this.#changes]
     if (made === saved || !(await this.#attempt(writeHistoryFile(this.#env.disk, this.#dataDir, state)))) return
+    assert(this.#changes.saved === saved, 'writes of the history file do not overlap')
     this.#durable = state
     this.#changes.saved = made
   }
@@ -134,13 +159,24 @@ export class HistoryStore {
     }
   }
 
+  async #writeCommits(): Promise<void> {
+    const { clock } = this.#env
+    const change = this.#commits.takeChange()
+    this.#commitsDueMs = clock.monotonicMs() + Math.floor(change.bytes.length / COMMIT_BYTES_PER_MS)
+    this.#progress.made++
+    if (await this.#attempt(this.#progressFile.writeCommits(change))) return
+    this.#commits.markAllChanged()
+    this.#commitsDueMs = clock.monotonicMs() + PROGRESS_SYNC_MS
+  }
+
   async #writeProgress(): Promise<void> {
-    const { made } = this.#progress
+    const { made, written, synced } = this.#progress
+    assert(synced <= written && written <= made, 'progress is written before it is synced')
     const nowMs = this.#env.clock.monotonicMs()
     const isDurable = nowMs >= this.#syncDueMs
     if (isDurable) this.#syncDueMs = nowMs + PROGRESS_SYNC_MS
     const entries = this.#state.histories.flatMap(({ node, runs }) => runs.slice(-1).map((run) => ({ node, ...run })))
-    const isWritten = await this.#attempt(this.#progressFile.write(entries, { isDurable }))
+    const isWritten = await this.#attempt(this.#progressFile.write(entries.slice(-PROGRESS_ENTRIES_MAX), { isDurable }))
     // The history file holds the progress too, and takes new sectors each time.
     if (isDurable && !isWritten) this.#changes.made++
     this.#progress.written = made
@@ -148,6 +184,8 @@ export class HistoryStore {
   }
 
   async close(): Promise<void> {
+    // A write that is under way could otherwise take the expedited fsync, and leave the last commit positions to the pacing.
+    await this.#writing
     this.expediteSync()
     const saved = this.save()
     this.#closed = true

@@ -4,6 +4,7 @@
 // Only a node itself decides that it was rolled back. A peer can't, because what the node has told it may be older than what it has
 // heard from a third node meanwhile.
 
+import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import type { Env } from '../../env/env.ts'
@@ -12,10 +13,12 @@ import type { Reader } from '../../protocol/reader.ts'
 import type { Store } from '../../storage/store.ts'
 import { CallError, isUnsupportedRpcError, type RpcTransport } from '../rpc.ts'
 import type { NodeIdentity } from '../transport/transport.ts'
+import { ConflictTracker } from './conflict-tracker.ts'
 import { describeConflict, describeSeparation, HistoryCheck, type HistoryCheckOptions } from './history-check.ts'
 import type { CommitConflict, StoredRollback } from './history-file.ts'
 import { decodeProgress, encodeProgress, HISTORY_RPC, type HistoryMessage } from './history-messages.ts'
 import type { HistoryStore } from './history-store.ts'
+import { StoredCommits } from './stored-commits.ts'
 
 /** How long a starting node waits for its other peers after the first has responded, because any of them may know of a rollback. */
 export const WITNESS_WAIT_MS = 3_000
@@ -27,7 +30,7 @@ const LOG_INTERVAL_MS = 60_000
 /** What the server provides. */
 export interface RollbackGuardSetup extends Pick<HistoryCheckOptions, 'isRecovering'> {
   readonly histories: HistoryStore
-  readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn' | 'writeBackTails'>
+  readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn' | 'writeBackTails' | 'logs'>
 }
 
 export interface RollbackGuardOptions extends RollbackGuardSetup {
@@ -38,12 +41,15 @@ export interface RollbackGuardOptions extends RollbackGuardSetup {
     readonly calls: RpcTransport
     isUp(peer: NodeId): boolean
     isCurrentDirectory(directoryId: string): boolean
+    directoryOf(peer: NodeId): string | undefined
     refusesConnections(peer: NodeId): boolean
     send(to: NodeId, lane: 'control', frame: readonly Uint8Array[]): boolean
   }
   readonly onAdmitted: (peer: NodeIdentity) => void
   /** Called when a peer that was admitted is refused after all. */
   readonly onRefused: (peer: NodeId) => void
+  /** Ends the session with the peer, so that a new one begins. */
+  readonly reconnect: (peer: NodeId) => void
 }
 
 interface Session {
@@ -60,13 +66,17 @@ interface Session {
   knowsRun: boolean
   /** Whether the peer has said that it takes part in Raft groups. Undefined until it has shown that it supports histories. */
   isActive: boolean | undefined
+  /** Whether the peer's directory has ever taken part in a Raft group. Undefined until the peer has sent its histories. */
+  hasServed: boolean | undefined
   /** The progress that the peer was last sent. */
   sentLsn: number
 }
 
 export class RollbackGuard {
+  readonly commits: StoredCommits
   readonly #options: RollbackGuardOptions
   readonly #check: HistoryCheck
+  readonly #conflicts: ConflictTracker
   readonly #sessions = new Map<NodeId, Session>()
   readonly #quietLog: QuietLog
   readonly #rolledBack = Promise.withResolvers<void>()
@@ -83,11 +93,20 @@ export class RollbackGuard {
     const { env, cluster, store, histories, isRecovering } = options
     this.#options = options
     this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
-    this.#check = new HistoryCheck({
-      self: { node: cluster.nodeId, directory: store.presentId },
+    assert(!histories.state.isRunOpen, "the last process's run is closed before this one meets a peer (law R16.1)")
+    assert(histories.state.rollback?.stage !== 'detected', 'a rolled-back node starts only as a suspect (law R16.3)')
+    const self = { node: cluster.nodeId, directory: store.presentId }
+    const isPeer: HistoryCheckOptions['isPeer'] = ({ node, directory }) =>
+      cluster.peers.includes(node) && cluster.isCurrentDirectory(directory)
+    this.commits = new StoredCommits({ log: env.log, histories, store })
+    this.#check = new HistoryCheck({ self, store: histories, isRecovering, isPeer })
+    this.#conflicts = new ConflictTracker({
+      self,
       store: histories,
-      isRecovering,
-      isPeer: ({ node, directory }) => cluster.peers.includes(node) && cluster.isCurrentDirectory(directory),
+      isPeer,
+      peers: () => cluster.peers,
+      directoryOf: (peer) => cluster.directoryOf(peer),
+      isUnused: (peer) => this.#isUnused(peer),
     })
     HISTORY_RPC.serve(cluster.calls, (request, from) => {
       const session = this.#sessions.get(from)
@@ -135,20 +154,25 @@ export class RollbackGuard {
   refusalOf(peer: NodeId): string | undefined {
     const separation = this.#check.separations.find(({ node }) => node === peer)
     const stored = separation && describeSeparation(this.#options.cluster.nodeId, separation)
-    return this.#conflict ?? stored ?? this.#sessions.get(peer)?.refusal
+    const conflict = this.#conflicts.current
+    if (conflict === undefined) return stored ?? this.#sessions.get(peer)?.refusal
+    return describeConflict(this.#options.cluster.nodeId, conflict, this.#conflicts.remainingPeers())
   }
 
   refusalAmong(nodes: readonly NodeId[] = this.#options.cluster.peers): string | undefined {
     return nodes.map((node) => this.refusalOf(node)).find((refusal) => refusal !== undefined)
   }
 
-  get #conflict(): string | undefined {
-    const { conflict } = this.#check
-    return conflict && describeConflict(this.#options.cluster.nodeId, conflict)
+  /** Below the feature level, no node records its runs, so a new disk has to count as unused. */
+  #isUnused(peer: NodeId): boolean {
+    const session = this.#sessions.get(peer)
+    if (session === undefined) return false
+    return session.hasServed === false || this.#options.store.level < FeatureLevel.ROLLBACKS
   }
 
   peerConnected(identity: NodeIdentity): void {
-    const { store, histories } = this.#options
+    const { cluster, store, histories } = this.#options
+    assert(cluster.isCurrentDirectory(identity.directoryId), 'a replaced directory gets no session (law R6.7)')
     // Either of these shows that the cluster is at the feature level.
     const isDue = store.level >= FeatureLevel.ROLLBACKS || histories.state.histories.length > 0
     const state = isDue ? 'checking' : 'agreed'
@@ -161,10 +185,12 @@ export class RollbackGuard {
       isCalling: false,
       knowsRun: false,
       isActive: undefined,
+      hasServed: undefined,
       sentLsn: 0,
     }
     this.#sessions.set(identity.nodeId, session)
-    if (this.#conflict !== undefined) this.#refuse(session, this.#conflict)
+    const conflict = this.#conflicts.current
+    if (conflict !== undefined) this.#refuse(session, describeConflict(cluster.nodeId, conflict))
     this.#callIfDue(session)
     this.#admitAgreed()
   }
@@ -187,12 +213,11 @@ export class RollbackGuard {
     this.#beginRun()
   }
 
-  /** Takes this node out of its cluster, so that no leader truncates its logs after a restart has erased its commit positions. */
+  /** Takes this node out of its cluster, because any of its logs may hold committed records that the replica does not know as such. */
   keepCommitted(conflict: Omit<CommitConflict, 'peers'>): void {
     const { env, histories, cluster, store } = this.#options
-    if (this.#conflict !== undefined) return
-    const peers = Array.from(this.#sessions, ([node, { identity }]) => ({ node, directory: identity.directoryId }))
-    histories.update({ conflict: { ...conflict, peers } })
+    if (this.#conflicts.current !== undefined) return
+    this.#conflicts.begin(conflict)
     histories.saveInBackground()
     const reason = describeConflict(cluster.nodeId, conflict)
     env.log.error('a leader told this node to drop committed records; it keeps them', {
@@ -204,6 +229,7 @@ export class RollbackGuard {
       this.#refuse(session, reason)
       session.isDue = store.level >= FeatureLevel.ROLLBACKS
     }
+    assert(!cluster.peers.some((peer) => this.admits(peer)), 'a node with a conflict refuses all peers (law R16.6)')
   }
 
   /** Called just before each round of heartbeats, so that the progress shares their socket writes. */
@@ -211,6 +237,7 @@ export class RollbackGuard {
     const { cluster, histories, store } = this.#options
     this.#beginRun()
     this.#announceRun()
+    if (this.#conflicts.review()) this.#rejoin()
     const waitedMs = WITNESS_WAIT_MS - (this.#waitUntilMs - this.#options.env.clock.monotonicMs())
     if (this.#phase === 'waiting' && !this.#hasAskedForRelay && waitedMs >= RELAY_AFTER_MS) {
       this.#hasAskedForRelay = true
@@ -224,17 +251,29 @@ export class RollbackGuard {
         continue
       // The own history advances only with what is sent. So a process that resumes from a snapshot of its memory can't hide that by
       // writing on its own.
-      histories.advance({ ...run, node: cluster.nodeId, lsn })
+      assert(lsn >= session.sentLsn, 'the durable progress of a process never goes back (law R16.1)')
+      const isLastRun = histories.advance({ ...run, node: cluster.nodeId, lsn })
+      assert(isLastRun, 'progress is sent only for the run that ends the own history (law R16.1)')
       if (cluster.send(peer, 'control', encodeProgress({ ...run, lsn }))) session.sentLsn = lsn
     }
     this.#admitAgreed()
     this.#hasSavedSinceTick = false
+    this.commits.tick()
     histories.saveInBackground()
+  }
+
+  /** Both ends keep a refusal for as long as their session lasts. */
+  #rejoin(): void {
+    const { env, histories, reconnect } = this.#options
+    assert(histories.durable.conflict === null, 'a node rejoins only after its conflict has durably ended (law R16.6)')
+    env.log.warn('all other nodes run on unused disks, so this node replicates with them again', { event: 'damage' })
+    for (const peer of [...this.#sessions.keys()]) reconnect(peer)
   }
 
   /** Handles a PROGRESS frame of an admitted peer. Throws ProtocolError. */
   onProgress(node: NodeId, reader: Reader): void {
     const { histories } = this.#options
+    assert(this.admits(node), 'progress is taken only from an admitted peer (law R16.2)')
     if (!histories.advance({ node, ...decodeProgress(reader) })) this.#sessions.get(node)!.isDue = true
     if (!this.#hasSavedSinceTick) histories.saveInBackground()
     this.#hasSavedSinceTick = true
@@ -254,6 +293,7 @@ export class RollbackGuard {
 
   #announceRun(): void {
     if (this.#isRunAnnounced || this.#check.run === undefined) return
+    assert(this.#options.histories.durable.isRunOpen, 'a run is announced only once it is durable (law R16.1)')
     this.#isRunAnnounced = true
     this.#callAllAndRelay()
   }
@@ -278,6 +318,7 @@ export class RollbackGuard {
   async #call(session: Session): Promise<void> {
     const { cluster, histories } = this.#options
     const { nodeId, directoryId } = session.identity
+    assert(session.isCalling, 'a session has one request at a time')
     const hasRun = this.#check.run !== undefined
     const request = this.#messageFor(session, session.isRelayDue ? this.#unheard : [])
     session.isRelayDue = false
@@ -311,6 +352,7 @@ export class RollbackGuard {
   #receive(session: Session, message: HistoryMessage): void {
     const { cluster, histories } = this.#options
     const { nodeId: node, directoryId: directory } = session.identity
+    session.hasServed ||= message.isActive || message.histories.some((history) => history.directory === directory)
     if (this.#phase === 'rolled-back') return this.#refuse(session, describeRestart(cluster.nodeId))
     if (session.state === 'refused') return
     session.isActive = message.isActive
@@ -354,6 +396,7 @@ export class RollbackGuard {
 
   #onRolledBack(witness: NodeId): void {
     const { env, cluster, histories } = this.#options
+    assert(this.#phase !== 'rolled-back', 'a process detects its rollback once (law R16.3)')
     const wasActive = this.#phase === 'active'
     this.#phase = 'rolled-back'
     for (const session of this.#sessions.values()) this.#refuse(session, describeRestart(cluster.nodeId))
@@ -378,6 +421,7 @@ export class RollbackGuard {
   }
 
   #open(): void {
+    assert(this.#phase === 'waiting' || this.#phase === 'open', 'a rolled-back node never opens again (law R16.3)')
     this.#phase = 'open'
     this.#checked.resolve()
   }
@@ -398,6 +442,8 @@ export class RollbackGuard {
     if (this.#phase !== 'open' && this.#phase !== 'active') return
     for (const session of this.#sessions.values()) {
       if (session.state !== 'agreed') continue
+      assert(session.refusal === undefined, 'a refused peer is never admitted (law R16.5)')
+      assert(this.#conflicts.current === undefined, 'a node with a conflict admits no peer (law R16.6)')
       session.state = 'admitted'
       this.#options.onAdmitted(session.identity)
     }

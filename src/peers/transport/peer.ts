@@ -174,6 +174,10 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     for (const dialler of Object.values(this.#diallers)) dialler.stop()
   }
 
+  reconnect(reason: string): void {
+    if (this.#session !== undefined) this.#endSession(this.#session, reason)
+  }
+
   // Outgoing connections.
 
   onVerified(link: OutgoingLink, identity: NodeIdentity): string | undefined {

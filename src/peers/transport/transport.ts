@@ -232,6 +232,11 @@ export class Transport {
     }
   }
 
+  /** Ends the session with the peer, if there is one. Both nodes then dial again. */
+  reconnect(peer: NodeId, reason: string): void {
+    this.#peers.get(peer)?.reconnect(reason)
+  }
+
   /** The identity of the peer's process, or undefined while it is down. */
   identityOf(peer: NodeId): NodeIdentity | undefined {
     return this.#peers.get(peer)?.identity

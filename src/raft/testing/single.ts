@@ -28,6 +28,7 @@ interface SingleOptions {
   /** The first offset on local disk. Defaults to the log start offset. */
   readonly localStart?: number
   readonly suspect?: boolean
+  readonly storedCommit?: Position
   /** The replica's node id, 1 by default. An id above `voters` makes it a non-voter. */
   readonly self?: number
   /** Whether the other voters start out reachable. */
@@ -59,6 +60,7 @@ export class SingleReplicaHarness {
       voters: voterSetOfSize(voters),
       hardState: this.hardState,
       log: { logStart: asOffset(logStart), localStart, end: at(1, end), epochs },
+      storedCommit: options.storedCommit,
       timing: TIMING,
       mayLead: (voter) => !this.ineligible.has(voter),
       random: () => HALF,

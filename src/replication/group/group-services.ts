@@ -19,6 +19,7 @@ import type { GroupListener } from './group-listener.ts'
 import type { GroupObserver } from '../observer.ts'
 import type { PeerDistances } from '../peer-distances.ts'
 import type { TieredRangeVerifier } from '../catch-up/remote-starts.ts'
+import type { StoredCommits } from '../../peers/history/stored-commits.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 
 export interface RaftGroupServices {
@@ -40,6 +41,8 @@ export interface RaftGroupServices {
   readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>
   readonly remoteStarts: Pick<TieredRangeVerifier, 'ask'>
   readonly observer: GroupObserver | undefined
+  /** Undefined on a standalone node, whose logs no other node can truncate. */
+  readonly storedCommits?: Pick<StoredCommits, 'positionOf' | 'record' | 'reportTruncation'> | undefined
   isUp(node: NodeId): boolean
   /** Whether the node's build supports this feature level. */
   knowsLevel(node: NodeId, level: number): boolean

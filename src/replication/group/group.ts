@@ -69,6 +69,7 @@ export class RaftGroup {
       voters: initialVoters,
       hardState: { ...stored.hardState, term: stored.hardState.term as LeaderEpoch },
       log: stored,
+      storedCommit: node.storedCommits?.positionOf(stored),
       timing: node.timing,
       random: node.jitter,
       mayLead: node.mayLead,
@@ -436,6 +437,7 @@ export class RaftGroup {
     if (effects.roleChanged) this.#roleChanged()
     if (effects.committed !== undefined) {
       this.stored.snapshots.settled(effects.committed)
+      this.#node.storedCommits?.record(this.stored, effects.committed)
       this.#listener.onCommitted(effects.committed)
     }
     if (effects.replicate) this.#replicator?.wake()

@@ -14,7 +14,7 @@ import type { LogStartTracker } from './log-starts.ts'
 const REPLICATED = { replicated: true }
 
 export interface LogOpApplierOptions {
-  readonly node: Pick<RaftGroupServices, 'failed' | 'store'>
+  readonly node: Pick<RaftGroupServices, 'failed' | 'store' | 'storedCommits'>
   readonly stored: StoredLog
   readonly listener: GroupListener
   readonly logStarts: LogStartTracker
@@ -25,9 +25,12 @@ export interface LogOpApplierOptions {
 
 export class LogOpApplier {
   readonly #options: LogOpApplierOptions
+  /** The records below this offset have been in the log since before the replica was opened. */
+  #recoveredBelow: Offset
 
   constructor(options: LogOpApplierOptions) {
     this.#options = options
+    this.#recoveredBelow = options.stored.end.offset
   }
 
   apply(op: LogOp<WireBatch>): void {
@@ -37,11 +40,16 @@ export class LogOpApplier {
         return stored.startEpoch(op.epoch, op.voters)
       case 'truncate':
         stored.truncate(op.to)
+        if (op.to.offset < this.#recoveredBelow) {
+          node.storedCommits?.reportTruncation(stored, { from: op.to.offset, to: this.#recoveredBelow })
+          this.#recoveredBelow = op.to.offset
+        }
         return listener.onTruncated(op.to)
       case 'append':
         return this.#append(op.batches)
       case 'install': {
         stored.install(op)
+        this.#recoveredBelow = asOffset(0)
         logStarts.moved()
         listener.onTruncated({ epoch: -1 as LeaderEpoch, offset: asOffset(0) })
         return listener.onLogStart(op.logStart)

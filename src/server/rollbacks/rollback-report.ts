@@ -38,4 +38,12 @@ export function declareRollbackMetrics(
     'Nodes with which this node refuses to replicate because of a rollback',
     () => cluster.peers.filter((peer) => cluster.rollbacks?.refusalOf(peer) !== undefined).length,
   )
+  metrics.read(
+    'counter',
+    {
+      name: 'chronik_restart_truncated_records_total',
+      help: 'Records from before the last start that replicas dropped for a leader that lacks them, without knowing them as committed',
+    },
+    () => cluster.rollbacks?.commits.truncatedOffsets ?? 0,
+  )
 }

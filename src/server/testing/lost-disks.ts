@@ -1,7 +1,7 @@
 // Test support: replaces lost disks, and accepts the resulting data loss as an operator would.
 
 import assert from 'node:assert/strict'
-import type { DataLossReport } from '../../admin/loss-admin.ts'
+import type { DataLossAdmin, DataLossReport } from '../../admin/loss-admin.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** Kills the nodes, wipes their disks, and sets `--lost-directory` for their next start. */
@@ -35,6 +35,18 @@ export async function acceptAllDataLoss(cluster: SimCluster, id: number): Promis
     const done = await cluster.settle(losses.acceptLoss({ newDisks, partitions: lost }), 20_000)
     accepted.push(...newDisks.map((node) => `disk of ${node}`))
     accepted.push(...(done?.partitions ?? []).map((one) => `${one.topic}-${one.partition}`))
+  }
+  assert.fail(`still: ${JSON.stringify(found)}`)
+}
+
+/** Accepts new disks and the loss of the metadata log until all nodes have started. `losses` is the API of a node that is starting. */
+export async function acceptLossAtStartup(cluster: SimCluster, losses: DataLossAdmin): Promise<void> {
+  let found: DataLossReport | undefined
+  for (let rounds = 0; rounds < 30; rounds++) {
+    await cluster.pass(2_000)
+    if (cluster.up.length === cluster.ids.length) return
+    found = await cluster.settle(losses.losses(), 20_000)
+    if (found !== undefined) await cluster.settle(losses.acceptLoss(found), 20_000)
   }
   assert.fail(`still: ${JSON.stringify(found)}`)
 }

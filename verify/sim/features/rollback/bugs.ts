@@ -1,11 +1,14 @@
 // Planted bugs in the detection of rollbacks.
 
+import { asNodeId, type NodeId } from '../../../../src/base/brand.ts'
+import { ConflictTracker } from '../../../../src/peers/history/conflict-tracker.ts'
 import { HistoryCheck } from '../../../../src/peers/history/history-check.ts'
 import { ProgressFile } from '../../../../src/peers/history/progress-file.ts'
 import { RollbackGuard } from '../../../../src/peers/history/rollback-guard.ts'
+import { StoredCommits } from '../../../../src/peers/history/stored-commits.ts'
 import { LocalStore } from '../../../../src/storage/local-store.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replaceGetter, replaceMethod } from '../../world/replace.ts'
+import { replaceGetter, replaceMethod, undoAll } from '../../world/replace.ts'
 
 /** Only the third node has seen the victim beyond its snapshot. */
 const ONE_WITNESS = {
@@ -14,6 +17,23 @@ const ONE_WITNESS = {
   snapshotOf: 'a running node',
   isBrief: false,
 } as const
+
+const forgetStoredCommits = (): (() => void) => replaceMethod(StoredCommits.prototype, 'positionOf', () => undefined)
+
+/** The stored commit positions are a second safeguard, which would begin a new conflict. */
+function forgetAbsentPeers(): () => void {
+  let connected: readonly NodeId[] | undefined
+  return undoAll(
+    forgetStoredCommits(),
+    replaceMethod(RollbackGuard.prototype, 'keepCommitted', (self, original, args) => {
+      connected ??= [1, 2, 3].map(asNodeId).filter((peer) => self.admits(peer))
+      original(...args)
+    }),
+    replaceMethod(ConflictTracker.prototype, 'remainingPeers', (_self, original) =>
+      original().filter((peer) => connected?.includes(peer)),
+    ),
+  )
+}
 
 export const ROLLBACK_BUGS: readonly Bug[] = [
   {
@@ -56,5 +76,17 @@ export const ROLLBACK_BUGS: readonly Bug[] = [
     what: 'R16: a node announces progress that is not durable, so a crash looks like a rollback',
     needs: { rollback: { nodes: 3, reverts: false } },
     plant: () => replaceGetter(LocalStore.prototype, 'durableLsn', (_self, original) => original() + 1),
+  },
+  {
+    name: 'commit-not-stored',
+    what: 'R16.9: a restart erases the commit positions, so a leader truncates committed records',
+    needs: { briefRollback: { absence: 'power cut', survivor: 'the others' } },
+    plant: forgetStoredCommits,
+  },
+  {
+    name: 'conflict-forgets-absent-peers',
+    what: 'R16.6: a diverged node rejoins once the peers that were connected have been replaced',
+    needs: { briefRollback: { absence: 'cut off', survivor: 'the keeper' } },
+    plant: forgetAbsentPeers,
   },
 ]

@@ -10,8 +10,9 @@ import type { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
 import { consumeAllValues } from '../../../../src/server/testing/transaction-script.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
+import { BriefRollback } from './brief-rollback.ts'
 import { ROLLBACK_BUGS } from './bugs.ts'
-import { drawRollbackPlan, type RollbackPlan } from './plan.ts'
+import { drawBriefRollbackPlan, drawRollbackPlan, type RollbackPlan } from './plan.ts'
 import { RollbackSite } from './site.ts'
 
 /** A connected peer knows of a write after this time. */
@@ -22,8 +23,19 @@ export const rollback: Feature = {
   name: 'rollback',
   bugs: ROLLBACK_BUGS,
   isStandalone: true,
-  counters: ['rollbacks that a reachable peer knew', 'divergences', 'undetectable rollbacks'],
-  create: (world) => ({ check: () => new RevertedCluster(world).run() }),
+  counters: [
+    'rollbacks that a reachable peer knew',
+    'divergences',
+    'undetectable rollbacks',
+    'records kept after a brief rollback',
+  ],
+  create: (world) => ({ check: () => runCourse(world) }),
+}
+
+function runCourse(world: World): Promise<void> {
+  const chance = new Prng(`brief rollback of seed ${world.spec.seed}`)
+  const plan = drawBriefRollbackPlan(chance, world.spec.needs)
+  return (plan === undefined ? new RevertedCluster(world) : new BriefRollback(world, chance, plan)).run()
 }
 
 class RevertedCluster {

@@ -18,8 +18,27 @@ export interface RollbackPlan {
   readonly reverts: boolean
 }
 
+/** See `brief-rollback.ts`. */
+export interface BriefRollbackPlan {
+  /** Why the keeper misses the election. */
+  readonly absence: 'kill' | 'power cut' | 'cut off'
+  /** The side whose disks the operator keeps. */
+  readonly survivor: 'the keeper' | 'the others'
+}
+
 export interface ForcedRollbackChoices {
+  readonly briefRollback?: BriefRollbackPlan
   readonly rollback?: Partial<Omit<RollbackPlan, 'victim' | 'laggards'>>
+}
+
+/** Undefined for the seeds that follow a `RollbackPlan`. */
+export function drawBriefRollbackPlan(chance: Prng, forced: ForcedRollbackChoices): BriefRollbackPlan | undefined {
+  if (forced.briefRollback !== undefined) return forced.briefRollback
+  if (forced.rollback !== undefined || !chance.chance(0.25)) return undefined
+  return {
+    absence: chance.pick(['kill', 'power cut', 'cut off'] as const),
+    survivor: chance.pick(['the keeper', 'the keeper', 'the others'] as const),
+  }
 }
 
 export function drawRollbackPlan(chance: Prng, { rollback: forced }: ForcedRollbackChoices): RollbackPlan {

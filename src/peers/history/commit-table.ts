@@ -1,0 +1,133 @@
+// The last known commit position of each replica of this node, as it is stored in the progress file (law R16.9). A replica keeps its
+// slot for as long as it exists, so a torn write leaves an older position of the same replica, which is still committed.
+//
+// entry, 32 bytes, big-endian: version u32 | CRC-32C of the log id u32 | incarnation f64 | offset f64 | epoch i32 | CRC-32C u32
+
+import { assert } from '../../base/assert.ts'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { StoredLog } from '../../storage/store.ts'
+
+/** The entries of version 1 in the same file hold the peers' progress. */
+const VERSION = 2
+const ENTRY_BYTES = 32
+const CRC_AT = 28
+
+/** Incarnations start again after the journal was corrupt, so it takes the id too to identify a replica. */
+export type ReplicaIdentity = Pick<StoredLog, 'id' | 'incarnation'>
+
+interface Entry {
+  readonly slot: number
+  readonly incarnation: number
+  readonly idCrc: number
+  position: Position
+}
+
+/** Bytes to write, and their position in the table. */
+export interface CommitTableChange {
+  readonly at: number
+  readonly bytes: Uint8Array
+}
+
+const idCrcOf = ({ id }: ReplicaIdentity): number => crc32c(Buffer.from(id))
+
+export class CommitTable {
+  /** By incarnation. */
+  readonly #entries = new Map<number, Entry>()
+  readonly #changed = new Set<Entry>()
+  readonly #freeSlots: number[] = []
+  #slotCount: number
+  /** The table as the file holds it once every change that was taken has been written. */
+  #image: Buffer
+
+  /** Skips whatever is no valid entry. */
+  constructor(stored: Uint8Array = new Uint8Array()) {
+    this.#image = Buffer.from(stored)
+    this.#slotCount = Math.floor(stored.length / ENTRY_BYTES)
+    for (let slot = this.#slotCount - 1; slot >= 0; slot--) {
+      const entry = decodeEntry(this.#image, slot)
+      if (entry === undefined || this.#entries.has(entry.incarnation)) this.#freeSlots.push(slot)
+      else this.#entries.set(entry.incarnation, entry)
+    }
+  }
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  get hasChanges(): boolean {
+    return this.#changed.size > 0
+  }
+
+  get(replica: ReplicaIdentity): Position | undefined {
+    const entry = this.#entries.get(replica.incarnation)
+    return entry?.idCrc === idCrcOf(replica) ? entry.position : undefined
+  }
+
+  /** Raises the replica's position. `retain` must have removed the entries of an earlier journal's incarnations. */
+  raise(replica: ReplicaIdentity, position: Position): void {
+    const { incarnation } = replica
+    let entry = this.#entries.get(incarnation)
+    if (entry === undefined) {
+      entry = { slot: this.#freeSlots.pop() ?? this.#slotCount++, incarnation, idCrc: idCrcOf(replica), position }
+      this.#entries.set(incarnation, entry)
+      assert(this.#entries.size + this.#freeSlots.length === this.#slotCount, 'a slot is either in use or free')
+    } else if (comparePositions(position, entry.position) <= 0) {
+      return
+    }
+    entry.position = position
+    this.#changed.add(entry)
+  }
+
+  /** Frees the slots of all other replicas. */
+  retain(replicas: Iterable<ReplicaIdentity>): void {
+    const idCrcs = new Map(Array.from(replicas, (replica) => [replica.incarnation, idCrcOf(replica)]))
+    for (const entry of this.#entries.values()) {
+      if (idCrcs.get(entry.incarnation) === entry.idCrc) continue
+      this.#entries.delete(entry.incarnation)
+      this.#changed.delete(entry)
+      this.#freeSlots.push(entry.slot)
+    }
+  }
+
+  /** Returns one range that covers all changed entries. Its bytes are valid until the next call. */
+  takeChange(): CommitTableChange {
+    assert(this.hasChanges, 'only a changed table is written')
+    const tableBytes = this.#slotCount * ENTRY_BYTES
+    if (this.#image.length < tableBytes) this.#image = Buffer.concat([this.#image], 2 * tableBytes)
+    let [from, to] = [tableBytes, 0]
+    for (const entry of this.#changed) {
+      const at = entry.slot * ENTRY_BYTES
+      encodeEntry(this.#image.subarray(at, at + ENTRY_BYTES), entry)
+      from = Math.min(from, at)
+      to = Math.max(to, at + ENTRY_BYTES)
+    }
+    this.#changed.clear()
+    return { at: from, bytes: this.#image.subarray(from, to) }
+  }
+
+  /** Called after a failed write, which may have left any entry unwritten. */
+  markAllChanged(): void {
+    for (const entry of this.#entries.values()) this.#changed.add(entry)
+  }
+}
+
+function encodeEntry(bytes: Buffer, { idCrc, incarnation, position }: Entry): void {
+  bytes.writeUInt32BE(VERSION, 0)
+  bytes.writeUInt32BE(idCrc, 4)
+  bytes.writeDoubleBE(incarnation, 8)
+  bytes.writeDoubleBE(position.offset, 16)
+  bytes.writeInt32BE(position.epoch, 24)
+  bytes.writeUInt32BE(crc32c(bytes.subarray(0, CRC_AT)), CRC_AT)
+}
+
+function decodeEntry(table: Buffer, slot: number): Entry | undefined {
+  const bytes = table.subarray(slot * ENTRY_BYTES, (slot + 1) * ENTRY_BYTES)
+  const isIntact = bytes.readUInt32BE(CRC_AT) === crc32c(bytes.subarray(0, CRC_AT))
+  const [offset, epoch] = [bytes.readDoubleBE(16), bytes.readInt32BE(24)]
+  if (bytes.readUInt32BE(0) !== VERSION || !isIntact || !Number.isSafeInteger(offset) || offset < 0 || epoch < 0)
+    return undefined
+  const position = { epoch: asLeaderEpoch(epoch), offset: asOffset(offset) }
+  return { slot, idCrc: bytes.readUInt32BE(4), incarnation: bytes.readDoubleBE(8), position }
+}
