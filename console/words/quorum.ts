@@ -1,6 +1,7 @@
 // Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
 import { describeRollback } from '../../src/base/features/rollback-terms.ts'
+import { uncountedSentences } from '../../src/base/features/survival-text.ts'
 import { TWO_REPLICAS_RISK } from '../../src/base/two-replicas.ts'
 import type { ClusterStatus, NodeStatus } from '../api/types.ts'
 import { count, formatDateTime, pluralize } from './format.ts'
@@ -52,6 +53,10 @@ export function summarizeHealth({ nodes, partitions, controller, spareNodes, sur
       headline,
       detail: `${which} offline. A partition needs a majority of its replicas to serve reads and writes.`,
     }
+  }
+  if (survival?.unwritable !== undefined) {
+    const which = `${count(survival.unwritable)} of ${pluralize(total, 'partition')}`
+    return { mood: 'bad', headline, detail: `${which} cannot store records, because too few replicas count.` }
   }
   if (controller.leader === null) {
     return { mood: 'warn', headline, detail: 'A controller election is in progress.' }
@@ -127,7 +132,7 @@ function bucketProblems({ nodeId, bucket }: NodeStatus): string[] {
 }
 
 /** The cluster's current problems, most urgent first. Each states its cause or consequence. */
-export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): string[] {
+export function clusterProblems({ nodes, partitions, joining, survival }: ClusterStatus): string[] {
   const { underMinInSync, underReplicated, twoReplicas } = partitions
   const down = nodes.filter((node) => !node.up)
   const draining = nodes.filter((node) => node.draining)
@@ -142,6 +147,7 @@ export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): 
     ...nodes.flatMap(damageProblems),
     ...nodes.flatMap(bucketProblems),
   )
+  troubles.push(...uncountedSentences(survival?.uncounted))
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'

@@ -13,6 +13,7 @@ import {
   votingReplicas,
 } from './cluster-admin.ts'
 import { selectSortedNamePage } from './names.ts'
+import { LossModel } from './survival/loss-model.ts'
 import { SurvivalTally } from './survival/survival-tally.ts'
 
 export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
@@ -71,9 +72,9 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
   const replicas = new Map<number, number>()
   const behind = new Map<number, number>()
   const counts = { topics: 0, total: 0, underReplicated: 0, underMinInSync: 0, offline: 0 }
+  const tally = new SurvivalTally(await LossModel.survey(admin))
   const view = admin.view()
   const turns = new Turns(timers)
-  const tally = new SurvivalTally(admin)
   let reassigning = 0
   let twoReplicas = 0
   const add = (to: Map<number, number>, nodeId: number): void => {

@@ -98,7 +98,11 @@ describe('status', () => {
     assert.deepEqual(partitions, { topics: 2, total: 4, underReplicated: 2, underMinInSync: 1, offline: 1 })
     assert.deepEqual(rest, {
       spareNodes: 0,
-      survival: { racks: [], misplaced: { user: 0, internal: 0 } },
+      survival: {
+        racks: [],
+        misplaced: { user: 0, internal: 0 },
+        uncounted: [2, 1, 1].map((replicas, at) => ({ nodeId: at + 1, fault: 'lagging', replicas })),
+      },
       level: { inForce: 1, known: 2 },
     })
     const counts = (nodes as { nodeId: number; leaders: number; replicas: number }[]).map(

@@ -41,6 +41,7 @@ import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
 import { DeletedTopics } from './deleted-topics.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
+import type { ReplicaSurvey, ReplicaSurveyor } from './survival/replica-survey.ts'
 import { upgradeCluster } from './upgrade.ts'
 
 /** What this node knows about a peer, in addition to the peer's registration. */
@@ -84,6 +85,7 @@ export interface NodeClusterAdminOptions {
   readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
   readonly metadataQuorum: () => MetadataQuorumView
+  readonly surveyor: Pick<ReplicaSurveyor, 'survey'>
   readonly scaling: ScalingAdmin
 }
 
@@ -126,6 +128,10 @@ export class NodeClusterAdmin implements ClusterAdmin {
 
   metadataQuorum(): MetadataQuorumView {
     return this.#parts.metadataQuorum()
+  }
+
+  surveyReplicas(): Promise<ReplicaSurvey> {
+    return this.#parts.surveyor.survey()
   }
 
   topics(): Iterable<string> {

@@ -6,6 +6,7 @@ import { getOrInsert } from '../base/collections/get-or-insert.ts'
 import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { Env } from '../env/env.ts'
+import { raceTimeout } from '../env/retry.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { Demotion } from './demotion.ts'
 import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC } from './health-rpc.ts'
@@ -19,6 +20,7 @@ import { PeerOutages } from './peer-outages.ts'
 import { PeerStalls } from './peer-stalls.ts'
 import { ReadProbe } from './read-probe.ts'
 import { SignalMeter } from './signal-meter.ts'
+import { SyncProbe } from './sync-probe.ts'
 import { describeCauses, type HealthVerdict, isSick, keepsUp, type NodeHealthView, type Staleness } from './verdict.ts'
 import type { DiskWatch } from './watched-disk.ts'
 import type { NodeRollback } from '../base/features/rollback-terms.ts'
@@ -32,10 +34,12 @@ const GRACEFUL_CHECKS = 3
 /** After this many checks, a sick node closes its client connections even if it still leads. */
 const HANDING_OVER_CHECKS = 6
 
+const WRITE_TEST_MS = 1_000
+
 const LINK_CAUSES = ['link-latency', 'link-backlog'] as const
 
 export interface HealthMonitorOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'disk' | 'host' | 'log'>
   readonly cluster: ClusterNode
   readonly disk: DiskWatch
   /** A file in the data directory that always exists. */
@@ -71,12 +75,15 @@ export class HealthMonitor implements NodeHealthView {
   readonly #freshness: MetadataFreshness
   /** One reads as consumers do, and one reads the device past the page cache. */
   readonly #probes: readonly ReadProbe[]
+  readonly #syncProbe: SyncProbe
   readonly #links = new Map<NodeId, PeerLink>()
   readonly #shedListeners: (() => void)[] = []
   #loop: LoopWatch | undefined
   #damage: NodeDamage | undefined
   #bucket: BucketFindings | undefined
   #wasStale = false
+  /** True if the journal was written between the last two checks. */
+  #isWriting = false
   /** For how many checks this node has been demoted or stale. */
   #evacuatingChecks = 0
   /** For how many checks it has been sick or stale. Infinity once it has shed its clients. */
@@ -90,6 +97,7 @@ export class HealthMonitor implements NodeHealthView {
     this.#probes = (['read', 'direct'] as const).map(
       (mode) => new ReadProbe(() => disk.openProbe(options.probePath, mode)),
     )
+    this.#syncProbe = new SyncProbe(env.disk, options.probePath)
     this.#freshness = new MetadataFreshness({
       clock: env.clock,
       appliedOffset: metadata.appliedOffset,
@@ -116,6 +124,17 @@ export class HealthMonitor implements NodeHealthView {
   /** Undefined for a peer that is down, runs an older version, or has not reported yet. */
   verdictOf(node: NodeId): HealthVerdict | undefined {
     return node === this.#options.cluster.nodeId ? this.#demotion.verdict : this.#reportOf(node)?.verdict
+  }
+
+  /** Whether this node's disk completes an fsync within a second. Only an idle disk gets an additional one for that. */
+  async takesWrites(): Promise<boolean> {
+    const { cluster, env } = this.#options
+    if (cluster.stalls.currentMs > 0) return false
+    if (cluster.peers.length === 0) return true
+    const { store } = cluster
+    const { syncs } = store.stats()
+    const synced = this.#isWriting ? store.probe().then(() => true) : this.#syncProbe.test()
+    return (await raceTimeout(env.timers, synced, WRITE_TEST_MS)) ?? store.stats().syncs > syncs
   }
 
   /** As of the node's latest check. */
@@ -233,7 +252,9 @@ export class HealthMonitor implements NodeHealthView {
     const { stalls } = cluster
     const metadataLagMs = this.#freshness.lagMs
     const gains = this.#options.takeGains()
-    meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, gains, reports: peers, nowMs })
+    const diskSample = disk.sample()
+    this.#isWriting = diskSample.writesMs !== undefined
+    meter.sample({ loop, disk: diskSample, stalls, metadataLagMs, links, gains, reports: peers, nowMs })
     this.#options.onDistances(this.distancesMs)
     const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)

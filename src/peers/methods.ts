@@ -41,6 +41,7 @@ export const RpcMethodId = {
   SCHEDULE_FIND_COPIES: 37,
   SHARE_JOB_PROGRESS: 38,
   LOG_ERAS: 39,
+  REPLICA_REPORT: 40,
 } as const
 
 /** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */

@@ -91,6 +91,13 @@ export class PeerDoubts {
     return this.#nowMs - absence.sinceMs < LASTING_DOUBT_MS ? 'recent' : 'lasting'
   }
 
+  /** How long ago this node lost the peer. Undefined if the peer is up, or has not been up since this process started. */
+  lostForMs(peer: NodeId): number | undefined {
+    const absence = this.#absences.get(peer)
+    const isLost = absence !== undefined && absence.state !== 'returning' && this.#cluster.upSinceMs(peer) !== undefined
+    return isLost ? this.#nowMs - absence.sinceMs : undefined
+  }
+
   /** The group's latest claim among the peers that this node has lost. */
   lastClaim(id: LogId): LastClaim | undefined {
     let last: LastClaim | undefined

@@ -82,6 +82,11 @@ export class ShutdownSequencer {
     return this.#own.turn
   }
 
+  /** True once this node has been told to stop. */
+  get isOwnStopRequested(): boolean {
+    return this.#own.turn > 0 || this.#own.leaves
+  }
+
   /**
    * Moves this node to a later position in the shutdown order. Safe until this node has begun to stop, because every node that was
    * ahead stays ahead.

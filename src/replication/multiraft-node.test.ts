@@ -329,14 +329,6 @@ test('R8: a node that is about to stop does not campaign, with old groups or wit
   assert.equal(cluster.peer(2).count('pre-vote'), 0)
 })
 
-test('the transferable groups are those that a node leads and a follower has caught up with', async () => {
-  const cluster = await ScriptedCluster.start()
-  await cluster.open(asLogId('group-1'), [1])
-  await cluster.leading()
-  await cluster.pass(100)
-  assert.equal(cluster.node.transfers.transferableCount(), 1)
-})
-
 test('a node that stops waits for a successor, unless all others that are up stop too', async (t) => {
   const cases = [
     { told: [], down: [], waits: true },

@@ -3,6 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import { hasAbility, type ReplicaFault } from '../base/features/replica-faults.ts'
 import type { RepairState } from '../base/features/scrub-terms.ts'
 import { isLevelInRange, FeatureLevel } from '../base/format-level.ts'
 import { comparePositions } from '../base/position.ts'
@@ -150,7 +151,8 @@ export class ReplicaServices implements RaftGroupServices {
   lacksSpace(voters: VoterSet): boolean {
     const full = this.cluster.fullPeers
     if (full.size === 0 || !voters.nodes.some((node) => full.has(node))) return false
-    return !voters.hasQuorum((node) => node === this.nodeId || (this.isUp(node) && !full.has(node)))
+    const faultsOf = (peer: NodeId): ReplicaFault[] => (!this.isUp(peer) ? ['down'] : full.has(peer) ? ['full'] : [])
+    return !voters.hasQuorum((node) => node === this.nodeId || hasAbility(faultsOf(node), 'acknowledges') === true)
   }
 
   /** Checks the peer's actual build, because a node may run an older build again even after the cluster's feature level was raised. */

@@ -96,7 +96,7 @@ interface Parts {
   readonly own: InternalConnector
 }
 
-/** How long a stopping node spends transferring leaderships. Partitions that it still leads afterwards hold an election. */
+/** How long `stop` spends on the leaderships that `leave` has not transferred. Partitions that the node still leads hold an election. */
 const LEAVE_MS_MAX = 1_000
 
 /** A running node. */
@@ -213,8 +213,9 @@ export class Chronik {
   }
 
   /**
-   * Controlled shutdown, to be called before `stop`. Resolves when the cluster no longer needs this node, or after
-   * `chronik.stop.wait.ms`. The node keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
+   * Controlled shutdown, to be called before `stop`. Resolves when other nodes have taken over this node's leaderships. With
+   * `chronik.stop.wait.ms`, it also waits until the cluster no longer needs this node, and takes at most that long in all. The node
+   * keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
    */
   async leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
     this.#warnOfStop()
@@ -411,7 +412,8 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const once = StartupCatchUpTracker.watch(held)
   http.serve(served, (when) => unlessLoading(readiness(held, health, once, when), { groups, broker }))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
-  const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
+  const waitMs = config['chronik.stop.wait.ms']
+  const leaving = isCluster ? new ControlledShutdown({ ...held, admin, waitMs }) : undefined
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logClusterEvents(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })

@@ -328,6 +328,10 @@ export class LocalStore implements Store {
     return this.#flushes.probe()
   }
 
+  measureSpace(): Promise<void> {
+    return this.#space.refreshed()
+  }
+
   get nearlyFull(): boolean {
     return this.#space.nearlyFull
   }

@@ -93,7 +93,9 @@ function checkJson(body: Uint8Array, decode: (bytes: Uint8Array) => unknown): vo
   decodeChanged((value) => (isObject(value) ? { ...value, added: 1 } : value))
   for (let target = 0; target < count; target++) {
     let at = 0
-    const withWrongType = (value: unknown): unknown => (at++ !== target ? value : Array.isArray(value) ? {} : [])
+    // An empty list would be valid in place of a list that is null.
+    const wrongFor = (value: unknown): unknown => (Array.isArray(value) ? {} : value === null ? [[]] : [])
+    const withWrongType = (value: unknown): unknown => (at++ === target ? wrongFor(value) : value)
     assert.throws(() => decodeChanged(withWrongType), ProtocolError, `value ${target} of ${textOf(body)}`)
   }
 }

@@ -1,13 +1,15 @@
 // Checks that no rack holds an avoidable majority, and that `what-if` names exactly what goes offline.
 //
-//   node verify/zones/main.ts [--from SEED] [--seeds COUNT] [--losses | --bugs]
+//   node verify/zones/main.ts [--from SEED] [--seeds COUNT] [--losses | --assurances | --bugs]
 //
-// Each seed is one history of a controller with up to 64 nodes. With --losses, it is ten losses in a simulated cluster. With --bugs, the
+// Each seed is one history of a controller with up to 64 nodes. With --losses, it is ten losses in a simulated cluster. With
+// --assurances, it is one loss or stop in a cluster whose nodes are full, hung, damaged or otherwise unwell. With --bugs, the
 // seeds must find every planted bug.
 
 import { exitOnUsageError, parseProgramArguments } from '../../harness/command-line.ts'
 import { seedRangeOf, seedsIn } from '../../harness/seed-range.ts'
 import { messageOfError } from '../../src/base/error-text.ts'
+import { runAssurances } from './assurances.ts'
 import { ZONE_BUGS, type ZoneBug } from './bugs.ts'
 import { runHistory } from './histories.ts'
 import { runLosses } from './losses.ts'
@@ -17,6 +19,7 @@ const { values } = parseProgramArguments(import.meta.filename, {
     from: { type: 'string', default: '1' },
     seeds: { type: 'string', default: '20' },
     losses: { type: 'boolean', default: false },
+    assurances: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
   },
 })
@@ -39,10 +42,15 @@ if (values.bugs) {
     if (seed === undefined) process.exitCode = 1
   }
 } else {
+  const [run, flag] = values.assurances
+    ? [runAssurances, ' --assurances']
+    : values.losses
+      ? [runLosses, ' --losses']
+      : [runHistory, '']
   for (const seed of seeds) {
-    const failure = await failureOf(values.losses ? runLosses : runHistory, seed)
+    const failure = await failureOf(run, seed)
     if (failure === undefined) continue
-    console.log(`node verify/zones/main.ts --from ${seed} --seeds 1${values.losses ? ' --losses' : ''}: ${failure}`)
+    console.log(`node verify/zones/main.ts --from ${seed} --seeds 1${flag}: ${failure}`)
     process.exitCode = 1
   }
   for (const [what, count] of counts) console.log(`${what}: ${count}`)

@@ -1,86 +1,205 @@
-// Predicts what the loss of some nodes does to one Raft group, from its voters and their state as this node sees them.
+// Combines the metadata with a survey of the replicas into the state of each Raft group. `base/availability.ts` then decides what the
+// loss of some nodes does to it.
 
-import { type Availability, availabilityWith, spareReplicas } from '../../base/availability.ts'
-import { majorityOf } from '../../base/voter-set.ts'
+import {
+  AVAILABILITIES,
+  type Availability,
+  availabilityWithout,
+  DATA_RISKS,
+  type DataRisk,
+  dataRiskWithout,
+  type Quorum,
+  spareVoters,
+} from '../../base/availability.ts'
+import { getOrInsert } from '../../base/collections/get-or-insert.ts'
+import { parseReplicaFault, type ReplicaFault } from '../../base/features/replica-faults.ts'
+import type { UncountedReplicas } from '../../base/features/survival-text.ts'
+import { logIdOf, METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
 import type { Timers } from '../../env/env.ts'
 import { nextTurn, PASS_LIMITS } from '../../env/turns.ts'
 import { type ClusterAdmin, isOffline, type NodeView, type PartitionView, votingReplicas } from '../cluster-admin.ts'
+import type { ReplicaReport } from './replica-report.ts'
+import type { ReplicaSurvey } from './replica-survey.ts'
 
-export interface QuorumState {
+export interface RaftGroupState {
+  /** One for each voter set. */
+  readonly quorums: readonly Quorum[]
+  /** The voters of all sets. */
   readonly voters: readonly number[]
-  /** The voters that are up, in sync and not known to be damaged. */
-  readonly intact: readonly number[]
+  /** True if the group has no leader now. */
+  readonly isOffline: boolean
+}
+
+/** A Raft group as this node sees it, before the survey is applied. */
+interface SeenGroup {
+  readonly log: string
+  readonly sets: readonly (readonly number[])[]
+  readonly leader: number | null
+  /** The voters that the leader has announced to be out of sync. */
+  readonly outsideIsr: readonly number[]
   readonly minInSync: number
   readonly isOffline: boolean
 }
 
-export type LossEffect = Availability | 'alreadyOffline'
-/** What happens to acknowledged records if the disks never return. */
-export type DataRisk = 'none' | 'mayLoseRecords' | 'losesAllReplicas'
+/** Null if the list was too long to be sent. */
+type LogSet = ReadonlySet<string> | null
 
-const countIn = (ids: readonly number[], set: ReadonlySet<number>): number =>
-  ids.reduce((count, id) => count + Number(set.has(id)), 0)
+/** A node's report, indexed by log. */
+interface NodeState {
+  readonly faults: readonly ReplicaFault[]
+  readonly unreachable: readonly number[]
+  readonly replicas: readonly { readonly fault: ReplicaFault; readonly logs: LogSet }[]
+  readonly followers: ReadonlyMap<number, { readonly lagging: LogSet; readonly lacksCommit: LogSet }>
+}
+
+const NO_FAULTS: ReadonlyMap<number, readonly ReplicaFault[]> = new Map()
+
+const logSetOf = (logs: readonly string[] | null): LogSet => logs && new Set(logs)
+
+const indexReport = ({ faults, unreachable, replicas, followers }: ReplicaReport): NodeState => ({
+  faults: faults.map(parseReplicaFault),
+  unreachable,
+  replicas: replicas.map(({ fault, logs }) => ({ fault: parseReplicaFault(fault), logs: logSetOf(logs) })),
+  followers: new Map(
+    followers.map(({ nodeId, lagging, lacksCommit }) => [
+      nodeId,
+      { lagging: logSetOf(lagging), lacksCommit: logSetOf(lacksCommit) },
+    ]),
+  ),
+})
+
+const worstOf = <T>(order: readonly T[], values: readonly T[]): T =>
+  order[Math.max(...values.map((value) => order.indexOf(value)))]!
 
 export class LossModel {
   readonly nodes: readonly NodeView[]
-  /** One for each voter set of the metadata log, which has two while its voters change. */
-  readonly metadata: readonly QuorumState[]
+  readonly metadata: RaftGroupState
+  readonly #admin: ClusterAdmin
+  readonly #isMetadataCurrent: boolean
   readonly #up: ReadonlySet<number>
-  /** By topic. */
-  readonly #damaged: ReadonlyMap<string | null, readonly { partition: number; nodeId: number }[]>
+  /** The live nodes that have reported. */
+  readonly #states = new Map<number, NodeState>()
+  readonly #brokenLinks: (readonly [number, number])[] = []
+  /** By log, the voter sets that some replica has and the metadata lacks. */
+  readonly #reportedSets = new Map<string, (readonly number[])[]>()
+  /** By node and fault, the number of replicas in the groups that were looked at so far. */
+  readonly #uncounted = new Map<number, Map<ReplicaFault, number>>()
+  /** The topic that was looked at last. */
+  #topic: { readonly name: string; readonly id: string } | undefined
 
-  constructor(admin: ClusterAdmin) {
-    const { nodes, controller } = admin.view()
-    this.nodes = nodes
-    this.#up = new Set(nodes.filter(({ up }) => up).map(({ nodeId }) => nodeId))
-    const ranges = nodes.flatMap(({ nodeId, damage }) => damage?.ranges.map((range) => ({ ...range, nodeId })) ?? [])
-    this.#damaged = Map.groupBy(ranges, ({ topic }) => topic)
-    const { sets, inSync } = admin.metadataQuorum()
-    this.metadata = sets.map((voters) => ({
-      voters,
-      intact: voters.filter((id) => inSync.includes(id)),
-      minInSync: 1,
-      isOffline: controller.leader === null,
-    }))
+  static async survey(admin: ClusterAdmin): Promise<LossModel> {
+    return new LossModel(admin, await admin.surveyReplicas())
   }
 
-  stateOf(topic: string, view: PartitionView): QuorumState {
-    const voters = votingReplicas(view)
-    const damaged = this.#damaged.get(topic)
-    const isIntact = (id: number): boolean =>
-      this.#up.has(id) &&
-      view.isr.includes(id) &&
-      damaged?.some(({ partition, nodeId }) => partition === view.partition && nodeId === id) !== true
-    return { voters, intact: voters.filter(isIntact), minInSync: view.minInSync, isOffline: isOffline(view) }
+  constructor(admin: ClusterAdmin, { reports, isMetadataCurrent }: ReplicaSurvey) {
+    const { nodes, controller } = admin.view()
+    this.nodes = nodes
+    this.#admin = admin
+    this.#isMetadataCurrent = isMetadataCurrent
+    this.#up = new Set(nodes.filter(({ up }) => up).map(({ nodeId }) => nodeId))
+    for (const [nodeId, report] of reports) {
+      if (!this.#up.has(nodeId)) continue
+      this.#states.set(nodeId, indexReport(report))
+      for (const peer of report.unreachable) if (this.#up.has(peer)) this.#brokenLinks.push([nodeId, peer])
+      for (const { log, sets } of report.voters) getOrInsert(this.#reportedSets, log, () => []).push(...sets)
+    }
+    const { sets, inSync } = admin.metadataQuorum()
+    const { leader } = controller
+    const outsideIsr = sets.flat().filter((voter) => !inSync.includes(voter))
+    const seen = { log: METADATA_LOG_ID, sets, leader, outsideIsr, minInSync: 1, isOffline: leader === null }
+    this.metadata = this.#groupOf(seen)
+  }
+
+  /** Call it once for each partition, because it adds to `uncounted`. */
+  stateOf(topic: string, view: PartitionView): RaftGroupState {
+    if (this.#topic?.name !== topic) this.#topic = { name: topic, id: this.#admin.topic(topic)?.id ?? '' }
+    const log = logIdOf(this.#topic, view.partition)
+    const { leader, isr, minInSync } = view
+    const recorded = votingReplicas(view)
+    const sets = this.#reportedSets.get(log) ?? [recorded]
+    const outsideIsr = recorded.filter((voter) => !isr.includes(voter))
+    return this.#groupOf({ log, sets, leader, outsideIsr, minInSync, isOffline: isOffline(view) })
+  }
+
+  /** The replicas with a fault on live nodes, each under its most specific fault. */
+  get uncounted(): UncountedReplicas[] {
+    return [...this.#uncounted]
+      .sort(([a], [b]) => a - b)
+      .flatMap(([nodeId, counts]) => Array.from(counts, ([fault, replicas]) => ({ nodeId, fault, replicas })))
   }
 
   /** How many nodes, whichever they are, may fail while the group stays writable. */
-  spareNodes(group: QuorumState): number {
-    const { voters, intact, minInSync } = group
-    return group.isOffline ? 0 : Math.max(0, spareReplicas({ voters: voters.length, minInSync }, intact.length))
+  spareNodes({ quorums, isOffline: hasNoLeader }: RaftGroupState): number {
+    return hasNoLeader ? 0 : Math.min(...quorums.map(spareVoters))
   }
 
-  effect(group: QuorumState, lost: ReadonlySet<number>): LossEffect {
-    if (group.isOffline) return 'alreadyOffline'
-    const { voters, intact, minInSync } = group
-    return availabilityWith({ voters: voters.length, minInSync }, intact.length - countIn(intact, lost))
+  /** What the remaining replicas can do, whether or not the group has a leader now. */
+  availability({ quorums }: RaftGroupState, lost: ReadonlySet<number>): Availability {
+    return worstOf(
+      AVAILABILITIES,
+      quorums.map((quorum) => availabilityWithout(quorum, lost)),
+    )
   }
 
-  losesController(lost: ReadonlySet<number>): boolean {
-    return this.metadata.some((set) => this.effect(set, lost) !== 'writable')
+  effect(group: RaftGroupState, lost: ReadonlySet<number>): Availability | 'alreadyOffline' {
+    return group.isOffline ? 'alreadyOffline' : this.availability(group, lost)
   }
 
-  /** Any majority may have acknowledged the latest records alone, even while the other replicas count as in sync. */
-  dataRisk({ voters, intact }: QuorumState, lost: ReadonlySet<number>): DataRisk {
-    const gone = countIn(voters, lost)
-    if (gone === 0) return 'none'
-    if (gone === voters.length) return 'losesAllReplicas'
-    // If no intact replica remains, each live one may be damaged or suspect, and so lack what it has acknowledged.
-    const hasIntact = intact.some((id) => !lost.has(id))
-    const doubtful = hasIntact ? 0 : voters.filter((id) => this.#up.has(id) && !lost.has(id)).length
-    return gone + doubtful >= majorityOf(voters.length) ? 'mayLoseRecords' : 'none'
+  dataRisk({ quorums, voters }: RaftGroupState, lost: ReadonlySet<number>): DataRisk | 'losesAllReplicas' {
+    if (voters.every((voter) => lost.has(voter))) return 'losesAllReplicas'
+    return worstOf(
+      DATA_RISKS,
+      quorums.map((quorum) => dataRiskWithout(quorum, lost)),
+    )
+  }
+
+  #groupOf(group: SeenGroup): RaftGroupState {
+    const { log, sets, leader } = group
+    const voters = sets.length === 1 ? sets[0]! : [...new Set(sets.flat())]
+    let faults: Map<number, readonly ReplicaFault[]> | undefined
+    for (const voter of voters) {
+      const found = this.#faultsOf(voter, group)
+      if (found.length === 0) continue
+      faults = (faults ?? new Map<number, readonly ReplicaFault[]>()).set(voter, found)
+      if (!this.#up.has(voter)) continue
+      const counts = getOrInsert(this.#uncounted, voter, () => new Map<ReplicaFault, number>())
+      counts.set(found[0]!, (counts.get(found[0]!) ?? 0) + 1)
+    }
+    const followers = leader === null ? undefined : this.#states.get(leader)?.followers
+    const holders = followers && voters.filter((voter) => isListed(followers.get(voter)?.lacksCommit, log) === false)
+    const quorums = sets.map((set) => ({
+      voters: set,
+      minInSync: Math.min(group.minInSync, set.length),
+      faults: faults ?? NO_FAULTS,
+      brokenLinks: this.#brokenLinks,
+      holders,
+    }))
+    return { quorums, voters, isOffline: group.isOffline }
+  }
+
+  #faultsOf(voter: number, { log, leader, outsideIsr }: SeenGroup): ReplicaFault[] {
+    if (!this.#up.has(voter)) return ['down']
+    const state = this.#states.get(voter)
+    // The metadata log may use the whole reserve of a full disk.
+    const faults = state?.faults.filter((fault) => fault !== 'full' || log !== METADATA_LOG_ID) ?? []
+    let isKnown = state !== undefined
+    for (const { fault, logs } of state?.replicas ?? []) {
+      if (logs === null) isKnown = false
+      else if (logs.has(log)) faults.push(fault)
+    }
+    const leaderState = leader === null ? undefined : this.#states.get(leader)
+    const isLagging = isListed(leaderState?.followers.get(voter)?.lagging, log)
+    const isCutOff = leaderState?.unreachable.includes(voter) === true
+    if (isLagging === true || isCutOff || outsideIsr.includes(voter)) faults.push('lagging')
+    if (!isKnown || isLagging === undefined) faults.push('unknown')
+    if (!this.#isMetadataCurrent) faults.push('staleView')
+    return faults
   }
 }
+
+/** Undefined if that is not known. A list that a report omits is empty. */
+const isListed = (logs: LogSet | undefined, log: string): boolean | undefined =>
+  logs === null ? undefined : logs?.has(log) === true
 
 /** Visits every partition, topic by topic, over as many event loop turns as needed. */
 export async function visitPartitions(

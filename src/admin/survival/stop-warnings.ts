@@ -1,5 +1,6 @@
 // Warns an operator who drains a node of what its stop would still interrupt. A drain moves only leaderships, and no replicas.
 
+import { NO_NODES } from '../../base/availability.ts'
 import { twoReplicasStopWarning } from '../../base/two-replicas.ts'
 import type { Timers } from '../../env/env.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
@@ -11,20 +12,20 @@ export async function stopWarnings(
   node: number,
   shows: (topic: string) => boolean,
 ): Promise<string[]> {
-  const model = new LossModel(admin)
+  const model = await LossModel.survey(admin)
   const machine = model.nodes.find(({ nodeId }) => nodeId === node)?.machine
   const shards = model.nodes.filter((one) => machine !== undefined && one.machine === machine)
   const stopping = new Set([node, ...shards.map(({ nodeId }) => nodeId)])
   const pairs = { count: 0, topics: new Set<string>() }
   let others = 0
   await visitPartitions(admin, timers, (topic, view) => {
-    // The drain itself leaves partitions without a leader for a moment.
-    const group = { ...model.stateOf(topic, view), isOffline: false }
+    // The drain itself leaves partitions without a leader for a moment, so only their replicas' state counts.
+    const group = model.stateOf(topic, view)
     if (group.voters.length === 1 || !group.voters.some((id) => stopping.has(id))) return
     if (group.voters.length === 2) {
       pairs.count++
       pairs.topics.add(topic)
-    } else if (model.effect(group, stopping) !== model.effect(group, new Set())) others++
+    } else if (model.availability(group, stopping) !== model.availability(group, NO_NODES)) others++
   })
   const subject = machine === undefined ? `node ${node}` : `machine ${machine}`
   const warnings =

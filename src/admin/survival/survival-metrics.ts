@@ -3,7 +3,7 @@
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { visitPartitions } from './loss-model.ts'
+import { LossModel, visitPartitions } from './loss-model.ts'
 import { SurvivalTally } from './survival-tally.ts'
 
 /** How long a result is reused, which keeps the passes below about 1% of a core however often the node is scraped. */
@@ -20,7 +20,7 @@ export function declareSurvivalMetrics(
     const { nodeId, controller } = admin.view()
     if (controller.leader !== nodeId) return undefined
     if (latest !== undefined && clock.monotonicMs() < reuseUntilMs) return latest
-    const tally = new SurvivalTally(admin)
+    const tally = new SurvivalTally(await LossModel.survey(admin))
     let count = 0
     await visitPartitions(admin, timers, (topic, partition) => {
       tally.add(topic, partition)

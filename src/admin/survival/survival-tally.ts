@@ -1,10 +1,11 @@
 // Adds up, partition by partition, how many nodes and which racks the cluster can lose.
 
+import { NO_NODES } from '../../base/availability.ts'
 import { type Survival, TOPICS_NAMED_MAX } from '../../base/features/survival-text.ts'
 import { dependsOnOneRack, misplacementTest, racksAllow } from '../../base/rack-rule.ts'
 import { internalTopicSpec } from '../../controller/internal-topics.ts'
-import type { ClusterAdmin, PartitionView } from '../cluster-admin.ts'
-import { LossModel } from './loss-model.ts'
+import type { PartitionView } from '../cluster-admin.ts'
+import type { LossModel } from './loss-model.ts'
 
 interface RackTally {
   readonly rack: string
@@ -21,9 +22,9 @@ export class SurvivalTally {
   readonly #misplaced = { user: 0, internal: 0 }
   #spareNodes: number
   #hasOffline = false
+  #unwritable = 0
 
-  constructor(admin: ClusterAdmin) {
-    const model = new LossModel(admin)
+  constructor(model: LossModel) {
     const { nodes, metadata } = model
     this.#model = model
     this.#racks = [...new Set(nodes.flatMap(({ rack }) => rack ?? []))]
@@ -37,8 +38,8 @@ export class SurvivalTally {
       }))
     const staying = nodes.filter(({ leaving }) => leaving !== true)
     this.#isMisplaced = misplacementTest(staying)
-    this.#spareNodes = Math.min(...metadata.map((set) => model.spareNodes(set)))
-    const isExposed = metadata.some(({ voters }) =>
+    this.#spareNodes = model.spareNodes(metadata)
+    const isExposed = metadata.quorums.some(({ voters }) =>
       dependsOnOneRack(nodes.filter(({ nodeId }) => voters.includes(nodeId))),
     )
     if (this.#racks.length > 0 && isExposed && racksAllow(staying, 3)) this.#misplaced.internal++
@@ -48,12 +49,13 @@ export class SurvivalTally {
     const group = this.#model.stateOf(topic, partition)
     this.#spareNodes = Math.min(this.#spareNodes, this.#model.spareNodes(group))
     this.#hasOffline ||= group.isOffline
+    if (this.#model.effect(group, NO_NODES) === 'offline') this.#unwritable++
     let isExposed = false
     for (const rack of this.#racks) {
       const effect = this.#model.effect(group, rack.nodes)
       isExposed ||= effect !== 'writable'
       if (effect === 'writable' || effect === 'alreadyOffline') continue
-      rack[effect]++
+      rack[effect === 'unknown' ? 'offline' : effect]++
       rack.topics.add(topic)
     }
     if (isExposed && this.#isMisplaced(partition.reassignment?.target ?? group.voters)) {
@@ -62,12 +64,20 @@ export class SurvivalTally {
   }
 
   result(): { readonly spareNodes: number; readonly survival: Survival } {
+    const model = this.#model
     const racks = this.#racks.map(({ rack, nodes, topics, offline, underMinInSync }) => {
-      const losesController = this.#model.losesController(nodes)
+      const losesController = model.effect(model.metadata, nodes) !== 'writable'
       const survives = !losesController && topics.size === 0 && !this.#hasOffline
       const named = [...topics].slice(0, TOPICS_NAMED_MAX).sort()
       return { rack, survives, losesController, offline, underMinInSync, topics: named, topicCount: topics.size }
     })
-    return { spareNodes: this.#spareNodes, survival: { racks, misplaced: this.#misplaced } }
+    const { uncounted } = model
+    const survival = {
+      racks,
+      misplaced: this.#misplaced,
+      ...(uncounted.length > 0 && { uncounted }),
+      ...(this.#unwritable > 0 && { unwritable: this.#unwritable }),
+    }
+    return { spareNodes: this.#spareNodes, survival }
   }
 }

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { nodeSurvivalSentence, rackSurvivalSentences } from '../../base/features/survival-text.ts'
+import { asLogId, asNodeId } from '../../base/brand.ts'
+import { nodeSurvivalSentence, rackSurvivalSentences, uncountedSentences } from '../../base/features/survival-text.ts'
 import { NodeTimers } from '../../env/node/node-clock.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { PASS_LIMITS } from '../../env/turns.ts'
@@ -10,7 +11,9 @@ import { visibleStatus } from '../api/visible.ts'
 import type { PartitionView } from '../cluster-admin.ts'
 import { computeClusterStatus } from '../cluster-status.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
-import { computeWhatIf, LEADER_MOVE_MS } from './what-if.ts'
+import type { ReplicaReport } from './replica-report.ts'
+import { LEADER_MOVE_MS } from './replica-survey.ts'
+import { computeWhatIf } from './what-if.ts'
 
 const timers = new NodeTimers()
 
@@ -29,7 +32,18 @@ const whatIf = (admin: FakeCluster, ...lost: number[]) => computeWhatIf({ admin,
 
 async function said(cluster: FakeCluster, mayDescribe = true): Promise<string> {
   const status = visibleStatus(await computeClusterStatus(cluster, timers), () => mayDescribe)
-  return [nodeSurvivalSentence(status), ...rackSurvivalSentences(status)].join(' ')
+  return [
+    nodeSurvivalSentence(status),
+    ...rackSurvivalSentences(status),
+    ...uncountedSentences(status.survival?.uncounted),
+  ].join(' ')
+}
+
+/** The names of the consequences for the first topic. */
+async function consequences(cluster: FakeCluster, lost: number[]): Promise<string> {
+  const { topics } = await whatIf(cluster, ...lost)
+  const found = Object.entries(topics[0] ?? {}).filter(([, list]) => Array.isArray(list) && list.length > 0)
+  return found.map(([name]) => name).join(' ')
 }
 
 test('the consequences for a partition follow from its voters and their state', async () => {
@@ -41,22 +55,90 @@ test('the consequences for a partition follow from its voters and their state', 
     [on(1, 2, 5), [1], 'offline'],
     [{ isr: [1, 2] }, [1], 'offline'],
     [{ isr: [1, 2] }, [3], ''],
-    [{ isr: [1] }, [1], 'offline mayLoseRecords'],
+    [{ isr: [1] }, [1], 'offline mayLoseRecords unknownRecords'],
     [{ minInSync: 3 }, [1], 'underMinInSync'],
     [{ leader: null, isr: [1] }, [4], 'alreadyOffline'],
     [{ ...on(1, 2, 3), reassignment: { voters: [1], target: [1, 2, 3] } }, [1], 'offline losesAllReplicas'],
   ]
   for (const [partition, lost, expected] of cases) {
-    const { topics } = await whatIf(inRacks('abcaB').addTopic('orders', partition), ...lost)
-    const found = Object.entries(topics[0] ?? {}).filter(([, list]) => Array.isArray(list) && list.length > 0)
-    assert.equal(found.map(([name]) => name).join(' '), expected, JSON.stringify([partition, lost]))
+    const cluster = inRacks('abcaB').addTopic('t', partition)
+    assert.equal(await consequences(cluster, lost), expected, JSON.stringify([partition, lost]))
   }
+})
+
+const LOGS = [asLogId('id-of-t-0')]
+const own = (fault: string, logs: typeof LOGS | null = LOGS): Partial<ReplicaReport> => ({
+  replicas: [{ fault, logs }],
+})
+const follower = (
+  id: number,
+  lagging: typeof LOGS | null,
+  lacksCommit: typeof LOGS | null,
+): Partial<ReplicaReport> => ({ followers: [{ nodeId: asNodeId(id), lagging, lacksCommit }] })
+
+test("the consequences of losing node 1 follow from the nodes' reports, and are never safe for lack of one", async () => {
+  const UNKNOWN_OUTAGE = 'offline unknownAvailability'
+  const cases: [Record<number, Partial<ReplicaReport> | null>, string][] = [
+    [{ 3: { faults: ['full'] } }, 'offline'],
+    [{ 3: { faults: ['hung'] } }, 'offline'],
+    [{ 3: { faults: ['slow'] } }, UNKNOWN_OUTAGE],
+    [{ 3: { faults: ['stopping'] } }, UNKNOWN_OUTAGE],
+    [{ 3: { faults: ['of a later version'] } }, UNKNOWN_OUTAGE],
+    [{ 3: null }, UNKNOWN_OUTAGE],
+    [{ 1: null }, 'mayLoseRecords unknownRecords'],
+    [{ 1: { faults: ['full', 'hung'] } }, ''],
+    [{ 3: { faults: ['unreadable'] } }, ''],
+    [{ 2: { faults: ['stale'] }, 3: { faults: ['unreadable'] } }, 'offline'],
+    [{ 3: { unreachable: [asNodeId(2)] } }, 'offline'],
+    [{ 3: { unreachable: [asNodeId(1)] } }, ''],
+    [{ 3: own('damaged') }, 'offline'],
+    [{ 3: own('damaged', []) }, ''],
+    [{ 3: own('damaged', null) }, UNKNOWN_OUTAGE],
+    [{ 1: follower(3, LOGS, LOGS) }, 'offline'],
+    [{ 1: follower(3, null, null) }, UNKNOWN_OUTAGE],
+    [{ 1: follower(3, [], null) }, ''],
+    [{ 1: follower(2, [], LOGS), 3: own('suspect') }, 'offline mayLoseRecords'],
+    [{ 2: own('corrupt'), 3: own('corrupt') }, 'mayLoseRecords'],
+    [{ 2: { voters: [{ log: LOGS[0]!, sets: [[1, 2, 3].map(asNodeId), [1, 4].map(asNodeId)] }] } }, 'offline'],
+  ]
+  for (const [reports, expected] of cases) {
+    const cluster = inRacks('abca').addTopic('t', {})
+    for (const [id, report] of Object.entries(reports)) cluster.reports.set(Number(id), report)
+    assert.equal(await consequences(cluster, [1]), expected, JSON.stringify(reports))
+  }
+})
+
+test('the records of a partition without a leader are never reported as safe', async () => {
+  const cluster = inRacks('abc').addTopic('t', { leader: null })
+  for (const id of [2, 3]) cluster.reports.set(id, own('suspect'))
+  assert.equal(await consequences(cluster, [1]), 'alreadyOffline mayLoseRecords')
+  const alone = inRacks('aBC').addTopic('t', { leader: null })
+  assert.equal(await consequences(alone, [1]), 'alreadyOffline mayLoseRecords unknownRecords')
+})
+
+test('the status names the replicas that do not count, and the metadata log counts on a full disk', async () => {
+  const cluster = inRacks('aaa').addTopic('t', {}, {})
+  cluster.reports.set(3, { faults: ['full'] })
+  assert.match(
+    await said(cluster),
+    /^The loss of 1 node can stop writes\..* 2 replicas on node 3 do not count: the disk is full\.$/,
+  )
+  assert.equal((await whatIf(cluster, 1)).metadata.offline, false)
+  cluster.reports.set(2, { faults: ['full'] })
+  assert.match(await said(cluster), /^The cluster is failing now: it has 2 partitions that cannot store records\./)
+})
+
+test('a node that lacks metadata gives no assurance', async (t) => {
+  const cluster = inRacks('abc')
+  const survey = await cluster.surveyReplicas()
+  t.mock.method(cluster, 'surveyReplicas', () => Promise.resolve({ ...survey, isMetadataCurrent: false }))
+  const { staysOnline, metadata } = await whatIf(cluster, 1)
+  assert.deepEqual([staysOnline, metadata.unknownAvailability, metadata.unknownRecords], [false, true, true])
 })
 
 test('a damaged replica does not count, and changing metadata voters need both majorities', async () => {
   const cluster = inRacks('abcab').addTopic('t', {}, {})
-  const ranges = [{ topic: 't', partition: 1, from: 0, to: 5, state: 'waiting' as const }]
-  cluster.nodes[1] = { ...cluster.nodes[1]!, damage: { replicas: 1, ranges, hasMore: false } }
+  cluster.reports.set(2, own('damaged', [asLogId('id-of-t-1')]))
   assert.deepEqual((await whatIf(cluster, 1)).topics[0]!.offline, [1])
   assert.ok((await whatIf(cluster, 2, 4)).staysOnline)
   cluster.metadataQuorum = () => ({
@@ -67,7 +149,10 @@ test('a damaged replica does not count, and changing metadata voters need both m
     inSync: [1, 2, 3, 4],
   })
   const { staysOnline, metadata } = await whatIf(cluster, 2, 4)
-  assert.deepEqual([staysOnline, metadata], [false, { offline: true, mayLoseRecords: true }])
+  assert.deepEqual(
+    [staysOnline, metadata],
+    [false, { offline: true, mayLoseRecords: true, unknownAvailability: false, unknownRecords: false }],
+  )
 })
 
 test('the status says what the cluster survives, and what would help', async () => {

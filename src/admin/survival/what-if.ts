@@ -1,12 +1,31 @@
 // Lists what the loss of chosen nodes would take offline, and what could be lost with their disks.
 
-import { majorityOf } from '../../base/voter-set.ts'
+import { NO_NODES } from '../../base/availability.ts'
+import type { UncountedReplicas } from '../../base/features/survival-text.ts'
 import type { Timers } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { type DataRisk, type LossEffect, LossModel, type QuorumState, visitPartitions } from './loss-model.ts'
+import { LossModel, visitPartitions } from './loss-model.ts'
+import { LEADER_MOVE_MS } from './replica-survey.ts'
 
-export type Consequence = Exclude<LossEffect | DataRisk, 'writable' | 'none'>
+/**
+ * A partition whose fate is not known is listed under the worse outcome, `offline` or `mayLoseRecords`, so that no program takes it for
+ * safe. It is listed under `unknownAvailability` or `unknownRecords` as well.
+ */
+const CONSEQUENCES = [
+  'offline',
+  'alreadyOffline',
+  'underMinInSync',
+  'mayLoseRecords',
+  'losesAllReplicas',
+  'unknownAvailability',
+  'unknownRecords',
+] as const
+
+export type Consequence = (typeof CONSEQUENCES)[number]
+
+const forEachConsequence = <Value>(make: () => Value): Record<Consequence, Value> =>
+  Object.fromEntries(CONSEQUENCES.map((consequence) => [consequence, make()])) as Record<Consequence, Value>
 
 /** Partition indexes, ascending. */
 type TopicConsequences<Indexes = readonly number[]> = { readonly topic: string } & Record<Consequence, Indexes>
@@ -15,24 +34,20 @@ export interface WhatIfReport {
   /** The responding node. */
   readonly nodeId: number
   readonly nodes: readonly number[]
-  /** The other nodes that are down, and are assumed to stay so with intact disks. */
+  /** The other nodes that are down, and are assumed to stay so. */
   readonly down: readonly number[]
   readonly staysOnline: boolean
-  readonly metadata: { readonly offline: boolean; readonly mayLoseRecords: boolean }
+  readonly metadata: Readonly<Record<'offline' | 'mayLoseRecords' | 'unknownAvailability' | 'unknownRecords', boolean>>
   readonly partitions: Readonly<Record<Consequence | 'total' | 'reassigning', number>>
   readonly topics: readonly TopicConsequences[]
+  /** The replicas on the remaining live nodes that do not count. */
+  readonly uncounted: readonly UncountedReplicas[]
 }
 
 interface WhatIfParts {
   readonly admin: ClusterAdmin
   readonly timers: Timers
 }
-
-/** A leader move leaves a partition without a leader for less than this. */
-export const LEADER_MOVE_MS = 300
-
-const mayBeElecting = ({ isOffline, intact, voters }: QuorumState): boolean =>
-  isOffline && intact.length >= majorityOf(voters.length)
 
 /**
  * The totals count all topics. The list has only the affected topics that `shows` selects. A partition with a live majority is
@@ -60,21 +75,13 @@ async function predict(
   shows: (topic: string) => boolean,
   staysLeaderless: (partitionName: string) => boolean,
 ): Promise<WhatIfReport> {
-  const model = new LossModel(admin)
-  const partitions = {
-    total: 0,
-    reassigning: 0,
-    offline: 0,
-    alreadyOffline: 0,
-    underMinInSync: 0,
-    mayLoseRecords: 0,
-    losesAllReplicas: 0,
-  }
+  const model = await LossModel.survey(admin)
+  const partitions = { total: 0, reassigning: 0, ...forEachConsequence(() => 0) }
   const topics: TopicConsequences[] = []
   let last: TopicConsequences<number[]> | undefined
   const note = (topic: string, partition: number, consequence: Consequence): void => {
     if (last?.topic !== topic) {
-      last = { topic, offline: [], alreadyOffline: [], underMinInSync: [], mayLoseRecords: [], losesAllReplicas: [] }
+      last = { topic, ...forEachConsequence((): number[] => []) }
       if (shows(topic)) topics.push(last)
     }
     last[consequence].push(partition)
@@ -83,21 +90,31 @@ async function predict(
   await visitPartitions(admin, timers, (topic, view) => {
     partitions.total++
     if (view.reassignment !== undefined) partitions.reassigning++
-    const seen = model.stateOf(topic, view)
-    const group = mayBeElecting(seen) ? { ...seen, isOffline: staysLeaderless(`${topic}-${view.partition}`) } : seen
-    const [effect, risk] = [model.effect(group, lost), model.dataRisk(group, lost)]
-    if (effect !== 'writable') note(topic, view.partition, effect)
-    if (risk !== 'none') note(topic, view.partition, risk)
+    const group = model.stateOf(topic, view)
+    const mayBeElecting = view.leader === null && model.availability(group, NO_NODES) !== 'offline'
+    const isElecting = mayBeElecting && !staysLeaderless(`${topic}-${view.partition}`)
+    const effect = isElecting ? model.availability(group, lost) : model.effect(group, lost)
+    if (effect !== 'writable') note(topic, view.partition, effect === 'unknown' ? 'offline' : effect)
+    if (effect === 'unknown') note(topic, view.partition, 'unknownAvailability')
+    const risk = model.dataRisk(group, lost)
+    if (risk !== 'none') note(topic, view.partition, risk === 'unknown' ? 'mayLoseRecords' : risk)
+    if (risk === 'unknown') note(topic, view.partition, 'unknownRecords')
   })
-  const offline = model.losesController(lost)
+  const [effect, risk] = [model.effect(model.metadata, lost), model.dataRisk(model.metadata, lost)]
   const down = model.nodes.filter(({ up, nodeId }) => !up && !lost.has(nodeId)).map(({ nodeId }) => nodeId)
   return {
     nodeId: admin.view().nodeId,
     nodes: [...lost].sort((a, b) => a - b),
     down: down.sort((a, b) => a - b),
-    staysOnline: !offline && partitions.offline + partitions.alreadyOffline === 0,
-    metadata: { offline, mayLoseRecords: model.metadata.some((set) => model.dataRisk(set, lost) !== 'none') },
+    staysOnline: effect === 'writable' && partitions.offline + partitions.alreadyOffline === 0,
+    metadata: {
+      offline: effect !== 'writable',
+      mayLoseRecords: risk !== 'none',
+      unknownAvailability: effect === 'unknown',
+      unknownRecords: risk === 'unknown',
+    },
     partitions,
     topics,
+    uncounted: model.uncounted.filter(({ nodeId }) => !lost.has(nodeId)),
   }
 }

@@ -20,6 +20,8 @@ import type {
   FeatureUpgradeResult,
 } from '../cluster-admin.ts'
 import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
+import { REPORT_WITHOUT_FAULTS, type ReplicaReport } from '../survival/replica-report.ts'
+import type { ReplicaSurvey } from '../survival/replica-survey.ts'
 
 export class FakeCluster implements ClusterAdmin {
   readonly asked: string[] = []
@@ -31,6 +33,8 @@ export class FakeCluster implements ClusterAdmin {
   /** By `<topic>-<partition>`. */
   readonly tiers = new Map<string, TieredPartitionView>()
   readonly nodes: NodeView[] = [1, 2, 3].map(fakeNode)
+  /** What a node reports of its replicas, if it has faults. Null if it does not respond. */
+  readonly reports = new Map<number, Partial<ReplicaReport> | null>()
   readonly #topics = new Map<string, PartitionView[]>()
 
   get scaling(): ScalingAdmin {
@@ -68,6 +72,14 @@ export class FakeCluster implements ClusterAdmin {
       sets: [voters.map(({ nodeId }) => nodeId)],
       inSync: voters.flatMap(({ nodeId, up }) => (up ? nodeId : [])),
     }
+  }
+
+  surveyReplicas(): Promise<ReplicaSurvey> {
+    const reports = this.nodes.flatMap(({ nodeId }) => {
+      const report = this.reports.get(nodeId)
+      return report === null ? [] : [[nodeId, { ...REPORT_WITHOUT_FAULTS, ...report }] as const]
+    })
+    return Promise.resolve({ reports: new Map(reports), isMetadataCurrent: true })
   }
 
   topics(): Iterable<string> {

@@ -414,7 +414,8 @@ export const brokerConfigs = {
     min: 0,
     documentation:
       'How long a node keeps serving after a stop signal, waiting until it can stop without making partitions unavailable ' +
-      '(controlled shutdown). With 0, the node stops immediately. The stop timeout of the process supervisor must be at ' +
+      '(controlled shutdown). With 0, the node waits only for its peers to take over its leaderships, until none has ' +
+      'moved for 15 s, and logs which partitions go offline. With a higher value, the stop timeout of the process supervisor must be at ' +
       'least 5 s longer than chronik.stop.wait.ms, or 25 s if the node has more than 10,000 replicas.',
   }),
   ...foundingConfigs,

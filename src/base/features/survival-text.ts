@@ -1,6 +1,7 @@
 // Says in sentences what the cluster survives, for `chronik cluster status` and the console.
 
 import { FeatureLevel } from '../format-level.ts'
+import { describeReplicaFault, parseReplicaFault } from './replica-faults.ts'
 
 export const TOPICS_NAMED_MAX = 5
 
@@ -18,11 +19,23 @@ export interface RackSurvival {
   readonly topicCount: number
 }
 
+/** The replicas of one live node that have the same fault. */
+export interface UncountedReplicas {
+  readonly nodeId: number
+  /** A `ReplicaFault`, or one that only a later version knows. */
+  readonly fault: string
+  readonly replicas: number
+}
+
 export interface Survival {
   /** By name. Empty if no node has a rack. */
   readonly racks: readonly RackSurvival[]
   /** Groups that depend on one rack although the racks allow better: partitions of user topics, and the controller's own groups. */
   readonly misplaced: { readonly user: number; readonly internal: number }
+  /** Absent if every replica on a live node counts. */
+  readonly uncounted?: readonly UncountedReplicas[] | undefined
+  /** Partitions that have a leader, but no majority that can store records. Absent if there are none. */
+  readonly unwritable?: number | undefined
 }
 
 interface Status {
@@ -45,9 +58,10 @@ interface Status {
 
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
-export function nodeSurvivalSentence({ spareNodes, nodes, controller, partitions }: Status): string {
+export function nodeSurvivalSentence({ spareNodes, nodes, controller, partitions, survival }: Status): string {
   const outages = [
     ...(partitions.offline > 0 ? [`${counted(partitions.offline, 'partition')} offline`] : []),
+    ...(survival?.unwritable ? [`${counted(survival.unwritable, 'partition')} that cannot store records`] : []),
     ...(controller.leader === null ? ['no controller'] : []),
   ]
   if (outages.length > 0) return `The cluster is failing now: it has ${outages.join(' and ')}.`
@@ -56,6 +70,13 @@ export function nodeSurvivalSentence({ spareNodes, nodes, controller, partitions
   if (spareNodes > 0) return `Survives the loss of any ${counted(spareNodes, noun)}.`
   return `The loss of 1 ${noun} can stop writes.`
 }
+
+/** Says which replicas a verdict does not count on, and why. */
+export const uncountedSentences = (uncounted: readonly UncountedReplicas[] = []): string[] =>
+  uncounted.map(({ nodeId, fault, replicas }) => {
+    const subject = `${counted(replicas, 'replica')} on node ${nodeId} ${replicas === 1 ? 'does' : 'do'}`
+    return `${subject} not count: ${describeReplicaFault(parseReplicaFault(fault))}.`
+  })
 
 /** Warns of nodes that are probably in another rack than they say, which makes any verdict on racks too optimistic. */
 export function rackSettingWarnings(
@@ -109,14 +130,14 @@ function consequences({ losesController, offline, underMinInSync, topics, topicC
   return parts.length === 0 ? 'partitions are offline already' : parts.join(', and ')
 }
 
-function remedies({ nodes, partitions, level }: Status, { racks, misplaced }: Survival): string[] {
+function remedies({ nodes, partitions, level }: Status, { racks, misplaced, uncounted }: Survival): string[] {
   if (racks.length === 2 && nodes.every(({ rack }) => rack !== null)) {
     return ["With two racks, one always holds at least half of a partition's replicas. Add a third rack."]
   }
   const found: string[] = []
   if (nodes.some(({ up }) => !up) || partitions.underReplicated + partitions.offline > 0) {
     found.push('Replicas that are down or out of sync do not count: bring them back first.')
-  }
+  } else if (uncounted !== undefined) found.push('Mend the replicas that do not count first.')
   if (partitions.reassigning !== undefined) found.push('Partitions are moving, so this may change.')
   if (misplaced.internal > 0) {
     found.push(

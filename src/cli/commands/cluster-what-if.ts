@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import type { Consequence, WhatIfReport } from '../../admin/survival/what-if.ts'
+import { uncountedSentences } from '../../base/features/survival-text.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import {
@@ -21,8 +22,8 @@ interface WhatIfGiven extends Omit<AdminConnectionOptions, 'rack'> {
 }
 
 const helpEnd = `
-Changes nothing. Exits with 1 if a partition would be offline, or if there would be no controller.
-Replicas that are down, out of sync or damaged do not count. See docs/operations/zones.md.`
+Changes nothing. Exits with 1 if a partition would be offline, if there would be no controller, or if that is not known.
+Replicas that are down, out of sync or damaged, or on a full or hung disk, do not count. See docs/operations/zones.md.`
 
 export function clusterWhatIfCommand(world: () => AdminCliContext): Command {
   return addAdminConnectionOptions(new Command('what-if'))
@@ -43,27 +44,59 @@ export function clusterWhatIfCommand(world: () => AdminCliContext): Command {
       const report = await client.query('what-if', { nodes, racks, machine: given.machine })
       await here.output.write(`${given.json === true ? JSON.stringify(report) : linesOf(report).join('\n')}\n`)
       for (const warning of report.warnings) here.say(`warning: ${warning}`)
-      if (!report.staysOnline) throw new Failure(`the cluster does not survive the loss of ${nodesText(report.nodes)}`)
+      if (report.staysOnline) return
+      const verdict = isOutageCertain(report) ? 'the cluster does not survive' : 'the cluster is not known to survive'
+      throw new Failure(`${verdict} the loss of ${nodesText(report.nodes)}`)
     })
 }
 
 const nodesText = (ids: readonly number[]): string => `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`
 
+/** The consequences that include the partitions of another. Version 0.6 does not report those others. */
+const INCLUDED: Partial<Record<Consequence, Consequence>> = {
+  offline: 'unknownAvailability',
+  mayLoseRecords: 'unknownRecords',
+}
+
+const isOutageCertain = ({ metadata, partitions }: WhatIfReport): boolean =>
+  (metadata.offline && !metadata.unknownAvailability) || partitions.alreadyOffline + countOf(partitions, 'offline') > 0
+
+function countOf(partitions: Partial<WhatIfReport['partitions']>, consequence: Consequence): number {
+  const included = INCLUDED[consequence]
+  return (partitions[consequence] ?? 0) - ((included && partitions[included]) ?? 0)
+}
+
+function indexesOf(topic: Partial<WhatIfReport['topics'][number]>, consequence: Consequence): readonly number[] {
+  const included = INCLUDED[consequence]
+  const leftOut = new Set(included && topic[included])
+  return topic[consequence]?.filter((index) => !leftOut.has(index)) ?? []
+}
+
 function linesOf(report: WhatIfReport): string[] {
   const { nodes, down, metadata, partitions } = report
+  const noController = metadata.unknownAvailability
+    ? 'It is not known whether there would be a controller.'
+    : 'There would be no controller: no topic could change, and nodes that enforce ACLs could refuse all requests.'
   const outage = [
     ...(report.staysOnline ? ['Nothing would go offline.'] : []),
-    ...(metadata.offline
-      ? ['There would be no controller: no topic could change, and nodes that enforce ACLs could refuse all requests.']
-      : []),
+    ...(metadata.offline ? [noController] : []),
     ...section(report, 'offline', 'would go offline'),
+    ...section(report, 'unknownAvailability', 'may go offline; that is not known'),
     ...section(report, 'alreadyOffline', 'would stay offline'),
     ...section(report, 'underMinInSync', 'would refuse acks=all, because of min.insync.replicas'),
   ]
+  const metadataLoss = metadata.unknownRecords
+    ? 'It is not known whether another node has all changes of the metadata.'
+    : 'Changes of the metadata could be lost.'
   const loss = [
-    ...(metadata.mayLoseRecords ? ['Changes of the metadata could be lost.'] : []),
+    ...(metadata.mayLoseRecords ? [metadataLoss] : []),
     ...section(report, 'losesAllReplicas', 'would lose every replica'),
     ...section(report, 'mayLoseRecords', 'could lose acknowledged records'),
+    ...section(
+      report,
+      'unknownRecords',
+      'may lose acknowledged records; it is not known whether another node has them',
+    ),
   ]
   const moving = `The answer may change for ${plural(partitions.reassigning, 'moving partition')}.`
   return [
@@ -71,18 +104,21 @@ function linesOf(report: WhatIfReport): string[] {
     ...outage.map((line) => `  ${line}`),
     `If the data on ${nodesText(nodes)} is lost too:`,
     ...(loss.length === 0 ? ['No acknowledged record would be lost.'] : loss).map((line) => `  ${line}`),
+    ...uncountedSentences(report.uncounted),
     ...(partitions.reassigning > 0 ? [moving] : []),
   ]
 }
 
 function section({ partitions, topics }: WhatIfReport, consequence: Consequence, what: string): string[] {
-  const count = partitions[consequence]
+  const count = countOf(partitions, consequence)
   if (count === 0) return []
-  const listed = topics.filter((one) => one[consequence].length > 0)
-  const hidden = listed.reduce((left, one) => left - one[consequence].length, count)
+  const listed = topics
+    .map((topic) => ({ name: topic.topic, indexes: indexesOf(topic, consequence) }))
+    .filter(({ indexes }) => indexes.length > 0)
+  const hidden = listed.reduce((left, { indexes }) => left - indexes.length, count)
   return [
     `${plural(count, 'partition')} ${what}:`,
-    ...listed.map((one) => `  ${one.topic}: ${rangesText(one[consequence])}`).sort(),
+    ...listed.map(({ name, indexes }) => `  ${name}: ${rangesText(indexes)}`).sort(),
     ...(hidden > 0 ? [`  ${hidden} in topics that you may not describe`] : []),
   ]
 }

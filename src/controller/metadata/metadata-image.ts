@@ -157,7 +157,7 @@ export const activeFeatureLevelOf = ({ features }: Pick<MetadataImage, 'features
   features.get(CHRONIK_FEATURE_NAME) ?? FeatureLevel.FIRST
 
 /** Names the replicated log of a partition. */
-export function logIdOf(topic: TopicImage, partition: number): LogId {
+export function logIdOf(topic: { readonly id: string }, partition: number): LogId {
   return asLogId(`${topic.id}-${partition}`)
 }
 

@@ -233,7 +233,7 @@ export class RaftGroup {
 
   transfer(to: NodeId, forced = false): void {
     this.#node.deliverPeerEvents(this)
-    this.#step({ kind: 'transfer', to, urgent: this.#isBarredFrom('leading'), forced, nowMs: this.#now() })
+    this.#step({ kind: 'transfer', to, urgent: this.isBarredFrom('leading'), forced, nowMs: this.#now() })
   }
 
   /** Handles a Raft message. The caller has already checked the sender with `peers.admits`. */
@@ -390,7 +390,7 @@ export class RaftGroup {
   #onDurable(): void {
     this.#node.deliverPeerEvents(this)
     const { durable, durableHardState } = this.stored
-    const log = this.#isBarredFrom('acknowledging') ? lastIntactPosition(this.stored) : durable
+    const log = this.isBarredFrom('acknowledging') ? lastIntactPosition(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
     this.#step({ kind: 'durable', log, logStart: this.#logStarts.durable, hardState, nowMs: this.#now() })
     // Notify the listener of the leader's own sync too, because it may be the last acknowledgement that an append is waiting for.
@@ -423,7 +423,7 @@ export class RaftGroup {
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
     this.#updateEligibility()
     // Retry the repair, because a former sole voter may now have another replica to fetch from.
-    if (this.#isBarredFrom('leading')) this.#onDamage()
+    if (this.isBarredFrom('leading')) this.#onDamage()
   }
 
   #applyEffects(effects: RaftEffects<WireBatch>): void {
@@ -444,7 +444,7 @@ export class RaftGroup {
   }
 
   /** Whether a damaged range keeps this replica from the activity (law R5). Never on a sole voter, which no replica can repair. */
-  #isBarredFrom(activity: 'acknowledging' | 'leading'): boolean {
+  isBarredFrom(activity: 'acknowledging' | 'leading'): boolean {
     return this.stored.damage !== undefined && !this.isSoleVoter && !this.#node.toleratesDamage(this, activity)
   }
 
@@ -458,7 +458,7 @@ export class RaftGroup {
   #updateEligibility(): void {
     // A sole voter leads even if its node is stopping or its disk is slow, because no other replica can.
     const nodeFit = this.#nodeFit || this.isSoleVoter
-    this.#step({ kind: 'fitness', fit: nodeFit && !this.#isBarredFrom('leading') && !this.#needsSnapshot })
+    this.#step({ kind: 'fitness', fit: nodeFit && !this.isBarredFrom('leading') && !this.#needsSnapshot })
   }
 
   #roleChanged(): void {

@@ -193,15 +193,6 @@ export class LeaderTransfers {
     return next ?? able[0]
   }
 
-  /** Counts the groups that this node leads and could transfer to another node right now. */
-  transferableCount(): number {
-    let count = 0
-    for (const group of this.#node.groups()) {
-      if (this.targetOf(group, () => true) !== undefined) count++
-    }
-    return count
-  }
-
   close(): void {
     this.#closed = true
     this.#watching?.cancel()

@@ -2,6 +2,7 @@
 
 import { type LeaderMover, NodeClusterAdmin, type PeerNodeStatus } from '../../admin/node-cluster-admin.ts'
 import type { ScalingAdmin } from '../../admin/scaling/scaling-admin.ts'
+import { ReplicaSurveyor } from '../../admin/survival/replica-survey.ts'
 import { declareSurvivalMetrics } from '../../admin/survival/survival-metrics.ts'
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -38,6 +39,7 @@ export function createClusterAdmin(parts: {
     moves,
     scaling,
     metadataQuorum: () => ({ sets: log.voterSet.sets, inSync: node.isr.inSync(log.id, log.voters) }),
+    surveyor: new ReplicaSurveyor(parts),
     suspects: () => suspects.view(),
     buildOf: (peer) => node.cluster.buildOf(peer),
   })

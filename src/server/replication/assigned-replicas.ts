@@ -1,7 +1,6 @@
-// Lists the replicas that the metadata assigns to this node, open or not, with their voters and minimum ISR size.
+// Lists the replicas that the metadata assigns to this node, open or not, with their voters.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { effectiveMinIsr } from '../../base/config/topic-configs.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 import {
@@ -18,16 +17,13 @@ export interface AssignedReplica {
   readonly id: LogId
   /** `<topic>-<partition>`, for messages. */
   readonly name: string
-  readonly voterSet: VoterSet
-  /** The nodes of `voterSet`, including this one. */
+  /** The voters, including this node. */
   readonly replicas: readonly NodeId[]
-  /** The ISR size that `acks=all` requires. */
-  readonly minInSync: number
 }
 
 export interface AssignedReplicaSource {
   readonly nodeId: NodeId
-  readonly controller: Pick<MetadataView, 'image' | 'topicConfigs'>
+  readonly controller: Pick<MetadataView, 'image'>
   readonly node: Pick<MultiRaft, 'get' | 'isr'>
 }
 
@@ -37,10 +33,9 @@ export function* listAssignedReplicas({ nodeId, controller, node }: AssignedRepl
   const metadata = node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
   if (metadata.has(nodeId)) {
     const name = METADATA_LOG_DIRECTORY
-    yield { id: METADATA_LOG_ID, name, voterSet: metadata, replicas: metadata.nodes, minInSync: 1 }
+    yield { id: METADATA_LOG_ID, name, replicas: metadata.nodes }
   }
   for (const topic of topics.values()) {
-    const config = controller.topicConfigs(topic)
     for (const partition of topic.partitions) {
       if (!partition.replicas.includes(nodeId)) continue
       const id = logIdOf(topic, partition.index)
@@ -50,9 +45,7 @@ export function* listAssignedReplicas({ nodeId, controller, node }: AssignedRepl
       const group = node.get(id)
       const voterSet = group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
       if (!voterSet.has(nodeId)) continue
-      const { nodes: replicas } = voterSet
-      const minInSync = effectiveMinIsr(config, replicas.length)
-      yield { id, name: `${topic.name}-${partition.index}`, voterSet, replicas, minInSync }
+      yield { id, name: `${topic.name}-${partition.index}`, replicas: voterSet.nodes }
     }
   }
 }

@@ -1,25 +1,17 @@
-// Controlled shutdown, enabled by `chronik.stop.wait.ms`. The node keeps serving until the cluster no longer needs it, and transfers
-// its leaderships. An operator can therefore stop one or several nodes without knowing the state of the cluster.
+// Controlled shutdown. A stopping node hands its leaderships over, and logs which partitions go offline without it. With
+// `chronik.stop.wait.ms`, it first keeps serving until the cluster no longer needs it. An operator can then stop one or several nodes
+// without knowing the state of the cluster.
 
+import type { ClusterAdmin } from '../../admin/cluster-admin.ts'
 import type { NodeId } from '../../base/brand.ts'
-import type { Clock, Logger, Timers } from '../../env/env.ts'
+import type { Env } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { Turns } from '../../env/turns.ts'
 import type { MultiRaft } from '../../replication/multiraft.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
-import {
-  type AssignedReplicaSource,
-  listAssignedReplicas,
-  type AssignedReplica,
-} from '../replication/assigned-replicas.ts'
-import {
-  clusterShutdownDelayMs,
-  shutdownDelayMs,
-  type ReplicaShutdownSafety,
-  assessShutdownAcrossVoterSets,
-  type ShutdownPeers,
-} from './replica-need.ts'
 import { type ShardShutdownCoordinator, ShutdownStage } from '../host/shard.ts'
+import { Handover } from './handover.ts'
+import { clusterShutdownDelayMs, shutdownDelayMs, type ShutdownPeers } from './replica-need.ts'
+import { StopAssessment } from './stop-assessment.ts'
 
 const CHECK_INTERVAL_MS = 250
 /** The maximum fraction of time spent checking replicas, which lengthens the check interval on nodes with many replicas. */
@@ -32,9 +24,14 @@ const SEEN_MS_MAX = 1_000
 /** How long after a node restarts its peers are assumed to have reconnected, if they are too old to report reachability. */
 const NOTICED_MS = 10_000
 
-export interface ControlledShutdownOptions extends AssignedReplicaSource {
-  readonly env: { readonly clock: Clock; readonly timers: Timers; readonly log: Logger }
-  readonly node: AssignedReplicaSource['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
+const WAITING_UNTIL_SPARE = 'serving until this node can stop without making partitions unavailable'
+const WAITING_FOR_SUCCESSORS = 'waiting for other nodes to take over the leaderships of this node'
+
+export interface ControlledShutdownOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
+  readonly node: MultiRaft
+  readonly admin: ClusterAdmin
+  /** With 0, the node waits only for its handover. */
   readonly waitMs: number
   readonly closing: CleanupStack
   /** Set if the node is a shard, which stops together with the other shards of its machine. */
@@ -52,19 +49,13 @@ export class ControlledShutdown {
   readonly #options: ControlledShutdownOptions
   readonly #closing = new AbortController()
   #running: Promise<void> | undefined
+  #beganMs = 0
   #onWaiting: (waitsFor: string) => void = () => {}
   #lastReport: { readonly waitsFor: string; readonly atMs: number } | undefined
 
-  private constructor(options: ControlledShutdownOptions) {
+  constructor(options: ControlledShutdownOptions) {
     this.#options = options
-  }
-
-  /** Returns undefined if controlled shutdown is disabled, so that the node stops immediately. */
-  static of(node: Omit<ControlledShutdownOptions, 'waitMs'>, waitMs: number): ControlledShutdown | undefined {
-    if (waitMs === 0) return undefined
-    const leaving = new ControlledShutdown({ ...node, waitMs })
-    node.closing.add('leaving', () => leaving.close())
-    return leaving
+    options.closing.add('leaving', () => this.#closing.abort())
   }
 
   /** Resolves when the node may stop, or is being stopped. Calls `onWaiting` whenever the reason for waiting changes. */
@@ -75,8 +66,17 @@ export class ControlledShutdown {
   }
 
   async #run(): Promise<void> {
+    const { env, node, waitMs } = this.#options
+    this.#beganMs = this.#nowMs
+    const handover = new Handover({ env, node, signal: this.#closing.signal })
+    if (waitMs === 0) await this.#handOver(handover, Infinity)
+    else await this.#waitUntilSpare(handover)
+    await this.#warnOfOutage()
+  }
+
+  async #waitUntilSpare(handover: Handover): Promise<void> {
     const { env, node, waitMs, machine } = this.#options
-    const untilMs = this.#nowMs + waitMs
+    const untilMs = this.#beganMs + waitMs
     const turn = node.cluster.stopOrder.begin()
     if (machine !== undefined) node.cluster.stopOrder.postpone(await machine.agreeOnTurn(turn))
     let lookedMs = this.#nowMs
@@ -101,7 +101,7 @@ export class ControlledShutdown {
       if (stage === ShutdownStage.HANDED_OVER) return
       if (stage === ShutdownStage.SPARE && !handedOver) {
         // The cluster may change during the handover, so check again afterwards.
-        await this.#handOver(untilMs)
+        await this.#handOver(handover, untilMs)
         handedOver = true
         continue
       }
@@ -115,31 +115,43 @@ export class ControlledShutdown {
         env.log.warn('stopping now, although partitions may become unavailable without this node', waited)
         return
       }
-      const isWaiting = nowMs - (untilMs - waitMs) >= SILENT_MS
-      if (isWaiting && look.waitsFor !== '') this.#reportWaiting(look.waitsFor, untilMs)
+      if (look.waitsFor !== '') this.#reportWaiting(WAITING_UNTIL_SPARE, look.waitsFor, untilMs)
       const pauseMs = Math.max(CHECK_INTERVAL_MS, (nowMs - sinceMs) / CHECK_TIME_SHARE)
       await sleepFor(env.timers, Math.min(pauseMs, untilMs - nowMs), this.#closing.signal)
     }
   }
 
-  close(): void {
-    this.#closing.abort()
+  async #checkCluster(): Promise<ShutdownCheck> {
+    const together = clusterShutdownDelayMs(this.#others())
+    if (together !== undefined) return { goesAfterMs: together, waitsFor: '' }
+    const peerProblems = this.#peerProblems()
+    const { needs, waitsFor } = await this.#assess(peerProblems)
+    const hasChanged = [...this.#peerProblems().keys()].some((peer) => !peerProblems.has(peer))
+    return { goesAfterMs: hasChanged ? undefined : shutdownDelayMs(needs), waitsFor }
   }
 
-  async #checkCluster(): Promise<ShutdownCheck> {
-    const { env } = this.#options
-    const others = this.#others()
-    const together = clusterShutdownDelayMs(others)
-    if (together !== undefined) return { goesAfterMs: together, waitsFor: '' }
-    const needs = new Set<ReplicaShutdownSafety>()
-    const missing = new Missing((peer) => this.#peerProblem(peer))
-    for await (const replica of new Turns(env.timers).each(listAssignedReplicas(this.#options))) {
-      needs.add(this.#needOf(replica, others, missing))
-    }
-    const { staying } = this.#others()
-    const hasChanged = [...others.staying].some((node) => !staying.has(node))
-    if (hasChanged) return { goesAfterMs: undefined, waitsFor: missing.text }
-    return { goesAfterMs: shutdownDelayMs(needs), waitsFor: missing.text }
+  #assess(peerProblems: ReadonlyMap<NodeId, string>): Promise<StopAssessment> {
+    const { admin, env, node } = this.#options
+    return StopAssessment.take({ admin, timers: env.timers, nodeId: node.nodeId, peerProblems })
+  }
+
+  /** An operator who stops all nodes expects the outage, and gets no warning. */
+  async #warnOfOutage(): Promise<void> {
+    const { env, node } = this.#options
+    const isExpected = (): boolean =>
+      this.#closing.signal.aborted || clusterShutdownDelayMs(this.#others()) !== undefined
+    if (isExpected()) return
+    const { peers, stopOrder } = node.cluster
+    const leaving = peers.filter((peer) => stopOrder.isStopRequested(peer) && stopOrder.goesFirst(peer))
+    const { interrupted, waitsFor } = await this.#assess(new Map(leaving.map((peer) => [peer, 'stops too'])))
+    if (interrupted.count === 0 || isExpected()) return
+    // Not a node event, because the console shows those to callers who may not describe the topics.
+    env.log.warn('partitions go offline or refuse acks=all until this node is back', {
+      event: 'topic',
+      count: interrupted.count,
+      partitions: interrupted.names.join(', '),
+      reason: waitsFor === '' ? 'they have too few replicas on other nodes' : waitsFor,
+    })
   }
 
   #others(): ShutdownPeers {
@@ -147,19 +159,22 @@ export class ControlledShutdown {
     const { peers, stopOrder } = cluster
     return {
       up: new Set(peers.filter((peer) => cluster.isUp(peer))),
-      staying: new Set(peers.filter((peer) => this.#peerProblem(peer) === undefined)),
       stopRequested: new Set(peers.filter((peer) => stopOrder.isStopRequested(peer))),
       members: peers,
     }
   }
 
-  /** Returns a human-readable reason why the peer cannot take over from this node, or undefined if it can. */
+  #peerProblems(): ReadonlyMap<NodeId, string> {
+    const problems = this.#options.node.cluster.peers.map((peer) => [peer, this.#peerProblem(peer)] as const)
+    return new Map(problems.flatMap(([peer, problem]) => (problem === undefined ? [] : [[peer, problem]])))
+  }
+
+  /** Returns a human-readable reason why this node must not rely on the peer, whatever the state of its replicas. */
   #peerProblem(peer: NodeId): string | undefined {
     const { cluster } = this.#options.node
     const { stopOrder } = cluster
     if (!cluster.isUp(peer)) return 'is down'
     if (stopOrder.goesFirst(peer)) return 'stops first'
-    if (!cluster.isLeaderEligible(peer)) return 'has a full or stalled disk, or is stopping'
     const isFresh = this.#nowMs - (cluster.upSinceMs(peer) ?? 0) < NOTICED_MS
     // Every other live node must reach the peer, both to form a quorum and so that leaders know the peer's replication lag.
     for (const other of cluster.peers) {
@@ -170,67 +185,30 @@ export class ControlledShutdown {
     return undefined
   }
 
-  #needOf(replica: AssignedReplica, nodes: ShutdownPeers, missing: Missing): ReplicaShutdownSafety {
-    const { id, name, voterSet, replicas, minInSync } = replica
-    const { nodeId, node } = this.#options
-    const others = replicas.filter((other) => other !== nodeId)
-    const inSync = node.isr.surelyInSync(id, others)
-    const need = assessShutdownAcrossVoterSets({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
-    if (need === 'needed' || need === 'unled') missing.add(name, others, inSync)
-    return need
+  async #handOver(handover: Handover, untilMs: number): Promise<void> {
+    const onWaiting = (): void => this.#reportWaiting(WAITING_FOR_SUCCESSORS, 'its peers are late', untilMs)
+    const count = await handover.run(untilMs, onWaiting)
+    if (count === 0 || this.#closing.signal.aborted) return
+    this.#options.env.log.warn('no other node has taken over some leaderships, so they need an election', {
+      event: 'node',
+      count,
+    })
   }
 
-  /** Transfers leaderships for as long as that makes progress. */
-  async #handOver(untilMs: number): Promise<void> {
-    const { node } = this.#options
-    for (let before = Infinity; ;) {
-      await node.leave(Math.max(0, untilMs - this.#nowMs))
-      const left = node.transfers.transferableCount()
-      if (left === 0 || left >= before || this.#nowMs >= untilMs) return
-      before = left
-    }
-  }
-
-  #reportWaiting(waitsFor: string, untilMs: number): void {
+  #reportWaiting(what: string, waitsFor: string, untilMs: number): void {
     const nowMs = this.#nowMs
+    if (nowMs - this.#beganMs < SILENT_MS) return
     if (this.#lastReport?.waitsFor === waitsFor && nowMs - this.#lastReport.atMs < REPORT_INTERVAL_MS) return
     this.#lastReport = { waitsFor, atMs: nowMs }
     this.#onWaiting(waitsFor)
-    const seconds = Math.ceil((untilMs - nowMs) / 1_000)
-    this.#options.env.log.warn(
-      'controlled shutdown: serving until this node can stop without making ' +
-        'partitions unavailable; a second signal stops it immediately',
-      { event: 'node', waitsFor, forSecondsAtMost: seconds },
-    )
+    this.#options.env.log.warn(`controlled shutdown: ${what}; a second signal stops it immediately`, {
+      event: 'node',
+      waitsFor,
+      ...(untilMs < Infinity && { forSecondsAtMost: Math.ceil((untilMs - nowMs) / 1_000) }),
+    })
   }
 
   get #nowMs(): number {
     return this.#options.env.clock.monotonicMs()
-  }
-}
-
-/** Builds a human-readable description of the nodes that the shutdown waits for, and why. */
-class Missing {
-  readonly #peerProblem: (node: NodeId) => string | undefined
-  readonly #reasons = new Map<NodeId, string>()
-  #unled: string | undefined
-
-  constructor(whyNot: (node: NodeId) => string | undefined) {
-    this.#peerProblem = whyNot
-  }
-
-  add(name: string, others: readonly NodeId[], inSync: readonly NodeId[] | undefined): void {
-    if (inSync === undefined) this.#unled ??= name
-    for (const node of others) {
-      if (this.#reasons.has(node)) continue
-      const lacks = inSync?.includes(node) === false ? `is not in the ISR of ${name}` : undefined
-      const reason = this.#peerProblem(node) ?? lacks
-      if (reason !== undefined) this.#reasons.set(node, `node ${node} ${reason}`)
-    }
-  }
-
-  get text(): string {
-    const unled = this.#unled === undefined ? [] : [`nobody leads ${this.#unled}`]
-    return [...this.#reasons.values(), ...unled].join('; ')
   }
 }

@@ -3,59 +3,59 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
-import {
-  clusterShutdownDelayMs,
-  shutdownDelayMs,
-  assessShutdownAcrossVoterSets,
-  assessReplicaShutdown,
-  type ShutdownPeers,
-} from './replica-need.ts'
+import type { ReplicaFault } from '../../base/features/replica-faults.ts'
+import { assessReplicaShutdown, clusterShutdownDelayMs, shutdownDelayMs, type ShutdownPeers } from './replica-need.ts'
 
 const ids = (text: string) => [...text].map((id) => asNodeId(Number(id)))
 
 /** The cluster as node 1 sees it. Each set is a string of one-digit ids. */
-function nodes(up: string, { staying = up, stopRequested = '', members = '2345' } = {}): ShutdownPeers {
-  return {
-    up: new Set(ids(up)),
-    staying: new Set(ids(staying)),
-    stopRequested: new Set(ids(stopRequested)),
-    members: ids(members),
-  }
+function nodes(up: string, { stopRequested = '', members = '2345' } = {}): ShutdownPeers {
+  return { up: new Set(ids(up)), stopRequested: new Set(ids(stopRequested)), members: ids(members) }
 }
 
-const log = (others: string, { minInSync = 1, inSync = others as string | undefined } = {}) => ({
-  others: ids(others),
-  minInSync,
-  inSync: inSync === undefined ? undefined : ids(inSync),
-})
+/** Whether a group needs node 1. Its voter sets are separated by spaces, and `first` stop before node 1. */
+function need(
+  sets: string,
+  faults: Record<number, ReplicaFault> = {},
+  { minInSync = 1, first = '', isOffline = false } = {},
+) {
+  const byVoter = new Map(Object.entries(faults).map(([id, fault]) => [Number(id), [fault]]))
+  const quorums = sets
+    .split(' ')
+    .map((set) => ({ voters: ids(set), minInSync, faults: byVoter, brokenLinks: [], holders: undefined }))
+  return assessReplicaShutdown({ quorums, isOffline }, 1, new Set(ids(`1${first}`)))
+}
 
-test('a replica is needed if the remaining in-sync replicas are not a majority', () => {
-  assert.equal(assessReplicaShutdown(log('23'), nodes('23')), 'spare')
-  assert.equal(assessReplicaShutdown(log('23'), nodes('2')), 'needed')
-  assert.equal(assessReplicaShutdown(log('23', { inSync: '2' }), nodes('23')), 'needed')
-  assert.equal(assessReplicaShutdown(log('23'), nodes('23', { staying: '3' })), 'needed')
-  assert.equal(assessReplicaShutdown(log('2345', { inSync: '24' }), nodes('2345')), 'needed')
-  assert.equal(assessReplicaShutdown(log('2345', { inSync: '234' }), nodes('2345')), 'spare')
+test('a replica is needed if the remaining replicas that count are not a majority', () => {
+  assert.equal(need('123'), 'spare')
+  for (const fault of ['down', 'lagging', 'full', 'hung', 'slow', 'damaged', 'suspect', 'unknown'] as const) {
+    assert.equal(need('123', { 3: fault }), 'needed', fault)
+    assert.equal(need('123', { 1: fault === 'down' ? 'full' : fault }), 'spare', `its own replica is ${fault}`)
+  }
+  assert.equal(need('123', {}, { first: '2' }), 'needed')
+  assert.equal(need('12345', { 3: 'lagging', 5: 'lagging' }), 'needed')
+  assert.equal(need('12345', { 5: 'lagging' }), 'spare')
 })
 
 test('min.insync.replicas counts only if the other replicas can meet it and it is met with this node', () => {
-  assert.equal(assessReplicaShutdown(log('2345', { minInSync: 4 }), nodes('2345')), 'spare')
-  assert.equal(assessReplicaShutdown(log('2345', { minInSync: 4 }), nodes('234')), 'needed')
-  assert.equal(assessReplicaShutdown(log('234567', { minInSync: 6 }), nodes('2345')), 'spare')
-  assert.equal(assessReplicaShutdown(log('23', { minInSync: 3 }), nodes('23')), 'spare')
+  assert.equal(need('12345', {}, { minInSync: 4 }), 'spare')
+  assert.equal(need('12345', { 5: 'down' }, { minInSync: 4 }), 'needed')
+  assert.equal(need('1234567', { 6: 'down', 7: 'down' }, { minInSync: 6 }), 'spare')
+  assert.equal(need('123', {}, { minInSync: 3 }), 'spare')
 })
 
 test('a node is not needed if it cannot help, or if the log could never work without it', () => {
-  assert.equal(assessReplicaShutdown(log(''), nodes('23')), 'spare')
-  assert.equal(assessReplicaShutdown(log('2'), nodes('3')), 'spare')
-  assert.equal(assessReplicaShutdown(log('23'), nodes('4')), 'lost')
+  assert.equal(need('1'), 'spare')
+  assert.equal(need('12', { 2: 'down' }), 'spare')
+  assert.equal(need('123', { 2: 'down', 3: 'down' }), 'lost')
 })
 
-test('the ISR of a leaderless log is unknown', () => {
-  const unled = { ...log('23'), inSync: undefined }
-  assert.equal(assessReplicaShutdown(unled, nodes('23')), 'spare')
-  assert.equal(assessReplicaShutdown(unled, nodes('3')), 'unled')
-  assert.equal(assessReplicaShutdown(unled, nodes('')), 'lost')
+test('a leaderless log can do without the node only if the other replicas can elect a leader', () => {
+  const isOffline = true
+  assert.equal(need('123', {}, { isOffline }), 'spare')
+  assert.equal(need('123', { 2: 'down' }, { isOffline }), 'unled')
+  assert.equal(need('123', { 2: 'suspect', 3: 'suspect' }, { isOffline }), 'unled')
+  assert.equal(need('123', { 2: 'down', 3: 'down' }, { isOffline }), 'lost')
 })
 
 test('one log that needs the node keeps it running, and a log must look lost for a while to count as lost', () => {
@@ -75,11 +75,7 @@ test('all nodes stop if every live node is shutting down, after a delay if other
 })
 
 test('during a change of voters, a replica is needed if either of its sets needs it', () => {
-  const joint = { nodeId: asNodeId(1), sets: [ids('123'), ids('124')] }
-  assert.equal(assessShutdownAcrossVoterSets(joint, log('234'), nodes('234')), 'spare')
-  assert.equal(assessShutdownAcrossVoterSets(joint, log('234', { inSync: '23' }), nodes('234')), 'needed')
-  assert.equal(
-    assessShutdownAcrossVoterSets({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')),
-    'spare',
-  )
+  assert.equal(need('123 124'), 'spare')
+  assert.equal(need('123 124', { 4: 'lagging' }), 'needed')
+  assert.equal(need('123 234', { 4: 'down' }), 'spare')
 })

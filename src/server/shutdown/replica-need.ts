@@ -1,26 +1,16 @@
 // Decides whether a node that is shutting down may stop, from what it knows about the other nodes and about each of its logs.
 
-import { availabilityWith } from '../../base/availability.ts'
+import type { RaftGroupState } from '../../admin/survival/loss-model.ts'
+import { availabilityWithout, type Quorum } from '../../base/availability.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { majorityOf, type VoterSet } from '../../base/voter-set.ts'
+import { majorityOf } from '../../base/voter-set.ts'
 
 /** The other nodes, as seen by a node that is shutting down. */
 export interface ShutdownPeers {
   readonly up: ReadonlySet<NodeId>
-  /** The nodes that are up, are not about to stop, and have responsive disks with free space. */
-  readonly staying: ReadonlySet<NodeId>
   /** The nodes that were also asked to stop, including those that have since stopped. */
   readonly stopRequested: ReadonlySet<NodeId>
   readonly members: readonly NodeId[]
-}
-
-export interface PeerReplicaIsrState {
-  /** The other nodes that hold a replica. */
-  readonly others: readonly NodeId[]
-  /** The ISR size that `acks=all` requires. */
-  readonly minInSync: number
-  /** The other replicas that are in sync. Undefined if that is unknown because there is no leader. */
-  readonly inSync: readonly NodeId[] | undefined
 }
 
 /**
@@ -32,37 +22,28 @@ export interface PeerReplicaIsrState {
  */
 export type ReplicaShutdownSafety = 'spare' | 'needed' | 'lost' | 'unled'
 
-export function assessReplicaShutdown(
-  { others, minInSync, inSync }: PeerReplicaIsrState,
-  nodes: ShutdownPeers,
-): ReplicaShutdownSafety {
-  const majority = majorityOf(others.length + 1)
-  if (others.length < majority) return 'spare'
-  const upWithIt = 1 + others.filter((node) => nodes.up.has(node)).length
-  if (upWithIt < majority) return 'lost'
-  // Ignore a minimum ISR that the other replicas could never meet, or that is not met even with this node.
-  const isAsked = minInSync <= others.length && minInSync <= upWithIt
-  const quorum = { voters: others.length + 1, minInSync: isAsked ? minInSync : 1 }
-  const left = (inSync ?? others).filter((node) => nodes.staying.has(node)).length
-  if (availabilityWith(quorum, left) === 'writable') return 'spare'
-  return inSync === undefined ? 'unled' : 'needed'
-}
-
 const BY_URGENCY: readonly ReplicaShutdownSafety[] = ['lost', 'needed', 'unled', 'spare']
 
-/** Combines `assessReplicaShutdown` over the old and new voter sets of a membership change, since each set needs its own majority. */
-export function assessShutdownAcrossVoterSets(
-  { nodeId, sets }: { readonly nodeId: NodeId; readonly sets: VoterSet['sets'] },
-  { minInSync, inSync }: Omit<PeerReplicaIsrState, 'others'>,
-  nodes: ShutdownPeers,
+/** `gone` holds this node and the peers that it must not rely on. While the voters change, each set needs its own majority. */
+export function assessReplicaShutdown(
+  { quorums, isOffline }: Pick<RaftGroupState, 'quorums' | 'isOffline'>,
+  nodeId: number,
+  gone: ReadonlySet<number>,
 ): ReplicaShutdownSafety {
-  const needs = sets
-    .filter((set) => set.includes(nodeId))
-    .map((set) => {
-      const others = set.filter((node) => node !== nodeId)
-      return assessReplicaShutdown({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
-    })
-  return BY_URGENCY.find((need) => needs.includes(need)) ?? 'spare'
+  const needs = quorums.filter(({ voters }) => voters.includes(nodeId)).map((quorum) => needOf(quorum, gone))
+  const need = BY_URGENCY.find((urgent) => needs.includes(urgent)) ?? 'spare'
+  return need === 'needed' && isOffline ? 'unled' : need
+}
+
+function needOf(quorum: Quorum, gone: ReadonlySet<number>): ReplicaShutdownSafety {
+  const { voters, faults, minInSync } = quorum
+  const majority = majorityOf(voters.length)
+  if (voters.length - 1 < majority) return 'spare'
+  const up = voters.filter((voter) => faults.get(voter)?.includes('down') !== true).length
+  if (up < majority) return 'lost'
+  // Ignore a minimum ISR that the other replicas could never meet, or that is not met even with this node.
+  const isAsked = minInSync < voters.length && minInSync <= up
+  return availabilityWithout(isAsked ? quorum : { ...quorum, minInSync: 1 }, gone) === 'writable' ? 'spare' : 'needed'
 }
 
 /** How long other nodes must appear down before they count as down. */

@@ -206,6 +206,12 @@ export class DiskSpaceManager {
     if (isOld || this.#writtenBytes > this.#unwrittenBytesMax / 2) this.#measure().catch(onError)
   }
 
+  /** Like `refresh`, but waits for the measurement. */
+  async refreshed(): Promise<void> {
+    this.refresh()
+    await this.#measuring
+  }
+
   /** Starts rejecting producers if only the reserve is left. */
   check(): void {
     if (!this.#leavesReserve(0, 1)) this.#becomeLow()

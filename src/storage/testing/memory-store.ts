@@ -104,6 +104,10 @@ export class MemoryStore implements Store {
     return this.flush()
   }
 
+  measureSpace(): Promise<void> {
+    return Promise.resolve()
+  }
+
   flush(): Promise<void> {
     const flushed = new Promise<void>((resolve) => this.#flushes.push(resolve))
     if (this.autoSync) void Promise.resolve().then(() => this.sync())

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { HANDOVER_STALL_MS } from '../../../src/server/shutdown/handover.ts'
 import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
 
 const WAIT_MS = 60_000
@@ -57,6 +58,19 @@ class Stopped {
   waitsFor(id: number): string | undefined {
     const line = this.#lines.findLast((text) => text.includes(`node-${id} WARN  controlled shutdown`))
     return line?.match(/waitsFor="(.*?)"/)?.[1]
+  }
+
+  /** Returns the fields of the warning that names what goes offline. */
+  outage(id: number): string | undefined {
+    return this.#lines
+      .findLast((text) => text.includes(`node-${id} WARN  partitions go offline`))
+      ?.match(/count=.*/)?.[0]
+  }
+
+  /** Fills the node's disk down to its reserve, as another program would. */
+  fill(id: number): void {
+    const { files } = this.cluster.host(id)
+    files.capacityBytes = files.usedBytes + 8e6
   }
 }
 
@@ -270,4 +284,70 @@ test('a node that was paused while it seemed to be alone does not count the paus
   await cluster.pass(5_000)
   assert.deepEqual(stopped.gone, [])
   assert.equal(stopped.waitsFor(1), 'node 3 is down')
+})
+
+const PLAIN = { config: { 'chronik.stop.wait.ms': '0' } }
+
+test('a node waits while an idle peer has a full or a hung disk', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  await cluster.pass(3_000)
+  stopped.fill(3)
+  stopped.tell(1)
+  await cluster.pass(3_000)
+  assert.equal(stopped.waitsFor(1), 'node 3 does not count for t-0, as the disk is full')
+  const heal = cluster.sicken(3, 'hung-writes')
+  cluster.host(3).files.capacityBytes = Number.MAX_SAFE_INTEGER
+  await cluster.pass(4_000)
+  assert.match(stopped.waitsFor(1)!, /^node 3 does not count for .*, as the disk does not complete writes/)
+  assert.deepEqual(stopped.gone, [])
+  heal()
+  await stopped.until(1)
+  assert.equal(stopped.outage(1), undefined)
+})
+
+test('without chronik.stop.wait.ms, a node stops at once, and names what goes offline', async () => {
+  const stopped = await Stopped.start(PLAIN)
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  await cluster.pass(3_000)
+  stopped.fill(3)
+  stopped.tell(1)
+  assert.ok((await stopped.until(1)) < 1_000)
+  assert.equal(stopped.outage(1), 'count=1 partitions=t-0 reason="node 3 does not count for t-0, as the disk is full"')
+})
+
+for (const [name, options] of [
+  ['without', PLAIN],
+  ['with', {}],
+] as const) {
+  test(`${name} chronik.stop.wait.ms, a leader stays until its late peers have taken over`, async () => {
+    const stopped = await Stopped.start(options)
+    const { cluster } = stopped
+    await cluster.create('t', { assignments: ALL })
+    await cluster.until('node 1 leads', () => cluster.leaderOf('t') === 1)
+    for (const id of [2, 3]) cluster.host(id).pause()
+    stopped.tell(1)
+    await cluster.pass(8_000)
+    assert.deepEqual([stopped.gone, stopped.waitsFor(1)], [[], 'its peers are late'])
+    for (const id of [2, 3]) cluster.host(id).resume()
+    assert.ok((await stopped.until(1)) < 3_000)
+    assert.notEqual(cluster.leaderOf('t') ?? 1, 1)
+  })
+}
+
+test('a leader gives up on peers that stay silent, and does not wait for dead ones', async () => {
+  for (const isDead of [false, true]) {
+    const stopped = await Stopped.start(PLAIN)
+    const { cluster } = stopped
+    await cluster.create('t', { assignments: ALL })
+    await cluster.until('node 1 leads', () => cluster.leaderOf('t') === 1)
+    cluster.host(2).pause()
+    if (isDead) cluster.kill(3)
+    else cluster.host(3).pause()
+    stopped.tell(1)
+    const ms = await stopped.until(1)
+    assert.ok(isDead ? ms < 2_000 : ms >= HANDOVER_STALL_MS && ms < HANDOVER_STALL_MS + 3_000, `${ms} ms`)
+  }
 })

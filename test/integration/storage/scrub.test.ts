@@ -26,7 +26,7 @@ async function restartAll(cluster: SimCluster): Promise<void> {
 
 async function damageInStatus(cluster: SimCluster): Promise<string[]> {
   await cluster.pass(2_500)
-  const status = await computeClusterStatus(cluster.node(1).admin, new FakeClock())
+  const status = await cluster.settle(computeClusterStatus(cluster.node(1).admin, new FakeClock()))
   return clusterText(status).match(/(?<=^damaged +)node.*/gm) ?? []
 }
 

@@ -26,7 +26,7 @@ test("a lost object is in the log, a metric and every node's status until it is 
   world.s3.faults.isForbidden = true
   await sim.pass(7000)
   for (const id of sim.ids) {
-    const status = await computeClusterStatus(sim.node(id).admin, new FakeClock())
+    const status = await sim.settle(computeClusterStatus(sim.node(id).admin, new FakeClock()))
     assert.match(clusterText(status), /t-0, offsets 1 to 1: missing or damaged.*\n.*check of 1 partition is overdue/)
     assert.match(clusterText(visibleStatus(status, () => false)), /\(hidden\)-0, offsets 1 to 1/)
   }

@@ -8,6 +8,7 @@ import {
 } from '../../../src/admin/callers/sso/group-lists.ts'
 import { LagExclusionCounter, type LagExclusionCounterOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
 import { SCRUB_RPC } from '../../../src/admin/scrub/cluster-scrub.ts'
+import { REPLICA_REPORT_RPC } from '../../../src/admin/survival/replica-report.ts'
 import { DISCARD_PERMIT_RPC } from '../../../src/replication/loss/discard-permits.ts'
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
@@ -451,6 +452,18 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     [log, log],
     [null, { eraStarts: [{ era: 1, isTracked: true, startOffset: 2 ** 40 }], logStart: 7, logEnd: 2 ** 41 }],
   ),
+  exchange(REPLICA_REPORT_RPC, null, {
+    faults: ['full'],
+    unreachable: [asNodeId(3)],
+    replicas: [
+      { fault: 'damaged', logs: [log] },
+      { fault: 'suspect', logs: null },
+    ],
+    followers: [{ nodeId: asNodeId(2), lagging: [log], lacksCommit: null }],
+    voters: [{ log, sets: [[asNodeId(1)], [asNodeId(1), asNodeId(2)]] }],
+    isSettling: true,
+    metadataOffset: 2 ** 40,
+  }),
   exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
   exchange(VERIFY_TIERED_RANGE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
 ]

@@ -37,6 +37,7 @@ before(async () => {
     facts: notAsked,
     moves: { transfer: notAsked, setDraining: notAsked },
     metadataQuorum: () => ({ sets: [], inSync: [] }),
+    surveyor: { survey: notAsked },
     scaling: undefined as never,
     suspects: () => undefined,
     buildOf: () => undefined,

@@ -250,7 +250,10 @@ const clusterStatus = {
     'How many more nodes, whichever they are, can fail while every partition stays writable.',
     integerField(),
   ),
-  survival: withDescription('Which racks the cluster can lose.', z.optional(survivalSchema)),
+  survival: withDescription(
+    'Which racks the cluster can lose, and which replicas do not count.',
+    z.optional(survivalSchema),
+  ),
 }
 
 const partitionName = { topic: textField(), partition: nodeIdOrPartitionField() }

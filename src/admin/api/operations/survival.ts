@@ -6,9 +6,18 @@ import { TOPICS_NAMED_MAX } from '../../../base/features/survival-text.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-const OFFLINE = 'Partitions that have a leader now, and would lack a majority of in-sync replicas.'
+const OFFLINE = 'Partitions that have a leader now, and are not known to keep a majority of replicas that count.'
 const UNDER_MIN = 'Partitions that would stay online, but refuse `acks=all`.'
 const NO_CONTROLLER = 'Whether there would be no controller.'
+
+const uncounted = () =>
+  z.array(
+    z.strictObject({
+      nodeId: nodeIdOrPartitionField(),
+      fault: withDescription('Such as `full`, `hung`, `damaged`, `suspect`, `lagging` or `unknown`.', z.string()),
+      replicas: integerField(),
+    }),
+  )
 
 export const survivalSchema = z.strictObject({
   racks: withDescription(
@@ -29,6 +38,14 @@ export const survivalSchema = z.strictObject({
     'Partitions that depend on one rack although the racks allow better. The metadata log counts as an internal one.',
     z.strictObject({ user: integerField(), internal: integerField() }),
   ),
+  uncounted: withDescription(
+    'The replicas on live nodes that do not count; absent if there are none.',
+    z.optional(uncounted()),
+  ),
+  unwritable: withDescription(
+    'Partitions that have a leader, but no majority that can store records; absent if there are none.',
+    z.optional(integerField()),
+  ),
 })
 
 const consequences = <Field extends z.ZodMiniType>(field: () => Field) => ({
@@ -40,6 +57,8 @@ const consequences = <Field extends z.ZodMiniType>(field: () => Field) => ({
     field(),
   ),
   losesAllReplicas: withDescription('Partitions that have no replica on another node.', field()),
+  unknownAvailability: withDescription('Those in `offline` whose fate is not known.', field()),
+  unknownRecords: withDescription('Those in `mayLoseRecords` whose fate is not known.', field()),
 })
 
 const ids = () => z.array(nodeIdOrPartitionField())
@@ -66,21 +85,24 @@ export const survivalOperations = {
     answer: z.strictObject({
       nodeId: withDescription('The responding node.', nodeIdOrPartitionField()),
       nodes: withDescription('The nodes that are assumed lost.', ids()),
-      down: withDescription('Other nodes that are down. They are assumed to stay down, with intact disks.', ids()),
+      down: withDescription('Other nodes that are down. They are assumed to stay down.', ids()),
       staysOnline: withDescription('Whether there would be a controller, and no offline partition.', z.boolean()),
       metadata: z.strictObject({
         offline: withDescription(NO_CONTROLLER, z.boolean()),
         mayLoseRecords: withDescription('Whether metadata changes could be lost with the disks.', z.boolean()),
+        unknownAvailability: withDescription('Whether `offline` is true for lack of knowledge.', z.boolean()),
+        unknownRecords: withDescription('Whether `mayLoseRecords` is true for lack of knowledge.', z.boolean()),
       }),
       partitions: z.strictObject({
         total: integerField(),
-        reassigning: withDescription('Moving partitions, for which the recorded voters count.', integerField()),
+        reassigning: withDescription('Moving partitions, for which the present voters count.', integerField()),
         ...consequences(integerField),
       }),
       topics: withDescription(
         'The affected topics, with the indexes of their partitions.',
         z.array(z.strictObject({ topic: z.string(), ...consequences(ids) })),
       ),
+      uncounted: withDescription('The replicas on the remaining live nodes that do not count.', uncounted()),
       warnings: withDescription('Why a rack may have more nodes than it seems to.', z.array(z.string())),
     }),
     errors: ['UNKNOWN_NODE'],

@@ -1,0 +1,101 @@
+// Finds out which of a stopping node's Raft groups still need it, and which its stop would take offline.
+
+import type { ClusterAdmin } from '../../admin/cluster-admin.ts'
+import { type RaftGroupState, LossModel, visitPartitions } from '../../admin/survival/loss-model.ts'
+import type { ReplicaSurvey } from '../../admin/survival/replica-survey.ts'
+import { NO_NODES } from '../../base/availability.ts'
+import { describeReplicaFault } from '../../base/features/replica-faults.ts'
+import { METADATA_LOG_DIRECTORY } from '../../controller/metadata/metadata-image.ts'
+import type { Timers } from '../../env/env.ts'
+import { assessReplicaShutdown, type ReplicaShutdownSafety } from './replica-need.ts'
+
+const NAMED_MAX = 10
+
+export interface StopAssessmentOptions {
+  readonly admin: ClusterAdmin
+  readonly timers: Timers
+  readonly nodeId: number
+  /** The peers that this node must not rely on, whatever their replicas' state, and why. */
+  readonly peerProblems: ReadonlyMap<number, string>
+}
+
+export class StopAssessment {
+  readonly needs = new Set<ReplicaShutdownSafety>()
+  /** The groups that take writes now, and might not without this node: their number, and the first names. */
+  readonly interrupted = { count: 0, names: [] as string[] }
+  readonly #options: StopAssessmentOptions
+  readonly #model: LossModel
+  /** This node, and the peers with a problem. */
+  readonly #gone: ReadonlySet<number>
+  /** By node, why the groups that need this one can't count on it. */
+  readonly #reasons = new Map<number, string>()
+  #firstUnled: string | undefined
+
+  private constructor(options: StopAssessmentOptions, model: LossModel) {
+    this.#options = options
+    this.#model = model
+    this.#gone = new Set([options.nodeId, ...options.peerProblems.keys()])
+  }
+
+  static async take(options: StopAssessmentOptions): Promise<StopAssessment> {
+    const { admin, timers, nodeId } = options
+    const model = new LossModel(admin, forStoppingNode(await admin.surveyReplicas()))
+    const assessment = new StopAssessment(options, model)
+    assessment.#add(() => METADATA_LOG_DIRECTORY, model.metadata)
+    await visitPartitions(admin, timers, (topic, view) => {
+      if (!view.replicas.includes(nodeId)) return
+      assessment.#add(() => `${topic}-${view.partition}`, model.stateOf(topic, view))
+    })
+    return assessment
+  }
+
+  /** The nodes that the groups lack, and why, for a person to read. */
+  get waitsFor(): string {
+    const unled = this.#firstUnled === undefined ? [] : [`nobody leads ${this.#firstUnled}`]
+    return [...this.#reasons.values(), ...unled].join('; ')
+  }
+
+  #add(name: () => string, group: RaftGroupState): void {
+    const { nodeId } = this.#options
+    if (!group.voters.includes(nodeId)) return
+    const need = assessReplicaShutdown(group, nodeId, this.#gone)
+    this.needs.add(need)
+    if (need === 'unled') this.#firstUnled ??= name()
+    if (need === 'needed' || need === 'unled') this.#addReasons(name, group)
+    // Partitions with two replicas have a warning of their own.
+    if (group.voters.length === 2 || !this.#isInterrupted(group)) return
+    if (this.interrupted.count++ < NAMED_MAX) this.interrupted.names.push(name())
+  }
+
+  #isInterrupted(group: RaftGroupState): boolean {
+    const after = this.#model.availability(group, this.#gone)
+    if (after === 'writable') return false
+    const now = this.#model.availability(group, NO_NODES)
+    return now !== 'offline' && (after !== 'underMinInSync' || now === 'writable')
+  }
+
+  #addReasons(name: () => string, { voters, quorums }: RaftGroupState): void {
+    const { nodeId, peerProblems } = this.#options
+    for (const voter of voters) {
+      if (voter === nodeId || this.#reasons.has(voter)) continue
+      const [fault] = quorums[0]!.faults.get(voter) ?? []
+      const reason =
+        peerProblems.get(voter) ??
+        (fault === 'lagging'
+          ? `is not in the ISR of ${name()}`
+          : fault && `does not count for ${name()}, as ${describeReplicaFault(fault)}`)
+      if (reason !== undefined) this.#reasons.set(voter, `node ${voter} ${reason}`)
+    }
+  }
+}
+
+/**
+ * The stop order, and not the survey, says which stopping nodes count: otherwise two of them would wait for each other. A node whose own
+ * metadata is stuck decides by the metadata that it has, because only a restart may cure it.
+ */
+function forStoppingNode({ reports }: ReplicaSurvey): ReplicaSurvey {
+  const staying = Array.from(reports, ([nodeId, report]) => {
+    return [nodeId, { ...report, faults: report.faults.filter((fault) => fault !== 'stopping') }] as const
+  })
+  return { reports: new Map(staying), isMetadataCurrent: true }
+}
