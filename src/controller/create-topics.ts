@@ -108,7 +108,7 @@ function decideAutoCreate(
   context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, CreateTopicResult[]> {
   const missing = names.filter((name) => !state.topics.has(name))
-  const decided = decideCreateTopics(state, missing.map(autoTopic(context)), context)
+  const decided = decideCreateTopics(state, missing.map(autoTopic(state, context)), context)
   const created = new Map(decided.response.map((result) => [result.name, result]))
   const response = names.map((name): CreateTopicResult => {
     const result = created.get(name)
@@ -125,7 +125,7 @@ function decideAutoCreate(
   return { changes: decided.changes, response }
 }
 
-function autoTopic(context: BatchCommandContext): (name: string) => CreateTopicSpec {
+function autoTopic(state: MetadataState, context: BatchCommandContext): (name: string) => CreateTopicSpec {
   return (name) => {
     const layout = internalTopicSpec(name)?.layout(context.broker)
     return {
@@ -133,7 +133,7 @@ function autoTopic(context: BatchCommandContext): (name: string) => CreateTopicS
       numPartitions: layout?.partitions ?? -1,
       replicationFactor:
         layout?.replicationFactor === -1
-          ? autoReplicationFactor({ name, isInternal: true, configs: new Map() }, context)
+          ? autoReplicationFactor(state, { topic: { name, isInternal: true, configs: new Map() }, target: [] }, context)
           : (layout?.replicationFactor ?? -1),
       assignments: [],
       configs: [],

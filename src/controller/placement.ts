@@ -56,6 +56,19 @@ export function nodesEligibleForReplicas(
     .toSorted((a, b) => a.nodeId - b.nodeId)
 }
 
+/** Looks up voters, which may also be leaving. */
+export const locateVoters = (
+  image: Pick<MetadataImage, 'brokers' | 'members'>,
+  nodeIds: readonly NodeId[],
+  isUp: (node: NodeId) => boolean = () => true,
+): PlacementNode[] =>
+  nodeIds.map((nodeId) => ({
+    nodeId,
+    rack: image.brokers.get(String(nodeId))?.rack ?? null,
+    machine: machineNameOf(image, nodeId),
+    up: isUp(nodeId),
+  }))
+
 /** The highest replication factor that the nodes allow. */
 export const machineCount = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(machineOf)).size
 

@@ -26,6 +26,9 @@ export async function runHistory(seed: number, count: Count): Promise<void> {
   }
 }
 
+const survivesAnyRack = (racks: readonly string[]): boolean =>
+  racks.every((lost) => 2 * racks.filter((rack) => rack !== lost).length > racks.length)
+
 class History {
   readonly #cluster: ReassignmentTestCluster
   readonly #chance: Prng
@@ -55,7 +58,7 @@ class History {
     for (let step = 0; step < 14; step++) {
       const event = this.#chance.pick(EVENTS)
       await this[event]()
-      if (this.#chance.chance(0.4)) await cluster.finish()
+      if (this.#chance.chance(0.4)) await this.#finish()
       if (this.#chance.chance(0.2)) await this.#settle()
     }
     await this.join(this.#waiting.length)
@@ -110,7 +113,7 @@ class History {
       for (const [other, { rack }] of this.#nodes) if (other > 1 && rack === this.#nodes.get(id)!.rack) down.add(other)
     }
     await this[this.#chance.pick(['create', 'remove'] as const)]()
-    await this.#cluster.finish()
+    await this.#finish()
     down.clear()
     await this.#cluster.pass(600)
     this.#count('restarts')
@@ -138,10 +141,26 @@ class History {
     return this.#chance.pick([...this.#nodes.keys()].slice(1))
   }
 
+  /** Completes the moves, and checks that no step survives less than the voters before it, unless a removal forces the move. */
+  #finish(): Promise<void> {
+    return this.#cluster.finish(({ voters, reassignment }) => {
+      const { original, target, step } = reassignment!
+      if (!nodeIdsOf([...original, ...voters, ...target, ...step!.voters]).every((id) => this.#nodes.has(id))) return
+      const [before, after] = [nodeIdsOf(voters), nodeIdsOf(step!.voters)]
+      const racksOf = (ids: readonly number[]): string[] => ids.map((id) => this.#nodes.get(id)!.rack)
+      const spareOf = ({ length }: readonly number[]): number => Math.ceil(length / 2) - 1
+      assert.ok(
+        spareOf(after) >= spareOf(before) && survivesAnyRack(racksOf(after)) >= survivesAnyRack(racksOf(before)),
+        `a step from ${racksOf(before).join('')} to ${racksOf(after).join('')} survives less`,
+      )
+      this.#count('checks of a step')
+    })
+  }
+
   async #settle(): Promise<void> {
     const cluster = this.#cluster
     await cluster.pass(RACK_REPAIR_DELAY_MS)
-    await cluster.finish()
+    await this.#finish()
     assert.equal(cluster.image.reassignments.size, 0, 'a move is stuck')
     this.#check([OFFSETS_TOPIC, TRANSACTIONS_TOPIC, ...this.#spread.keys()])
   }
@@ -159,26 +178,33 @@ class History {
     )
     const { moves } = await runPausableWork(planBalance({ nodes, partitions }), new NodeTimers())
     assert.equal((await cluster.settle(submitMoves(cluster.controller, moves))).refusal, undefined)
-    await cluster.finish()
+    await this.#finish()
   }
 
   #check(names: readonly string[]): void {
     const { topics, metadataGroup } = this.#cluster.image
-    // The controller chooses the size of its own groups, so three racks are always enough for them.
-    this.#checkGroup('the metadata', nodeIdsOf(metadataGroup!.voters), 3)
-    for (const { name, isInternal, partitions } of names.flatMap((one) => topics.get(one) ?? [])) {
-      for (const { index, replicas } of partitions)
-        this.#checkGroup(`${name}-${index}`, replicas, isInternal ? 3 : replicas.length)
+    this.#checkGroup('the metadata', nodeIdsOf(metadataGroup!.voters))
+    // Five machines give the controller's own groups five voters, unless three survive a rack and five cannot.
+    const isConflict = this.#isAvoidable(3) && !this.#isAvoidable(5)
+    const sizeMin = this.#machinesByRack().reduce((a, b) => a + b) >= 5 && !isConflict ? 5 : 3
+    const internal = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].flatMap((name) => topics.get(name)?.partitions ?? [])
+    for (const { length } of [metadataGroup!.voters, ...internal.map(({ replicas }) => replicas)]) {
+      assert.ok(length >= sizeMin, `a group has ${length} voters in racks of ${this.#machinesByRack().join()}`)
+    }
+    for (const { name, partitions } of names.flatMap((one) => topics.get(one) ?? [])) {
+      for (const { index, replicas } of partitions) this.#checkGroup(`${name}-${index}`, replicas)
     }
   }
 
-  #checkGroup(name: string, voters: readonly number[], size: number): void {
+  #checkGroup(name: string, voters: readonly number[]): void {
     const nodes = voters.map((id) => this.#nodes.get(id) ?? assert.fail(`${name} is still on node ${id}`))
     assert.equal(new Set(nodes.map(({ machine }) => machine)).size, nodes.length, `${name} shares a machine`)
-    if (!this.#isAvoidable(size)) return
+    if (!this.#isAvoidable(voters.length)) return
     const racks = nodes.map(({ rack }) => rack)
-    const survives = racks.every((lost) => 2 * racks.filter((rack) => rack !== lost).length > racks.length)
-    assert.ok(survives, `${name} depends on one rack: ${racks.join('')}, in racks of ${this.#machinesByRack().join()}`)
+    assert.ok(
+      survivesAnyRack(racks),
+      `${name} depends on one rack: ${racks.join('')}, in racks of ${this.#machinesByRack().join()}`,
+    )
     this.#count('checks of a group')
   }
 

@@ -1,6 +1,6 @@
 // Configs for automatic balancing, rack repair and dead node replacement by the controller.
 
-import { booleanConfig, longConfig } from './definition.ts'
+import { booleanConfig, enumConfig, longConfig } from './definition.ts'
 
 /** The lower bound keeps the controller from replacing a node that is merely restarting. */
 const REPLACE_AFTER_MS_MIN = 10_000
@@ -24,8 +24,16 @@ export const balanceConfigs = {
     default: true,
     dynamic: 'cluster-wide',
     documentation:
-      'Whether the controller moves replicas of internal topics, and lowers the number of their replicas and of the metadata voters, ' +
-      'so that they survive the loss of any rack. Set it to false to assign internal topics by hand.',
+      'Whether the controller moves replicas of internal topics, and changes the metadata voters, so that they survive the loss of ' +
+      'any rack. Set it to false to assign internal topics by hand.',
+  }),
+  'chronik.survival.priority': enumConfig({
+    default: 'current',
+    values: ['current', 'rack', 'nodes'],
+    documentation:
+      'What the metadata log and the internal topics survive if the racks allow only one of two things, as racks a, a, a, b, c do. ' +
+      'With rack, they get three voters and survive any one rack. With nodes, they get five and survive any two nodes. With ' +
+      'current, they keep what they survive now. Set it on every node.',
   }),
   'chronik.dead.node.replace.after.ms': longConfig({
     default: -1,

@@ -277,7 +277,7 @@ export const brokerConfigs = {
     documentation:
       'The replication factor of __consumer_offsets. A positive value applies only when the topic is created. With -1, ' +
       'the replication factor is five or, in a smaller cluster, the largest odd number that does not exceed the number of ' +
-      'nodes, and it follows the cluster as nodes join and leave. It is three if only that survives the loss of a rack.',
+      'nodes, and it follows the cluster as nodes join and leave. chronik.survival.priority may keep it at three.',
     refuse: AUTO_OR_POSITIVE,
   }),
   'offset.metadata.max.bytes': intConfig({

@@ -4,13 +4,16 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
-import { machineNameOf } from '../placement.ts'
+import { locateVoters, machineCount, machineNameOf, type PlacementNode } from '../placement.ts'
 import { reassignmentLevelError } from '../reassignment/groups.ts'
+import { assertKeepsSurvival } from '../reassignment/survival-rule.ts'
 import { DowntimeTracker } from './downtime-tracker.ts'
 import { runPausableWork } from './planner.ts'
 import { proposeBalance, submitMoves } from './proposal.ts'
 import { planDeadReplicaReplacements, type ReplicaChange } from './replica-choice.ts'
+import type { PausableWork } from './replica-layout.ts'
 import { type ClusterProbe, fetchClusterLoad } from './cluster-load.ts'
 
 export interface BalancerOptions {
@@ -26,6 +29,20 @@ const PAUSE_MS = 3 * TICK_MS
 /** The interval between attempts to replace the replicas of the same dead node. */
 const REPLACE_INTERVAL_MS = 10_000
 const WARN_INTERVAL_MS = 3_600_000
+
+/** `image` is the one that the moves were planned from. Replicas that share a machine must be moved apart at any price. */
+function* assertMovesKeepSurvival(
+  image: MetadataImage,
+  moves: readonly ReplicaChange[],
+  dead: readonly NodeId[],
+): PausableWork<void> {
+  const terms = { isDead: ({ nodeId }: PlacementNode) => dead.includes(nodeId) }
+  for (const { topic, partition, replicas, target } of moves) {
+    const change = { from: locateVoters(image, replicas), to: locateVoters(image, target) }
+    if (machineCount(change.from) === replicas.length) assertKeepsSurvival(`${topic}-${partition}`, change, terms)
+    yield 100
+  }
+}
 
 export class Balancer {
   readonly #options: BalancerOptions
@@ -116,6 +133,7 @@ export class Balancer {
     const awaited = survey.silent.filter((id) => !probe.isUp(id) && !dead.includes(id) && this.#isReplaceable(id))
     const work = planDeadReplicaReplacements(survey, new Set(dead), new Set(awaited))
     const { moves, unplaced } = await runPausableWork(work, env.timers)
+    await runPausableWork(assertMovesKeepSurvival(image, moves, dead), env.timers)
     if (this.#deadNodes().join() !== dead.join()) return
     const fields = { event: 'node', nodes: dead.join() }
     if (unplaced.length > 0) {
@@ -129,11 +147,13 @@ export class Balancer {
   async #balance(epoch: number): Promise<void> {
     const { env, controller, probe } = this.#options
     const state = this.#state
-    const proposal = await proposeBalance(controller.image, probe, env.timers)
+    const { image } = controller
+    const proposal = await proposeBalance(image, probe, env.timers)
     if (proposal.obstacle !== undefined) {
       this.#warnings.warn('the cluster is not being balanced', { reason: proposal.obstacle })
       return
     }
+    await runPausableWork(assertMovesKeepSurvival(image, proposal.plan.moves, []), env.timers)
     if (state !== this.#state || !controller.brokerConfigs()['chronik.balance.enable']) return
     const count = await this.#submit(proposal.plan.moves, epoch)
     if (count > 0) env.log.info('the cluster is being balanced', { event: 'node', count })

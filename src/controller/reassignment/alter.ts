@@ -43,7 +43,8 @@ export function decideAlterReassignments(
         : (reassignmentLevelError(image) ?? chosenTarget(image, group, item.replicas, context))
     if ('errorCode' in target) return target
     const sizeMin = replicationFactorMin(image, topic, context)
-    if (target.length < sizeMin) {
+    // A partition that the controller cannot enlarge without a loss must still be able to move.
+    if (target.length < Math.min(sizeMin, group.voters.length)) {
       return commandError(
         'INVALID_REPLICATION_FACTOR',
         `The internal topic ${topic.name} has at least ${sizeMin} replicas in a cluster of this size, ` +

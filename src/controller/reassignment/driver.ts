@@ -6,7 +6,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { ConfigLayers } from '../../base/config/resolve.ts'
 import { epochEraOf } from '../../base/era.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { RACK_REPAIR_CONFIG } from '../../base/rack-rule.ts'
+import { dependsOnOneRack, RACK_REPAIR_CONFIG } from '../../base/rack-rule.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ReplicatedStateMachine } from '../../replicated-log/state-machine.ts'
@@ -19,8 +19,8 @@ import {
 } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
-import { nodesEligibleForReplicas, type PlacementNode } from '../placement.ts'
-import { planAutomaticReassignments } from './evacuation.ts'
+import { locateVoters, nodesEligibleForReplicas, type PlacementNode } from '../placement.ts'
+import { assertMovesKeepSurvival, planAutomaticReassignments } from './evacuation.ts'
 import { votersForNodes, buildVoterChangeRecords } from './groups.ts'
 import { areSameVoters, type RaftGroupMembership, membershipOf, targetVotersOf } from './membership.ts'
 import {
@@ -29,6 +29,7 @@ import {
   hasMembershipChanged,
   haveMachinesChanged,
   metadataMembership,
+  widestReplicationFactor,
 } from './metadata-quorum.ts'
 import { RACK_REPAIR_DELAY_MS, RackRepairPlanner } from './rack-repair.ts'
 import { type NodeHealth, planReassignmentSteps } from './steps.ts'
@@ -157,21 +158,32 @@ export class ReassignmentDriver {
     const nodes = nodesEligibleForReplicas(image, isUp, isDemoted)
     const targets = new Map<LogId, RaftGroupMembership>()
     const repairsRacks = this.#mayRepairRacks(image, nodes)
-    const choosesVoters =
-      haveMachinesChanged(image, log.voters) || (repairsRacks && doFoundersNeedRackRepair(nodes, log.voters))
+    const isResized = haveMachinesChanged(image, log.voters)
+    const choosesVoters = isResized || (repairsRacks && doFoundersNeedRackRepair(nodes, log.voters))
     const quorum = choosesVoters ? metadataMembership(image, log.voters) : undefined
     if (quorum !== undefined && nodes.length > 0) {
-      const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId, repairsRacks })
+      const chosen = chooseMetadataVoters(quorum, {
+        nodes,
+        locate: (nodeIds) => locateVoters(image, nodeIds),
+        isGone,
+        controllerId,
+        priority: configs()['chronik.survival.priority'],
+        widestFactor: () => widestReplicationFactor(image),
+        repairsRacks,
+      })
       const voters = votersForNodes(image, quorum, chosen)
-      if (!areSameVoters(voters, targetVotersOf(quorum))) {
+      // The founders of an unchanged cluster give up their votes only for a set that does survive the loss of a rack.
+      const isUseful = isResized || !dependsOnOneRack(locateVoters(image, chosen))
+      if (isUseful && !areSameVoters(voters, targetVotersOf(quorum))) {
         targets.set(METADATA_LOG_ID, withNewTarget(quorum, voters, moment))
       }
     }
     const state = `${repairsRacks} ${nodes.map((node) => `${node.up} ${node.isDemoted}`).join()}`
     if (image === this.#settled?.image && state === this.#settled.state) return targets
-    const context = { nodes, isGone, broker: configs(), brokerLayers: configLayers() }
+    const context = { nodes, isGone, founders: log.voters, broker: configs(), brokerLayers: configLayers() }
     const needed = planAutomaticReassignments(image, context, TARGETS_PER_PASS_MAX)
     const moves = needed.length === 0 && repairsRacks ? new RackRepairPlanner(image, context).plan() : needed
+    assertMovesKeepSurvival(image, moves, context)
     for (const { topic: name, partition, to } of moves) {
       const topic = image.topics.get(name)!
       const group = membershipOf(topic.partitions[partition]!)

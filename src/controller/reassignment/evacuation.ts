@@ -8,6 +8,7 @@ import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
 import {
+  locateVoters,
   machineCount,
   machineNameOf,
   type PlacementNode,
@@ -15,14 +16,17 @@ import {
   trimReplicas,
 } from '../placement.ts'
 import {
+  autoReplicationFactor,
+  growsWithCluster,
   replicationFactorAfterShrink,
   hasAutoReplicationFactor,
   replicationFactorForRacks,
-  replicationFactorMin,
   type ReplicationContext,
+  survivalTermsOf,
 } from './internal-replication.ts'
 import { replicaHoldersOf, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
+import { assertKeepsSurvival, reducesSurvival } from './survival-rule.ts'
 
 export interface PlannedMove {
   readonly topic: string
@@ -63,7 +67,8 @@ export function planEvacuation(
   const nodes = nodesEligibleForReplicas(image, isUp, isDemoted).filter(({ nodeId }) => !leaves(nodeId))
   const planner = new TargetPlanner(
     image,
-    { ...configs, nodes, isGone: () => false },
+    // Only the controller knows the founders. They matter just to an internal partition that survives neither a rack nor two machines.
+    { ...configs, nodes, founders: [], isGone: () => false },
     nodes.filter(({ up }) => up),
   )
   const moves: PlannedMove[] = []
@@ -111,6 +116,22 @@ export function planAutomaticReassignments(
     }
   }
   return moves
+}
+
+/** Checks the controller's own moves, whichever planner made them. Only a node that cannot keep its replica excuses a loss. */
+export function assertMovesKeepSurvival(
+  image: MetadataImage,
+  moves: readonly PlannedMove[],
+  context: AutomaticReassignmentContext,
+): void {
+  const planner = new TargetPlanner(image, context, context.nodes)
+  for (const { topic: name, partition, from, to } of moves) {
+    const topic = image.topics.get(name)!
+    const voters = nodeIdsOf(membershipOf(topic.partitions[partition]!).voters)
+    if (!planner.canStay(voters) || !planner.canStay(from)) continue
+    const change = { from: locateVoters(image, voters), to: locateVoters(image, to) }
+    assertKeepsSurvival(`${name}-${partition}`, change, survivalTermsOf(topic, context))
+  }
 }
 
 /** Tracks the replicas that it assigns, so that successive partitions spread over the nodes. */
@@ -167,7 +188,7 @@ class TargetPlanner {
     const wanted = hasAutoReplicationFactor(topic, this.#context.broker)
       ? Math.max(sizeMin, replicationFactorAfterShrink(target.length, this.#machines))
       : target.length
-    const size = replicationFactorForRacks(topic, wanted, this.#context)
+    const size = replicationFactorForRacks(this.#image, { topic, target, factor: wanted }, this.#context)
     const staying = target.filter(stays).map((id) => this.#nodes.get(id)!)
     const kept = trimReplicas(staying, size).map(({ nodeId }) => nodeId)
     const added: NodeId[] = []
@@ -176,6 +197,9 @@ class TargetPlanner {
       const next = this.#best([...kept, ...added], { target, holders, size })
       if (next === undefined) return undefined
       added.push(next)
+    }
+    if (this.#isNeedlessLoss(topic, voters, [...kept, ...added]) && this.canStay(target)) {
+      return target.every(stays) ? target : voters
     }
     for (const id of added) this.#loads?.set(id, this.#loadOf(id) + (target.includes(id) ? 0 : 1))
     // A replacement takes the position of the node that it replaces, so preferred leaders stay spread.
@@ -187,10 +211,17 @@ class TargetPlanner {
 
   /** Returns the minimum replication factor of an internal topic. Dead nodes are not counted, because a move to one would block. */
   #sizeMin(topic: TopicImage, target: readonly NodeId[]): number {
-    if (!topic.isInternal) return 0
+    if (!growsWithCluster(this.#image, topic, this.#context.broker)) return 0
     const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))
-    const min = replicationFactorMin(this.#image, topic, { ...this.#context, nodes })
-    return replicationFactorForRacks(topic, min, this.#context)
+    const factor = autoReplicationFactor(this.#image, { topic, target }, { ...this.#context, nodes })
+    return replicationFactorForRacks(this.#image, { topic, target, factor }, this.#context)
+  }
+
+  /** Whether the voters could all stay, and would survive more than `target`. */
+  #isNeedlessLoss(topic: TopicImage, voters: readonly NodeId[], target: readonly NodeId[]): boolean {
+    if (!this.canStay(voters)) return false
+    const locate = (ids: readonly NodeId[]): PlacementNode[] => ids.map((id) => this.#nodes.get(id)!)
+    return reducesSurvival({ from: locate(voters), to: locate(target) }, survivalTermsOf(topic, this.#context))
   }
 
   #best(

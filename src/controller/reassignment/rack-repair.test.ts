@@ -42,8 +42,11 @@ test('internal partitions are repaired after a delay and a few at a time, and us
   assert.deepEqual(cluster.partition('manual').replicas, [1, 2, 3])
 })
 
-test('five replicas become three if only those survive a rack, unless a config or the feature level forbids it', async () => {
+const PRIORITY = 'chronik.survival.priority'
+
+test('five replicas become three only with the priority rack, and unless a config or the feature level forbids it', async () => {
   const cases: [Record<string, string>, string, string, FeatureLevelRange?][] = [
+    [{ [PRIORITY]: 'current' }, 'aaabc', 'aaabc'],
     [{}, 'abc', 'abc'],
     [{ 'min.insync.replicas': '3' }, 'aaabc', 'abc'],
     [{ 'offsets.topic.replication.factor': '5' }, 'aaabc', 'abc'],
@@ -51,8 +54,55 @@ test('five replicas become three if only those survive a rack, unless a config o
     [{}, 'aaabc', 'aaabc', { min: 1, max: FeatureLevel.RACKS - 1 }],
   ]
   for (const [configs, offsets, voters, levels] of cases) {
-    const { settled } = await withRacks('aaabc', configs, levels)
+    const { settled } = await withRacks('aaabc', { [PRIORITY]: 'rack', ...configs }, levels)
     assert.deepEqual(await settled(), { offsets, voters })
+  }
+})
+
+test('removing a node keeps five voters, unless that gives up a rack and no topic has five replicas', async () => {
+  const cases = [
+    ['aaabca', 3, 'aaabc'],
+    ['aaabcb', 5, 'aaabc'],
+    ['aaabcb', 3, 'abc'],
+  ] as const
+  for (const [layout, replicas, expected] of cases) {
+    const { cluster, settled } = await withRacks(layout)
+    await cluster.create('t', [[5, 4, 3, 2, 1].slice(0, replicas)])
+    await settled()
+    const leaving = layout.endsWith('b') ? 6 : 2
+    await cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(leaving) }))
+    assert.deepEqual(await settled(), { offsets: expected, voters: expected }, layout)
+  }
+})
+
+test('three replicas in three racks grow only when five survive a rack too, and then in one step', async () => {
+  const cluster = await ReassignmentTestCluster.open(0, { 'offsets.topic.num.partitions': '1' })
+  for (const [at, rack] of [...'abc'].entries()) await cluster.add(at + 1, rack)
+  await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
+  await cluster.finish()
+  await cluster.add(4, 'a')
+  await cluster.add(5, 'b')
+  cluster.down.add(5)
+  await cluster.add(6, 'a')
+  await cluster.pass(ABANDON_MOVE_AFTER_DOWN_MS)
+  await cluster.finish(({ voters, reassignment }) => assert.deepEqual(reassignment!.step!.voters, voters))
+  assert.equal((await cluster.reassign(OFFSETS_TOPIC, [4, 2, 3])).errorMessage, null)
+  await cluster.finish()
+  cluster.down.clear()
+  const sizes: number[] = []
+  await cluster.finish(({ reassignment }) => sizes.push(reassignment!.step!.voters.length))
+  assert.deepEqual(sizes, [5, 5])
+})
+
+test('a step takes the replica of a restarting node out of its rack only if that node is dead', async () => {
+  for (const isDead of [false, true]) {
+    const { cluster, settled } = await withRacks('abcab')
+    await cluster.create('t', [[1, 2, 3]])
+    await settled()
+    cluster.down.add(2)
+    await cluster.pass(isDead ? ABANDON_MOVE_AFTER_DOWN_MS + 1_000 : 0)
+    await cluster.reassign('t', [4, 5, 3])
+    assert.deepEqual(cluster.stepOf(cluster.idOf('t')), isDead ? [1, 3, 4] : [2, 3, 4])
   }
 })
 

@@ -7,9 +7,10 @@ import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
 import { type PlacementNode, trimReplicas } from '../placement.ts'
 import type { AutomaticReassignmentContext, PlannedMove } from './evacuation.ts'
-import { replicationFactorForRacks } from './internal-replication.ts'
+import { replicationFactorForRacks, survivalTermsOf } from './internal-replication.ts'
 import { membershipOf, nodeIdsOf, type RaftGroupMembership, targetVotersOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
+import { reducesSurvival } from './survival-rule.ts'
 
 /** No repair begins while this many internal partitions are moving, because each move interrupts a coordinator. */
 export const RACK_REPAIRS_MAX = 4
@@ -17,6 +18,7 @@ export const RACK_REPAIRS_MAX = 4
 export const RACK_REPAIR_DELAY_MS = 10_000
 
 export class RackRepairPlanner {
+  readonly #image: MetadataImage
   readonly #context: AutomaticReassignmentContext
   readonly #nodes: ReadonlyMap<NodeId, PlacementNode>
   readonly #groups: readonly { topic: TopicImage; partition: number; group: RaftGroupMembership }[]
@@ -24,6 +26,7 @@ export class RackRepairPlanner {
   readonly #loads = new Map<NodeId, number>()
 
   constructor(image: MetadataImage, context: AutomaticReassignmentContext) {
+    this.#image = image
     this.#context = context
     this.#nodes = new Map(context.nodes.map((node) => [node.nodeId, node]))
     this.#groups = internalTopicsIn(image).flatMap((topic) =>
@@ -62,9 +65,15 @@ export class RackRepairPlanner {
     const voters = group.voters.flatMap(({ nodeId }) => this.#nodes.get(nodeId) ?? [])
     const isWhole = voters.length === group.voters.length && voters.every(({ up }) => up)
     if (!isWhole || voters.length !== targetVotersOf(group).length || !dependsOnOneRack(voters)) return undefined
-    const size = replicationFactorForRacks(topic, voters.length, this.#context)
+    const size = replicationFactorForRacks(
+      this.#image,
+      { topic, target: nodeIdsOf(group.voters), factor: voters.length },
+      this.#context,
+    )
     if (!racksAllow(this.#context.nodes, size)) return undefined
-    return (this.#spread(trimReplicas(voters, size)) ?? voters).map(({ nodeId }) => nodeId)
+    const spread = this.#spread(trimReplicas(voters, size)) ?? voters
+    const isLoss = reducesSurvival({ from: voters, to: spread }, survivalTermsOf(topic, this.#context))
+    return (isLoss ? voters : spread).map(({ nodeId }) => nodeId)
   }
 
   /** Moves as few replicas as possible, and never the preferred leader. */

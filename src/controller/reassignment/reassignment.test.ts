@@ -190,6 +190,25 @@ const nodesOf = (text: string): PlacementNode[] =>
       machine: /\d/.exec(node)?.[0] ?? null,
     }))
 
+/** A node that is down is dead, unless it is `restarting`. Voters that `nodes` lacks are leaving rack a. */
+function chooseVoters(
+  nodes: string,
+  voters: readonly number[],
+  { widestFactor = 3, restarting = 0, drained = 0 } = {},
+) {
+  const all = nodesOf(nodes).map((node) => ({ ...node, isDraining: node.nodeId === drained }))
+  const chosen = chooseMetadataVoters(initialMembership(voters.map(voterOn)), {
+    nodes: all,
+    locate: (ids) => ids.map((nodeId) => all[nodeId - 1] ?? { nodeId, rack: 'a', up: true }),
+    isGone: (nodeId) => nodeId !== restarting && all[nodeId - 1]?.up === false,
+    controllerId: asNodeId(1),
+    priority: 'current',
+    widestFactor: () => widestFactor,
+    repairsRacks: true,
+  })
+  return sorted(chosen)
+}
+
 test('metadata voters spread over racks and machines, and grow only with nodes that are up', () => {
   // Each node is written as its rack, optionally its machine, and '-' if it is down.
   const cases: readonly (readonly [string, number[], number[]])[] = [
@@ -206,11 +225,20 @@ test('metadata voters spread over racks and machines, and grow only with nodes t
     ['a a- a a a a a', [1, 2, 3, 4, 5, 6, 7], [1, 3, 4, 5, 6]],
   ]
   for (const [nodes, voters, expected] of cases) {
-    const context = { nodes: nodesOf(nodes), isGone: () => false, controllerId: asNodeId(1) }
-    const choose = (ids: readonly number[]) =>
-      sorted(chooseMetadataVoters(initialMembership(ids.map(voterOn)), context))
-    assert.deepEqual([choose(voters), choose(expected)], [expected, expected], nodes)
+    assert.deepEqual([chooseVoters(nodes, voters), chooseVoters(nodes, expected)], [expected, expected], nodes)
   }
+})
+
+test('R7: the choice of the metadata voters gives up nothing that they survive', () => {
+  const seven = [1, 2, 3, 4, 5, 6, 7]
+  assert.deepEqual(chooseVoters('a a a b c', [1, 2, 3, 4, 5]), [1, 2, 3, 4, 5])
+  assert.deepEqual(chooseVoters('a a a a a a a a', seven, { widestFactor: 7 }), seven)
+  // Five voters would include both nodes that are down, and survive no further failure.
+  assert.deepEqual(chooseVoters('a a a b b c- d-', seven), seven)
+  assert.deepEqual(chooseVoters('a a b c', [1, 2, 3], { drained: 4 }), [1, 2, 3])
+  // Two founders, while a third node has joined but not yet registered.
+  assert.deepEqual(chooseVoters('a a', [1, 2]), [1, 2])
+  assert.deepEqual(chooseVoters('a a b c a-', [1, 2, 3, 4, 9], { restarting: 5 }), [1, 2, 3, 4, 5])
 })
 
 test('placement never puts two replicas on one machine', () => {

@@ -3,8 +3,9 @@
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
-import { machineNameOf } from '../placement.ts'
-import { type RaftGroupMembership, movingPartitions, nodeIdsOf, votersWithout } from './membership.ts'
+import { locateVoters, machineNameOf, type PlacementNode } from '../placement.ts'
+import { type RaftGroupMembership, movingPartitions, nodeIdsOf, unionOfVoters, votersWithout } from './membership.ts'
+import { reducesSurvival } from './survival-rule.ts'
 import { withReassignmentStep } from './transitions.ts'
 
 /** How the controller sees the nodes at this moment. */
@@ -95,7 +96,8 @@ interface StepChoice {
 /**
  * Returns the voters after the next step, or undefined if the group must wait. A step swaps, adds or removes one replica, so that
  * both the old and the new set survive any single node failure. A change between one and three voters is a single step, because a
- * group of two cannot recover if one replica loses data.
+ * group of two cannot recover if one replica loses data. Two replicas are also added or removed at once if the even number between
+ * would depend on one rack.
  */
 export function nextVoters(choice: StepChoice): readonly Voter[] | undefined {
   const { voters, health, canChange } = choice
@@ -105,27 +107,56 @@ export function nextVoters(choice: StepChoice): readonly Voter[] | undefined {
   return canCommit ? next : undefined
 }
 
+/** Takes the first step that survives as much as both the present voters and the target do. */
 function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
   const { voters, target, image, health, canChange } = choice
   const adding = votersWithout(target, voters)
   const removing = votersWithout(voters, target)
-  const down = removing.find(({ nodeId }) => !health.isReachable(nodeId))
-  if (adding.length === 0) {
-    if (target.length === 1 && voters.length <= 3) return target
-    return votersWithout(voters, [down ?? removing.at(-1)!])
-  }
   const ready = adding.filter(({ nodeId }) => health.isUp(nodeId) && canChange(nodeId))
-  const neighbourOf = (added: Voter): Voter | undefined =>
-    removing.find((voter) => machineNameOf(image, voter.nodeId) === machineNameOf(image, added.nodeId))
-  const apart = ready.filter((added) => neighbourOf(added) === undefined)
+  if (adding.length === 0 && target.length === 1 && voters.length <= 3) return target
+  if (adding.length > 0 && ready.length === 0) return undefined
   if (voters.length === 1 && target.length >= 3) {
+    const apart = ready.filter((added) => neighbourOf(image, added, removing) === undefined)
     return apart.length < 2 ? undefined : [...voters, ...apart.slice(0, 2)]
   }
-  const added = apart[0] ?? ready[0]
-  if (added === undefined) return undefined
-  const rackOf = ({ nodeId }: Voter): string | null | undefined => image.brokers.get(String(nodeId))?.rack
+  // This check is cheap, and turns away most of the many moves that wait for one leaving node.
+  if (removing.length > 0 && !nodeIdsOf(removing).some(canChange)) return undefined
+  const steps = possibleSteps(choice, { ready, removing })
+  if (adding.length <= 1 && removing.length <= 1) return steps[0]
+  const locate = (set: readonly Voter[]): PlacementNode[] => locateVoters(image, nodeIdsOf(set), health.isReachable)
+  const [from, goal] = [locate(voters), locate(target)]
+  const terms = { isDead: ({ nodeId }: PlacementNode) => health.isGone(nodeId) && !health.isReachable(nodeId) }
+  const harmless = steps.find((step) => !reducesSurvival({ from, to: locate(step), goal }, terms))
+  // If every step loses something, wait for the missing nodes. With none missing, only going on can end the move.
+  return harmless ?? (ready.length === adding.length ? steps[0] : undefined)
+}
+
+/** The replica that must make way for `added`, because it is on the same machine. */
+const neighbourOf = (image: Topology, added: Voter, removing: readonly Voter[]): Voter | undefined =>
+  removing.find((voter) => machineNameOf(image, voter.nodeId) === machineNameOf(image, added.nodeId))
+
+/** Each voter alone, and then each pair. */
+const singlesAndPairs = (voters: readonly Voter[]): Voter[][] => [
+  ...voters.map((voter) => [voter]),
+  ...voters.flatMap((first, i) => voters.slice(i + 1).map((second) => [first, second])),
+]
+
+/** The voters after each step that could come next, in the order of preference. Swaps come before any change of the size. */
+function possibleSteps(
+  { voters, image, health }: StepChoice,
+  { ready, removing }: { ready: readonly Voter[]; removing: readonly Voter[] },
+): Voter[][] {
+  const down = removing.filter(({ nodeId }) => !health.isReachable(nodeId))
   // The preferred leader is first among the voters, so it is removed last.
-  const removed =
-    neighbourOf(added) ?? down ?? removing.findLast((voter) => rackOf(voter) === rackOf(added)) ?? removing.at(-1)
-  return [...voters.filter((voter) => voter !== removed), added]
+  const live = votersWithout(removing, down).toReversed()
+  if (ready.length === 0) return singlesAndPairs([...down, ...live]).map((removed) => votersWithout(voters, removed))
+  if (removing.length === 0) return singlesAndPairs(ready).map((added) => [...voters, ...added])
+  const rackOf = ({ nodeId }: Voter): string | null | undefined => image.brokers.get(String(nodeId))?.rack
+  const apart = ready.filter((added) => neighbourOf(image, added, removing) === undefined)
+  return unionOfVoters(apart, ready).flatMap((added) => {
+    const neighbour = neighbourOf(image, added, removing)
+    const inRack = live.filter((voter) => rackOf(voter) === rackOf(added))
+    const removable = neighbour === undefined ? unionOfVoters(down, inRack, live) : [neighbour]
+    return removable.map((removed) => [...votersWithout(voters, [removed]), added])
+  })
 }

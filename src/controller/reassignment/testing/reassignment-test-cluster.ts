@@ -10,7 +10,7 @@ import { Controller } from '../../controller.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts'
 import { fakeEnvOf } from '../../testing/controller-double.ts'
 import { raftMembershipOf } from '../groups.ts'
-import { nodeIdsOf } from '../membership.ts'
+import { nodeIdsOf, type RaftGroupMembership } from '../membership.ts'
 import { FakeClock } from '../../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../../env/testing/fake-logger.ts'
 
@@ -122,13 +122,16 @@ export class ReassignmentTestCluster {
     await this.settle(this.controller.reportConfigurations([report]))
   }
 
-  /** Completes steps until the controller sets no more. */
-  async finish(): Promise<void> {
+  /** Completes steps until the controller sets no more. `check` sees each group before its step. */
+  async finish(check: (group: RaftGroupMembership) => void = () => {}): Promise<void> {
     for (let round = 0; round < 100; round++) {
       await this.pass(600)
       const ids = [METADATA_LOG_ID, ...this.image.reassignments.keys()].filter((id) => this.stepOf(id) !== undefined)
       if (ids.length === 0) return
-      for (const id of ids) await this.report(id)
+      for (const id of ids) {
+        check(raftMembershipOf(this.image, id)!)
+        await this.report(id)
+      }
     }
     assert.fail('the reassignments do not end')
   }
