@@ -66,6 +66,7 @@ function growingPart(seed: number): Part {
       chaos(`reassign --repeat 3 --seed ${seed}`),
       zones('--seeds 1000'),
       zones('--losses --seeds 20'),
+      zones('--guarantees --seeds 204'),
     ],
     sample: [simulated],
   }

@@ -5,9 +5,11 @@ import type { ReplicaReport } from '../../src/admin/survival/replica-report.ts'
 import { ReplicaSurveyor } from '../../src/admin/survival/replica-survey.ts'
 import type { Quorum } from '../../src/base/availability.ts'
 import type { ReplicaFault } from '../../src/base/features/replica-faults.ts'
+import { Controller } from '../../src/controller/controller.ts'
 import { RackRepairPlanner } from '../../src/controller/reassignment/rack-repair.ts'
 import { replaceMethod } from '../sim/world/replace.ts'
 import { runAssurances } from './assurances.ts'
+import { runGuarantee } from './guarantees.ts'
 import { runHistory } from './histories.ts'
 import { runLosses } from './losses.ts'
 
@@ -17,9 +19,9 @@ export interface ZoneBug {
   readonly plant: () => () => void
 }
 
-const skipsRepairs = (run: ZoneBug['run'], skipped: 'swaps' | 'shrinks'): ZoneBug => ({
+const skipsRepairs = (run: ZoneBug['run'], skipped: 'swaps' | 'shrinks', symptom: RegExp): ZoneBug => ({
   run,
-  symptom: /depends on one rack/,
+  symptom,
   plant: () =>
     replaceMethod(RackRepairPlanner.prototype, 'plan', (_self, original) =>
       original().filter(({ from, to }) => (to.length < from.length ? 'shrinks' : 'swaps') !== skipped),
@@ -33,6 +35,17 @@ const misreads = (change: Partial<Quorum>): ZoneBug => ({
     replaceMethod(LossModel.prototype, 'effect', (_self, original, [group, lost]) =>
       original({ ...group, quorums: group.quorums.map((quorum) => ({ ...quorum, ...change })) }, lost),
     ),
+})
+
+/** The controller gives up one kind of survival for the other, although no operator has asked for that. */
+const tradesUnasked = (priority: 'rack' | 'nodes', run: ZoneBug['run'], symptom: RegExp): ZoneBug => ({
+  run,
+  symptom,
+  plant: () =>
+    replaceMethod(Controller.prototype, 'brokerConfigs', (_self, original) => ({
+      ...original(),
+      'chronik.survival.priority': priority,
+    })),
 })
 
 /** Every node's report is changed before it is used. */
@@ -51,8 +64,10 @@ const overlooks = (symptom: RegExp, fault: ReplicaFault): ZoneBug =>
   misreports(symptom, ({ faults }) => ({ faults: faults.filter((reported) => reported !== fault) }))
 
 export const ZONE_BUGS: Readonly<Record<string, ZoneBug>> = {
-  'repair-moves-no-replica': skipsRepairs(runHistory, 'swaps'),
-  'repair-keeps-five-replicas': skipsRepairs(runLosses, 'shrinks'),
+  'repair-moves-no-replica': skipsRepairs(runHistory, 'swaps', /depends on one rack/),
+  'repair-keeps-five-replicas': skipsRepairs(runGuarantee, 'shrinks', /clients cannot .* without node 1 and 2 and 3/),
+  'repair-cuts-voters-to-three': tradesUnasked('rack', runGuarantee, /clients cannot .* without node \d and \d:/),
+  'growth-gives-up-a-rack': tradesUnasked('nodes', runHistory, /survives less/),
   'dead-replicas-count': misreads({ faults: new Map() }),
   'minimum-isr-is-ignored': misreads({ minInSync: 1 }),
   'full-disk-counts': overlooks(/false assurance/, 'full'),

@@ -1,9 +1,10 @@
 // Checks that no rack holds an avoidable majority, and that `what-if` names exactly what goes offline.
 //
-//   node verify/zones/main.ts [--from SEED] [--seeds COUNT] [--losses | --assurances | --bugs]
+//   node verify/zones/main.ts [--from SEED] [--seeds COUNT] [--losses | --assurances | --guarantees | --bugs]
 //
 // Each seed is one history of a controller with up to 64 nodes. With --losses, it is ten losses in a simulated cluster. With
-// --assurances, it is one loss or stop in a cluster whose nodes are full, hung, damaged or otherwise unwell. With --bugs, the
+// --assurances, it is one loss or stop in a cluster whose nodes are full, hung, damaged or otherwise unwell. With --guarantees, it is
+// one cluster of the table of guarantees, which clients use during the losses that it should survive. With --bugs, the
 // seeds must find every planted bug.
 
 import { exitOnUsageError, parseProgramArguments } from '../../harness/command-line.ts'
@@ -11,6 +12,7 @@ import { seedRangeOf, seedsIn } from '../../harness/seed-range.ts'
 import { messageOfError } from '../../src/base/error-text.ts'
 import { runAssurances } from './assurances.ts'
 import { ZONE_BUGS, type ZoneBug } from './bugs.ts'
+import { runGuarantee } from './guarantees.ts'
 import { runHistory } from './histories.ts'
 import { runLosses } from './losses.ts'
 
@@ -20,6 +22,7 @@ const { values } = parseProgramArguments(import.meta.filename, {
     seeds: { type: 'string', default: '20' },
     losses: { type: 'boolean', default: false },
     assurances: { type: 'boolean', default: false },
+    guarantees: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
   },
 })
@@ -44,9 +47,11 @@ if (values.bugs) {
 } else {
   const [run, flag] = values.assurances
     ? [runAssurances, ' --assurances']
-    : values.losses
-      ? [runLosses, ' --losses']
-      : [runHistory, '']
+    : values.guarantees
+      ? [runGuarantee, ' --guarantees']
+      : values.losses
+        ? [runLosses, ' --losses']
+        : [runHistory, '']
   for (const seed of seeds) {
     const failure = await failureOf(run, seed)
     if (failure === undefined) continue
