@@ -38,11 +38,12 @@ export async function findNextNonEmptyBatch(
     const stored = await readLocalOrRemote(records, wanted)
     const found = trimToFirstRecord(stored, from)?.chunks[0]
     const base = found && header.baseOffsetAt(found, 0)
+    const searched = next
     next = stored.next
     stored.release?.()
     if (base !== undefined) return asOffset(Math.max(base, from))
-    // An empty read means that the log was truncated or reset and `end()` is stale, so stop searching.
-    if (stored.bytes === 0) break
+    // An empty read means that the log was truncated or reset and `end()` is stale. It proves nothing about later offsets.
+    if (stored.bytes === 0) return searched
   }
   return end()
 }

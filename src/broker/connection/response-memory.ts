@@ -255,6 +255,10 @@ export class ResponseReservation {
     return this.#account.memory.allowance(this.#account, 'records', this.#bytes)
   }
 
+  get isForPromptReader(): boolean {
+    return this.#account.readerClass === 'prompt'
+  }
+
   /** `unknownBytesMax` bounds a batch that is being read and may exceed the allowance. */
   set(bytes: number, unknownBytesMax = 0): void {
     const { bytesMax } = this.#account.memory

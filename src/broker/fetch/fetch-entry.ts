@@ -108,6 +108,13 @@ export class FetchEntry implements PartitionDataListener {
     return (answer.records?.next ?? this.fetchOffset) < end
   }
 
+  /** True if `answer` has no records and gives no reason, although the consumer may be able to read some (`withheld-records.ts`). */
+  withholdsRecords(answer: PartitionFetchResult, readCommitted: boolean): boolean {
+    if (fetchedRecordByteCount(answer) > 0 || needsImmediateResponse(answer)) return false
+    // Until the last stable offset is known, any record below the high watermark may be readable.
+    return this.hasMoreAfter(answer, readCommitted && answer.lastStableOffset >= 0)
+  }
+
   /** Whether an incremental response must include the partition. */
   mustBeSent(answer: PartitionFetchResult): boolean {
     return (

@@ -5,7 +5,7 @@
 //                    no → wait, and probe each entry that changes → enough, an error or the deadline → read pending → respond
 //
 // A read from tiered storage delays no other partition: its records are in this response if they arrive in time, or else in a later one.
-// A fetch that gets no memory for its records waits briefly for that instead, and responds without them if none becomes free.
+// A fetch that gets no memory for its records waits for that instead. If it ends without any, `withheld-records.ts` has the response.
 
 import type { Env, Timer } from '../../env/env.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
@@ -20,12 +20,15 @@ import {
 } from './fetch-reader.ts'
 import type { ActiveFetch, FetchPartitionSet } from './fetch-set.ts'
 
-/** Short, because an empty response costs nothing, and a client that asks again has shown that it reads (`response-memory.ts`). */
-const MEMORY_WAIT_MS = 500
+/**
+ * How long a fetch waits for memory. A client that is not known to read promptly gets the minimum, because by asking again it shows
+ * that it does (`response-memory.ts`). Any other waits for its `maxWaitMs`, within these bounds.
+ */
+const MEMORY_WAIT_MS = { min: 500, max: 10_000 }
 
 export interface FetchLimits extends ReadLimits {
   readonly maxWaitMs: number
-  /** Replaces `maxWaitMs` while a read from tiered storage is in flight, as in Kafka. */
+  /** Replaces `maxWaitMs` while a read from tiered storage is in flight, as in Kafka. A fetch without records waits for both. */
   readonly remoteWaitMs: number
   readonly minBytes: number
 }
@@ -130,22 +133,27 @@ export class FetchOperation implements ActiveFetch {
     let bytesLeft = limits.maxBytes
     let sum = 0
     let isStarved = false
+    let isWithholding = false
     for (const entry of this.#set.pending) {
       const { answer } = entry
       if (answer === undefined) continue
       if (needsImmediateResponse(answer)) return undefined
       isStarved ||= this.#reader.isStarved && entry.hasMoreAfter(answer, limits.readCommitted)
+      isWithholding ||= entry.withholdsRecords(answer, limits.readCommitted)
       entry.readableBytes = this.#countReadable(entry, answer, Math.min(entry.maxBytes, bytesLeft))
       sum += entry.readableBytes
       bytesLeft -= fetchedRecordByteCount(answer)
     }
     if (isStarved && !this.#isExpedited) {
-      this.#cancelMemoryWait = this.#source.memory.whenAvailable(this.#finish)
-      return this.#wait(MEMORY_WAIT_MS)
+      const { memory } = this.#source
+      this.#cancelMemoryWait = memory.whenAvailable(this.#finish)
+      const allowedMs = memory.isForPromptReader ? Math.min(limits.maxWaitMs, MEMORY_WAIT_MS.max) : 0
+      return this.#wait(Math.max(MEMORY_WAIT_MS.min, allowedMs))
     }
     const awaitsRemote = this.#reader.remote?.isWaiting === true
-    const waitMs = awaitsRemote ? limits.remoteWaitMs : limits.maxWaitMs
-    const isEnough = sum >= limits.minBytes && (sum > 0 || !awaitsRemote)
+    const waitMs = awaitsRemote ? Math.max(limits.remoteWaitMs, sum > 0 ? 0 : limits.maxWaitMs) : limits.maxWaitMs
+    // Even with a `minBytes` of 0, Kafka would return a record that is withheld here, so wait for it.
+    const isEnough = sum >= limits.minBytes && (sum > 0 || !isWithholding)
     if (this.#set.isEmpty || waitMs <= 0 || isEnough || this.#isExpedited) return undefined
     this.#readableBytes = sum
     return this.#wait(waitMs)

@@ -1,5 +1,6 @@
 // Builds a Fetch response from the entries that were read.
 
+import { assert } from '../../base/assert.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
@@ -35,6 +36,8 @@ export class FetchResponseBuilder {
   #releases: (() => void)[] | undefined
   #bufferBytes = HEADER_BYTES
   #leaders: LeaderHints | undefined
+  #hasRecords = false
+  #withholdsRecords = false
 
   constructor(cluster: ClusterView, context: RequestContext, readCommitted: boolean) {
     this.#cluster = cluster
@@ -50,6 +53,8 @@ export class FetchResponseBuilder {
       if (records.release !== undefined) (this.#releases ??= []).push(records.release)
       for (const { length } of records.chunks) if (length < INLINE_BYTES_MAX) this.#bufferBytes += length
     }
+    if (records !== undefined && records.bytes > 0) this.#hasRecords = true
+    else if (!this.#hasRecords) this.#withholdsRecords ||= entry.withholdsRecords(answer, this.#readCommitted)
     const data = this.#partitionData(entry, answer)
     this.#bufferBytes += PARTITION_BYTES
     const last = this.#topics.at(-1)
@@ -60,13 +65,14 @@ export class FetchResponseBuilder {
     }
   }
 
-  build(sessionId: number): FetchResponse {
+  build({ sessionId, throttleTimeMs }: { readonly sessionId: number; readonly throttleTimeMs: number }): FetchResponse {
+    assert(this.#hasRecords || !this.#withholdsRecords, 'a Fetch response without records hides no record (law R15.7)')
     const releases = this.#releases
     const leaders = this.#context.version >= CURRENT_LEADER_SINCE ? this.#leaders : undefined
     return {
       errorCode: ErrorCode.NONE,
       sessionId,
-      throttleTimeMs: 0,
+      throttleTimeMs,
       responses: this.#topics,
       nodeEndpoints: leaders?.endpoints ?? NONE,
       bufferBytes: this.#bufferBytes,

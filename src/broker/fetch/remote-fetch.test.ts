@@ -52,7 +52,7 @@ test('a fetch with no other data waits for remote records, up to its time limit'
   const bucket = Promise.withResolvers<void>()
   older!.bucket = bucket.promise
   const waiting = fetched(t, [partition], { maxWaitMs: 0 })
-  assert.deepEqual(batches(await fetched(t, [partition], { remoteWaitMs: 1 })), [0])
+  assert.deepEqual(batches(await fetched(t, [partition], { remoteWaitMs: 1, maxWaitMs: 0 })), [0])
   bucket.resolve()
   assert.deepEqual(batches(await waiting), [10])
 })

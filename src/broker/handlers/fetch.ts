@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
-import type { fetch } from '../../protocol/messages/fetch.ts'
+import { type fetch, WITHHELD_THROTTLE_MS } from '../../protocol/messages/fetch.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { allowsOnCluster } from '../../security/authorizer.ts'
 import { ResponseReservation } from '../connection/response-memory.ts'
@@ -13,6 +13,7 @@ import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-respons
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
 import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
+import { replaceWithheldResults } from '../fetch/withheld-records.ts'
 import { type SyncOrAsyncHandlerOutcome, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -32,8 +33,8 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
   readonly notes = [
     'Incremental fetch sessions (KIP-227), topic ids, epoch fencing and diverging epochs (KIP-320, KIP-595) and ' +
       'the current leader in error responses (KIP-951) are supported.',
-    '`read_committed` consumers read up to the last stable offset, which is reported as -1 while a leader loads ' +
-      'its producer state.',
+    '`read_committed` consumers read up to the last stable offset. They wait while a leader loads its producer ' +
+      'state, and that offset is reported as -1 meanwhile.',
     'A consumer that sets `client.rack` fetches from an in-sync replica in its rack (KIP-392); only the leader ' +
       'reports `OFFSET_OUT_OF_RANGE` or a diverging epoch. A follower that does not serve a consumer redirects it ' +
       'to the leader.',
@@ -41,7 +42,10 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
     'Kafka brokers cannot replicate from a Chronik node.',
     'The fetch sessions of a node hold at most 1,000,000 partitions, and fewer with a small memory budget; beyond that, ' +
       'consumers fetch without a session.',
-    'A response is smaller than requested, or empty, while the node is short of [memory](../operations/memory.md).',
+    'A response is smaller than requested while the node is short of [memory](../operations/memory.md).',
+    'If no readable record is ready in time, for lack of memory or because tiered storage is slow, the response has ' +
+      'a throttle time and leaves those partitions out. A full response that must report an error or a redirect ' +
+      'gives them `NOT_LEADER_OR_FOLLOWER` instead.',
     'A response in a session takes records from no further partition once it has both 8 MiB and ' +
       '`fetch.min.bytes`.',
     'A fetch stops waiting when a FindCoordinator request, or 16 KiB of requests, are queued behind it.',
@@ -160,22 +164,24 @@ class FetchCall implements FetchSource {
     const { cluster, fetchSessions } = this.#services
     const session = this.#session
     const { pending } = session.set
-    const isWithinQuota = this.#context.charge?.mayFetch(
-      pending.reduce((sum, { answer }) => sum + fetchedRecordByteCount(answer), 0),
-    )
-    if (isWithinQuota === false) {
-      this.#operation.abort()
-      return emptyResponse(ErrorCode.NONE, session.id)
-    }
+    const { readCommitted } = this.#consumer
+    const recordBytes = pending.reduce((sum, { answer }) => sum + fetchedRecordByteCount(answer), 0)
+    const isWithinQuota = this.#context.charge?.mayFetch(recordBytes) !== false
     const isFull = session.state !== 'cached'
-    const response = new FetchResponseBuilder(cluster, this.#context, this.#consumer.readCommitted)
+    const withheld = recordBytes > 0 ? 'none' : replaceWithheldResults(pending, { isFull, readCommitted })
+    const throttleTimeMs = withheld === 'none' ? 0 : WITHHELD_THROTTLE_MS
+    if (!isWithinQuota || withheld === 'all') {
+      this.#operation.abort()
+      return { ...emptyResponse(ErrorCode.NONE, session.id), throttleTimeMs }
+    }
+    const response = new FetchResponseBuilder(cluster, this.#context, readCommitted)
     for (const entry of pending) {
       const { answer } = entry
       if (answer !== undefined && (isFull || entry.mustBeSent(answer))) response.add(entry, answer)
     }
     if (session.state === 'new') fetchSessions.admit(session)
     this.#operation.commit()
-    return response.build(session.id)
+    return response.build({ sessionId: session.id, throttleTimeMs })
   }
 }
 

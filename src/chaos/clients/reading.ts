@@ -1,9 +1,10 @@
 // Reads a partition's raw batches without the consumer. Used for the final read, and to check that served bytes never change.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { isTransient, throwIfError } from '../../client/client-error.ts'
+import { isTransient, KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import {
   baseOffsetAt,
@@ -85,8 +86,10 @@ export async function fetchBytes(
   )
   throwIfError(answer.errorCode, 'fetch')
   const found = answer.responses[0]?.partitions[0]
+  const context = `fetch of ${topic}-${partition} at ${offset}`
+  if (found === undefined && answer.throttleTimeMs > 0) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, context)
   if (found === undefined) throw new Error(`no response for ${topic}-${partition}`)
-  throwIfError(found.errorCode, `fetch of ${topic}-${partition} at ${offset}`)
+  throwIfError(found.errorCode, context)
   const { highWatermark, logStartOffset: logStart } = found
   return { logStart, highWatermark, bytes: found.records ?? new Uint8Array(0) }
 }

@@ -2,7 +2,7 @@
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { NetAddress } from '../../env/network.ts'
-import { fetch } from '../../protocol/messages/fetch.ts'
+import { fetch, WITHHELD_THROTTLE_MS } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import {
   ATTRIBUTES_FIELD_POS,
@@ -77,7 +77,10 @@ export interface FetchedBatches {
   readonly bytes: Uint8Array
 }
 
-/** Fetches raw batches, keyed by `clientPartitionKey`. A `leaderEpoch` of -1 skips the epoch check. Throws KafkaError, RequestError. */
+/**
+ * Fetches raw batches, keyed by `clientPartitionKey`. The result is empty if the node had no records ready. A `leaderEpoch` of -1
+ * skips the epoch check. Throws KafkaError, RequestError.
+ */
 export async function fetchBatches(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
@@ -115,8 +118,11 @@ export async function fetchBatches(
       { versionMax, timeoutMs: options.fetchWaitMs + ANSWER_GRACE_MS },
     )
   let answer = await request()
-  // Apache Kafka answers a throttled fetch without any partitions. The connection holds the next one back for the throttle time.
-  while (answer.errorCode === 0 && answer.throttleTimeMs > 0 && answer.responses.length === 0) answer = await request()
+  // A fetch that exceeds a quota is answered without any partitions, and the connection holds the next one back for the throttle
+  // time. Records that were not ready may never be, so that wait is left to the caller and its deadline.
+  while (answer.errorCode === 0 && answer.throttleTimeMs > WITHHELD_THROTTLE_MS && answer.responses.length === 0) {
+    answer = await request()
+  }
   throwIfError(answer.errorCode, 'fetch')
   const asked = new Set(wanted.map(clientPartitionKey))
   const partitions = new Map<string, FetchedBatches>()

@@ -1,7 +1,7 @@
 // Fetches the raw batches at one offset of one partition from its leader, with retries.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { throwIfError } from '../client-error.ts'
+import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { clientPartitionKey, groupByLeader, type TopicPartition } from '../partition-offsets.ts'
 import { retryKafkaRequest } from '../retrying.ts'
@@ -18,23 +18,16 @@ export function fetchFromLeader(
   const options = { ...CONSUMER_DEFAULTS, ...overrides }
   return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const [node] = (await groupByLeader(cluster, [wanted])).keys()
-    for (;;) {
-      const response = await fetchBatches(
-        cluster,
-        { node: node!, lane: 'main' },
-        [{ ...wanted, leaderEpoch: -1 }],
-        options,
-      )
-      const fetched = response.get(clientPartitionKey(wanted))
-      // A throttled response is empty, and the connection delays the next request.
-      if (fetched === undefined) continue
-      const context = `fetch of ${wanted.topic}-${wanted.partition} at offset ${wanted.offset}`
-      if (fetched.errorCode !== ErrorCode.NONE) await cluster.refresh([wanted.topic])
-      throwIfError(fetched.errorCode, context)
-      const end = options.isolation === 'read_committed' ? fetched.lastStableOffset : fetched.highWatermark
-      const isLate = fetched.bytes.length === 0 && wanted.offset < end
-      throwIfError(isLate ? ErrorCode.REQUEST_TIMED_OUT : ErrorCode.NONE, context)
-      return fetched
-    }
+    const request = [{ ...wanted, leaderEpoch: -1 }]
+    const response = await fetchBatches(cluster, { node: node!, lane: 'main' }, request, options)
+    const fetched = response.get(clientPartitionKey(wanted))
+    const context = `fetch of ${wanted.topic}-${wanted.partition} at offset ${wanted.offset}`
+    if (fetched === undefined) throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, context)
+    if (fetched.errorCode !== ErrorCode.NONE) await cluster.refresh([wanted.topic])
+    throwIfError(fetched.errorCode, context)
+    const end = options.isolation === 'read_committed' ? fetched.lastStableOffset : fetched.highWatermark
+    const isLate = fetched.bytes.length === 0 && wanted.offset < end
+    throwIfError(isLate ? ErrorCode.REQUEST_TIMED_OUT : ErrorCode.NONE, context)
+    return fetched
   })
 }

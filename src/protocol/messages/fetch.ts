@@ -21,6 +21,12 @@ import {
 } from '../schema.ts'
 import { leaderIdAndEpoch, nodeEndpoint } from './produce.ts'
 
+/**
+ * The throttle time of a response that leaves out partitions whose records were not ready (law R15.7). Java's consumer and Sarama
+ * accept a full response without partitions only if it is throttled. In a session, it says that a missing partition may be behind.
+ */
+export const WITHHELD_THROTTLE_MS = 10
+
 const replicaState = struct([
   field('replicaId', int32, { default: -1 }),
   field('replicaEpoch', int64Clamped, { default: -1 }),

@@ -100,10 +100,10 @@ export function dumpLog(
         topics,
         forgottenTopicsData: [],
       }
-      const fetched = (await leader.request(fetch, () => request, BY_NAME)).responses[0]!.partitions[0]!
-      throwIfError(fetched.errorCode, `dump of ${topic}-${partition}`)
-      const bytes = fetched.records ?? new Uint8Array(0)
-      if (bytes.length === 0)
+      const fetched = (await leader.request(fetch, () => request, BY_NAME)).responses[0]?.partitions[0]
+      throwIfError(fetched?.errorCode ?? ErrorCode.NONE, `dump of ${topic}-${partition}`)
+      const bytes = fetched?.records ?? new Uint8Array(0)
+      if (fetched === undefined || bytes.length === 0)
         throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `offset ${next} of ${topic}-${partition}`)
       const filter = new AbortedBatchFilter(fetched.abortedTransactions ?? [])
       for (const at of header.batchPositionsIn(bytes)) {

@@ -73,7 +73,7 @@ export interface FetchOptions {
   readonly maxWaitMs?: number
 }
 
-/** Fetches once. Returns `trimmed` if the offset is out of range, and undefined after a retriable failure. */
+/** Fetches once. Returns `trimmed` if the offset is out of range, and undefined after a retriable failure or throttling. */
 export async function fetchOnce(
   client: Client,
   place: SimTopicPartition,
@@ -89,12 +89,13 @@ export async function fetchOnce(
       isolationLevel: isolation === 'committed' ? 1 : 0,
       topics: [{ topic: place.topic, partitions }],
     },
-    errorOf: ({ errorCode, responses }) => errorCode || responses[0]!.partitions[0]!.errorCode,
+    errorOf: ({ errorCode, responses }) => errorCode || (responses[0]?.partitions[0]?.errorCode ?? 0),
   })
   if (isRetriable) return undefined
   if (outcome === 'OFFSET_OUT_OF_RANGE') return 'trimmed'
   if (outcome !== 'NONE') throw new Error(`Fetch: unexpected ${outcome}`)
-  const data = response!.responses[0]!.partitions[0]!
+  const data = response!.responses[0]?.partitions[0]
+  if (data === undefined) return undefined
   const batches = parseBatches(data.records ?? new Uint8Array(0))
   return {
     batches,

@@ -2,6 +2,7 @@
 
 import { ClusterView } from '../../../../src/broker/cluster-view.ts'
 import { ResponseQueue } from '../../../../src/broker/connection/response-queue.ts'
+import { FetchEntry } from '../../../../src/broker/fetch/fetch-entry.ts'
 import { PeerDoubts } from '../../../../src/peers/peer-doubts.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
@@ -27,5 +28,10 @@ export const RESPONSE_BUGS: readonly Bug[] = [
     what: 'R15.5: a node reports every peer that it does not reach as down',
     nodes: 3,
     plant: () => replaceMethod(PeerDoubts.prototype, 'doubtOf', () => undefined),
+  },
+  {
+    name: 'empty-fetch-hides-record',
+    what: 'R15.7: a fetch whose records are not ready is answered with no records, no error and the high watermark',
+    plant: () => replaceMethod(FetchEntry.prototype, 'withholdsRecords', () => false),
   },
 ]

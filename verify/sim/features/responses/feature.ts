@@ -10,6 +10,7 @@ import { NODE_PORT, nodeHost } from '../../cluster/node.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { RESPONSE_BUGS } from './bugs.ts'
+import { exhaustResponseMemory, readWithoutSkipping } from './withheld-records.ts'
 
 const TOPIC = 'observed'
 const METADATA_REQUEST = { topics: [{ name: TOPIC }], allowAutoTopicCreation: false }
@@ -22,13 +23,15 @@ export const responses: Feature = {
   name: 'responses',
   bugs: RESPONSE_BUGS,
   moments: ['pipeline'],
-  counters: ['ordered log ends', 'leaderless responses', 'cut-off followers'],
+  counters: ['ordered log ends', 'leaderless responses', 'cut-off followers', 'withheld fetches'],
   configs: () => ({ 'auto.leader.rebalance.enable': 'false' }),
   create: (world) => ({
     topics: [{ name: TOPIC, partitions: 1 }],
     start() {
       for (const { id } of world.cluster.nodes) void world.spawn('observer', (client) => observe(client, id))
+      void world.spawn('reader', (client) => readWithoutSkipping(client, TOPIC))
     },
+    disturb: () => void exhaustResponseMemory(world),
     check: () => world.stage(world.spawn('auditor', cutOffFollower), 'a follower that is cut off'),
   }),
 }
@@ -81,8 +84,8 @@ class ConnectionHistory {
   async fetch(): Promise<() => void> {
     const request = fetchRequest(TOPIC, this.#highest['log end'], { maxWaitMs: 50 })
     const response = await this.#connection.request(APIS.Fetch, () => request, REQUEST_OPTIONS)
-    const { errorCode, highWatermark } = response.responses[0]!.partitions[0]!
-    return () => this.#sawEnd('Fetch', errorCode, highWatermark)
+    const partition = response.responses[0]?.partitions[0]
+    return () => partition && this.#sawEnd('Fetch', partition.errorCode, partition.highWatermark)
   }
 
   async listOffsets(): Promise<() => void> {

@@ -39,7 +39,7 @@ async function watchOneLeader(client: Client): Promise<void> {
     // Occasionally omit partitions from the fetch, as the Java consumer does while it has buffered records for them.
     const wanted = new Map([...places].filter((_, i) => i === 0 || chance.chance(0.9)))
     const seen = await fetchWithoutSession(client, node, [...wanted.values()])
-    const { partitions } = await session.fetch(wanted, {
+    const { partitions, isThrottled } = await session.fetch(wanted, {
       fetchWaitMs: chance.pick([0, 0, 50]),
       fetchBytesMin: chance.pick([1, 2_000]),
       fetchBytesMax: 8_000,
@@ -50,7 +50,8 @@ async function watchOneLeader(client: Client): Promise<void> {
       reported.set(fetched.place.partition, fetched)
       places.set(fetchPositionKey(fetched.place), { ...fetched.place, offset: fetched.highWatermark })
     }
-    for (const { partitionIndex, highWatermark, logStartOffset } of seen) {
+    // A throttled response may leave out partitions that have changed.
+    for (const { partitionIndex, highWatermark, logStartOffset } of isThrottled ? [] : seen) {
       const last = reported.get(partitionIndex) ?? { highWatermark: -1, logStart: -1 }
       if (last.highWatermark >= highWatermark && last.logStart >= logStartOffset) continue
       const actual = `${TOPIC}-${partitionIndex} has offsets ${logStartOffset} to ${highWatermark}`
