@@ -119,6 +119,8 @@ export const FeatureLevel = {
   TRACKED_ERAS: 27,
   /** The progress file holds each replica's commit position (decision 0186). */
   STORED_COMMITS: 27,
+  /** A record that the leader of a schedule topic has rewritten holds a digest of the record that was sent (decision 0184). */
+  SENT_DIGESTS: 27,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.TRACKED_ERAS }

@@ -32,7 +32,7 @@ import type { TxnVerification } from '../replicated-log/transactional-appends.ts
 import { rejectionErrorCode } from './errors.ts'
 import { checkMisplacedSchedules } from './misplaced-schedules.ts'
 import type { TopicTraffic } from './partition.ts'
-import type { PresumedDuplicate } from './producers/duplicate-evidence.ts'
+import type { BatchRewriter, PresumedDuplicate } from './producers/duplicate-evidence.ts'
 import type { ProducedBatch } from './producers/producer-entry.ts'
 import { endOfBatch } from './producers/producer-state.ts'
 import type { ProducerTracker } from './producers/producer-tracker.ts'
@@ -67,7 +67,7 @@ export interface ProduceRequest {
 }
 
 /** What a partition of a schedule topic has in addition. */
-export interface PartitionSchedules {
+export interface PartitionSchedules extends BatchRewriter {
   /** Compaction stops here. */
   readonly appliedTo: Offset
   /** For a valid batch that is not a duplicate. Returns the batch to append, which may be a new one with the same sequences. */
@@ -321,7 +321,7 @@ function acceptDuplicate(target: ProduceTarget, batch: NewBatch, listed: Produce
   const accepted = { kind: 'accepted', baseOffset, logAppendTimeMs, end: endOfBatch(listed), voters } as const
   stamp(batch, listed.logAppendTimeMs)
   if ((crcAt(records, 0) | 0) === listed.crc) return accepted
-  return { ...accepted, unproven: { batch: records, listed, isSchedule: target.schedules !== undefined } }
+  return { ...accepted, unproven: { batch: records, listed, rewriter: target.schedules } }
 }
 
 /** Gives the batch the timestamps with which it is stored. */

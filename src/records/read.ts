@@ -104,8 +104,8 @@ function* readRecords(
     const record = {
       offset: asOffset(baseOffset + delta),
       timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),
-      key: part(cursor.bytes, cursor.keyAt, cursor.keyBytes),
-      value: part(cursor.bytes, cursor.valueAt, cursor.valueBytes),
+      key: partAt(cursor.bytes, cursor.keyAt, cursor.keyBytes),
+      value: partAt(cursor.bytes, cursor.valueAt, cursor.valueBytes),
       headers: withHeaders && cursor.headerCount > 0 ? cursor.headers() : NO_HEADERS,
     }
     const mayBeClamped = Math.abs(record.timestampMs) === Number.MAX_SAFE_INTEGER
@@ -167,6 +167,7 @@ export function openRecordCursor(bytes: Uint8Array, at: number, maxBytes: number
   return new RecordCursor(payload.bytes, 0, payload.bytes.length, 'lenient')
 }
 
-function part(bytes: Uint8Array, at: number, length: number): Uint8Array | null {
+/** A record's key or value, whose length is -1 if it is null. */
+export function partAt(bytes: Uint8Array, at: number, length: number): Uint8Array | null {
   return length < 0 ? null : bytes.subarray(at, at + length)
 }

@@ -20,6 +20,9 @@ export function windowKeyOf(deduplicationId: Uint8Array): Uint8Array {
   return key
 }
 
+export const isWindowKey = (key: Uint8Array | null): boolean =>
+  key?.length === WINDOW_KEY_BYTES && key[0] === WINDOW_KEY_MARK
+
 export function windowKeyOfDigest(digest: Int32Array): Uint8Array {
   assert(digest[3]! >>> 24 === WINDOW_KEY_BYTES, "a window's digest holds its key")
   return Uint8Array.from({ length: WINDOW_KEY_BYTES }, (_, i) => digest[i >> 2]! >>> (8 * (i & 3)))

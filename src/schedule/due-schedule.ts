@@ -5,6 +5,7 @@ import {
   DEDUPLICATION_TTL_HEADER,
   DEDUPLICATION_UNTIL_HEADER,
   DEDUPLICATION_WINDOW_HEADER,
+  SENT_DIGEST_HEADER,
 } from '../base/features/schedule-terms.ts'
 import { UNIQUE_GROUP_HEADER } from '../base/features/unique-job-terms.ts'
 import { FeatureLevel } from '../base/format-level.ts'
@@ -185,6 +186,7 @@ export function separationOf(
   const headers = new ScheduleHeaders(one.record.headers).with({
     [DEDUPLICATION_ID_HEADER]: undefined,
     [DEDUPLICATION_TTL_HEADER]: undefined,
+    [SENT_DIGEST_HEADER]: undefined,
     [DEDUPLICATION_WINDOW_HEADER]:
       featureLevel >= FeatureLevel.JOB_RULES ? Buffer.from(one.window!.key).toString('hex') : undefined,
   })

@@ -8,6 +8,7 @@ import {
   REPEAT_EVERY_MS_MIN,
   REPEAT_HEADERS,
   type RepeatRule,
+  SENT_DIGEST_HEADER,
 } from '../base/features/schedule-terms.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER_NAME } from '../records/delivery-receipt.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
@@ -88,6 +89,18 @@ export function firstOccurrence(cron: CronTimes, rule: RepeatRule, writing: Rule
   return { rule: movesStart ? { ...rule, startMs: dueMs } : rule, count: 1, dueMs }
 }
 
+/** False if `firstOccurrence` finds an occurrence at `nowMs`, whatever schedule the rule replaces. */
+export function mayHaveEnded(cron: CronTimes, rule: RepeatRule, nowMs: number): boolean {
+  const nextMs = timeAfter(cron, rule, rule.startMs ?? nowMs, Math.max(nowMs, (rule.startMs ?? 0) - 1))
+  // Only an interval that replaces another can be due after its next time, and only if that is its start.
+  const latestMs = nextMs === rule.startMs && mayMoveStart(rule, nowMs) ? nextMs + rule.everyMs! : nextMs
+  return latestMs > Math.min(rule.endMs ?? Infinity, END_MS_MAX)
+}
+
+/** False if `firstOccurrence` keeps the rule's start at `nowMs`, whatever schedule the rule replaces. */
+export const mayMoveStart = ({ everyMs, startMs = 0 }: RepeatRule, nowMs: number): boolean =>
+  everyMs !== undefined && Math.abs(nowMs - startMs) <= IN_TRANSIT_MS_MAX
+
 const outside = (bound: string): Error => new InvalidScheduleError(`the schedule's first occurrence would be ${bound}`)
 
 /** `nextMs` is the rule's own next time. */
@@ -134,5 +147,6 @@ export function occurrenceHeaders(headers: ScheduleHeaders, { rule, dueMs, count
     [REPEAT_COUNT_HEADER]: count,
     [RECEIPT_HEADER_NAME]: undefined,
     [REDELIVERY_HEADER_NAME]: undefined,
+    [SENT_DIGEST_HEADER]: undefined,
   })
 }

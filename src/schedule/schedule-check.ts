@@ -9,6 +9,7 @@ import {
   SCHEDULE_TARGET_CONFIG,
   TARGET_KEY_HEADER,
 } from '../base/features/schedule-terms.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { partitionOfKey } from '../records/partitioner.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {
@@ -24,7 +25,7 @@ import { BatchBuilder, buildBatch } from '../records/build.ts'
 import { codecOf, STORED_UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { isReceiptHeader, REDELIVERY_HEADER_NAME } from '../records/delivery-receipt.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '../records/key-digest.ts'
-import { type LogRecord, recordsOf, TooManyPartsError } from '../records/read.ts'
+import { type LogRecord, recordsOf, recordsWithoutHeaders, TooManyPartsError } from '../records/read.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '../records/validate.ts'
 import type { TargetTopic } from './ports.ts'
 import { InvalidScheduleError, ScheduleHeaders } from './schedule-headers.ts'
@@ -40,6 +41,7 @@ import {
   targetKeyOf,
 } from './schedule-record.ts'
 import { ID_OF_DELAYED_JOB, type ResolverRules, ScheduleResolver } from './schedule-resolver.ts'
+import { withSentDigest } from './sent-digest.ts'
 
 export interface ScheduleRefusal {
   readonly error: ErrorCode
@@ -90,6 +92,7 @@ const invalid = (message: string): RecordProblem => ({ error: ErrorCode.INVALID_
 export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): CheckedSchedules | ScheduleRefusal {
   const resolver = new ScheduleResolver(rules, isTransactionalAt(batch, 0))
   const resolved = new Map<number, ScheduleRecord>()
+  const storesDigests = rules.featureLevel >= FeatureLevel.SENT_DIGESTS
   const recordErrors: RecordError[] = []
   let first: RecordProblem | undefined
   let [index, schedules] = [0, 0]
@@ -102,7 +105,7 @@ export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): Checked
         // A pattern that matches nothing takes the longest to evaluate.
         if (resolver.hasPatterns) break
       } else {
-        if (checked !== record) resolved.set(index, checked)
+        if (checked !== record) resolved.set(index, storesDigests ? withSentDigest(checked, record) : checked)
         if (checked.value !== null) schedules++
         resolver.onStored(checked)
       }
@@ -241,7 +244,8 @@ export function growthBy(batch: Uint8Array, index: Pick<ScheduleIndex, 'isLive'>
   const isTransactional = isTransactionalAt(batch, 0)
   const liveAfter = new Map<string, boolean>()
   const growth = { added: 0, net: 0 }
-  for (const { key, value } of recordsIn(batch)) {
+  // With the leader's headers, the batch may have more parts than a producer may send.
+  for (const { key, value } of recordsWithoutHeaders(batch, 0)) {
     if (value === null && isTransactional) continue
     digestKey(key!, digest)
     const id = digest.join()

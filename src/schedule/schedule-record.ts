@@ -15,6 +15,7 @@ import {
   SCHEDULE_DUE_HEADER,
   SCHEDULE_ID_HEADER,
   SCHEDULE_SOURCE_HEADER,
+  SENT_DIGEST_HEADER,
   TARGET_KEY_HEADER,
 } from '../base/features/schedule-terms.ts'
 import { UNIQUE_GROUP_HEADER, UNIQUE_JOB_ID_HEADER, UNIQUE_WINDOWS_HEADER } from '../base/features/unique-job-terms.ts'
@@ -66,6 +67,7 @@ const NOT_COPIED = [
   OPEN_WINDOWS,
   Buffer.from(UNIQUE_JOB_ID_HEADER),
   Buffer.from(UNIQUE_GROUP_HEADER),
+  Buffer.from(SENT_DIGEST_HEADER),
   ...[RECEIPT_HEADER_NAME, DEDUPLICATION_BY_KEY_HEADER, DEDUPLICATION_TTL_HEADER, ...Object.values(REPEAT_HEADERS)].map(
     (name) => Buffer.from(name),
   ),

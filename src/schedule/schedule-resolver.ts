@@ -64,7 +64,7 @@ interface Pending {
 }
 
 const OF_UNIQUE_JOBS: readonly string[] = [UNIQUE_JOB_ID_HEADER, UNIQUE_GROUP_HEADER, UNIQUE_WINDOWS_HEADER]
-const DEDUPLICATION_HEADERS = [
+export const DEDUPLICATION_HEADERS = [
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_TTL_HEADER,
   DEDUPLICATION_UNTIL_HEADER,
@@ -82,7 +82,7 @@ const OF_JOB_RULES: readonly string[] = [
 /** Three thousand years. The end of a longer window might not be a valid time. */
 const TTL_MS_MAX = 1e14
 /** A record that was read from a log and is produced again may have these. */
-const WITHOUT_LEADER_HEADERS = {
+export const WITHOUT_LEADER_HEADERS = {
   [REPEAT_COUNT_HEADER]: undefined,
   [DEDUPLICATION_UNTIL_HEADER]: undefined,
   [DEDUPLICATION_WINDOW_HEADER]: undefined,
@@ -96,6 +96,12 @@ const ENDS_AHEAD_MS_MAX = 60_000
 
 export const ID_OF_DELAYED_JOB =
   'a delayed job has this job id; remove it first, or replace it with a job that has a time, such as at: new Date()'
+
+const isRuleHeader = (name: string): boolean => /^chronik-(repeat|dedup)/.test(name) || OF_UNIQUE_JOBS.includes(name)
+
+/** Whether the leader stores another record than the one that was sent with these headers. */
+export const isRewritten = (headers: ScheduleHeaders): boolean =>
+  headers.has(RECEIPT_HEADER_NAME) || headers.names.some(isRuleHeader)
 
 const latin1Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
 
@@ -132,8 +138,8 @@ export class ScheduleResolver {
 
   /** Returns `record` itself if it is to be stored as it is. It must have a key. Throws InvalidScheduleError. */
   resolve(record: ProducedSchedule, headers: ScheduleHeaders): ScheduleRecord {
-    const names = headers.names.filter((name) => /^chronik-(repeat|dedup)/.test(name) || OF_UNIQUE_JOBS.includes(name))
-    if (names.length === 0 && !headers.has(RECEIPT_HEADER_NAME)) return record
+    if (!isRewritten(headers)) return record
+    const names = headers.names.filter(isRuleHeader)
     const isRedelivery = headers.has(REDELIVERY_HEADER_NAME)
     for (const name of names) if (!isRedelivery || !OF_UNIQUE_JOBS.includes(name)) this.#checkName(name)
     if (isRedelivery) return this.#redelivered(record, headers)

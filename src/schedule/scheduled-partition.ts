@@ -22,6 +22,7 @@ import { IdHolders } from './id-holders.ts'
 import { isOpenEnded, jobIdKeyOf, windowWakeMsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { readSchedules, type ScheduleRead } from './read-schedules.ts'
+import { RewrittenBatch } from './rewritten-batch.ts'
 import { checkSchedules, growthBy, restsOnIndex, type ScheduleRefusal } from './schedule-check.ts'
 import { ScheduleDelivery } from './schedule-delivery.ts'
 import { ScheduleHeaders } from './schedule-headers.ts'
@@ -180,6 +181,10 @@ export class ScheduledPartition {
     }
     const message = `${limit}; new ids are refused until some are delivered or cancelled`
     return { error: ErrorCode.POLICY_VIOLATION, message, recordErrors: [] }
+  }
+
+  rewritesOf(produced: Uint8Array): RewrittenBatch | undefined {
+    return RewrittenBatch.of(produced, this.#options.services.cron)
   }
 
   /** Leader only, after a read barrier. Undefined if this replica has not loaded its schedules, or no longer leads. */

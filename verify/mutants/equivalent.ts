@@ -172,8 +172,6 @@ export const EQUIVALENT_PARTITION_MUTANTS: Readonly<Record<string, string>> = {
     'saves a microtask: awaiting a number gives that number, and everything is checked again afterwards',
   'segment-retention.ts /SegmentRetention/verified only this.#log.localStart: Math.max(this.#log.localStart, this.#log.logStart)':
     'the local start is never below the log start offset',
-  'duplicate-evidence.ts /isSameRecord only valueBytes: Math.max(0, valueBytes)':
-    "a schedule's stored tombstones are not compared, and a null value differs from any other with or without its length byte",
   'producer-state.ts /ProducerState/observe always: isControl':
     'the call changes nothing, and its result is used only for a control batch',
 }

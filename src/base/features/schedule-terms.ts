@@ -56,6 +56,9 @@ export const DEDUPLICATION_RELEASE_HEADER = 'chronik-deduplication-release'
 export const DEDUPLICATION_WINDOW_HEADER = 'chronik-deduplication-window'
 export const DEDUPLICATION_ID_BYTES_MAX = 512
 
+/** Set by the leader on a record that it has rewritten: a digest of the record as it was sent. */
+export const SENT_DIGEST_HEADER = 'chronik-sent-digest'
+
 /** Every record that is meant for a schedule topic has one of these, unless it is a cancellation. */
 export const SCHEDULING_HEADERS: readonly string[] = [
   DELIVER_AT_HEADER,

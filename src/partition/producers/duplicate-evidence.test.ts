@@ -1,4 +1,4 @@
-// The search for a retry's original, and comparisons with one that compaction or the leader of a schedule topic has changed.
+// The search for a retry's original, and comparisons with one that compaction has changed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,11 +24,11 @@ const batchOf = (values: readonly (string | null)[], header = 'sent', key: strin
     { producer: { producerId: 1, producerEpoch: 0, baseSequence: 0 } },
   )
 
-function compare(batch: Uint8Array, stored: Uint8Array, isSchedule = false) {
+function compare(batch: Uint8Array, stored: Uint8Array) {
   const [log, state] = [new ReplicatedLogDouble(), new ProducerState()]
   log.append(stored)
   state.observe(stored, 0, 0)
-  return compareWithLog(log, { batch, listed: state.get(1)!.batches[0]!, isSchedule })
+  return compareWithLog(log, { batch, listed: state.get(1)!.batches[0]! })
 }
 
 test('the records that compaction has left are compared by their offsets', async () => {
@@ -38,16 +38,9 @@ test('the records that compaction has left are compared by their offsets', async
   assert.equal(await compare(batchOf(['a', 'b', 'c'], 'else'), stored), 'different')
 })
 
-test('a schedule may have other headers, or have been dropped as a duplicate job', async () => {
-  const stored = batchOf([null, 'b'], 'resolved')
-  assert.equal(await compare(batchOf(['a', 'b']), stored, true), 'same')
-  assert.equal(await compare(batchOf(['a', 'c']), stored, true), 'different')
-  assert.equal(await compare(batchOf(['a']), batchOf([null]), true), 'same')
-})
-
 test('a tombstone differs from a value, and a null key from an empty one', async () => {
   assert.equal(await compare(batchOf(['a', 'b']), batchOf([null, 'b'])), 'different')
-  assert.equal(await compare(batchOf([null]), batchOf(['']), true), 'different')
+  assert.equal(await compare(batchOf([null]), batchOf([''])), 'different')
   assert.equal(await compare(batchOf(['a'], 'sent', null), batchOf(['a'], 'sent', '')), 'different')
 })
 
@@ -85,7 +78,7 @@ function history(readBytes = 1) {
     assert.ok(found.kind === 'duplicate' || found.kind === 'old-duplicate', found.kind)
     reads.count = reads.unreleased = 0
     const listed = found.kind === 'duplicate' ? found.original : found.oldest
-    return compareWithLog(log, { batch, listed, isSchedule: false })
+    return compareWithLog(log, { batch, listed })
   }
   return { log, state, reads, append, appendRemoved, verdictOn }
 }

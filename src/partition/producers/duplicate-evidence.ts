@@ -5,7 +5,7 @@
 import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../../records/codecs.ts'
-import { BadBatchError, openRecordCursor } from '../../records/read.ts'
+import { BadBatchError, type LogRecord, openRecordCursor, partAt } from '../../records/read.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import { type ProducedBatch, sequenceDistance } from './producer-entry.ts'
@@ -23,18 +23,31 @@ export interface PresumedDuplicate {
   readonly batch: Uint8Array
   /** The stored batch with the same sequences, or else a later one of that producer. */
   readonly listed: ProducedBatch
-  /** The leader of a schedule topic changes headers, and stores a tombstone in place of a deduplicated job. */
-  readonly isSchedule: boolean
+  /** Set for a schedule topic. */
+  readonly rewriter?: BatchRewriter | undefined
+}
+
+/** The leader of a schedule topic changes the headers of some records, and stores tombstones in place of others. */
+export interface BatchRewriter {
+  /** Undefined if a leader stores this batch as it was sent. Throws BadBatchError. */
+  rewritesOf(batch: Uint8Array): RewriteMatcher | undefined
+}
+
+export interface RewriteMatcher {
+  /** Whether `stored` is what a leader made of the batch's record at `index`. `storedMs` is the stored batch's first timestamp. */
+  isStoredAs(index: number, stored: Pick<LogRecord, 'key' | 'value' | 'headers'>, storedMs: number): boolean
 }
 
 export async function compareWithLog(log: Log, duplicate: PresumedDuplicate): Promise<DuplicateVerdict> {
-  const { batch, listed, isSchedule } = duplicate
+  const { batch, listed, rewriter } = duplicate
   try {
     const stored = await findOriginal(log, duplicate)
-    const verdict = stored === undefined ? 'unknown' : compareRecords(batch, stored, isSchedule)
+    const rewrites = rewriter?.rewritesOf(batch)
+    const verdict = stored === undefined ? 'unknown' : compareRecords(batch, stored, rewrites)
     if (verdict !== 'unknown' || recordsBack(batch, 0, listed) > 0) return verdict
-    // The records have been deleted, so the producer state is the only evidence. It counts unless its CRC speaks against it.
-    return listed.crc === undefined || isSchedule ? 'same' : 'unknown'
+    // The records have been deleted, so the producer state is the only evidence. It counts unless its CRC speaks against it, which
+    // the CRC of a rewritten batch cannot.
+    return listed.crc === undefined || rewrites !== undefined ? 'same' : 'unknown'
   } catch (error) {
     if (error instanceof StoreError || error instanceof BadBatchError) return 'unknown'
     throw error
@@ -87,23 +100,32 @@ function orderOf(bytes: Uint8Array, at: number, { batch, listed }: PresumedDupli
 }
 
 /** Compares the records that compaction has left. */
-function compareRecords(batch: Uint8Array, original: Uint8Array, isSchedule: boolean): DuplicateVerdict {
+function compareRecords(
+  batch: Uint8Array,
+  original: Uint8Array,
+  rewrites: RewriteMatcher | undefined,
+): DuplicateVerdict {
   const sent = openRecordCursor(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX)
   const stored = openRecordCursor(original, 0, STORED_UNCOMPRESSED_BYTES_MAX)
   let hasMatch = false
   for (let hasStored = stored.next(); hasStored && sent.next();) {
     if (sent.offsetDelta < stored.offsetDelta) continue
-    if (!isSchedule || stored.valueBytes >= 0) {
-      if (!isSameRecord(sent, stored, isSchedule)) return 'different'
-      hasMatch = true
-    }
+    const isSame =
+      rewrites?.isStoredAs(sent.offsetDelta, recordAt(stored), header.baseTimestampAt(original, 0)) ??
+      isSameRecord(sent, stored)
+    if (!isSame) return 'different'
+    hasMatch = true
     hasStored = stored.next()
   }
   return hasMatch && header.lastOffsetDeltaAt(batch, 0) <= header.lastOffsetDeltaAt(original, 0) ? 'same' : 'unknown'
 }
 
-function isSameRecord(a: Cursor, b: Cursor, ignoresHeaders: boolean): boolean {
-  const contentOf = ({ bytes, keyAt, valueAt, valueBytes, at }: Cursor): Uint8Array =>
-    bytes.subarray(keyAt, ignoresHeaders ? valueAt + Math.max(0, valueBytes) : at)
+function isSameRecord(a: Cursor, b: Cursor): boolean {
+  const contentOf = ({ bytes, keyAt, at }: Cursor): Uint8Array => bytes.subarray(keyAt, at)
   return a.keyBytes === b.keyBytes && Buffer.compare(contentOf(a), contentOf(b)) === 0
+}
+
+function recordAt(cursor: Cursor): Pick<LogRecord, 'key' | 'value' | 'headers'> {
+  const { bytes, keyAt, keyBytes, valueAt, valueBytes } = cursor
+  return { key: partAt(bytes, keyAt, keyBytes), value: partAt(bytes, valueAt, valueBytes), headers: cursor.headers() }
 }

@@ -42,6 +42,7 @@ export const problemMeanings = {
   'leader-hidden': 'A node reported a healthy partition without a leader, or a leader that is not among its brokers.',
   'record-hidden': 'A Fetch response had no records, no error and a higher end offset, although the record exists.',
   'stale-session': 'A fetch session did not report an offset that a sessionless fetch had seen.',
+  'retry-misjudged': 'A retry was refused, or other records with its sequences were acknowledged.',
   'retry-written': 'A retried batch was written twice.',
   'sequence-forgotten': 'A broker lost the state of an idempotent producer.',
   'out-of-order': 'An idempotent producer got an out-of-order error for batches that were in order.',

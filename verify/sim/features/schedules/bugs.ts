@@ -5,6 +5,7 @@ import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
 import { CopySearch } from '../../../../src/schedule/copy-search.ts'
 import { CopySender } from '../../../../src/schedule/copy-sender.ts'
 import { PeerStatus } from '../../../../src/schedule/peer-status.ts'
+import { RewrittenBatch } from '../../../../src/schedule/rewritten-batch.ts'
 import { ScheduleIndex } from '../../../../src/schedule/schedule-index.ts'
 import { SearchBounds } from '../../../../src/schedule/search-bounds.ts'
 import { TieredReads } from '../../../../src/schedule/tiered-reads.ts'
@@ -96,5 +97,24 @@ export const SCHEDULE_BUGS: readonly Bug[] = [
     needs: { isScheduleProfile: true, skipsWaiting: true },
     plant: () =>
       replaceMethod(WaitingCopies.prototype, 'ask', async (_self, original, args) => (await original(...args)) ?? []),
+  },
+  {
+    name: 'tombstone-matches-any-record',
+    what: 'R12.10: a batch with a reused sequence is taken for a retry if the stored record is a tombstone',
+    nodes: 1,
+    needs: { isScheduleProfile: true },
+    plant: () =>
+      replaceMethod(
+        RewrittenBatch.prototype,
+        'isStoredAs',
+        (_self, original, args) => args[1].value === null || original(...args),
+      ),
+  },
+  {
+    name: 'rewritten-retry-refused',
+    what: 'R12.10: a retry is compared with the stored record as if the leader had not rewritten it',
+    nodes: 1,
+    needs: { isScheduleProfile: true },
+    plant: () => replaceMethod(RewrittenBatch.prototype, 'isStoredAs', () => false),
   },
 ]

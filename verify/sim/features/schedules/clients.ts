@@ -11,6 +11,7 @@ import { cancellationOf, scheduleOf, scheduleWith } from '../../../../src/server
 import type { Client } from '../../client/client.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
+import { reuseSequences } from './reused-sequences.ts'
 
 export const TARGET = 'timed'
 export const SCHEDULES = { topic: 'timed-scheduled', partition: 0 }
@@ -70,6 +71,7 @@ export class ScheduleClients {
     const hasOnce = world.spec.needs.isScheduleProfile === true && world.plan.builds === undefined
     return Promise.all([
       ...(hasOnce ? ['once-1', 'once-2'] : []).map((role) => repeat(role, (client) => this.#sendOnce(client))),
+      ...(hasOnce ? [world.spawn('reuser', (client) => reuseSequences(client, SCHEDULES))] : []),
       repeat('scheduler', (client) => this.#send(client, this.#someRecords(client))),
       repeat('racer', (client) => this.#race(client)),
       world.spawn('transactional-scheduler', (client) => this.#transact(client)),
