@@ -19,10 +19,10 @@ export async function exhaustResponseMemory(world: World): Promise<void> {
     ),
   )
   while (world.isFaulty) {
-    isExhausted = true
-    await world.sleep(chance.pick([50, 700, 1_500]))
+    await world.sleep(chance.between(300, 1_500))
+    isExhausted = world.isFaulty
+    await world.sleep(chance.pick([100, 1_200, 1_200]))
     isExhausted = false
-    await world.sleep(chance.between(1_000, 4_000))
   }
 }
 
@@ -30,10 +30,14 @@ export async function readWithoutSkipping(client: Client, topic: string): Promis
   const { world, chance } = client
   const reader = new SteppingReader()
   while (world.phase !== 'ending') {
+    // A reader at the end of the log has nothing to skip.
+    if (chance.chance(0.3)) reader.offset = 0
     const limits = { maxWaitMs: chance.pick([0, 100]), minBytes: chance.pick([0, 1]), isolationLevel: chance.below(2) }
     const { response } = await client.call(APIS.Fetch, {
       to: { topic, partition: 0 },
       version: chance.pick([4, 7, 10, 12]),
+      // Longer than a fetch waits for memory.
+      timeoutMs: 1_000,
       body: fetchRequest(topic, reader.offset, limits),
       errorOf: ({ errorCode, responses }) => errorCode || (responses[0]?.partitions[0]?.errorCode ?? 0),
     })
