@@ -129,7 +129,7 @@ test('a batch is stored with the true maximum timestamp of its records, on which
   assert.equal(log.segments()[0]?.maxTimestampMs, 2000)
   // A schedule topic may store another batch than it was sent.
   const admit = () => batchOf(['c'], { timestampsMs: [4000] })
-  partition.schedules = { appliedTo: asOffset(0), admit, close: () => {} }
+  partition.schedules = { appliedTo: asOffset(0), admit, rewritesOf: () => undefined, close: () => {} }
   expectAccepted(partition, batchOf(['c'], { timestampsMs: [3000] }))
   assert.equal(log.segments()[0]?.maxTimestampMs, 4000)
 })
