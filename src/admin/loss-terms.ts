@@ -37,9 +37,10 @@ export class LossTerms {
     if (activeFeatureLevelOf(controller.image) < FeatureLevel.TRACKED_ERAS) return lowest
     const eraMin = [...lowest.values()].reduce((most, term) => Math.max(most, epochEraOf(term)), 0)
     // Eras are few, so one serves many requests if no partition can have used it. Another rollback of this node would end this process.
-    const isUsed = !isOwnRollback && [...lowest.keys()].some((id) => this.#reserved.offeredTo.has(id))
     let reserved = this.#reserved
-    if (isUsed || reserved.era < eraMin || reserved.era !== controller.image.reservedEra) {
+    const mayBeUsed =
+      reserved.era !== controller.image.reservedEra || [...lowest.keys()].some((id) => reserved.offeredTo.has(id))
+    if (reserved.era < eraMin || (mayBeUsed && !isOwnRollback)) {
       const { errorCode, era } = await controller.reserveEra(eraMin)
       if (errorCode !== ErrorCode.NONE) return undefined
       reserved = this.#reserved = { era, offeredTo: new Set() }

@@ -23,6 +23,8 @@ import type { MetadataState } from './metadata/metadata-state.ts'
 /** The number of ids in a block, as in Kafka's ProducerIdsBlock. */
 const PRODUCER_ID_BLOCK = 1000
 const PRODUCER_IDS_PER_ERA = 1_000_000_000_000
+/** Reservations skip this many eras at first and after each loss of metadata, because earlier losses may have used them. */
+const FORGOTTEN_ERAS = 10
 const NO_BLOCK = { first: -1, count: 0 }
 
 const brokerImage: json.Type<BrokerImage> = json.object({
@@ -118,7 +120,7 @@ function decideEra(
   state: MetadataState,
   eraMin: number,
 ): MetadataDecision<CommandResult & { readonly era: number }> {
-  const era = Math.max(eraMin, state.reservedEra + 1, host.contextOf(state).era + 1)
+  const era = Math.max(eraMin, state.reservedEra + 1, (host.contextOf(state).era + 1) * FORGOTTEN_ERAS)
   // Half of the eras are left to the partitions' own counts, so that a loss can always be accepted.
   if (activeFeatureLevelOf(state) < FeatureLevel.TRACKED_ERAS || era > ERA_MAX / 2) {
     return { changes: [], response: { ...COMMAND_OK, era: 0 } }

@@ -64,6 +64,15 @@ async function committed(cluster: SimCluster, client: Cluster, groupId: string):
   return (await cluster.settle(fetched, WAIT_MS))[0]?.offset
 }
 
+async function upgrade(cluster: SimCluster): Promise<void> {
+  cluster.levels.clear()
+  for (const id of cluster.ids) cluster.kill(id)
+  await cluster.boot(...cluster.ids)
+  await cluster.until('the partition is led', () => cluster.leaderOf('audit') === 2)
+  await cluster.pass(1_000)
+  await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }), WAIT_MS)
+}
+
 test('a consumer outside its group cannot commit a position among the lost records', async () => {
   const { cluster, client, epoch, rollBack } = await withDoomedRecords()
   const lostEpoch = epoch()
@@ -114,7 +123,7 @@ test('our consumer goes back to the cut after each rollback to one snapshot, alt
   assert.equal((await receive(4)).length, 4)
   for (const round of [1, 2, 3]) {
     await rollBack()
-    assert.equal(Math.floor(epoch() / 1_000_000), round)
+    assert.equal(Math.floor(epoch() / 1_000_000), 9 + round)
     const values = [2, 3, 4].map((offset) => `round ${round}: ${offset}`)
     await cluster.writeEach('audit', values)
     assert.deepEqual(await receive(3), values)
@@ -137,12 +146,23 @@ test('after a rollback below the feature level, an upgrade moves only the offset
   assert.equal(epoch(), 1_000_001)
   await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
   assert.equal(await commit(cluster, client, 'without', 5), ErrorCode.NONE)
-  cluster.levels.clear()
-  for (const id of cluster.ids) cluster.kill(id)
-  await cluster.boot(...cluster.ids)
-  await cluster.until('the partition is led', () => cluster.leaderOf('audit') === 2)
+  await upgrade(cluster)
   assert.deepEqual(
     [await committed(cluster, client, 'with epoch'), await committed(cluster, client, 'without')],
     [2, 5],
+  )
+})
+
+test('a rollback after the upgrade does not begin the era of one before it', async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords(FeatureLevel.TRACKED_ERAS - 1)
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  assert.equal(await commit(cluster, client, 'with epoch', 5, epoch()), ErrorCode.NONE)
+  assert.equal(await commit(cluster, client, 'without', 5), ErrorCode.NONE)
+  await upgrade(cluster)
+  await rollBack()
+  assert.deepEqual(
+    [await committed(cluster, client, 'with epoch'), await committed(cluster, client, 'without')],
+    [2, 2],
   )
 })
