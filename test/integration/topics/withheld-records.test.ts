@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { asOffset } from '../../../src/base/brand.ts'
 import { ResponseMemory } from '../../../src/broker/connection/response-memory.ts'
 import { FetchEntry } from '../../../src/broker/fetch/fetch-entry.ts'
+import { FetchResponseBuilder } from '../../../src/broker/fetch/fetch-response.ts'
 import {
   batchOf,
   decodeRecordValues,
@@ -17,8 +19,10 @@ import { ReadCommittedView } from '../../../src/partition/transactions/read-comm
 import { APIS } from '../../../src/protocol/apis.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import type { ResponseOf } from '../../../src/protocol/message.ts'
+import { RaftLog } from '../../../src/replicated-log/raft-log.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
+import type { ReadRequest } from '../../../src/storage/store.ts'
 
 type Response = ResponseOf<typeof APIS.Fetch>
 
@@ -119,6 +123,33 @@ test('while transactions load, a read_committed fetch waits, and is not told tha
   await cluster.pass(500)
   loading.mock.restore()
   assert.deepEqual(resultsOf(await cluster.settle(waiting)), { 0: ['0:a'] })
+})
+
+test('a read that returns nothing, as from a log that was just truncated, is not taken for a hole', async (t) => {
+  const { memory, fetch } = await startNode(t)
+  memory.isExhausted = false
+  const reads = t.mock.method(RaftLog.prototype, 'read', ({ from }: ReadRequest) => ({
+    chunks: [],
+    bytes: 0,
+    next: from,
+  }))
+  const response = await fetch()
+  reads.mock.restore()
+  assertThrottledAndEmpty(response)
+})
+
+test('building a response that hides a record fails an assertion', async (t) => {
+  const { cluster, fetch } = await startNode(t)
+  const { add } = FetchResponseBuilder.prototype
+  t.mock.method(
+    FetchResponseBuilder.prototype,
+    'add',
+    function (this: FetchResponseBuilder, ...[entry, answer]: Parameters<typeof add>) {
+      add.call(this, entry, { ...answer, highWatermark: asOffset(1) })
+    },
+  )
+  cluster.simulation.defects.expect(/hides no record/)
+  assert.equal((await fetch({ partitions: [1] })).errorCode, ErrorCode.UNKNOWN_SERVER_ERROR)
 })
 
 test('our own client gives up at its deadline if the records are never ready', async (t) => {

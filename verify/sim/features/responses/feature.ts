@@ -26,7 +26,7 @@ export const responses: Feature = {
   counters: ['ordered log ends', 'leaderless responses', 'cut-off followers', 'withheld fetches'],
   configs: () => ({ 'auto.leader.rebalance.enable': 'false' }),
   create: (world) => ({
-    topics: [{ name: TOPIC, partitions: 1 }],
+    topics: [{ name: TOPIC, partitions: 1, configs: { 'retention.ms': '-1' } }],
     start() {
       for (const { id } of world.cluster.nodes) void world.spawn('observer', (client) => observe(client, id))
       void world.spawn('reader', (client) => readWithoutSkipping(client, TOPIC))
