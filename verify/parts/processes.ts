@@ -55,6 +55,7 @@ function growingPart(seed: number): Part {
         chaos(`reassign --seed ${seed}`),
         zones('--seeds 400'),
         zones('--losses --seeds 7'),
+        zones('--guarantees --seeds 14'),
       ),
     ],
     // Only seed 1 replaces all of the first nodes.

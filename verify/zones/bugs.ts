@@ -38,8 +38,8 @@ const misreads = (change: Partial<Quorum>): ZoneBug => ({
 })
 
 /** The controller gives up one kind of survival for the other, although no operator has asked for that. */
-const tradesUnasked = (priority: 'rack' | 'nodes', run: ZoneBug['run'], symptom: RegExp): ZoneBug => ({
-  run,
+const tradesUnasked = (priority: 'rack' | 'nodes', symptom: RegExp): ZoneBug => ({
+  run: runGuarantee,
   symptom,
   plant: () =>
     replaceMethod(Controller.prototype, 'brokerConfigs', (_self, original) => ({
@@ -66,8 +66,8 @@ const overlooks = (symptom: RegExp, fault: ReplicaFault): ZoneBug =>
 export const ZONE_BUGS: Readonly<Record<string, ZoneBug>> = {
   'repair-moves-no-replica': skipsRepairs(runHistory, 'swaps', /depends on one rack/),
   'repair-keeps-five-replicas': skipsRepairs(runGuarantee, 'shrinks', /clients cannot .* without node 1 and 2 and 3/),
-  'repair-cuts-voters-to-three': tradesUnasked('rack', runGuarantee, /clients cannot .* without node \d and \d:/),
-  'growth-gives-up-a-rack': tradesUnasked('nodes', runHistory, /survives less/),
+  'repair-cuts-voters-to-three': tradesUnasked('rack', /clients cannot .* without node \d and \d:/),
+  'growth-gives-up-a-rack': tradesUnasked('nodes', /clients cannot .* without node 1 and 4 and 5/),
   'dead-replicas-count': misreads({ faults: new Map() }),
   'minimum-isr-is-ignored': misreads({ minInSync: 1 }),
   'full-disk-counts': overlooks(/false assurance/, 'full'),

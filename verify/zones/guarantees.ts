@@ -177,6 +177,7 @@ class GuaranteeDrill {
     await replaceDisks(cluster, ...ids)
     await cluster.pass(OUTAGE_MS)
     const started = cluster.begin(...ids)
+    await cluster.pass(RECOVERY_MS)
     // Without a majority of the nodes, only the operator can admit the new disks. The survivors still have every acknowledged record.
     if (survivors.length <= ids.length) await acceptAllDataLoss(cluster, survivors[0]!)
     await cluster.settle(started, 20_000)
