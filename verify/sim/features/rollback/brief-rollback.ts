@@ -135,6 +135,13 @@ export class BriefRollback {
     })
     site.crash(keeper, 'kill')
     await cluster.until('the keeper offers to accept a loss', () => losses !== undefined).finally(restore)
+    await cluster.pass(MEET_MS)
+    // The first new disk may have copied from the second old one while that still led. The keeper then names it again.
+    const why = (await cluster.settle(losses!.losses()))?.partitions[0]?.why ?? ''
+    if (new RegExp(`unused disk: [^)]*node ${first}`).test(why)) {
+      this.#world.note(`node ${first} has served on its new disk`)
+      await this.#replaceDisk(first)
+    }
     await acceptLossAtStartup(cluster, losses!)
     await acceptAllDataLoss(cluster, keeper)
     await site.written(TOPIC)
