@@ -83,3 +83,11 @@ test('R16.9: a stored commit position protects what the log holds of it, until a
   assert.equal(conflictOf(at(2, 5), shorter(3)), undefined, 'the log lacks that epoch')
   assert.equal(conflictOf(at(1, 6), shorter(1_000_001)), undefined)
 })
+
+test('R16.9: a stored commit position yields to a higher commit, and ends with the log that it describes', () => {
+  const single = new SingleReplicaHarness({ storedCommit: at(1, 4) })
+  single.receive(2, { ...APPEND, commit: at(1, 6) })
+  assert.deepEqual(single.raft.keptPosition, at(1, 6))
+  single.step({ kind: 'distrust' })
+  assert.equal(single.raft.keptPosition.offset, 0)
+})
