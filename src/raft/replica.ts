@@ -22,7 +22,9 @@ export interface ReplicaOptions {
   readonly hardState: HardState
   /** The recovered log, which must be fully durable. */
   readonly log: LogBoundsAndEpochs
-  /** A commit position that an earlier process of this replica has stored (law R16.9). It may lie beyond the log end. */
+  /**
+   * A commit position that an earlier process of this replica has stored (law R16.9). It may lie beyond the log end.
+   */
   readonly storedCommit?: Position | undefined
 }
 
@@ -46,7 +48,8 @@ export class Replica<B extends BatchOffsetRange> {
     this.#hardState = hardState
     // Only committed records are ever deleted from disk, so the commit position starts at the local log start offset.
     this.#commit = this.log.before(asOffset(log.localStart))
-    // A crash may have cost the log its last entries. Those that remain of the same epoch precede the position, so they are committed.
+    // A crash may have cost the log its last entries. Those that remain of the same epoch precede the position, so they
+    // are committed.
     const held = storedCommit?.epoch === log.end.epoch && storedCommit.offset > log.end.offset ? log.end : storedCommit
     this.#storedCommit = held !== undefined && this.log.holds(held) ? held : undefined
   }
@@ -68,8 +71,8 @@ export class Replica<B extends BatchOffsetRange> {
   }
 
   /**
-   * The position below which no leader may make this replica drop entries (law R16.6). A stored commit position serves only this
-   * purpose, and lapses once an operator has accepted a loss, which may have been of those very entries.
+   * The position below which no leader may make this replica drop entries (law R16.6). A stored commit position serves
+   * only this purpose, and lapses once an operator has accepted a loss, which may have been of those very entries.
    */
   get keptPosition(): Position {
     const stored = this.#storedCommit

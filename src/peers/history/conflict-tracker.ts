@@ -1,7 +1,7 @@
-// Decides when a commit conflict ends (law R16.6). A conflict begins when a leader tells a replica of this node to drop committed
-// entries. No history then shows which peers follow that leader, so every other member counts as being on its side: also one that is
-// not connected, one that joins later, and one whose new disk has copied from that side. The conflict ends only on proof that none of
-// them is left.
+// Decides when a commit conflict ends (law R16.6). A conflict begins when a leader tells a replica of this node to drop
+// committed entries. No history then shows which peers follow that leader, so every other member counts as being on its
+// side: also one that is not connected, one that joins later, and one whose new disk has copied from that side. The
+// conflict ends only on proof that none of them is left.
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -32,13 +32,17 @@ export class ConflictTracker {
     const { store, self, isPeer } = options
     const { conflict } = store.state
     if (conflict === null) return
-    // Version 0.6.0 listed only the connected peers, never the node itself, and left a conflict in the file after it had ended.
+    // Version 0.6.0 listed only the connected peers, never the node itself, and left a conflict in the file after it
+    // had ended.
     const hasEnded = !conflict.peers.some((listed) => listed.node === self.node || isPeer(listed))
     if (hasEnded) store.update({ conflict: null })
     else this.#current = conflict
   }
 
-  /** The conflict lasts until its end is durable. Otherwise it could return after a crash, when the new disks are no longer unused. */
+  /**
+   * The conflict lasts until its end is durable. Otherwise it could return after a crash, when the new disks are no
+   * longer unused.
+   */
   get current(): CommitConflict | undefined {
     return this.#current
   }

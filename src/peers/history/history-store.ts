@@ -1,5 +1,5 @@
-// Owns what a node knows of its own history, of its peers' and of its replicas' commit positions, and keeps it on disk (law R16). All
-// writes are in the background, so no request waits for them. A write that fails is logged and repeated.
+// Owns what a node knows of its own history, of its peers' and of its replicas' commit positions, and keeps it on disk
+// (law R16). All writes are in the background, so no request waits for them. A write that fails is logged and repeated.
 
 import { assert } from '../../base/assert.ts'
 import { DiskError } from '../../env/disk.ts'
@@ -184,7 +184,8 @@ export class HistoryStore {
   }
 
   async close(): Promise<void> {
-    // A write that is under way could otherwise take the expedited fsync, and leave the last commit positions to the pacing.
+    // A write that is under way could otherwise take the expedited fsync, and leave the last commit positions to the
+    // pacing.
     await this.#writing
     this.expediteSync()
     const saved = this.save()

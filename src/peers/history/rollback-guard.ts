@@ -66,7 +66,9 @@ interface Session {
   knowsRun: boolean
   /** Whether the peer has said that it takes part in Raft groups. Undefined until it has shown that it supports histories. */
   isActive: boolean | undefined
-  /** Whether the peer's directory has ever taken part in a Raft group. Undefined until the peer has sent its histories. */
+  /**
+   * Whether the peer's directory has ever taken part in a Raft group. Undefined until the peer has sent its histories.
+   */
   hasServed: boolean | undefined
   /** The progress that the peer was last sent. */
   sentLsn: number
@@ -213,7 +215,10 @@ export class RollbackGuard {
     this.#beginRun()
   }
 
-  /** Takes this node out of its cluster, because any of its logs may hold committed records that the replica does not know as such. */
+  /**
+   * Takes this node out of its cluster, because any of its logs may hold committed records that the replica does not
+   * know as such.
+   */
   keepCommitted(conflict: Omit<CommitConflict, 'peers'>): void {
     const { env, histories, cluster, store } = this.#options
     if (this.#conflicts.current !== undefined) return

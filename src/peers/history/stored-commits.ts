@@ -1,9 +1,10 @@
-// Lets a replica remember across a restart how much of its log is committed (law R16.9). Raft needs no such memory, because every
-// leader holds all committed entries. After a rollback that no history shows, a leader may lack some, and the stored position then
-// keeps the replica from dropping them.
+// Lets a replica remember across a restart how much of its log is committed (law R16.9). Raft needs no such memory,
+// because every leader holds all committed entries. After a rollback that no history shows, a leader may lack some, and
+// the stored position then keeps the replica from dropping them.
 //
-// No request waits for a position to be stored, so a crash can erase the newest. The replica then can't tell its last committed
-// records from those that no majority ever held. If a leader makes it drop such records, the node logs and counts them.
+// No request waits for a position to be stored, so a crash can erase the newest. The replica then can't tell its last
+// committed records from those that no majority ever held. If a leader makes it drop such records, the node logs and
+// counts them.
 
 import type { Offset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
@@ -39,7 +40,10 @@ export class StoredCommits {
     return this.#truncatedOffsets
   }
 
-  /** The highest position that the replica is known to have seen committed. Its log may have lost the position in a crash. */
+  /**
+   * The highest position that the replica is known to have seen committed. Its log may have lost the position in a
+   * crash.
+   */
   positionOf(replica: ReplicaIdentity): Position | undefined {
     return this.#options.histories.commits.get(replica)
   }
@@ -58,7 +62,10 @@ export class StoredCommits {
     this.#hasSavedSinceTick = false
   }
 
-  /** Called when a replica drops records that it has held since before the restart. Ordinary crashes cause that too, so it is no alarm. */
+  /**
+   * Called when a replica drops records that it has held since before the restart. Ordinary crashes cause that too, so
+   * it is no alarm.
+   */
   reportTruncation({ id }: ReplicaIdentity, { from, to }: { readonly from: Offset; readonly to: Offset }): void {
     this.#truncatedOffsets += to - from
     this.#options.log.info(

@@ -39,7 +39,10 @@ export async function acceptAllDataLoss(cluster: SimCluster, id: number): Promis
   assert.fail(`still: ${JSON.stringify(found)}`)
 }
 
-/** Accepts new disks and the loss of the metadata log until all nodes have started. `losses` is the API of a node that is starting. */
+/**
+ * Accepts new disks and the loss of the metadata log until all nodes have started. `losses` is the API of a node that
+ * is starting.
+ */
 export async function acceptLossAtStartup(cluster: SimCluster, losses: DataLossAdmin): Promise<void> {
   let found: DataLossReport | undefined
   for (let rounds = 0; rounds < 30; rounds++) {

@@ -1,4 +1,5 @@
-// Rollbacks that no history shows, so that only a replica's commit position protects its records (laws R16.6 and R16.9).
+// Rollbacks that no history shows, so that only a replica's commit position protects its records (laws R16.6 and
+// R16.9).
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -34,7 +35,10 @@ async function withOrders(cluster = SimCluster.off()): Promise<SimCluster> {
   return cluster
 }
 
-/** Nodes 1 and 2 commit a record while node 3 is down. Returns the function that makes node 2 forget it, unknown to any history. */
+/**
+ * Nodes 1 and 2 commit a record while node 3 is down. Returns the function that makes node 2 forget it, unknown to any
+ * history.
+ */
 async function commitWithoutWitness(t: TestContext, cluster: SimCluster): Promise<() => void> {
   t.mock.method(RollbackGuard.prototype, 'onProgress', () => {})
   cluster.kill(3)

@@ -1,6 +1,7 @@
-// Reverts a node so soon after its snapshot that no history need show it, and checks laws R16.6 and R16.9. The *keeper* leads a
-// partition, commits a record together with the *victim*, and is away when the reverted victim and the *laggard* elect a leader. The
-// keeper has acknowledged the record, so it must keep it, through restarts, until an operator has chosen a side.
+// Reverts a node so soon after its snapshot that no history need show it, and checks laws R16.6 and R16.9. The *keeper*
+// leads a partition, commits a record together with the *victim*, and is away when the reverted victim and the
+// *laggard* elect a leader. The keeper has acknowledged the record, so it must keep it, through restarts, until an
+// operator has chosen a side.
 
 import type { DataLossAdmin } from '../../../../src/admin/loss-admin.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
