@@ -137,16 +137,32 @@ export class ServerAssignedMember implements Membership {
     this.#failure = undefined
     if (failure !== undefined) throw failure
     const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, signal: this.#stop.signal }
-    await this.coordinator.call(limits, (connection) => {
-      // Every attempt rejoins. An earlier one may have joined and then failed to look up its topics, and its session may be over.
-      this.#epoch = Epoch.JOIN
-      this.#assigned = []
-      this.#owned = this.#target = []
-      return this.#beat(connection)
-    })
+    this.#forgetMembership()
+    await this.coordinator.call(limits, (connection) => this.#attemptEntry(connection))
     if (this.#stop.signal.aborted) throw new ClientError('closed', 'the consumer is closed')
     this.#isMember = true
     this.#beating = this.#keepBeating()
+  }
+
+  /**
+   * An earlier attempt may have joined and then failed to look up its topics. The member rejoins only if that session is over, because
+   * Kafka refuses a second join of a static member with UNRELEASED_INSTANCE_ID.
+   */
+  async #attemptEntry(connection: BrokerConnection): Promise<void> {
+    const hasJoined = this.#epoch !== Epoch.JOIN
+    try {
+      await this.#beat(connection)
+    } catch (error) {
+      if (!hasJoined || !isFenced(error)) throw error
+      this.#forgetMembership()
+      await this.#beat(connection)
+    }
+  }
+
+  #forgetMembership(): void {
+    this.#epoch = Epoch.JOIN
+    this.#assigned = []
+    this.#owned = this.#target = []
   }
 
   async #keepBeating(): Promise<void> {
