@@ -56,12 +56,9 @@ export async function differsUnlessDamaged(
 
 /** Whether the last segment that is neither missing nor corrupt differs from the records on disk. Throws ObjectStoreError. */
 export async function endsWithOtherRecords(store: Store, log: LocalRecords, list: TieredSegmentList): Promise<boolean> {
-  for (let end = list.manifest.end.offset; end > firstOnDisk(log);) {
-    const segment = await list.holding(asOffset(end - 1))
-    if (segment === undefined) break
+  for await (const segment of list.newestFirst(firstOnDisk(log))) {
     const differs = await differsUnlessDamaged(store, log, segment)
     if (differs !== undefined) return differs
-    end = segment.from
   }
   return false
 }

@@ -1,7 +1,7 @@
 // The ordered list of a partition's tiered segments, across the manifest and its pages.
 
 import { binarySearchBoundary } from '../base/collections/binary-search.ts'
-import type { Offset } from '../base/brand.ts'
+import { asOffset, type Offset } from '../base/brand.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { decodeManifest, decodeManifestPage } from './manifest-codec.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
@@ -14,6 +14,8 @@ export interface TieredSegmentList {
   reaching(timestampMs: number): Promise<TieredSegment | undefined>
   /** Yields the segments from the one that contains `offset`, or else the first above it, to the last. */
   from(offset: Offset): AsyncIterable<TieredSegment>
+  /** Yields the segments that end above `offset`, from the last to the first. */
+  newestFirst(offset: Offset): AsyncIterable<TieredSegment>
 }
 
 /** The cache limit, counted in segments, names and epochs of a few hundred bytes each. */
@@ -141,6 +143,15 @@ class PagedList implements TieredSegmentList {
       yield* above(await this.#page(page.name), from)
     }
     yield* above(segments, offset)
+  }
+
+  async *newestFirst(offset: Offset): AsyncGenerator<TieredSegment, void, undefined> {
+    for (let end = this.manifest.end.offset; end > offset;) {
+      const segment = await this.holding(asOffset(end - 1))
+      if (segment === undefined) return
+      yield segment
+      end = segment.from
+    }
   }
 }
 

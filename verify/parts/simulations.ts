@@ -21,6 +21,9 @@ interface Profile {
 
 const RECORDED_BUGS = sim('--mode short --bugs --recorded --seeds 10')
 
+/** Only this planted bug runs its scenario. So the scenario must also pass without it, or any fault of its own would count as a finding. */
+const withoutBug = (name: string): Slot => slot(8, sim(`--seed 1 --bug ${name} --fixed`))
+
 const PROFILES: readonly Profile[] = [
   {
     name: 'simulation',
@@ -79,7 +82,7 @@ const PROFILES: readonly Profile[] = [
     mode: 'jobs',
     seeds: { gate: 20, soak: 500 },
     budgetSeconds: 20,
-    fixed: [slot(25, sim('--mode jobs --bugs'))],
+    fixed: [slot(25, sim('--mode jobs --bugs')), withoutBug('join-keeps-expired-session')],
   },
   {
     name: 'unique-jobs',
@@ -136,14 +139,18 @@ const PROFILES: readonly Profile[] = [
     what: 'disks that decay silently, in the simulation and as real processes',
     seeds: { gate: 8, soak: 200 },
     budgetSeconds: 15,
-    fixed: [slot(15, sim('--mode scrub --bugs')), slot(15, node('--test verify/storage/scrub-processes.suite.ts'))],
+    fixed: [
+      slot(15, sim('--mode scrub --bugs')),
+      withoutBug('permit-outlives-damage'),
+      slot(15, node('--test verify/storage/scrub-processes.suite.ts')),
+    ],
   },
   {
     name: 'rollback',
     what: 'a node that returns from a snapshot of its disk in the simulation',
     seeds: { gate: 16, soak: 500 },
     budgetSeconds: 15,
-    fixed: [slot(10, sim('--mode rollback --bugs'))],
+    fixed: [slot(10, sim('--mode rollback --bugs')), withoutBug('damaged-segment-matches')],
   },
   {
     name: 'no-rollback',
@@ -178,7 +185,11 @@ const PROFILES: readonly Profile[] = [
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
     seeds: { gate: 32, soak: 500 },
     budgetSeconds: 35,
-    fixed: [slot(25, sim('--mode link --bugs --nodes 1')), slot(85, node('verify/sim/features/link/cases.suite.ts'))],
+    fixed: [
+      slot(30, sim('--mode link --bugs --nodes 1')),
+      withoutBug('link-trim-not-awaited'),
+      slot(85, node('verify/sim/features/link/cases.suite.ts')),
+    ],
   },
   {
     name: 'iceberg-simulation',
@@ -198,10 +209,10 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'sick',
     what: 'nodes that hang, crawl or flap in the simulation: they are demoted, and clients are served meanwhile',
-    // Thirteen consecutive seeds run every scenario.
-    seeds: { gate: 13, soak: 300 },
+    // Fourteen consecutive seeds run every scenario.
+    seeds: { gate: 14, soak: 300 },
     budgetSeconds: 35,
-    fixed: [slot(25, sim('--mode sick --bugs --seeds 5'))],
+    fixed: [slot(33, sim('--mode sick --bugs --seeds 5'))],
   },
   {
     name: 'distance',

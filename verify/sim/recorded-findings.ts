@@ -70,7 +70,13 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'uncommitted-window-ignored': from(1, 'job-lost', 'job-repeated'),
     'unknown-backlog-delivered': from(7, 'job-repeated'),
   },
-  jobs: { 'finished-job-confirmed': from(10, 'finished-twice') },
+  jobs: {
+    'finished-job-confirmed': from(10, 'finished-twice'),
+    'join-keeps-expired-session': { seed: 1, finding: /^client-failed: interrupted-worker.*UNKNOWN_MEMBER_ID/ },
+  },
+  link: { 'link-trim-not-awaited': { seed: 1, finding: /^copy-differs: plain-0: the log starts/ } },
+  scrub: { 'permit-outlives-damage': from(1, 'discarded-too-early') },
+  rollback: { 'damaged-segment-matches': from(1, 'not-released') },
   'unique-jobs': {
     'retry-frees-id': from(1, 'job-not-unique'),
     'unknown-progress-frees-id': from(1, 'job-not-unique'),

@@ -7,7 +7,10 @@ import type { Cluster } from '../cluster.ts'
 import { ServerAssignedMember, type ServerAssignedMemberOptions } from './server-assigned-member.ts'
 
 /** Joins through a coordinator that answers as Kafka's does. The first lookup of the topics fails. */
-async function joinWithFailedLookup(terms: Pick<ServerAssignedMemberOptions, 'kind' | 'groupInstanceId'>, { expires }: { readonly expires: boolean }) {
+async function joinWithFailedLookup(
+  terms: Pick<ServerAssignedMemberOptions, 'kind' | 'groupInstanceId'>,
+  { expires }: { readonly expires: boolean },
+) {
   const simulation = new Simulation(1)
   let isMember = false
   let joins = 0

@@ -20,8 +20,14 @@ const VALUE = Buffer.alloc(3000, 'x')
 
 export class TieredStorageSimulation {
   readonly lines: string[] = []
-  readonly simulation = new Simulation(1, { log: (line) => void this.lines.push(line) })
-  readonly s3 = new SimS3(this.simulation)
+  readonly simulation: Simulation
+  readonly s3: SimS3
+
+  /** `lines` stays empty in a simulation that is passed in. */
+  constructor(simulation?: Simulation) {
+    this.simulation = simulation ?? new Simulation(1, { log: (line) => void this.lines.push(line) })
+    this.s3 = new SimS3(this.simulation)
+  }
 
   /** Creates a cluster without starting any node. */
   cluster(hostPrefix: string, nodes: number, brokerConfigs: Readonly<Record<string, string>> = {}): TieredCluster {

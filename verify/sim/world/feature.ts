@@ -14,6 +14,7 @@ import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
 import type { ForcedPositionChoices } from '../features/positions/plan.ts'
 import type { ForcedProducerChoices } from '../features/replication/clients/short-lived-producers.ts'
 import type { ForcedScheduleChoices } from '../features/schedules/clients.ts'
+import type { ForcedScrubChoices } from '../features/scrub/feature.ts'
 import type { ForcedSickChoices } from '../features/sick/plan.ts'
 import type { ForcedTransferChoices } from '../features/transfers/pipeline.ts'
 import type { Bug } from './bug.ts'
@@ -32,6 +33,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedProducerChoices &
   ForcedRollbackChoices &
   ForcedScheduleChoices &
+  ForcedScrubChoices &
   ForcedSickChoices &
   ForcedIcebergChoices &
   ForcedSuccessionChoices &

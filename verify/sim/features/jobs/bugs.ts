@@ -7,6 +7,7 @@ import { ShareManager } from '../../../../src/share/share.ts'
 import { ShareStateAdmin } from '../../../../src/share/state/state-admin.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
+import { joinDuringOutage, keepEpochOfFirstJoin } from './interrupted-join.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'kill-leader', 'depose-leader'] } as const
 
@@ -88,5 +89,12 @@ export const JOB_BUGS: readonly Bug[] = [
     what: 'a new leader reads the state before its predecessor has stored its locks',
     nodes: 3,
     plant: () => replaceMethod(QueueRpc.prototype, 'awaitHandOver', () => Promise.resolve()),
+  },
+  {
+    name: 'join-keeps-expired-session',
+    what: 'a worker whose session expires while it looks up its first topics does not rejoin, and fails',
+    nodes: 1,
+    provoke: joinDuringOutage,
+    plant: keepEpochOfFirstJoin,
   },
 ]

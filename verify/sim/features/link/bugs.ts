@@ -6,6 +6,7 @@ import { PromotionCatchUp } from '../../../../src/link/switchover/promotion-catc
 import { SourceActivityMonitor } from '../../../../src/link/switchover/source-activity-monitor.ts'
 import { LinkedLog } from '../../../../src/partition/linked-log.ts'
 import { ProducerState } from '../../../../src/partition/producers/producer-state.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod, replaceGetter } from '../../world/replace.ts'
 
@@ -68,5 +69,17 @@ export const LINK_BUGS: readonly Bug[] = [
     what: 'a promotion does not copy the last group offsets',
     needs: { ending: 'promote' },
     plant: () => replaceMethod(PromotionCatchUp.prototype, 'copyOffsets', () => Promise.resolve()),
+  },
+  {
+    name: 'link-trim-not-awaited',
+    what: 'R10: a repeated write succeeds although only the leader has its log start offset',
+    needs: { ending: 'stalled-trim' },
+    plant: () =>
+      replaceMethod(LinkedLog.prototype, 'write', async (_self, original, [write, ...rest]) => {
+        if (write.records !== null) return original(write, ...rest)
+        const result = await original({ ...write, logStart: 0 }, ...rest)
+        const advances = result.errorCode === ErrorCode.NONE && write.logStart > result.logStart
+        return advances ? original(write, ...rest) : result
+      }),
   },
 ]

@@ -1,15 +1,18 @@
 // The ways in which a link seed ends: a promotion, a failover, or the source's log diverging from the destination's.
 
 import { LinkPhase } from '../../../../src/base/features/topic-link.ts'
-import { createTopic, deleteTopic } from '../../../../src/client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../../src/client/admin/topics.ts'
+import { findOffsets } from '../../../../src/client/partition-offsets.ts'
 import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
 import { describeLinks } from '../../../../src/link/link-state.ts'
 import { type PromoteOptions, type PromotionResult, PromotionRefused } from '../../../../src/link/link-types.ts'
 import { failover, promote } from '../../../../src/link/promotion.ts'
+import { LinkedLog } from '../../../../src/partition/linked-log.ts'
 import { commitGroupOffset, dumpLog } from '../../../../src/server/testing/linked.ts'
 import { checkFailedOver, checkProducerIdCollision, findDifference, isPrefix } from './checks.ts'
-import { formatTopicPartition } from '../../client/client.ts'
+import { formatTopicPartition, ignoreTransientError } from '../../client/client.ts'
 import { recoveryOfCluster } from '../../world/recovery.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import { GROUP, type LinkPlan, PLAIN_PARTITION } from './plan.ts'
 import type { Workload } from './workload.ts'
 import { isOperationalError, type LinkedClusterPair } from './pair.ts'
@@ -26,6 +29,8 @@ type Ending = (
 
 /** How long a promotion or failover may wait. It exceeds both the link's lease and the wait for a stale leader. */
 const SETTLE_SECONDS = 45
+/** Long enough for a write of the link to time out, and to be repeated. */
+const FOLLOWER_STALL_MS = 6_000
 
 export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> = {
   promote: (pair, workload) => ({
@@ -88,6 +93,14 @@ export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> 
     },
   }),
 
+  'stalled-trim': (pair, workload) => ({
+    async finish() {
+      await workload.stop()
+      await untilEqual(pair)
+      await trimWhileFollowersStall(pair)
+    },
+  }),
+
   recreate: (pair, workload) => ({
     async finish() {
       await workload.stop()
@@ -109,6 +122,44 @@ async function untilEqual(pair: LinkedClusterPair): Promise<void> {
     if (difference === undefined) return
   }
   pair.report('copy-differs', 'while linked', difference!)
+}
+
+/**
+ * Deletes the records of an idle partition while only its leader in the destination can store the new log start offset. That leader is
+ * then lost, and its successor must not go on serving the records (law R10).
+ */
+async function trimWhileFollowersStall(pair: LinkedClusterPair): Promise<void> {
+  const { from, to, destination, world } = pair
+  const { end } = await dumpLog(from, PLAIN_PARTITION)
+  const [copy] = (await describeLinks(to)).filter(({ name }) => name === PLAIN_PARTITION.topic)
+  const cures: (() => void)[] = []
+  let leader = 0
+  // The link stores a cut before it copies the log start offset, so the disks must work until its write arrives.
+  const undo = replaceMethod(LinkedLog.prototype, 'write', (_self, original, args) => {
+    const [write] = args
+    if (cures.length === 0 && 'topicId' in write && write.topicId === copy!.topicId && write.logStart === end) {
+      leader = destination.node(1).admin.partitionsOf(PLAIN_PARTITION.topic)[0]!.leader!
+      world.note(`fault: the writes of every node but ${leader} hang in the destination`)
+      for (const id of destination.ids) if (id !== leader) cures.push(destination.host(id).faults.hang('writes'))
+    }
+    return original(...args)
+  })
+  world.instrument(undo)
+  await deleteRecordsBefore(from, [{ ...PLAIN_PARTITION, offset: end }])
+  await world.until(() => cures.length > 0)
+  await world.sleep(FOLLOWER_STALL_MS)
+  for (const id of destination.ids) destination.crash(id, 'cut', id === leader ? Infinity : 0)
+  for (const cure of cures) cure()
+  let start: number | undefined
+  for (let seconds = 0; seconds < SETTLE_SECONDS && start !== end; seconds++) {
+    await world.sleep(1_000)
+    const found = await ignoreTransientError(findOffsets(to, [{ ...PLAIN_PARTITION, at: 'beginning' }]))
+    start = found?.[0]!.offset
+  }
+  const text = `the log starts at offset ${start}, and the source's at ${end}`
+  if (start !== end) pair.report('copy-differs', formatTopicPartition(PLAIN_PARTITION), text)
+  destination.crash(leader, 'kill', 0)
+  await pair.untilServing()
 }
 
 async function expectRefusal(pair: LinkedClusterPair, beforeRelease = () => Promise.resolve()): Promise<void> {

@@ -26,7 +26,8 @@ const FAULTS = [
 ] as const
 
 export interface ForcedLinkChoices {
-  readonly ending?: (typeof ENDINGS)[number]
+  /** No seed draws `stalled-trim`, which only a planted bug needs. */
+  readonly ending?: (typeof ENDINGS)[number] | 'stalled-trim'
   /** If false, the link sees no topic ids and fetches by name, as from an old Kafka. */
   readonly hasTopicIds?: boolean
 }
@@ -54,7 +55,7 @@ export function planLink(chance: Prng, nodes: number | undefined, given: ForcedL
     hasTopicIds,
     // The `truncate` ending restores an old copy of the disk, so it needs a single node.
     sourceNodes: ending === 'truncate' ? 1 : (nodes ?? chance.pick([1, 3])),
-    destinationNodes: nodes ?? chance.pick([1, 3, 3]),
+    destinationNodes: ending === 'stalled-trim' ? 3 : (nodes ?? chance.pick([1, 3, 3])),
     bytesPerSecondMax: chance.chance(0.3) ? 8_000 : undefined,
     firstStartMsMax: 3_000,
     faults: Array.from({ length: chance.between(3, 10) }, (_, index) => ({

@@ -7,6 +7,7 @@ import { ProgressFile } from '../../../../src/peers/history/progress-file.ts'
 import { RollbackGuard } from '../../../../src/peers/history/rollback-guard.ts'
 import { StoredCommits } from '../../../../src/peers/history/stored-commits.ts'
 import { LocalStore } from '../../../../src/storage/local-store.ts'
+import { ManifestCache } from '../../../../src/tiering/tiered-segment-list.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod, undoAll } from '../../world/replace.ts'
 
@@ -69,6 +70,20 @@ export const ROLLBACK_BUGS: readonly Bug[] = [
       replaceMethod(HistoryCheck.prototype, 'compareAndAdopt', (_self, original, args) => {
         const verdict = original(...args)
         return verdict.kind === 'forked' ? { kind: 'agrees' as const, advanced: [] } : verdict
+      }),
+  },
+  {
+    name: 'damaged-segment-matches',
+    what: 'a leader extends the manifest from before a rollback, because its last segment is corrupt',
+    needs: { revertsTieredLog: true },
+    plant: () =>
+      replaceMethod(ManifestCache.prototype, 'of', (_self, original, args) => {
+        const list = original(...args)
+        const newestFirst = list.newestFirst.bind(list)
+        list.newestFirst = async function* (offset) {
+          for await (const segment of newestFirst(offset)) return yield segment
+        }
+        return list
       }),
   },
   {

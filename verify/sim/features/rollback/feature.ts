@@ -14,6 +14,7 @@ import { BriefRollback } from './brief-rollback.ts'
 import { ROLLBACK_BUGS } from './bugs.ts'
 import { drawBriefRollbackPlan, drawRollbackPlan, type RollbackPlan } from './plan.ts'
 import { RollbackSite } from './site.ts'
+import { TieredRollback } from './tiered-rollback.ts'
 
 /** A connected peer knows of a write after this time. */
 const WITNESSED_MS = 500
@@ -33,6 +34,7 @@ export const rollback: Feature = {
 }
 
 function runCourse(world: World): Promise<void> {
+  if (world.spec.needs.revertsTieredLog === true) return new TieredRollback(world).run()
   const chance = new Prng(`brief rollback of seed ${world.spec.seed}`)
   const plan = drawBriefRollbackPlan(chance, world.spec.needs)
   return (plan === undefined ? new RevertedCluster(world) : new BriefRollback(world, chance, plan)).run()

@@ -29,6 +29,8 @@ export interface BriefRollbackPlan {
 export interface ForcedRollbackChoices {
   readonly briefRollback?: BriefRollbackPlan
   readonly rollback?: Partial<Omit<RollbackPlan, 'victim' | 'laggards'>>
+  /** If true, the seed runs `tiered-rollback.ts` instead, which only a planted bug needs. */
+  readonly revertsTieredLog?: boolean
 }
 
 /** Undefined for the seeds that follow a `RollbackPlan`. */

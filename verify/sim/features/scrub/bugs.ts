@@ -2,6 +2,7 @@
 
 import { SimInode } from '../../../../src/env/sim/sim-inode.ts'
 import { DiscardPermits } from '../../../../src/replication/loss/discard-permits.ts'
+import { ReplicaRepairer } from '../../../../src/replication/loss/healing.ts'
 import { ScrubProgressFile } from '../../../../src/storage/scrub/scrub-progress.ts'
 import { SegmentScrub } from '../../../../src/storage/scrub/scrub-segments.ts'
 import type { Bug } from '../../world/bug.ts'
@@ -35,5 +36,14 @@ export const SCRUB_BUGS: readonly Bug[] = [
     name: 'every-replica-may-discard',
     what: 'R5: a leader lets a second replica discard its log',
     plant: () => replaceMethod(DiscardPermits.prototype, 'request', () => 'granted' as const),
+  },
+  {
+    name: 'permit-outlives-damage',
+    what: 'R5: a replica uses a discard permit although its damage vanished and returned during the request',
+    needs: { damageReturns: true },
+    plant: () =>
+      replaceMethod(ReplicaRepairer.prototype, 'heal', (self, original, [group]) => {
+        if (![...self.damaged()].some(({ id }) => id === group.id)) original(group)
+      }),
   },
 ]

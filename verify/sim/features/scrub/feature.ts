@@ -12,6 +12,7 @@ import { requireQuiet } from '../../invariants/quiet.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { SCRUB_BUGS } from './bugs.ts'
+import { returnDamageDuringPermit, watchDiscards } from './discards.ts'
 
 const INTERVAL_MS = 20_000
 /** Each node restarts this often, which is less than a pass takes. */
@@ -39,6 +40,11 @@ export const scrub: Feature = {
   create: (world) => ({ checksQuiet: true, check: () => new DecayingCluster(world).run() }),
 }
 
+export interface ForcedScrubChoices {
+  /** If true, a replica's damage first vanishes and returns while it asks for a discard permit. */
+  readonly damageReturns?: boolean
+}
+
 interface Decay {
   readonly id: number
   readonly path: string
@@ -59,6 +65,13 @@ class DecayingCluster {
 
   async run(): Promise<void> {
     await this.#fill()
+    watchDiscards(this.#world, this.#cluster, 'compacted')
+    if (this.#world.spec.needs.damageReturns === true) {
+      const decay = (id: number): Decay => this.#decay(id, 'compacted')
+      const returned = await returnDamageDuringPermit(this.#world, this.#cluster, { topic: 'compacted', decay })
+      await this.#awaitRepairs([returned], { restarts: false })
+      await this.#cluster.pass(2_000)
+    }
     for (let round = 0; round < ROUNDS && this.#world.problems.length === 0; round++) {
       const topic = round === 0 ? 'compacted' : this.#chance.pick(Object.keys(TOPICS))
       const victims = shuffled(this.#cluster.ids, this.#chance).slice(0, round === 0 ? 2 : this.#chance.between(1, 2))

@@ -1,5 +1,6 @@
 // Planted bugs of the health verdict, and of what must keep working around a sick node.
 
+import { asNodeId } from '../../../../src/base/brand.ts'
 import { InheritedTimeouts } from '../../../../src/groups/inherited-timeouts.ts'
 import { Demotion } from '../../../../src/health/demotion.ts'
 import { Incidents } from '../../../../src/health/incidents.ts'
@@ -7,11 +8,14 @@ import { MetadataFreshness } from '../../../../src/health/metadata-freshness.ts'
 import { PeerStalls } from '../../../../src/health/peer-stalls.ts'
 import { SignalMeter } from '../../../../src/health/signal-meter.ts'
 import { DiskWatch } from '../../../../src/health/watched-disk.ts'
+import { ClusterNode } from '../../../../src/peers/cluster-node.ts'
 import { FollowerGains } from '../../../../src/replication/catch-up/follower-gains.ts'
 import { RepairPacing } from '../../../../src/replication/loss/repair-pacing.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replaceGetter, replaceMethod } from '../../world/replace.ts'
+import type { SeedConstraints } from '../../world/feature.ts'
+import { replaceGetter, replaceMethod, undoAll } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
+import type { CutOffPlan } from './plan.ts'
 
 const STALLS = { rounds: 12, ms: 320, apartMs: 1_600 }
 
@@ -24,6 +28,27 @@ async function stallOneDiskMoreOften(world: World): Promise<void> {
     await world.sleep(STALLS.ms)
     for (const cure of cures) cure()
   }
+}
+
+const NODES_MAX = 7
+
+const cutOff = (plan: Partial<CutOffPlan>): SeedConstraints => ({
+  sickScenario: 'cut-off',
+  cutOff: { grows: false, isLarge: false, isPaused: false, hasController: false, ...plan },
+})
+
+/** A node reads its peers' silence just before each check of its metadata, which tells the check whose peers to count. */
+function countNodesInsteadOfVoters(): () => void {
+  let reachesMostNodes = false
+  return undoAll(
+    replaceGetter(ClusterNode.prototype, 'longestSilenceMs', (self, original) => {
+      reachesMostNodes = 2 * (self.peers.filter((peer) => self.isUp(peer)).length + 1) > self.peers.length + 1
+      return original()
+    }),
+    replaceMethod(MetadataFreshness.prototype, 'check', (_self, original, [progress]) =>
+      original({ ...progress, isCutOff: progress.isCutOff && !reachesMostNodes }),
+    ),
+  )
 }
 
 export const SICK_BUGS: readonly Bug[] = [
@@ -73,6 +98,40 @@ export const SICK_BUGS: readonly Bug[] = [
     what: 'a node whose metadata is stale goes on authorizing requests',
     needs: { sickScenario: 'hung-writes' },
     plant: () => replaceMethod(MetadataFreshness.prototype, 'staleness', () => undefined),
+  },
+  {
+    name: 'overdue-peer-responds',
+    what: 'R8: after a long pause, a large node serves while it still waits for its silent peers',
+    needs: cutOff({ isLarge: true, isPaused: true }),
+    plant: () =>
+      undoAll(
+        replaceMethod(ClusterNode.prototype, 'isOverdue', () => false),
+        replaceGetter(ClusterNode.prototype, 'longestSilenceMs', () => 0),
+      ),
+  },
+  {
+    name: 'paused-peer-confirms',
+    what: "R8: nodes that were paused together confirm each other's metadata",
+    needs: cutOff({ isPaused: true }),
+    plant: () =>
+      replaceMethod(MetadataFreshness.prototype, 'reported', (_self, original, [, report, askedMs]) => {
+        for (let id = 1; id <= NODES_MAX; id++) original(asNodeId(id), report, askedMs)
+      }),
+  },
+  {
+    name: 'cut-off-controller-counts',
+    what: 'R8: a node counts as cut off only from the moment that its controller steps down',
+    needs: cutOff({ isLarge: true, hasController: true }),
+    plant: () =>
+      replaceMethod(MetadataFreshness.prototype, 'check', (_self, original, [progress]) =>
+        original({ ...progress, isCutOff: progress.isCutOff && !progress.followsController }),
+      ),
+  },
+  {
+    name: 'cut-off-counts-nodes',
+    what: 'R8: a node that reaches most nodes serves, although it is cut off from most metadata voters',
+    needs: cutOff({ grows: true }),
+    plant: countNodesInsteadOfVoters,
   },
   {
     name: 'majority-demoted',

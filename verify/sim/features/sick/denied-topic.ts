@@ -56,19 +56,29 @@ export async function tryDeniedRequests(client: Client, sickNode: number, delayM
   const { world } = client
   while (!isSuccess(await describeTopic(client, sickNode))) await client.backOff()
   await client.sleep(delayMs)
-  const healthy = world.cluster.ids.filter((id) => id !== sickNode)
-  while (!isSuccess(await deny(client, client.chance.pick(healthy)))) await client.backOff()
-  client.note(`${DENIED_TOPIC} is denied`)
+  await addDenyAcl(
+    client,
+    world.cluster.ids.filter((id) => id !== sickNode),
+  )
   await client.sleep(STALE_MS_MAX)
   // Go on for a while after the healing, when the node catches up.
   for (let roundsLeft = 5; roundsLeft > 0; roundsLeft -= world.isFaulty ? 0 : 1) {
-    for (const [api, send] of Object.entries(FORBIDDEN)) {
-      world.count('denied requests')
-      if ((await send(client, sickNode)).outcome !== 'NONE') continue
-      const text = `${api} succeeded more than ${STALE_MS_MAX} ms after a Deny ACL for ${DENIED_TOPIC}`
-      world.report({ name: 'stale-authorization', where: `node ${sickNode}`, text })
-    }
+    await requireRefusals(client, sickNode, `more than ${STALE_MS_MAX} ms after a Deny ACL for ${DENIED_TOPIC}`)
     await client.sleep(world.isFaulty ? client.chance.between(200, 2_000) : 50)
+  }
+}
+
+export async function addDenyAcl(client: Client, healthy: readonly number[]): Promise<void> {
+  while (!isSuccess(await deny(client, client.chance.pick(healthy)))) await client.backOff()
+  client.note(`${DENIED_TOPIC} is denied`)
+}
+
+/** Sends each forbidden request to the node once, and reports those that succeed. */
+export async function requireRefusals(client: Client, node: number, when: string): Promise<void> {
+  for (const [api, send] of Object.entries(FORBIDDEN)) {
+    client.world.count('denied requests')
+    if ((await send(client, node)).outcome !== 'NONE') continue
+    client.world.report({ name: 'stale-authorization', where: `node ${node}`, text: `${api} succeeded ${when}` })
   }
 }
 

@@ -1,7 +1,7 @@
 // What one seed of the sick-node simulation does. Consecutive seeds take the scenarios in turn, so that a few seeds cover them all.
 
 import { type Sickness, SICKNESSES } from '../../../../src/env/sickness.ts'
-import type { Prng } from '../../../../src/env/sim/prng.ts'
+import { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Plan } from '../../cluster/plan.ts'
 import type { SeedSpec } from '../../world/feature.ts'
 
@@ -19,12 +19,32 @@ export const SICK_SCENARIOS = [
   'moving-coordinators',
   /** No node is sick, but one has been down, and fills its links while it catches up. */
   'catching-up',
+  /** Some nodes lose contact with a majority of the metadata voters, which then adds a Deny ACL. */
+  'cut-off',
 ] as const
 
 export type SickScenario = (typeof SICK_SCENARIOS)[number]
 
 export interface ForcedSickChoices {
   readonly sickScenario?: SickScenario
+  readonly cutOff?: Partial<CutOffPlan>
+}
+
+export interface CutOffPlan {
+  /** Two nodes join five founders, so that the nodes which are cut off are most of the cluster. */
+  readonly grows: boolean
+  /** The nodes wait for silent peers as long as nodes with thousands of replicas do. */
+  readonly isLarge: boolean
+  /** The nodes that are cut off are paused at first. */
+  readonly isPaused: boolean
+  /** The controller is cut off too. A large one has just stalled, so it steps down late. */
+  readonly hasController: boolean
+}
+
+export function cutOffPlanOf({ seed, needs }: SeedSpec): CutOffPlan {
+  const chance = new Prng(`cut-off of seed ${seed}`)
+  const [isLarge, isPaused, hasController] = [chance.chance(0.5), chance.chance(0.5), chance.chance(0.5)]
+  return { grows: chance.chance(0.25), isLarge, isPaused, hasController, ...needs.cutOff }
 }
 
 export const sickScenarioOf = ({ seed, needs }: SeedSpec): SickScenario =>
@@ -32,7 +52,8 @@ export const sickScenarioOf = ({ seed, needs }: SeedSpec): SickScenario =>
 
 export const isSickness = (scenario: SickScenario): scenario is Sickness => SICKNESSES.some((one) => one === scenario)
 
-export const clusterSizeOf = ({ seed }: SeedSpec): number => (seed % 5 === 0 ? 5 : 3)
+export const clusterSizeOf = (spec: SeedSpec): number =>
+  spec.seed % 5 === 0 || sickScenarioOf(spec) === 'cut-off' ? 5 : 3
 
 const KIB = 1024
 
@@ -42,6 +63,7 @@ export function withoutOtherFaults(plan: Plan, chance: Prng, spec: SeedSpec): Pl
   const slowness = isSickness(sickScenarioOf(spec)) ? 1 : chance.split('sick disks').pick([1, 10, 60])
   return {
     ...plan,
+    ...(sickScenarioOf(spec) === 'cut-off' && cutOffPlanOf(spec).grows && { spares: 2 }),
     faults: [],
     aimed: [],
     victim: undefined,

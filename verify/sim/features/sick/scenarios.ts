@@ -7,6 +7,7 @@ import { sicken } from '../../../../src/env/sim/sicken.ts'
 import { nodeHost } from '../../cluster/node.ts'
 import { shuffled } from '../../faults/cluster-faults.ts'
 import type { World } from '../../world/world.ts'
+import { cutOffFromVoters } from './cut-off.ts'
 import { tryDeniedRequests } from './denied-topic.ts'
 import { type SteadyLoad, TOPIC } from './load.ts'
 import type { SickScenario } from './plan.ts'
@@ -69,6 +70,11 @@ export class SickScenarios {
         break
       case 'catching-up':
         await this.#catchingUp()
+        break
+      case 'cut-off':
+        // A node that was paused may be demoted for flapping.
+        for (const { id } of this.#world.cluster.machines) this.#watch.sick.add(id)
+        await cutOffFromVoters(this.#world, this.#chance)
         break
       default:
         await this.#oneSick(scenario)
