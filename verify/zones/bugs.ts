@@ -73,5 +73,6 @@ export const ZONE_BUGS: Readonly<Record<string, ZoneBug>> = {
   'full-disk-counts': overlooks(/false assurance/, 'full'),
   'hung-disk-counts': overlooks(/false assurance/, 'hung'),
   'stop-relies-on-a-full-disk': overlooks(/unannounced outage/, 'full'),
+  'replicas-report-no-faults': misreports(/false assurance/, () => ({ replicas: [] })),
   'broken-links-are-ignored': misreports(/false assurance/, () => ({ unreachable: [] })),
 }

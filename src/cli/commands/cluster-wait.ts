@@ -11,6 +11,7 @@ import {
 } from '../connect/admin-client.ts'
 import { TIMEOUT_DEFAULT_S } from '../connect/http-target.ts'
 import { plural } from '../terminal/amounts.ts'
+import { uncountedSentences } from '../../base/features/survival-text.ts'
 import { parsePositiveNumber } from '../../base/parse-options.ts'
 import { partitionNamesText } from '../start/draining.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
@@ -24,9 +25,12 @@ interface WaitGiven extends AdminConnectionOptions {
 
 const WAIT_DEFAULT_S = 120
 const POLL_MS = 500
+/** The replicas of a node that has just started are in the ISR a moment before they count. Other faults may last, and only warn. */
+const UNCOUNTED_POLLS_MAX = 6
 
 const helpEnd = `
 Exits with 0 when every node is up, a controller is elected, and every partition has a leader and a full ISR.
+It warns of replicas that are in the ISR but do not count, as on a full disk.
 It does not wait for reassignments; "chronik cluster reassignments --wait" does.
 On timeout, it reports what is missing and exits with 1.`
 
@@ -40,7 +44,7 @@ export function clusterWaitCommand(world: () => AdminCliContext): Command {
       const waitMs = parsePositiveNumber(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
       // A silent node must not hold up the command beyond its wait.
       const timeout = given.timeout ?? `${Math.min(TIMEOUT_DEFAULT_S, Math.max(1, waitMs / 1000))}`
-      const { nodes, partitions } = await waitUntilHealthy(
+      const { nodes, partitions, survival } = await waitUntilHealthy(
         here,
         await AdminClient.open(here, { ...given, timeout }),
         waitMs,
@@ -48,7 +52,8 @@ export function clusterWaitCommand(world: () => AdminCliContext): Command {
       )
       const all = `${plural(nodes.length, 'node')} up`
       here.say(`${all}, ${plural(partitions.total, 'partition')} in sync`)
-      for (const warning of clusterReplicationWarnings(partitions)) here.say(`warning: ${warning}`)
+      const warnings = [...clusterReplicationWarnings(partitions), ...uncountedSentences(survival?.uncounted)]
+      for (const warning of warnings) here.say(`warning: ${warning}`)
     })
 }
 
@@ -58,7 +63,11 @@ async function waitUntilHealthy(
   waitMs: number,
   acceptLossCommand: string,
 ): Promise<ClusterStatus> {
-  const until = (seen: ClusterStatus | string): boolean => typeof seen !== 'string' && healthProblemsText(seen) === ''
+  let healthyPolls = 0
+  const until = (seen: ClusterStatus | string): boolean => {
+    if (typeof seen === 'string' || healthProblemsText(seen) !== '') return false
+    return seen.survival?.uncounted === undefined || ++healthyPolls > UNCOUNTED_POLLS_MAX
+  }
   const seen = await poll(env, { delay: POLL_MS, timeoutMs: waitMs, until }, () => tryFetchStatus(client))
   if (typeof seen === 'string') throw new Failure(seen)
   const missing = healthProblemsText(seen)

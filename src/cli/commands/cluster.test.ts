@@ -340,6 +340,14 @@ describe('wait', () => {
     assert.deepEqual([code, said], [0, '3 nodes up, 2 partitions in sync'])
   })
 
+  test('warns of replicas that are in the ISR but do not count', async () => {
+    one.addTopic('a', {})
+    one.reports.set(3, { faults: ['full'] })
+    const { code, said } = await run('wait --wait-seconds 0.01')
+    assert.equal(code, 0)
+    assert.match(said, /warning: 1 replica on node 3 does not count: the disk is full\.$/)
+  })
+
   test('returns once the last problem is resolved, and tolerates nodes that are starting', async () => {
     nodes.clear()
     one.addTopic('a', { isr: [1, 2] })
