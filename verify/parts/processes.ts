@@ -56,6 +56,7 @@ function growingPart(seed: number): Part {
         zones('--seeds 400'),
         zones('--losses --seeds 7'),
         zones('--guarantees --seeds 14'),
+        zones('--assurances --seeds 60'),
       ),
     ],
     // Only seed 1 replaces all of the first nodes.
@@ -68,6 +69,8 @@ function growingPart(seed: number): Part {
       zones('--seeds 1000'),
       zones('--losses --seeds 20'),
       zones('--guarantees --seeds 204'),
+      zones('--assurances --seeds 500'),
+      node('verify/zones/main.ts --bugs --seeds 40'),
     ],
     sample: [simulated],
   }

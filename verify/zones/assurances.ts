@@ -16,7 +16,15 @@ const SERVES_WITHIN_MS = 30_000
 const FAILS_FOR_MS = 5_000
 const SETTLES_MS = 3_000
 
-export const runAssurances = (seed: number, count: Count): Promise<void> => new AssuranceDrill(seed, count).run()
+/** What a planted bug needs, and a seed would draw too rarely. */
+export interface DrillAim {
+  /** The names of the states, one for each affected node. */
+  readonly states?: readonly string[]
+  readonly stops?: boolean
+}
+
+export const runAssurances = (seed: number, count: Count, aim: DrillAim = {}): Promise<void> =>
+  new AssuranceDrill(seed, count).run(aim)
 
 const isListed = (report: WhatIfReport, { topic }: DrillPartition, ...consequences: Consequence[]): boolean =>
   report.topics.some((listed) => listed.topic === topic && consequences.some((name) => listed[name].length > 0))
@@ -52,15 +60,16 @@ class AssuranceDrill {
     return ids.filter((id) => up.includes(id) && this.#states.get(id) !== 'paused')
   }
 
-  async run(): Promise<void> {
+  async run(aim: DrillAim): Promise<void> {
     const { chance, cluster } = this.#drill
     await this.#drill.start()
-    const affected = shuffled(cluster.ids, chance).slice(0, chance.pick([0, 1, 1, 1, 2, 2, 2, 2]))
-    for (const id of affected) this.#states.set(id, chance.pick(Object.keys(NODE_STATES)))
+    const affected = shuffled(cluster.ids, chance).slice(0, aim.states?.length ?? chance.pick([0, 1, 1, 1, 2, 2, 2, 2]))
+    for (const [at, id] of affected.entries())
+      this.#states.set(id, aim.states?.[at] ?? chance.pick(Object.keys(NODE_STATES)))
     await this.#beginStates()
     await cluster.pass(this.#isSettled ? SETTLES_MS : chance.pick([0, 0, 20, 300, SETTLES_MS]))
     for (const name of this.#states.values()) this.#count(`nodes that were ${name}`)
-    if (chance.chance(0.25)) await this.#judgeStop()
+    if (aim.stops ?? chance.chance(0.25)) await this.#judgeStop()
     else await this.#judgePrediction()
   }
 

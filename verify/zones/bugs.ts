@@ -8,7 +8,7 @@ import type { ReplicaFault } from '../../src/base/features/replica-faults.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import { RackRepairPlanner } from '../../src/controller/reassignment/rack-repair.ts'
 import { replaceMethod } from '../sim/world/replace.ts'
-import { runAssurances } from './assurances.ts'
+import { type DrillAim, runAssurances } from './assurances.ts'
 import { runGuarantee } from './guarantees.ts'
 import { runHistory } from './histories.ts'
 import { runLosses } from './losses.ts'
@@ -49,9 +49,9 @@ const tradesUnasked = (priority: 'rack' | 'nodes', symptom: RegExp): ZoneBug => 
 })
 
 /** Every node's report is changed before it is used. */
-const misreports = (symptom: RegExp, change: (report: ReplicaReport) => Partial<ReplicaReport>): ZoneBug => ({
-  run: runAssurances,
-  symptom,
+const misreports = (aim: DrillAim, change: (report: ReplicaReport) => Partial<ReplicaReport>): ZoneBug => ({
+  run: (seed, count) => runAssurances(seed, count, { stops: false, ...aim }),
+  symptom: aim.stops === true ? /unannounced outage/ : /false assurance/,
   plant: () =>
     replaceMethod(ReplicaSurveyor.prototype, 'survey', async (_self, original) => {
       const survey = await original()
@@ -60,8 +60,8 @@ const misreports = (symptom: RegExp, change: (report: ReplicaReport) => Partial<
     }),
 })
 
-const overlooks = (symptom: RegExp, fault: ReplicaFault): ZoneBug =>
-  misreports(symptom, ({ faults }) => ({ faults: faults.filter((reported) => reported !== fault) }))
+const overlooks = (fault: ReplicaFault, stops = false): ZoneBug =>
+  misreports({ states: [fault], stops }, ({ faults }) => ({ faults: faults.filter((reported) => reported !== fault) }))
 
 export const ZONE_BUGS: Readonly<Record<string, ZoneBug>> = {
   'repair-moves-no-replica': skipsRepairs(runHistory, 'swaps', /depends on one rack/),
@@ -70,9 +70,9 @@ export const ZONE_BUGS: Readonly<Record<string, ZoneBug>> = {
   'growth-gives-up-a-rack': tradesUnasked('nodes', /clients cannot .* without node 1 and 4 and 5/),
   'dead-replicas-count': misreads({ faults: new Map() }),
   'minimum-isr-is-ignored': misreads({ minInSync: 1 }),
-  'full-disk-counts': overlooks(/false assurance/, 'full'),
-  'hung-disk-counts': overlooks(/false assurance/, 'hung'),
-  'stop-relies-on-a-full-disk': overlooks(/unannounced outage/, 'full'),
-  'replicas-report-no-faults': misreports(/false assurance/, () => ({ replicas: [] })),
-  'broken-links-are-ignored': misreports(/false assurance/, () => ({ unreachable: [] })),
+  'full-disk-counts': overlooks('full'),
+  'hung-disk-counts': overlooks('hung'),
+  'stop-relies-on-a-full-disk': overlooks('full', true),
+  'replicas-report-no-faults': misreports({ states: ['damaged', 'damaged'] }, () => ({ replicas: [] })),
+  'broken-links-are-ignored': misreports({ states: ['cut off from one peer'] }, () => ({ unreachable: [] })),
 }
