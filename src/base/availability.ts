@@ -14,7 +14,7 @@ export interface Quorum {
   readonly faults: ReadonlyMap<number, readonly ReplicaFault[]>
   /** The pairs of live nodes that don't reach each other. */
   readonly brokenLinks: readonly (readonly [number, number])[]
-  /** The voters that have every committed record, according to the leader. Undefined if no leader has reported. */
+  /** The voters that the leader knows to have every committed record. Undefined if there is no leader, or it does not respond. */
   readonly holders: readonly number[] | undefined
 }
 
@@ -45,11 +45,9 @@ function countingVoters(quorum: Quorum, lost: ReadonlySet<number>, countsUnknown
   return counting
 }
 
-/** How many of `counting` can lead. If no voter at all is fit to, the group is served by one that is not, and so all count. */
-function leaderCount(quorum: Quorum, counting: readonly number[], countsUnknown: boolean): number {
-  const serves = (voter: number): boolean => abilityOf(quorum, voter, 'serves') ?? countsUnknown
-  return quorum.faults.size > 0 && quorum.voters.some(serves) ? counting.filter(serves).length : counting.length
-}
+/** How many of `counting` can lead. */
+const leaderCount = (quorum: Quorum, counting: readonly number[], countsUnknown: boolean): number =>
+  counting.filter((voter) => abilityOf(quorum, voter, 'serves') ?? countsUnknown).length
 
 function availabilityOf(quorum: Quorum, lost: ReadonlySet<number>, countsUnknown: boolean): Availability {
   const counting = countingVoters(quorum, lost, countsUnknown)

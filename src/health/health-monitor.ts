@@ -20,9 +20,9 @@ import { PeerOutages } from './peer-outages.ts'
 import { PeerStalls } from './peer-stalls.ts'
 import { ReadProbe } from './read-probe.ts'
 import { SignalMeter } from './signal-meter.ts'
-import { SyncProbe } from './sync-probe.ts'
 import { describeCauses, type HealthVerdict, isSick, keepsUp, type NodeHealthView, type Staleness } from './verdict.ts'
 import type { DiskWatch } from './watched-disk.ts'
+import { WriteProbe } from './write-probe.ts'
 import type { NodeRollback } from '../base/features/rollback-terms.ts'
 
 /** An older report no longer describes its node. */
@@ -42,6 +42,7 @@ export interface HealthMonitorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'disk' | 'host' | 'log'>
   readonly cluster: ClusterNode
   readonly disk: DiskWatch
+  readonly dataDir: string
   /** A file in the data directory that always exists. */
   readonly probePath: string
   readonly metadata: Pick<MetadataFreshnessOptions, 'appliedOffset' | 'couldCommitWithout'> & {
@@ -75,15 +76,13 @@ export class HealthMonitor implements NodeHealthView {
   readonly #freshness: MetadataFreshness
   /** One reads as consumers do, and one reads the device past the page cache. */
   readonly #probes: readonly ReadProbe[]
-  readonly #syncProbe: SyncProbe
+  readonly #writeProbe: WriteProbe
   readonly #links = new Map<NodeId, PeerLink>()
   readonly #shedListeners: (() => void)[] = []
   #loop: LoopWatch | undefined
   #damage: NodeDamage | undefined
   #bucket: BucketFindings | undefined
   #wasStale = false
-  /** True if the journal was written between the last two checks. */
-  #isWriting = false
   /** For how many checks this node has been demoted or stale. */
   #evacuatingChecks = 0
   /** For how many checks it has been sick or stale. Infinity once it has shed its clients. */
@@ -97,7 +96,7 @@ export class HealthMonitor implements NodeHealthView {
     this.#probes = (['read', 'direct'] as const).map(
       (mode) => new ReadProbe(() => disk.openProbe(options.probePath, mode)),
     )
-    this.#syncProbe = new SyncProbe(env.disk, options.probePath)
+    this.#writeProbe = new WriteProbe(env.disk, options.dataDir)
     this.#freshness = new MetadataFreshness({
       clock: env.clock,
       appliedOffset: metadata.appliedOffset,
@@ -133,8 +132,9 @@ export class HealthMonitor implements NodeHealthView {
     if (cluster.peers.length === 0) return true
     const { store } = cluster
     const { syncs } = store.stats()
-    const synced = this.#isWriting ? store.probe().then(() => true) : this.#syncProbe.test()
-    return (await raceTimeout(env.timers, synced, WRITE_TEST_MS)) ?? store.stats().syncs > syncs
+    const hasSynced = (): boolean => store.stats().syncs > syncs
+    const tested = store.probe().then(() => hasSynced() || this.#writeProbe.test())
+    return (await raceTimeout(env.timers, tested, WRITE_TEST_MS)) ?? hasSynced()
   }
 
   /** As of the node's latest check. */
@@ -252,9 +252,7 @@ export class HealthMonitor implements NodeHealthView {
     const { stalls } = cluster
     const metadataLagMs = this.#freshness.lagMs
     const gains = this.#options.takeGains()
-    const diskSample = disk.sample()
-    this.#isWriting = diskSample.writesMs !== undefined
-    meter.sample({ loop, disk: diskSample, stalls, metadataLagMs, links, gains, reports: peers, nowMs })
+    meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, gains, reports: peers, nowMs })
     this.#options.onDistances(this.distancesMs)
     const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)

@@ -214,7 +214,7 @@ export class Chronik {
 
   /**
    * Controlled shutdown, to be called before `stop`. Resolves when other nodes have taken over this node's leaderships. With
-   * `chronik.stop.wait.ms`, it also waits until the cluster no longer needs this node, and takes at most that long in all. The node
+   * `chronik.stop.wait.ms`, it also waits until the cluster no longer needs this node, and that setting limits the whole wait. The node
    * keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
    */
   async leave(onWaiting?: (waitsFor: string) => void): Promise<void> {

@@ -39,6 +39,7 @@ function queryPart(seed: number): Part {
 
 function growingPart(seed: number): Part {
   const simulated = node('--test verify/members/growing.suite.ts')
+  const whatIf = node('--test verify/zones/what-if.suite.ts')
   const released = node('--test verify/members/processes.suite.ts')
   const underLoad = (runs: number, from: number): Command =>
     node(`verify/members/under-load.ts --runs ${runs} --seed ${from}`)
@@ -57,6 +58,7 @@ function growingPart(seed: number): Part {
         zones('--losses --seeds 7'),
         zones('--guarantees --seeds 14'),
         zones('--assurances --seeds 60'),
+        whatIf,
       ),
     ],
     // Only seed 1 replaces all of the first nodes.
@@ -70,6 +72,7 @@ function growingPart(seed: number): Part {
       zones('--losses --seeds 20'),
       zones('--guarantees --seeds 204'),
       zones('--assurances --seeds 500'),
+      whatIf,
       node('verify/zones/main.ts --bugs --seeds 40'),
     ],
     sample: [simulated],

@@ -73,6 +73,13 @@ export const ZONE_BUGS: Readonly<Record<string, ZoneBug>> = {
   'full-disk-counts': overlooks('full'),
   'hung-disk-counts': overlooks('hung'),
   'stop-relies-on-a-full-disk': overlooks('full', true),
-  'replicas-report-no-faults': misreports({ states: ['damaged', 'damaged'] }, () => ({ replicas: [] })),
+  'leaderless-records-are-safe': {
+    run: (seed, count) => runAssurances(seed, count, { states: ['new disk', 'new disk'], stops: false }),
+    symptom: /false assurance: .* has lost records/,
+    plant: () =>
+      replaceMethod(LossModel.prototype, 'dataRisk', (_self, original, [group, lost]) =>
+        group.isOffline ? 'none' : original(group, lost),
+      ),
+  },
   'broken-links-are-ignored': misreports({ states: ['cut off from one peer'] }, () => ({ unreachable: [] })),
 }

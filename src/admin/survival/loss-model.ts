@@ -11,6 +11,7 @@ import {
   type Quorum,
   spareVoters,
 } from '../../base/availability.ts'
+import type { LogId } from '../../base/brand.ts'
 import { getOrInsert } from '../../base/collections/get-or-insert.ts'
 import { parseReplicaFault, type ReplicaFault } from '../../base/features/replica-faults.ts'
 import type { UncountedReplicas } from '../../base/features/survival-text.ts'
@@ -32,7 +33,7 @@ export interface RaftGroupState {
 
 /** A Raft group as this node sees it, before the survey is applied. */
 interface SeenGroup {
-  readonly log: string
+  readonly log: LogId
   readonly sets: readonly (readonly number[])[]
   readonly leader: number | null
   /** The voters that the leader has announced to be out of sync. */
@@ -61,9 +62,9 @@ const indexReport = ({ faults, unreachable, replicas, followers }: ReplicaReport
   unreachable,
   replicas: replicas.map(({ fault, logs }) => ({ fault: parseReplicaFault(fault), logs: logSetOf(logs) })),
   followers: new Map(
-    followers.map(({ nodeId, lagging, lacksCommit }) => [
+    followers.map(({ nodeId, lagging, unconfirmed, lacksCommit }) => [
       nodeId,
-      { lagging: logSetOf(lagging), lacksCommit: logSetOf(lacksCommit) },
+      { lagging: logSetOf(lagging && unconfirmed && [...lagging, ...unconfirmed]), lacksCommit: logSetOf(lacksCommit) },
     ]),
   ),
 })
@@ -75,7 +76,7 @@ export class LossModel {
   readonly nodes: readonly NodeView[]
   readonly metadata: RaftGroupState
   readonly #admin: ClusterAdmin
-  readonly #isMetadataCurrent: boolean
+  readonly #survey: ReplicaSurvey
   readonly #up: ReadonlySet<number>
   /** The live nodes that have reported. */
   readonly #states = new Map<number, NodeState>()
@@ -91,13 +92,13 @@ export class LossModel {
     return new LossModel(admin, await admin.surveyReplicas())
   }
 
-  constructor(admin: ClusterAdmin, { reports, isMetadataCurrent }: ReplicaSurvey) {
+  constructor(admin: ClusterAdmin, survey: ReplicaSurvey) {
     const { nodes, controller } = admin.view()
     this.nodes = nodes
     this.#admin = admin
-    this.#isMetadataCurrent = isMetadataCurrent
+    this.#survey = survey
     this.#up = new Set(nodes.filter(({ up }) => up).map(({ nodeId }) => nodeId))
-    for (const [nodeId, report] of reports) {
+    for (const [nodeId, report] of survey.reports) {
       if (!this.#up.has(nodeId)) continue
       this.#states.set(nodeId, indexReport(report))
       for (const peer of report.unreachable) if (this.#up.has(peer)) this.#brokenLinks.push([nodeId, peer])
@@ -119,6 +120,11 @@ export class LossModel {
     const sets = this.#reportedSets.get(log) ?? [recorded]
     const outsideIsr = recorded.filter((voter) => !isr.includes(voter))
     return this.#groupOf({ log, sets, leader, outsideIsr, minInSync, isOffline: isOffline(view) })
+  }
+
+  /** The nodes whose version neither tests its disk nor reports on its followers. */
+  get earlierVersions(): readonly number[] {
+    return this.#survey.earlierVersions
   }
 
   /** The replicas with a fault on live nodes, each under its most specific fault. */
@@ -156,9 +162,13 @@ export class LossModel {
   #groupOf(group: SeenGroup): RaftGroupState {
     const { log, sets, leader } = group
     const voters = sets.length === 1 ? sets[0]! : [...new Set(sets.flat())]
+    const { leadsAsReported, lastLagging, earlierVersions } = this.#survey
+    const isReported = leader !== null && leadsAsReported(leader)
+    // During and just after an election the ISR holds every live voter, so the former leader's word stands.
+    const formerlyLagging = isReported ? [] : voters.flatMap((voter) => lastLagging(log, voter))
     let faults: Map<number, readonly ReplicaFault[]> | undefined
     for (const voter of voters) {
-      const found = this.#faultsOf(voter, group)
+      const found = this.#faultsOf(voter, group, formerlyLagging)
       if (found.length === 0) continue
       faults = (faults ?? new Map<number, readonly ReplicaFault[]>()).set(voter, found)
       if (!this.#up.has(voter)) continue
@@ -166,7 +176,9 @@ export class LossModel {
       counts.set(found[0]!, (counts.get(found[0]!) ?? 0) + 1)
     }
     const followers = leader === null ? undefined : this.#states.get(leader)?.followers
-    const holders = followers && voters.filter((voter) => isListed(followers.get(voter)?.lacksCommit, log) === false)
+    const knowsHolders = isReported && !earlierVersions.includes(leader)
+    const holders =
+      followers && voters.filter((voter) => knowsHolders && isListed(followers.get(voter)?.lacksCommit, log) === false)
     const quorums = sets.map((set) => ({
       voters: set,
       minInSync: Math.min(group.minInSync, set.length),
@@ -177,7 +189,7 @@ export class LossModel {
     return { quorums, voters, isOffline: group.isOffline }
   }
 
-  #faultsOf(voter: number, { log, leader, outsideIsr }: SeenGroup): ReplicaFault[] {
+  #faultsOf(voter: number, { log, leader, outsideIsr }: SeenGroup, formerlyLagging: readonly number[]): ReplicaFault[] {
     if (!this.#up.has(voter)) return ['down']
     const state = this.#states.get(voter)
     // The metadata log may use the whole reserve of a full disk.
@@ -190,9 +202,10 @@ export class LossModel {
     const leaderState = leader === null ? undefined : this.#states.get(leader)
     const isLagging = isListed(leaderState?.followers.get(voter)?.lagging, log)
     const isCutOff = leaderState?.unreachable.includes(voter) === true
-    if (isLagging === true || isCutOff || outsideIsr.includes(voter)) faults.push('lagging')
+    const wasLagging = voter !== leader && formerlyLagging.includes(voter)
+    if (isLagging === true || isCutOff || wasLagging || outsideIsr.includes(voter)) faults.push('lagging')
     if (!isKnown || isLagging === undefined) faults.push('unknown')
-    if (!this.#isMetadataCurrent) faults.push('staleView')
+    if (!this.#survey.isMetadataCurrent) faults.push('staleView')
     return faults
   }
 }

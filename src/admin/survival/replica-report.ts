@@ -33,12 +33,19 @@ const replicaReport = json.object({
   unreachable: json.array(json.nodeId),
   /** The faults of single replicas. */
   replicas: json.array(json.object({ fault: json.string, logs: logList })),
-  /** For the groups that the node leads, the reachable voters that are not in sync, or that lack a committed record. */
-  followers: json.array(json.object({ nodeId: json.nodeId, lagging: logList, lacksCommit: logList })),
+  /** The reachable voters of the groups that the node leads. */
+  followers: json.array(
+    json.object({
+      nodeId: json.nodeId,
+      /** It is not in the ISR. */
+      lagging: logList,
+      /** It is in the ISR, but has not caught up with this leader yet, as for a round trip after each election. */
+      unconfirmed: logList,
+      lacksCommit: logList,
+    }),
+  ),
   /** The voter sets of the groups whose logs are ahead of the voters that the metadata records. */
   voters: json.array(json.object({ log: json.logId, sets: json.array(json.array(json.nodeId)) })),
-  /** True if a leader still waits for its followers' first responses, so that a later report will be better. */
-  isSettling: json.boolean,
   /** The controller's metadata offset. Null on the other nodes. */
   metadataOffset: json.nullable(json.integer),
 })
@@ -58,7 +65,6 @@ export const REPORT_WITHOUT_FAULTS: ReplicaReport = {
   replicas: [],
   followers: [],
   voters: [],
-  isSettling: false,
   metadataOffset: null,
 }
 
@@ -111,9 +117,8 @@ const bounded = (logs: readonly LogId[]): readonly LogId[] | null => (logs.lengt
 class ReportBuilder {
   readonly #parts: ReportingNode
   readonly #replicas = new Map<ReplicaFault, LogId[]>()
-  readonly #followers = new Map<NodeId, { readonly lagging: LogId[]; readonly lacksCommit: LogId[] }>()
+  readonly #followers = new Map<NodeId, Record<'lagging' | 'unconfirmed' | 'lacksCommit', LogId[]>>()
   readonly #voters: ReplicaReport['voters'][number][] = []
-  #isSettling = false
 
   constructor(parts: ReportingNode) {
     this.#parts = parts
@@ -126,16 +131,16 @@ class ReportBuilder {
     if (this.#isAheadOfMetadata(group)) this.#voters.push({ log: group.id, sets: group.voterSet.sets })
   }
 
-  finish(): Pick<ReplicaReport, 'replicas' | 'followers' | 'voters' | 'isSettling'> {
+  finish(): Pick<ReplicaReport, 'replicas' | 'followers' | 'voters'> {
     return {
       replicas: Array.from(this.#replicas, ([fault, logs]) => ({ fault, logs: bounded(logs) })),
-      followers: Array.from(this.#followers, ([nodeId, { lagging, lacksCommit }]) => ({
+      followers: Array.from(this.#followers, ([nodeId, { lagging, unconfirmed, lacksCommit }]) => ({
         nodeId,
         lagging: bounded(lagging),
+        unconfirmed: bounded(unconfirmed),
         lacksCommit: bounded(lacksCommit),
       })),
       voters: this.#voters,
-      isSettling: this.#isSettling,
     }
   }
 
@@ -150,10 +155,9 @@ class ReportBuilder {
       // A leader knows the commit position only once it is established (law R9).
       const lacksCommit = !raft.established || durableEnd === undefined || durableEnd < raft.commit.offset
       if (!isLagging && !lacksCommit) continue
-      const lists = getOrInsert(this.#followers, voter, () => ({ lagging: [], lacksCommit: [] }))
-      if (isLagging) lists.lagging.push(id)
+      const lists = getOrInsert(this.#followers, voter, () => ({ lagging: [], unconfirmed: [], lacksCommit: [] }))
+      if (isLagging) lists[isr.inSync(id, [voter]).length > 0 ? 'unconfirmed' : 'lagging'].push(id)
       if (lacksCommit) lists.lacksCommit.push(id)
-      this.#isSettling ||= isLagging && isr.inSync(id, [voter]).length > 0
     }
   }
 

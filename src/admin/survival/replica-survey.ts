@@ -1,10 +1,10 @@
 // Asks every live node for the state of its replicas. Only a replica knows that it is suspect or damaged, and only its leader knows how
 // far it has replicated, so a node can't tell what the cluster survives from its own view.
 
-import type { NodeId } from '../../base/brand.ts'
+import { asNodeId, type LogId, type NodeId } from '../../base/brand.ts'
 import type { ReplicaFault } from '../../base/features/replica-faults.ts'
 import { logIdOf, METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
-import { poll, sleepFor } from '../../env/retry.ts'
+import { Deadline, poll, sleepFor } from '../../env/retry.ts'
 import {
   faultsOfVerdict,
   REPLICA_REPORT_RPC,
@@ -15,17 +15,25 @@ import {
 } from './replica-report.ts'
 
 export interface ReplicaSurvey {
-  /** By node. A node that is down or did not respond has no entry. */
+  /** By node. A node that is down or did not respond has no entry. The `unconfirmed` followers have been so for some time. */
   readonly reports: ReadonlyMap<number, ReplicaReport>
+  /** The nodes whose version sends no report. Theirs is built from their heartbeats, and says nothing about their followers. */
+  readonly earlierVersions: readonly number[]
   /** False if this node lacks metadata that the controller had, and so may not know all partitions and their voters. */
   readonly isMetadataCurrent: boolean
+  /** False once the node has gained or lost a leadership since it was asked, so that its report may not cover a group that it leads. */
+  readonly leadsAsReported: (nodeId: number) => boolean
+  /** The followers that the node last announced as lagging when it led the group, even if it is down now. */
+  readonly lastLagging: (log: LogId, leader: number) => readonly number[]
 }
+
+type Reports = ReplicaSurvey['reports']
 
 /** A leader move leaves a partition without a leader, or the leader without responses, for less than this. */
 export const LEADER_MOVE_MS = 300
-/** Longer than a node's test of its disk. */
-const RPC_TIMEOUT_MS = 2_000
-const METADATA_WAIT = { delay: 20, timeoutMs: 1_000 }
+/** Longer than a node's test of its disk, and shorter than the 2 s for which the command line waits for each node's status. */
+const SURVEY_MS_MAX = 1_500
+const METADATA_POLL_MS = 20
 
 export class ReplicaSurveyor {
   readonly #parts: ReportingNode
@@ -44,30 +52,56 @@ export class ReplicaSurveyor {
   }
 
   async #survey(): Promise<ReplicaSurvey> {
-    const { env, controller } = this.#parts
-    let reports = await this.#collect()
-    if ([...reports.values()].some(({ isSettling }) => isSettling)) {
+    const { env, node, controller } = this.#parts
+    const { cluster, nodeId } = node
+    const deadline = new Deadline(env.clock, SURVEY_MS_MAX)
+    const lastLagging: ReplicaSurvey['lastLagging'] = (log, leader) => node.isr.lastLagging(log, asNodeId(leader))
+    const nodes = [nodeId, ...cluster.peers.filter((peer) => cluster.isUp(peer))]
+    const claimVersions = new Map<number, unknown>()
+    const collect = (): Promise<Reports> => {
+      for (const id of nodes) claimVersions.set(id, this.#claimsVersionOf(id))
+      return this.#collect(nodes, deadline.leftMs)
+    }
+    let reports = await collect()
+    if (hasUnconfirmed(reports) && deadline.leftMs >= 3 * LEADER_MOVE_MS) {
       await sleepFor(env.timers, LEADER_MOVE_MS)
-      reports = await this.#collect()
+      const wasBehind = behindTest(reports)
+      const hadLagged = (log: LogId, voter: NodeId): boolean =>
+        wasBehind(log, voter) || cluster.peers.some((leader) => lastLagging(log, leader).includes(voter))
+      reports = keepUnconfirmed(await collect(), hadLagged)
     }
     const offset = Math.max(...Array.from(reports.values(), ({ metadataOffset }) => metadataOffset ?? 0))
-    return { reports, isMetadataCurrent: await poll(env, METADATA_WAIT, () => controller.image.offset >= offset) }
+    const metadataWait = { delay: METADATA_POLL_MS, timeoutMs: deadline.leftMs }
+    return {
+      reports,
+      earlierVersions: nodes.filter((id) => this.#isEarlierVersion(id)),
+      isMetadataCurrent: await poll(env, metadataWait, () => controller.image.offset >= offset),
+      leadsAsReported: (id) => claimVersions.get(id) === this.#claimsVersionOf(asNodeId(id)),
+      lastLagging,
+    }
   }
 
-  async #collect(): Promise<ReadonlyMap<number, ReplicaReport>> {
-    const { cluster, nodeId } = this.#parts.node
-    const nodes = [nodeId, ...cluster.peers.filter((peer) => cluster.isUp(peer))]
-    const reports = await Promise.all(nodes.map((id) => this.#reportOf(id)))
+  #claimsVersionOf(id: NodeId): string | number | undefined {
+    const { liveness, nodeId } = this.#parts.node.cluster
+    return id === nodeId ? liveness?.ownClaimsVersion : liveness?.claimsVersionOf(id)
+  }
+
+  #isEarlierVersion(id: NodeId): boolean {
+    const build = this.#parts.node.cluster.buildOf(id)
+    return build !== undefined && !REPLICA_REPORT_RPC.isSupportedBy(build)
+  }
+
+  async #collect(nodes: readonly NodeId[], timeoutMs: number): Promise<Reports> {
+    const reports = await Promise.all(nodes.map((id) => this.#reportOf(id, timeoutMs)))
     return new Map(reports.flatMap((report, at) => (report === undefined ? [] : [[nodes[at]!, report]])))
   }
 
-  async #reportOf(id: NodeId): Promise<ReplicaReport | undefined> {
+  async #reportOf(id: NodeId, timeoutMs: number): Promise<ReplicaReport | undefined> {
     const { cluster, nodeId } = this.#parts.node
     if (id === nodeId) return reportReplicas(this.#parts)
-    const build = cluster.buildOf(id)
-    if (build === undefined) return undefined
-    if (!REPLICA_REPORT_RPC.isSupportedBy(build)) return this.#reportOfEarlierVersion(id)
-    return REPLICA_REPORT_RPC.tryCall(cluster.calls, id, null, RPC_TIMEOUT_MS)
+    if (cluster.buildOf(id) === undefined) return undefined
+    if (this.#isEarlierVersion(id)) return this.#reportOfEarlierVersion(id)
+    return REPLICA_REPORT_RPC.tryCall(cluster.calls, id, null, timeoutMs)
   }
 
   /** Built from the peer's heartbeats and health report. Its suspect replicas show only as missing from the ISR. */
@@ -85,4 +119,28 @@ export class ReplicaSurveyor {
     })
     return { ...REPORT_WITHOUT_FAULTS, faults, replicas: [{ fault: 'damaged', logs: damage.hasMore ? null : logs }] }
   }
+}
+
+const hasUnconfirmed = (reports: Reports): boolean =>
+  [...reports.values()].some(({ followers }) => followers.some(({ unconfirmed }) => unconfirmed?.length !== 0))
+
+/** Returns a test of whether any leader has, or may have, reported the voter as lagging or unconfirmed in the log. */
+function behindTest(reports: Reports): (log: LogId, voter: NodeId) => boolean {
+  const followers = [...reports.values()].flatMap((report) => report.followers)
+  const lists = followers.flatMap(({ nodeId, lagging, unconfirmed }) =>
+    [lagging, unconfirmed].map((logs) => ({ nodeId, logs: logs && new Set(logs) })),
+  )
+  return (log, voter) => lists.some(({ nodeId, logs }) => nodeId === voter && (logs === null || logs.has(log)))
+}
+
+/** While leaderships move, some leader is always new. A follower that was in sync a moment ago is not held against it. */
+function keepUnconfirmed(reports: Reports, test: (log: LogId, voter: NodeId) => boolean): Reports {
+  const filtered = Array.from(reports, ([id, report]) => {
+    const followers = report.followers.map((follower) => ({
+      ...follower,
+      unconfirmed: follower.unconfirmed?.filter((log) => test(log, follower.nodeId)) ?? null,
+    }))
+    return [id, { ...report, followers }] as const
+  })
+  return new Map(filtered)
 }

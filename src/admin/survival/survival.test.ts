@@ -74,7 +74,7 @@ const follower = (
   id: number,
   lagging: typeof LOGS | null,
   lacksCommit: typeof LOGS | null,
-): Partial<ReplicaReport> => ({ followers: [{ nodeId: asNodeId(id), lagging, lacksCommit }] })
+): Partial<ReplicaReport> => ({ followers: [{ nodeId: asNodeId(id), lagging, unconfirmed: [], lacksCommit }] })
 
 test("the consequences of losing node 1 follow from the nodes' reports, and are never safe for lack of one", async () => {
   const UNKNOWN_OUTAGE = 'offline unknownAvailability'
@@ -88,7 +88,8 @@ test("the consequences of losing node 1 follow from the nodes' reports, and are 
     [{ 1: null }, 'mayLoseRecords unknownRecords'],
     [{ 1: { faults: ['full', 'hung'] } }, ''],
     [{ 3: { faults: ['unreadable'] } }, ''],
-    [{ 2: { faults: ['stale'] }, 3: { faults: ['unreadable'] } }, 'offline'],
+    [{ 2: { faults: ['stale'] }, 3: { faults: ['unreadable'] } }, UNKNOWN_OUTAGE],
+    [{ 2: { faults: ['stale'] }, 3: { faults: ['stale'] } }, 'offline'],
     [{ 3: { unreachable: [asNodeId(2)] } }, 'offline'],
     [{ 3: { unreachable: [asNodeId(1)] } }, ''],
     [{ 3: own('damaged') }, 'offline'],
@@ -128,10 +129,20 @@ test('the status names the replicas that do not count, and the metadata log coun
   assert.match(await said(cluster), /^The cluster is failing now: it has 2 partitions that cannot store records\./)
 })
 
-test('a node that lacks metadata gives no assurance', async (t) => {
+test('a leader vouches for the last other copy only in a report that covers the partition', async () => {
+  const cluster = inRacks('abC').addTopic('t', { isr: [1, 2] })
+  assert.equal(await consequences(cluster, [1]), 'offline')
+  for (const survey of [{ earlierVersions: [1] }, { leadsAsReported: () => false }]) {
+    cluster.survey = survey
+    assert.equal(await consequences(cluster, [1]), 'offline mayLoseRecords unknownRecords')
+  }
+  cluster.survey = { earlierVersions: [1, 2] }
+  assert.match((await whatIf(cluster, 1)).warnings.join(), /^Node 2 runs an earlier version[^,]*,[^,]*$/)
+})
+
+test('a node that lacks metadata gives no assurance', async () => {
   const cluster = inRacks('abc')
-  const survey = await cluster.surveyReplicas()
-  t.mock.method(cluster, 'surveyReplicas', () => Promise.resolve({ ...survey, isMetadataCurrent: false }))
+  cluster.survey = { isMetadataCurrent: false }
   const { staysOnline, metadata } = await whatIf(cluster, 1)
   assert.deepEqual([staysOnline, metadata.unknownAvailability, metadata.unknownRecords], [false, true, true])
 })

@@ -42,6 +42,8 @@ export interface WhatIfReport {
   readonly topics: readonly TopicConsequences[]
   /** The replicas on the remaining live nodes that do not count. */
   readonly uncounted: readonly UncountedReplicas[]
+  /** Why the answer may be too optimistic. */
+  readonly warnings: readonly string[]
 }
 
 interface WhatIfParts {
@@ -116,5 +118,10 @@ async function predict(
     partitions,
     topics,
     uncounted: model.uncounted.filter(({ nodeId }) => !lost.has(nodeId)),
+    warnings: model.earlierVersions
+      .filter((nodeId) => !lost.has(nodeId))
+      .map(
+        (nodeId) => `Node ${nodeId} runs an earlier version, which notices a full or hung disk only when it writes.`,
+      ),
   }
 }

@@ -35,6 +35,8 @@ export class FakeCluster implements ClusterAdmin {
   readonly nodes: NodeView[] = [1, 2, 3].map(fakeNode)
   /** What a node reports of its replicas, if it has faults. Null if it does not respond. */
   readonly reports = new Map<number, Partial<ReplicaReport> | null>()
+  /** Overrides the survey of a healthy cluster. */
+  survey: Partial<ReplicaSurvey> = {}
   readonly #topics = new Map<string, PartitionView[]>()
 
   get scaling(): ScalingAdmin {
@@ -79,7 +81,14 @@ export class FakeCluster implements ClusterAdmin {
       const report = this.reports.get(nodeId)
       return report === null ? [] : [[nodeId, { ...REPORT_WITHOUT_FAULTS, ...report }] as const]
     })
-    return Promise.resolve({ reports: new Map(reports), isMetadataCurrent: true })
+    return Promise.resolve({
+      reports: new Map(reports),
+      earlierVersions: [],
+      isMetadataCurrent: true,
+      leadsAsReported: () => true,
+      lastLagging: () => [],
+      ...this.survey,
+    })
   }
 
   topics(): Iterable<string> {

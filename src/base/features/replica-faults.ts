@@ -32,10 +32,10 @@ const FAULTS = {
   staleView: row(NOT_KNOWN, NOT_KNOWN, NOT_KNOWN, 'the responding node lacks the latest metadata, so ask another node'),
   full: row(false, false, true, 'the disk is full'),
   hung: row(false, false, NOT_KNOWN, 'the disk does not complete writes'),
-  slow: row(NOT_KNOWN, false, true, 'the node is demoted, and does not keep up'),
-  unreadable: row(true, false, false, 'reads from the disk fail or hang'),
+  slow: row(NOT_KNOWN, NOT_KNOWN, true, 'the node is demoted, and does not keep up'),
+  unreadable: row(true, NOT_KNOWN, false, 'reads from the disk fail or hang'),
   stale: row(true, false, true, 'the node refuses clients, because its metadata is stale'),
-  stopping: row(NOT_KNOWN, false, true, 'the node is stopping'),
+  stopping: row(NOT_KNOWN, NOT_KNOWN, true, 'the node is stopping'),
   /** All that a node of version 0.6 or earlier tells its peers. */
   ineligible: row(false, false, true, 'the node is stopping, or its disk is stalled'),
 

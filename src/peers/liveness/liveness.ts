@@ -122,6 +122,11 @@ export class Liveness {
     return peer?.up === true ? `${peer.boot} ${peer.pairing.claimsTaken}` : undefined
   }
 
+  /** Changes whenever the claims of this node do. */
+  get ownClaimsVersion(): number {
+    return this.#claims.version
+  }
+
   /** How many groups the node claims to lead. For this node, a withdrawn claim counts until the peers have acknowledged that. */
   claimCountOf(node: NodeId): number {
     return node === this.#options.self.nodeId ? this.#claims.size : this.claimsOf(node).size

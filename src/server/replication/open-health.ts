@@ -41,6 +41,7 @@ export function openHealth(parts: {
     env,
     cluster: node.cluster,
     disk: parts.diskWatch,
+    dataDir,
     probePath: `${dataDir}/${IDENTITY_FILE}`,
     metadata: {
       appliedOffset: () => controller.image.offset,

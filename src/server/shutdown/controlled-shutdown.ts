@@ -21,6 +21,8 @@ const SILENT_MS = 1_000
 const REPORT_INTERVAL_MS = 30_000
 /** The most that one interval between checks adds to `spareMs`, so that time during which this process was paused does not count. */
 const SEEN_MS_MAX = 1_000
+/** The node hands its leaderships over this long before its wait ends, even if a partition still needs it. */
+const LAST_HANDOVER_MS = 5_000
 /** How long after a node restarts its peers are assumed to have reconnected, if they are too old to report reachability. */
 const NOTICED_MS = 10_000
 
@@ -42,7 +44,8 @@ export interface ControlledShutdownOptions {
 interface ShutdownCheck {
   /** How long this result must hold before the node may stop. Undefined if the cluster still needs the node. */
   readonly goesAfterMs: number | undefined
-  readonly waitsFor: string
+  /** Undefined if all live nodes stop. */
+  readonly assessment: StopAssessment | undefined
 }
 
 export class ControlledShutdown {
@@ -69,14 +72,19 @@ export class ControlledShutdown {
     const { env, node, waitMs } = this.#options
     this.#beganMs = this.#nowMs
     const handover = new Handover({ env, node, signal: this.#closing.signal })
-    if (waitMs === 0) await this.#handOver(handover, Infinity)
-    else await this.#waitUntilSpare(handover)
-    await this.#warnOfOutage()
+    if (waitMs > 0) return this.#warnOfOutage(await this.#waitUntilSpare(handover))
+    await this.#handOver(handover, Infinity)
+    if (this.#isOutageExpected) return
+    const { peers, stopOrder } = node.cluster
+    const leaving = peers.filter((peer) => stopOrder.isStopRequested(peer) && stopOrder.goesFirst(peer))
+    this.#warnOfOutage(await this.#assess(new Map(leaving.map((peer) => [peer, 'stops too']))))
   }
 
-  async #waitUntilSpare(handover: Handover): Promise<void> {
+  /** Resolves with the last assessment. */
+  async #waitUntilSpare(handover: Handover): Promise<StopAssessment | undefined> {
     const { env, node, waitMs, machine } = this.#options
     const untilMs = this.#beganMs + waitMs
+    const lastCallMs = untilMs - Math.min(LAST_HANDOVER_MS, waitMs / 4)
     const turn = node.cluster.stopOrder.begin()
     if (machine !== undefined) node.cluster.stopOrder.postpone(await machine.agreeOnTurn(turn))
     let lookedMs = this.#nowMs
@@ -84,9 +92,9 @@ export class ControlledShutdown {
     let spareMs: number | undefined
     for (let handedOver = false; ;) {
       await node.cluster.stopOrder.exchange()
-      const sinceMs = this.#nowMs
       const look = await this.#checkCluster()
-      if (this.#closing.signal.aborted) return
+      if (this.#closing.signal.aborted) return undefined
+      const { waitsFor = '', passMs = 0 } = look.assessment ?? {}
       const nowMs = this.#nowMs
       const seenMs = spareMs === undefined ? 0 : spareMs + Math.min(nowMs - lookedMs, SEEN_MS_MAX)
       lookedMs = nowMs
@@ -98,55 +106,54 @@ export class ControlledShutdown {
           ? ShutdownStage.HANDED_OVER
           : ShutdownStage.SPARE
       const stage: ShutdownStage = machine?.agreeOnStage(own) ?? own
-      if (stage === ShutdownStage.HANDED_OVER) return
-      if (stage === ShutdownStage.SPARE && !handedOver) {
+      if (stage === ShutdownStage.HANDED_OVER) return look.assessment
+      const isLastCall = nowMs >= lastCallMs
+      if ((stage === ShutdownStage.SPARE || (isLastCall && nowMs < untilMs)) && !handedOver) {
         // The cluster may change during the handover, so check again afterwards.
         await this.#handOver(handover, untilMs)
         handedOver = true
         continue
       }
-      if (stage === ShutdownStage.NEEDED && handedOver) {
+      if (stage === ShutdownStage.NEEDED && handedOver && !isLastCall) {
         // The node is needed again, so let it lead again. It may now have the longest log, in which case no other replica can be elected.
         node.cluster.stay()
         handedOver = false
       }
       if (nowMs >= untilMs) {
-        const waited = { event: 'node', waitedMs: waitMs, waitsFor: look.waitsFor }
+        const waited = { event: 'node', waitedMs: waitMs, waitsFor }
         env.log.warn('stopping now, although partitions may become unavailable without this node', waited)
-        return
+        return look.assessment
       }
-      if (look.waitsFor !== '') this.#reportWaiting(WAITING_UNTIL_SPARE, look.waitsFor, untilMs)
-      const pauseMs = Math.max(CHECK_INTERVAL_MS, (nowMs - sinceMs) / CHECK_TIME_SHARE)
+      if (waitsFor !== '') this.#reportWaiting(WAITING_UNTIL_SPARE, waitsFor, untilMs)
+      const pauseMs = Math.max(CHECK_INTERVAL_MS, passMs / CHECK_TIME_SHARE)
       await sleepFor(env.timers, Math.min(pauseMs, untilMs - nowMs), this.#closing.signal)
     }
   }
 
   async #checkCluster(): Promise<ShutdownCheck> {
     const together = clusterShutdownDelayMs(this.#others())
-    if (together !== undefined) return { goesAfterMs: together, waitsFor: '' }
+    if (together !== undefined) return { goesAfterMs: together, assessment: undefined }
     const peerProblems = this.#peerProblems()
-    const { needs, waitsFor } = await this.#assess(peerProblems)
+    const assessment = await this.#assess(peerProblems)
     const hasChanged = [...this.#peerProblems().keys()].some((peer) => !peerProblems.has(peer))
-    return { goesAfterMs: hasChanged ? undefined : shutdownDelayMs(needs), waitsFor }
+    return { goesAfterMs: hasChanged ? undefined : shutdownDelayMs(assessment.needs), assessment }
   }
 
   #assess(peerProblems: ReadonlyMap<NodeId, string>): Promise<StopAssessment> {
     const { admin, env, node } = this.#options
-    return StopAssessment.take({ admin, timers: env.timers, nodeId: node.nodeId, peerProblems })
+    return StopAssessment.take({ admin, env, nodeId: node.nodeId, peerProblems })
   }
 
   /** An operator who stops all nodes expects the outage, and gets no warning. */
-  async #warnOfOutage(): Promise<void> {
-    const { env, node } = this.#options
-    const isExpected = (): boolean =>
-      this.#closing.signal.aborted || clusterShutdownDelayMs(this.#others()) !== undefined
-    if (isExpected()) return
-    const { peers, stopOrder } = node.cluster
-    const leaving = peers.filter((peer) => stopOrder.isStopRequested(peer) && stopOrder.goesFirst(peer))
-    const { interrupted, waitsFor } = await this.#assess(new Map(leaving.map((peer) => [peer, 'stops too'])))
-    if (interrupted.count === 0 || isExpected()) return
+  get #isOutageExpected(): boolean {
+    return this.#closing.signal.aborted || clusterShutdownDelayMs(this.#others()) !== undefined
+  }
+
+  #warnOfOutage(assessment: StopAssessment | undefined): void {
+    if (assessment === undefined || assessment.interrupted.count === 0 || this.#isOutageExpected) return
+    const { interrupted, waitsFor } = assessment
     // Not a node event, because the console shows those to callers who may not describe the topics.
-    env.log.warn('partitions go offline or refuse acks=all until this node is back', {
+    this.#options.env.log.warn('partitions go offline or refuse acks=all until this node is back', {
       event: 'topic',
       count: interrupted.count,
       partitions: interrupted.names.join(', '),

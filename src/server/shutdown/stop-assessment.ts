@@ -6,14 +6,14 @@ import type { ReplicaSurvey } from '../../admin/survival/replica-survey.ts'
 import { NO_NODES } from '../../base/availability.ts'
 import { describeReplicaFault } from '../../base/features/replica-faults.ts'
 import { METADATA_LOG_DIRECTORY } from '../../controller/metadata/metadata-image.ts'
-import type { Timers } from '../../env/env.ts'
+import type { Env } from '../../env/env.ts'
 import { assessReplicaShutdown, type ReplicaShutdownSafety } from './replica-need.ts'
 
 const NAMED_MAX = 10
 
 export interface StopAssessmentOptions {
   readonly admin: ClusterAdmin
-  readonly timers: Timers
+  readonly env: Pick<Env, 'clock' | 'timers'>
   readonly nodeId: number
   /** The peers that this node must not rely on, whatever their replicas' state, and why. */
   readonly peerProblems: ReadonlyMap<number, string>
@@ -23,6 +23,8 @@ export class StopAssessment {
   readonly needs = new Set<ReplicaShutdownSafety>()
   /** The groups that take writes now, and might not without this node: their number, and the first names. */
   readonly interrupted = { count: 0, names: [] as string[] }
+  /** How long the pass over the partitions took, without the wait for the nodes' reports. */
+  passMs = 0
   readonly #options: StopAssessmentOptions
   readonly #model: LossModel
   /** This node, and the peers with a problem. */
@@ -38,14 +40,16 @@ export class StopAssessment {
   }
 
   static async take(options: StopAssessmentOptions): Promise<StopAssessment> {
-    const { admin, timers, nodeId } = options
+    const { admin, env, nodeId } = options
     const model = new LossModel(admin, forStoppingNode(await admin.surveyReplicas()))
+    const sinceMs = env.clock.monotonicMs()
     const assessment = new StopAssessment(options, model)
     assessment.#add(() => METADATA_LOG_DIRECTORY, model.metadata)
-    await visitPartitions(admin, timers, (topic, view) => {
+    await visitPartitions(admin, env.timers, (topic, view) => {
       if (!view.replicas.includes(nodeId)) return
       assessment.#add(() => `${topic}-${view.partition}`, model.stateOf(topic, view))
     })
+    assessment.passMs = env.clock.monotonicMs() - sinceMs
     return assessment
   }
 
@@ -93,9 +97,9 @@ export class StopAssessment {
  * The stop order, and not the survey, says which stopping nodes count: otherwise two of them would wait for each other. A node whose own
  * metadata is stuck decides by the metadata that it has, because only a restart may cure it.
  */
-function forStoppingNode({ reports }: ReplicaSurvey): ReplicaSurvey {
-  const staying = Array.from(reports, ([nodeId, report]) => {
+function forStoppingNode(survey: ReplicaSurvey): ReplicaSurvey {
+  const staying = Array.from(survey.reports, ([nodeId, report]) => {
     return [nodeId, { ...report, faults: report.faults.filter((fault) => fault !== 'stopping') }] as const
   })
-  return { reports: new Map(staying), isMetadataCurrent: true }
+  return { ...survey, reports: new Map(staying), isMetadataCurrent: true }
 }

@@ -351,3 +351,31 @@ test('a leader gives up on peers that stay silent, and does not wait for dead on
     assert.ok(isDead ? ms < 2_000 : ms >= HANDOVER_STALL_MS && ms < HANDOVER_STALL_MS + 3_000, `${ms} ms`)
   }
 })
+
+test('a node that is still needed hands its leaderships over before its wait ends', async () => {
+  const stopped = await Stopped.start({ config: { 'chronik.stop.wait.ms': '8000' } })
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  cluster.kill(3)
+  const left = cluster.node(1).leave()
+  await cluster.pass(5_000)
+  assert.equal(cluster.leaderOf('t'), 1)
+  await cluster.settle(left, 3_100)
+  assert.equal(cluster.leaderOf('t'), 2)
+  assert.match(stopped.outage(1)!, /^count=2 partitions="__cluster_metadata-0, t-0" reason="node 3 is down"/)
+})
+
+test('during an election, a node does not rely on a replica that was out of sync before', async () => {
+  const stopped = await Stopped.start({ nodes: 5, config: { 'replica.lag.time.max.ms': '1000' } })
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: [[1, 2, 3, 4, 5]] })
+  await cluster.until('node 1 leads', () => cluster.leaderOf('t') === 1)
+  for (const id of [1, 2, 3, 4]) cluster.simulation.network.setLink(`node-${id}`, 'node-5', { bytesPerMs: 20 })
+  await cluster.writeEach('t', Array<string>(20).fill('x'.repeat(50_000)))
+  await cluster.until('node 5 lags', () => !cluster.partition(2, 't').isr.includes(5))
+  cluster.kill(1)
+  await cluster.until('node 2 notices', () => cluster.partition(2, 't').leader === null)
+  stopped.tell(2)
+  await cluster.pass(3_000)
+  assert.deepEqual(stopped.gone, [])
+})

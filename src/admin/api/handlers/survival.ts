@@ -18,7 +18,8 @@ export const survivalHandlers: Handlers<typeof survivalOperations> = {
     const report = await computeWhatIf(here, new Set(lost.map(({ nodeId }) => nodeId)), (topic) =>
       mayDescribeTopic(may, topic),
     )
-    return { ...report, warnings: query.racks === undefined ? [] : rackSettingWarnings(nodes) }
+    const rackWarnings = query.racks === undefined ? [] : rackSettingWarnings(nodes)
+    return { ...report, warnings: [...report.warnings, ...rackWarnings] }
   },
 }
 

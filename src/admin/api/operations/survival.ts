@@ -103,7 +103,10 @@ export const survivalOperations = {
         z.array(z.strictObject({ topic: z.string(), ...consequences(ids) })),
       ),
       uncounted: withDescription('The replicas on the remaining live nodes that do not count.', uncounted()),
-      warnings: withDescription('Why a rack may have more nodes than it seems to.', z.array(z.string())),
+      warnings: withDescription(
+        'Why the answer may be too optimistic, as if a rack has more nodes than it seems to.',
+        z.array(z.string()),
+      ),
     }),
     errors: ['UNKNOWN_NODE'],
   },
