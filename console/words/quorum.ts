@@ -1,7 +1,7 @@
 // Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
 import { describeRollback } from '../../src/base/features/rollback-terms.ts'
-import { uncountedSentences } from '../../src/base/features/survival-text.ts'
+import { survivalWarnings } from '../../src/base/features/survival-text.ts'
 import { TWO_REPLICAS_RISK } from '../../src/base/two-replicas.ts'
 import type { ClusterStatus, NodeStatus } from '../api/types.ts'
 import { count, formatDateTime, pluralize } from './format.ts'
@@ -147,7 +147,7 @@ export function clusterProblems({ nodes, partitions, joining, survival }: Cluste
     ...nodes.flatMap(damageProblems),
     ...nodes.flatMap(bucketProblems),
   )
-  troubles.push(...uncountedSentences(survival?.uncounted))
+  troubles.push(...survivalWarnings(survival))
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'

@@ -4,7 +4,7 @@ import type { BucketFindings } from '../base/features/bucket-findings.ts'
 import type { NodeDamage } from '../base/features/scrub-terms.ts'
 import type { HealthVerdict } from '../health/verdict.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
-import type { ReplicaSurvey } from './survival/replica-survey.ts'
+import type { ReplicaSurvey } from './survival/survey-types.ts'
 import type { NodeRollback } from '../base/features/rollback-terms.ts'
 
 /** The cluster as this node sees it. Queries are served from memory. */
@@ -13,7 +13,10 @@ export interface ClusterAdmin {
   readonly scaling: ScalingAdmin
   view(): ClusterOverview
   metadataQuorum(): MetadataQuorumView
-  /** Asks the live nodes for the state of their replicas. A node that does not respond delays the result by a few seconds at most. */
+  /**
+   * Asks the live nodes for the state of their replicas. A node that does not respond delays the result by a few
+   * seconds at most.
+   */
   surveyReplicas(): Promise<ReplicaSurvey>
   topics(): Iterable<string>
   topic(name: string): TopicView | undefined

@@ -41,7 +41,7 @@ import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
 import { DeletedTopics } from './deleted-topics.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
-import type { ReplicaSurvey, ReplicaSurveyor } from './survival/replica-survey.ts'
+import type { ReplicaSurvey } from './survival/survey-types.ts'
 import { upgradeCluster } from './upgrade.ts'
 
 /** What this node knows about a peer, in addition to the peer's registration. */
@@ -85,7 +85,7 @@ export interface NodeClusterAdminOptions {
   readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
   readonly metadataQuorum: () => MetadataQuorumView
-  readonly surveyor: Pick<ReplicaSurveyor, 'survey'>
+  readonly surveyor: { survey(): Promise<ReplicaSurvey> }
   readonly scaling: ScalingAdmin
 }
 

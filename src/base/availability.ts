@@ -1,6 +1,6 @@
-// Whether a Raft group can go on without some of its voters, and whether its records outlive their disks. The status, `chronik cluster
-// what-if` and a stopping node all decide it here, from the faults of the replicas (decision 0152). An assurance needs positive
-// evidence: a replica whose state is not known never counts.
+// Whether a Raft group can go on without some of its voters, and whether its records outlive their disks. The status,
+// `chronik cluster what-if` and a stopping node all decide it here, from the faults of the replicas (decision 0152). An
+// assurance needs positive evidence: a replica whose state is not known never counts.
 
 import { hasAbility, type ReplicaAbilities, type ReplicaFault } from './features/replica-faults.ts'
 import { majorityOf } from './voter-set.ts'
@@ -14,7 +14,10 @@ export interface Quorum {
   readonly faults: ReadonlyMap<number, readonly ReplicaFault[]>
   /** The pairs of live nodes that don't reach each other. */
   readonly brokenLinks: readonly (readonly [number, number])[]
-  /** The voters that the leader knows to have every committed record. Undefined if there is no leader, or it does not respond. */
+  /**
+   * The voters that the leader knows to have every committed record. Undefined if there is no leader, or it does not
+   * respond.
+   */
   readonly holders: readonly number[] | undefined
 }
 
@@ -69,8 +72,9 @@ export function spareVoters(quorum: Quorum): number {
 }
 
 /**
- * Any majority may have acknowledged the latest records alone, even while the other replicas count as in sync. So the records are safe
- * if every majority has a remaining voter that keeps them, or if the leader knows such a voter that holds them all.
+ * Any majority may have acknowledged the latest records alone, even while the other replicas count as in sync. So the
+ * records are safe if every majority has a remaining voter that keeps them, or if the leader knows such a voter that
+ * holds them all.
  */
 export function dataRiskWithout(quorum: Quorum, lost: ReadonlySet<number>): DataRisk {
   const { voters, holders } = quorum
@@ -80,7 +84,8 @@ export function dataRiskWithout(quorum: Quorum, lost: ReadonlySet<number>): Data
     voters.length - some.length < majorityOf(voters.length)
   if (!isInEveryMajority(remaining)) return 'mayLoseRecords'
   const keeping = remaining.filter((voter) => abilityOf(quorum, voter, 'keepsRecords') === true)
-  // Without a leader's report, a replica that looks intact may be an empty one whose loss an operator has just accepted.
+  // Without a leader's report, a replica that looks intact may be an empty one whose loss an operator has just
+  // accepted.
   const isSafe = holders !== undefined && (isInEveryMajority(keeping) || keeping.some((id) => holders.includes(id)))
   if (isSafe) return 'none'
   const mayKeep = remaining.filter((voter) => abilityOf(quorum, voter, 'keepsRecords') !== false)

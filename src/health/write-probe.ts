@@ -1,5 +1,5 @@
-// Tests whether an idle disk completes a write and its fsync. A node notices a hung disk only when it writes, so an idle node would look
-// healthy until the cluster came to depend on it.
+// Tests whether an idle disk completes a write and its fsync. A node notices a hung disk only when it writes, so an
+// idle node would look healthy until the cluster came to depend on it.
 
 import { type Disk, DiskError, type DiskFile } from '../env/disk.ts'
 
@@ -34,7 +34,8 @@ export class WriteProbe {
       return true
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      // The journal's files are open and preallocated, so it lacks neither descriptors nor space. A full disk is a fault of its own.
+      // The journal's files are open and preallocated, so it lacks neither descriptors nor space. A full disk is a
+      // fault of its own.
       return error.code === 'EMFILE' || error.code === 'ENOSPC'
     }
   }

@@ -96,7 +96,10 @@ interface Parts {
   readonly own: InternalConnector
 }
 
-/** How long `stop` spends on the leaderships that `leave` has not transferred. Partitions that the node still leads hold an election. */
+/**
+ * How long `stop` spends on the leaderships that `leave` has not transferred. Partitions that the node still leads hold
+ * an election.
+ */
 const LEAVE_MS_MAX = 1_000
 
 /** A running node. */
@@ -213,9 +216,9 @@ export class Chronik {
   }
 
   /**
-   * Controlled shutdown, to be called before `stop`. Resolves when other nodes have taken over this node's leaderships. With
-   * `chronik.stop.wait.ms`, it also waits until the cluster no longer needs this node, and that setting limits the whole wait. The node
-   * keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
+   * Controlled shutdown, to be called before `stop`. Resolves when other nodes have taken over this node's leaderships.
+   * With `chronik.stop.wait.ms`, it also waits until the cluster no longer needs this node, and that setting limits the
+   * whole wait. The node keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
    */
   async leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
     this.#warnOfStop()

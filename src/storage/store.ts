@@ -73,7 +73,10 @@ export interface Store {
   probe(): Promise<void>
   /** True while produce requests are rejected because the disk is full. Clears automatically when space is freed. */
   readonly full: boolean
-  /** Brings `full` up to date. Free space is otherwise measured only after a write, so an idle store misses what other programs write. */
+  /**
+   * Brings `full` up to date. Free space is otherwise measured only after a write, so an idle store misses what other
+   * programs write.
+   */
   measureSpace(): Promise<void>
   /** True if the disk is full, or if producers have less space left than the size of the reserve. */
   readonly nearlyFull: boolean

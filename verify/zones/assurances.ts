@@ -1,5 +1,6 @@
-// One seed brings up to two nodes into states in which they may not count, and asks the cluster what it survives. It then really removes
-// the nodes and their disks, or stops one, and clients judge the answer by what they can still write and read.
+// One seed brings up to two nodes into states in which they may not count, and asks the cluster what it survives. It
+// then really removes the nodes and their disks, or stops one, and clients judge the answer by what they can still
+// write and read.
 
 import assert from 'node:assert/strict'
 import { computeClusterStatus } from '../../src/admin/cluster-status.ts'
@@ -147,7 +148,10 @@ class AssuranceDrill {
     for (const _ of feared) this.#count('partitions that went offline as predicted')
   }
 
-  /** With a leader, the records of a settled partition are at risk exactly if a majority may have acknowledged them alone. */
+  /**
+   * With a leader, the records of a settled partition are at risk exactly if a majority may have acknowledged them
+   * alone.
+   */
   #judgeDataAlarms(report: WhatIfReport, where: string): void {
     for (const partition of this.#drill.partitions) {
       const { topic, voters } = partition
@@ -181,7 +185,10 @@ class AssuranceDrill {
     }
   }
 
-  /** A partition that took writes before a stop must take them afterwards, unless the node has named it. One that may wait must. */
+  /**
+   * A partition that took writes before a stop must take them afterwards, unless the node has named it. One that may
+   * wait must.
+   */
   async #judgeStop(): Promise<void> {
     const drill = this.#drill
     const { chance, cluster, stopWaitMs } = drill

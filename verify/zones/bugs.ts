@@ -1,8 +1,8 @@
 // Planted bugs of the rack repair and of the prediction of a loss.
 
 import { LossModel } from '../../src/admin/survival/loss-model.ts'
-import type { ReplicaReport } from '../../src/admin/survival/replica-report.ts'
 import { ReplicaSurveyor } from '../../src/admin/survival/replica-survey.ts'
+import type { ReplicaReport } from '../../src/admin/survival/survey-types.ts'
 import type { Quorum } from '../../src/base/availability.ts'
 import type { ReplicaFault } from '../../src/base/features/replica-faults.ts'
 import { Controller } from '../../src/controller/controller.ts'

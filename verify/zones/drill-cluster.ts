@@ -1,4 +1,5 @@
-// A simulated cluster with topics of every replication factor, and the ordinary clients that judge what it still serves.
+// A simulated cluster with topics of every replication factor, and the ordinary clients that judge what it still
+// serves.
 
 import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
@@ -91,7 +92,10 @@ export class DrillCluster {
     for (const id of ids) void this.cluster.begin(id)
   }
 
-  /** Adds a node, and starts a move to it that is throttled too much to end. It takes the place of `id` if that is a voter. */
+  /**
+   * Adds a node, and starts a move to it that is throttled too much to end. It takes the place of `id` if that is a
+   * voter.
+   */
   async moveSlowlyOff(id: number): Promise<void> {
     const { cluster } = this
     const added = cluster.ids.length + 1

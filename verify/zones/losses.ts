@@ -33,7 +33,8 @@ class LossDrill {
     this.#cluster = SimCluster.off({
       seed,
       nodes: this.#layout.length,
-      config: { 'offsets.topic.num.partitions': '6' },
+      // The drill expects the controller's own groups to survive any rack, even at the cost of a second node.
+      config: { 'offsets.topic.num.partitions': '6', 'chronik.survival.priority': 'rack' },
     })
     this.#observed = new SimReassignments(this.#cluster)
     this.#chance = new Prng(`zones/losses/${seed}`)

@@ -1,4 +1,5 @@
-// Tests `what-if` on simulated clusters in the states that the drill of assurances passes through too quickly, or is too small for.
+// Tests `what-if` on simulated clusters in the states that the drill of assurances passes through too quickly, or is
+// too small for.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// Combines the metadata with a survey of the replicas into the state of each Raft group. `base/availability.ts` then decides what the
-// loss of some nodes does to it.
+// Combines the metadata with a survey of the replicas into the state of each Raft group. `base/availability.ts` then
+// decides what the loss of some nodes does to it.
 
 import {
   AVAILABILITIES,
@@ -19,8 +19,7 @@ import { logIdOf, METADATA_LOG_ID } from '../../controller/metadata/metadata-ima
 import type { Timers } from '../../env/env.ts'
 import { nextTurn, PASS_LIMITS } from '../../env/turns.ts'
 import { type ClusterAdmin, isOffline, type NodeView, type PartitionView, votingReplicas } from '../cluster-admin.ts'
-import type { ReplicaReport } from './replica-report.ts'
-import type { ReplicaSurvey } from './replica-survey.ts'
+import type { ReplicaReport, ReplicaSurvey } from './survey-types.ts'
 
 export interface RaftGroupState {
   /** One for each voter set. */

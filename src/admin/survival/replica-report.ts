@@ -1,5 +1,5 @@
-// A node's report on its own replicas, and on the followers of the groups that it leads. It lists only the exceptions, so the report of a
-// healthy node is small however many partitions the node has.
+// A node's report on its own replicas, and on the followers of the groups that it leads. It lists only the exceptions,
+// so the report of a healthy node is small however many partitions the node has.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { getOrInsert } from '../../base/collections/get-or-insert.ts'
@@ -17,8 +17,9 @@ import { emptyBody, jsonBody } from '../../peers/rpc-bodies.ts'
 import { json } from '../../protocol/json.ts'
 import type { RaftGroup } from '../../replication/group/group.ts'
 import type { MultiRaft } from '../../replication/multiraft.ts'
+import type { ReplicaReport } from './survey-types.ts'
 
-/** The most logs in one list of a report. A longer list is sent as null, which leaves the state of all logs that it could name unknown. */
+/** The most logs in one list of a report. A longer list is sent as null. */
 export const LISTED_LOGS_MAX = 500
 
 /** On a disk that does not respond, the last measurement of free space stands. */
@@ -27,46 +28,22 @@ const MEASURE_MS_MAX = 1_000
 const logList = json.nullable(json.array(json.logId))
 
 const replicaReport = json.object({
-  /** The faults of the node, which apply to all of its replicas. */
   faults: json.array(json.string),
-  /** The peers that the node considers down. */
   unreachable: json.array(json.nodeId),
-  /** The faults of single replicas. */
   replicas: json.array(json.object({ fault: json.string, logs: logList })),
-  /** The reachable voters of the groups that the node leads. */
   followers: json.array(
-    json.object({
-      nodeId: json.nodeId,
-      /** It is not in the ISR. */
-      lagging: logList,
-      /** It is in the ISR, but has not caught up with this leader yet, as for a round trip after each election. */
-      unconfirmed: logList,
-      lacksCommit: logList,
-    }),
+    json.object({ nodeId: json.nodeId, lagging: logList, unconfirmed: logList, lacksCommit: logList }),
   ),
-  /** The voter sets of the groups whose logs are ahead of the voters that the metadata records. */
   voters: json.array(json.object({ log: json.logId, sets: json.array(json.array(json.nodeId)) })),
-  /** The controller's metadata offset. Null on the other nodes. */
   metadataOffset: json.nullable(json.integer),
 })
-
-export type ReplicaReport = json.Infer<typeof replicaReport>
 
 export const REPLICA_REPORT_RPC = defineRpc({
   name: 'REPLICA_REPORT',
   since: FeatureLevel.FIRST,
   request: emptyBody,
-  response: jsonBody(replicaReport),
+  response: jsonBody<ReplicaReport>(replicaReport),
 })
-
-export const REPORT_WITHOUT_FAULTS: ReplicaReport = {
-  faults: [],
-  unreachable: [],
-  replicas: [],
-  followers: [],
-  voters: [],
-  metadataOffset: null,
-}
 
 export interface ReportingNode {
   readonly env: Pick<Env, 'clock' | 'timers'>

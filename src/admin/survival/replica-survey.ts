@@ -1,37 +1,21 @@
-// Asks every live node for the state of its replicas. Only a replica knows that it is suspect or damaged, and only its leader knows how
-// far it has replicated, so a node can't tell what the cluster survives from its own view.
+// Asks every live node for the state of its replicas. Only a replica knows that it is suspect or damaged, and only its
+// leader knows how far it has replicated, so a node can't tell what the cluster survives from its own view.
 
 import { asNodeId, type LogId, type NodeId } from '../../base/brand.ts'
 import type { ReplicaFault } from '../../base/features/replica-faults.ts'
 import { logIdOf, METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
 import { Deadline, poll, sleepFor } from '../../env/retry.ts'
-import {
-  faultsOfVerdict,
-  REPLICA_REPORT_RPC,
-  REPORT_WITHOUT_FAULTS,
-  type ReplicaReport,
-  type ReportingNode,
-  reportReplicas,
-} from './replica-report.ts'
-
-export interface ReplicaSurvey {
-  /** By node. A node that is down or did not respond has no entry. The `unconfirmed` followers have been so for some time. */
-  readonly reports: ReadonlyMap<number, ReplicaReport>
-  /** The nodes whose version sends no report. Theirs is built from their heartbeats, and says nothing about their followers. */
-  readonly earlierVersions: readonly number[]
-  /** False if this node lacks metadata that the controller had, and so may not know all partitions and their voters. */
-  readonly isMetadataCurrent: boolean
-  /** False once the node has gained or lost a leadership since it was asked, so that its report may not cover a group that it leads. */
-  readonly leadsAsReported: (nodeId: number) => boolean
-  /** The followers that the node last announced as lagging when it led the group, even if it is down now. */
-  readonly lastLagging: (log: LogId, leader: number) => readonly number[]
-}
+import { faultsOfVerdict, REPLICA_REPORT_RPC, type ReportingNode, reportReplicas } from './replica-report.ts'
+import { REPORT_WITHOUT_FAULTS, type ReplicaReport, type ReplicaSurvey } from './survey-types.ts'
 
 type Reports = ReplicaSurvey['reports']
 
 /** A leader move leaves a partition without a leader, or the leader without responses, for less than this. */
 export const LEADER_MOVE_MS = 300
-/** Longer than a node's test of its disk, and shorter than the 2 s for which the command line waits for each node's status. */
+/**
+ * Longer than a node's test of its disk, and shorter than the 2 s for which the command line waits for each node's
+ * status.
+ */
 const SURVEY_MS_MAX = 1_500
 const METADATA_POLL_MS = 20
 
@@ -133,7 +117,9 @@ function behindTest(reports: Reports): (log: LogId, voter: NodeId) => boolean {
   return (log, voter) => lists.some(({ nodeId, logs }) => nodeId === voter && (logs === null || logs.has(log)))
 }
 
-/** While leaderships move, some leader is always new. A follower that was in sync a moment ago is not held against it. */
+/**
+ * While leaderships move, some leader is always new. A follower that was in sync a moment ago is not held against it.
+ */
 function keepUnconfirmed(reports: Reports, test: (log: LogId, voter: NodeId) => boolean): Reports {
   const filtered = Array.from(reports, ([id, report]) => {
     const followers = report.followers.map((follower) => ({

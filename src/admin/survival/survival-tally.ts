@@ -2,7 +2,7 @@
 
 import { NO_NODES } from '../../base/availability.ts'
 import { type Survival, TOPICS_NAMED_MAX } from '../../base/features/survival-text.ts'
-import { dependsOnOneRack, misplacementTest, racksAllow } from '../../base/rack-rule.ts'
+import { dependsOnOneRack, machineOf, misplacementTest, racksAllow, racksFavorThree } from '../../base/rack-rule.ts'
 import { internalTopicSpec } from '../../controller/internal-topics.ts'
 import type { PartitionView } from '../cluster-admin.ts'
 import type { LossModel } from './loss-model.ts'
@@ -20,6 +20,9 @@ export class SurvivalTally {
   readonly #racks: readonly RackTally[]
   readonly #isMisplaced: (voters: readonly number[]) => boolean
   readonly #misplaced = { user: 0, internal: 0 }
+  readonly #machines: number
+  readonly #favors: Survival['favors']
+  #unreplicatedInternal = 0
   #spareNodes: number
   #hasOffline = false
   #unwritable = 0
@@ -42,7 +45,10 @@ export class SurvivalTally {
     const isExposed = metadata.quorums.some(({ voters }) =>
       dependsOnOneRack(nodes.filter(({ nodeId }) => voters.includes(nodeId))),
     )
-    if (this.#racks.length > 0 && isExposed && racksAllow(staying, 3)) this.#misplaced.internal++
+    this.#machines = new Set(staying.map(machineOf)).size
+    if (this.#machines >= 5 && racksFavorThree(staying) && (metadata.voters.length >= 5 || !isExposed)) {
+      this.#favors = isExposed ? 'nodes' : 'rack'
+    } else if (this.#racks.length > 0 && isExposed && racksAllow(staying, 3)) this.#misplaced.internal++
   }
 
   add(topic: string, partition: PartitionView): void {
@@ -50,6 +56,8 @@ export class SurvivalTally {
     this.#spareNodes = Math.min(this.#spareNodes, this.#model.spareNodes(group))
     this.#hasOffline ||= group.isOffline
     if (this.#model.effect(group, NO_NODES) === 'offline') this.#unwritable++
+    const isInternal = internalTopicSpec(topic) !== undefined
+    if (isInternal && group.voters.length === 1 && this.#machines > 1) this.#unreplicatedInternal++
     let isExposed = false
     for (const rack of this.#racks) {
       const effect = this.#model.effect(group, rack.nodes)
@@ -59,7 +67,7 @@ export class SurvivalTally {
       rack.topics.add(topic)
     }
     if (isExposed && this.#isMisplaced(partition.reassignment?.target ?? group.voters)) {
-      this.#misplaced[internalTopicSpec(topic) === undefined ? 'user' : 'internal']++
+      this.#misplaced[isInternal ? 'internal' : 'user']++
     }
   }
 
@@ -76,6 +84,8 @@ export class SurvivalTally {
       racks,
       misplaced: this.#misplaced,
       ...(uncounted.length > 0 && { uncounted }),
+      ...(this.#favors !== undefined && { favors: this.#favors }),
+      ...(this.#unreplicatedInternal > 0 && { unreplicatedInternal: this.#unreplicatedInternal }),
       ...(this.#unwritable > 0 && { unwritable: this.#unwritable }),
     }
     return { spareNodes: this.#spareNodes, survival }

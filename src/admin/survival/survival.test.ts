@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId } from '../../base/brand.ts'
-import { nodeSurvivalSentence, rackSurvivalSentences, uncountedSentences } from '../../base/features/survival-text.ts'
+import { nodeSurvivalSentence, rackSurvivalSentences, survivalWarnings } from '../../base/features/survival-text.ts'
 import { NodeTimers } from '../../env/node/node-clock.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { PASS_LIMITS } from '../../env/turns.ts'
@@ -11,8 +11,8 @@ import { visibleStatus } from '../api/visible.ts'
 import type { PartitionView } from '../cluster-admin.ts'
 import { computeClusterStatus } from '../cluster-status.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
-import type { ReplicaReport } from './replica-report.ts'
 import { LEADER_MOVE_MS } from './replica-survey.ts'
+import type { ReplicaReport } from './survey-types.ts'
 import { computeWhatIf } from './what-if.ts'
 
 const timers = new NodeTimers()
@@ -32,11 +32,9 @@ const whatIf = (admin: FakeCluster, ...lost: number[]) => computeWhatIf({ admin,
 
 async function said(cluster: FakeCluster, mayDescribe = true): Promise<string> {
   const status = visibleStatus(await computeClusterStatus(cluster, timers), () => mayDescribe)
-  return [
-    nodeSurvivalSentence(status),
-    ...rackSurvivalSentences(status),
-    ...uncountedSentences(status.survival?.uncounted),
-  ].join(' ')
+  return [nodeSurvivalSentence(status), ...rackSurvivalSentences(status), ...survivalWarnings(status.survival)].join(
+    ' ',
+  )
 }
 
 /** The names of the consequences for the first topic. */
@@ -172,13 +170,22 @@ test('the status says what the cluster survives, and what would help', async () 
     ['abcab', on(1, 2, 5), /any 1 node\. Does NOT .* rack b: 1 partition of t would go offline\. To repair this/],
     ['abc', { minInSync: 3 }, /^The loss of 1 node can stop writes.*would refuse acks=all\. Check the replication/],
     ['abC', {}, /1 more node.* rack a: .* rack b: [^:]*no controller\. Replicas that are down/],
-    ['abcaa', {}, /rack a: there would be no controller\. .*chronik cluster upgrade$/],
+    ['abcaab', {}, /rack a: there would be no controller\. .*chronik cluster upgrade$/],
+    ['aaabc', on(1, 2, 3, 4, 5), /any 2 nodes\. Does NOT .* rack a: .*but not both\. .*priority=rack on every node\.$/],
     ['aba', {}, /rack a: .*Add a third rack\.$/],
     ['aaa', {}, /All nodes are in rack a/],
     ['abc', { leader: null }, /^The cluster is failing now: it has 1 partition offline\..*offline already/],
   ]
   for (const [layout, partition, expected] of cases)
     assert.match(await said(inRacks(layout).addTopic('t', partition)), expected)
+})
+
+test('the status says how to choose two nodes over a rack, and warns of internal topics with one replica', async () => {
+  const cluster = inRacks('abcaa').addTopic('t', {})
+  for (const at of [3, 4]) cluster.nodes[at] = { ...cluster.nodes[at]!, role: 'learner' }
+  assert.match(await said(cluster), /any 1 rack\. These racks .*priority=nodes on every node\.$/)
+  const pair = inRacks('aa').addTopic('__consumer_offsets', on(1), on(2))
+  assert.match(await said(pair), /2 partitions of internal topics have one replica/)
 })
 
 test('the status names five topics, and none that the caller may not describe', async () => {

@@ -9,8 +9,8 @@ import { LossModel, visitPartitions } from './loss-model.ts'
 import { LEADER_MOVE_MS } from './replica-survey.ts'
 
 /**
- * A partition whose fate is not known is listed under the worse outcome, `offline` or `mayLoseRecords`, so that no program takes it for
- * safe. It is listed under `unknownAvailability` or `unknownRecords` as well.
+ * A partition whose fate is not known is listed under the worse outcome, `offline` or `mayLoseRecords`, so that no
+ * program takes it for safe. It is listed under `unknownAvailability` or `unknownRecords` as well.
  */
 const CONSEQUENCES = [
   'offline',

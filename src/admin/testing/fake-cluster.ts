@@ -20,8 +20,7 @@ import type {
   FeatureUpgradeResult,
 } from '../cluster-admin.ts'
 import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
-import { REPORT_WITHOUT_FAULTS, type ReplicaReport } from '../survival/replica-report.ts'
-import type { ReplicaSurvey } from '../survival/replica-survey.ts'
+import { REPORT_WITHOUT_FAULTS, type ReplicaReport, type ReplicaSurvey } from '../survival/survey-types.ts'
 
 export class FakeCluster implements ClusterAdmin {
   readonly asked: string[] = []

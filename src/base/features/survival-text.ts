@@ -36,6 +36,10 @@ export interface Survival {
   readonly uncounted?: readonly UncountedReplicas[] | undefined
   /** Partitions that have a leader, but no majority that can store records. Absent if there are none. */
   readonly unwritable?: number | undefined
+  /** Set if the racks allow surviving any two nodes or any rack, but not both: the loss that the metadata survives. */
+  readonly favors?: 'nodes' | 'rack' | undefined
+  /** Partitions of internal topics with one replica, in a cluster of several machines. Absent if there are none. */
+  readonly unreplicatedInternal?: number | undefined
 }
 
 interface Status {
@@ -78,6 +82,15 @@ export const uncountedSentences = (uncounted: readonly UncountedReplicas[] = [])
     return `${subject} not count: ${describeReplicaFault(parseReplicaFault(fault))}.`
   })
 
+/** What weakens the verdicts, apart from the racks. */
+export function survivalWarnings(survival: Survival | undefined): string[] {
+  const count = survival?.unreplicatedInternal
+  const unreplicated =
+    `${counted(count ?? 0, 'partition')} of internal topics ${count === 1 ? 'has' : 'have'} one replica, so a lost disk ` +
+    'takes committed offsets or the state of transactions with it: see docs/concepts/guarantees.md.'
+  return [...uncountedSentences(survival?.uncounted), ...(count === undefined ? [] : [unreplicated])]
+}
+
 /** Warns of nodes that are probably in another rack than they say, which makes any verdict on racks too optimistic. */
 export function rackSettingWarnings(
   nodes: readonly { readonly nodeId: number; readonly rack: string | null }[],
@@ -106,9 +119,17 @@ export function rackSurvivalSentences(status: Status): string[] {
   if (racks.length === 1 && notes.length === 0)
     return [`All nodes are in rack ${racks[0]!.rack}, so its loss stops the cluster.`]
   const fatal = racks.filter(({ survives }) => !survives)
-  if (fatal.length === 0) return ['Survives the loss of any 1 rack.', ...notes]
+  if (fatal.length === 0) return ['Survives the loss of any 1 rack.', ...notes, ...choiceSentences(survival)]
   const verdicts = fatal.map((one) => `Does NOT survive the loss of rack ${one.rack}: ${consequences(one)}.`)
   return [...verdicts, ...notes, ...remedies(status, survival)]
+}
+
+function choiceSentences({ favors }: Survival): string[] {
+  if (favors === undefined) return []
+  return [
+    'These racks allow the cluster to survive any 2 nodes or any 1 rack, but not both. Add a node outside the largest ' +
+      `rack, or set chronik.survival.priority=${favors === 'nodes' ? 'rack' : 'nodes'} on every node.`,
+  ]
 }
 
 function consequences({ losesController, offline, underMinInSync, topics, topicCount }: RackSurvival): string {
@@ -130,7 +151,8 @@ function consequences({ losesController, offline, underMinInSync, topics, topicC
   return parts.length === 0 ? 'partitions are offline already' : parts.join(', and ')
 }
 
-function remedies({ nodes, partitions, level }: Status, { racks, misplaced, uncounted }: Survival): string[] {
+function remedies({ nodes, partitions, level }: Status, survival: Survival): string[] {
+  const { racks, misplaced, uncounted } = survival
   if (racks.length === 2 && nodes.every(({ rack }) => rack !== null)) {
     return ["With two racks, one always holds at least half of a partition's replicas. Add a third rack."]
   }
@@ -147,6 +169,7 @@ function remedies({ nodes, partitions, level }: Status, { racks, misplaced, unco
     )
   }
   if (misplaced.user > 0) found.push('To repair this: chronik cluster balance --execute')
+  found.push(...choiceSentences(survival))
   if (found.length > 0) return found
   return ['Check the replication factors and min.insync.replicas against the racks: see docs/operations/zones.md.']
 }

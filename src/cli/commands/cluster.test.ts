@@ -165,7 +165,8 @@ node  state    leads  replicas  rack  kafka           raft            http      
    2  down         1         3  r2    127.0.0.1:9093  127.0.0.1:9193  127.0.0.1:6093  -
    3  drained      0         3  -     127.0.0.1:9094  127.0.0.1:9194  127.0.0.1:6094  0.2.0
 
-The cluster is failing now: it has 1 partition offline and 1 partition that cannot store records. Does NOT survive the loss of rack r2: 1 partition of a would go offline.
+The cluster is failing now: it has 1 partition offline and 1 partition that cannot store records. \
+Does NOT survive the loss of rack r2: 1 partition of a would go offline.
 No rack is set on node 1, 3, so no rack's loss includes it: set broker.rack.
 Replicas that are down or out of sync do not count: bring them back first.
 2 replicas on node 1 do not count: the log is not in sync with the leader.

@@ -1,7 +1,7 @@
 // Formats the cluster status as text.
 
 import type { ClusterStatus, NodeStatus, PartitionRow } from '../../admin/cluster-status.ts'
-import { nodeSurvivalSentence, rackSurvivalSentences, uncountedSentences } from '../../base/features/survival-text.ts'
+import { nodeSurvivalSentence, rackSurvivalSentences, survivalWarnings } from '../../base/features/survival-text.ts'
 import { plural } from '../terminal/amounts.ts'
 import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 import { clusterReplicationWarnings } from './replication-warnings.ts'
@@ -40,12 +40,12 @@ export function clusterText(status: ClusterStatus): string {
 function survivalLines(status: ClusterStatus): string[] {
   if (status.survival === undefined || status.nodes.length === 1) return []
   const racks = rackSurvivalSentences(status)
-  const uncounted = uncountedSentences(status.survival.uncounted)
+  const warnings = survivalWarnings(status.survival)
   // With all replicas in sync, nothing else in the status says why no node is spare.
   const isUnexplained = status.spareNodes === 0 && status.partitions.underReplicated + status.partitions.offline === 0
   const hint = isUnexplained ? ['To see what depends on a node: chronik cluster what-if --node ID'] : []
   const verdict = [nodeSurvivalSentence(status), ...racks.slice(0, 1)].join(' ')
-  return [verdict, ...racks.slice(1), ...uncounted, ...hint, '']
+  return [verdict, ...racks.slice(1), ...warnings, ...hint, '']
 }
 
 function totalsText(totals: ClusterStatus['partitions']): string {

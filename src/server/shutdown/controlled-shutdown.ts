@@ -1,6 +1,6 @@
-// Controlled shutdown. A stopping node hands its leaderships over, and logs which partitions go offline without it. With
-// `chronik.stop.wait.ms`, it first keeps serving until the cluster no longer needs it. An operator can then stop one or several nodes
-// without knowing the state of the cluster.
+// Controlled shutdown. A stopping node hands its leaderships over, and logs which partitions go offline without it.
+// With `chronik.stop.wait.ms`, it first keeps serving until the cluster no longer needs it. An operator can then stop
+// one or several nodes without knowing the state of the cluster.
 
 import type { ClusterAdmin } from '../../admin/cluster-admin.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -26,8 +26,9 @@ const LAST_HANDOVER_MS = 5_000
 /** How long after a node restarts its peers are assumed to have reconnected, if they are too old to report reachability. */
 const NOTICED_MS = 10_000
 
-const WAITING_UNTIL_SPARE = 'serving until this node can stop without making partitions unavailable'
-const WAITING_FOR_SUCCESSORS = 'waiting for other nodes to take over the leaderships of this node'
+const WAITING_UNTIL_SPARE =
+  'controlled shutdown: serving until this node can stop without making partitions unavailable'
+const WAITING_FOR_SUCCESSORS = 'controlled shutdown: waiting for other nodes to take over the leaderships of this node'
 
 export interface ControlledShutdownOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
@@ -208,7 +209,7 @@ export class ControlledShutdown {
     if (this.#lastReport?.waitsFor === waitsFor && nowMs - this.#lastReport.atMs < REPORT_INTERVAL_MS) return
     this.#lastReport = { waitsFor, atMs: nowMs }
     this.#onWaiting(waitsFor)
-    this.#options.env.log.warn(`controlled shutdown: ${what}; a second signal stops it immediately`, {
+    this.#options.env.log.warn(`${what}; a second signal stops it immediately`, {
       event: 'node',
       waitsFor,
       ...(untilMs < Infinity && { forSecondsAtMost: Math.ceil((untilMs - nowMs) / 1_000) }),

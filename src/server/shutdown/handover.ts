@@ -1,6 +1,6 @@
-// Hands a stopping node's leaderships over. The node stays until other nodes lead, as in Kafka's controlled shutdown, so that clients
-// meet neither a dead leader nor an election. It waits for peers that are *late*: slow, or silent for a short time with their port still
-// open. It does not wait for peers that are dead, stopping or full.
+// Hands a stopping node's leaderships over. The node stays until other nodes lead, as in Kafka's controlled shutdown,
+// so that clients meet neither a dead leader nor an election. It waits for peers that are *late*: slow, or silent for a
+// short time with their port still open. It does not wait for peers that are dead, stopping or full.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Env } from '../../env/env.ts'
@@ -9,7 +9,10 @@ import { filterInTurns } from '../../env/turns.ts'
 import type { RaftGroup } from '../../replication/group/group.ts'
 import type { MultiRaft } from '../../replication/multiraft.ts'
 
-/** The handover ends when no leadership has moved for this long. A peer that has been silent for longer is no longer late. */
+/**
+ * The handover ends when no leadership has moved for this long. A peer that has been silent for longer is no longer
+ * late.
+ */
 export const HANDOVER_STALL_MS = 15_000
 const RETRY_MS = 50
 
@@ -21,7 +24,10 @@ export interface HandoverOptions {
 
 export class Handover {
   readonly #options: HandoverOptions
-  /** The groups that this node has led since it was told to stop. A leader whose peers are late steps down, but has no successor yet. */
+  /**
+   * The groups that this node has led since it was told to stop. A leader whose peers are late steps down, but has no
+   * successor yet.
+   */
   readonly #led: Set<RaftGroup>
 
   constructor(options: HandoverOptions) {
@@ -29,7 +35,10 @@ export class Handover {
     this.#led = new Set(options.node.services.led)
   }
 
-  /** Resolves with the number of groups that still await a successor. `onWaiting` gets that number after each attempt that leaves some. */
+  /**
+   * Resolves with the number of groups that still await a successor. `onWaiting` gets that number after each attempt
+   * that leaves some.
+   */
   async run(untilMs: number, onWaiting: (groups: number) => void): Promise<number> {
     const { env, node, signal } = this.#options
     const loop = new RetryLoop(env, { delay: RETRY_MS, timeoutMs: HANDOVER_STALL_MS, signal })

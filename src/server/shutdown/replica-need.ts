@@ -24,7 +24,10 @@ export type ReplicaShutdownSafety = 'spare' | 'needed' | 'lost' | 'unled'
 
 const BY_URGENCY: readonly ReplicaShutdownSafety[] = ['lost', 'needed', 'unled', 'spare']
 
-/** `gone` holds this node and the peers that it must not rely on. While the voters change, each set needs its own majority. */
+/**
+ * `gone` holds this node and the peers that it must not rely on. While the voters change, each set needs its own
+ * majority.
+ */
 export function assessReplicaShutdown(
   { quorums, isOffline }: Pick<RaftGroupState, 'quorums' | 'isOffline'>,
   nodeId: number,

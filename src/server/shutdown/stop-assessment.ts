@@ -2,7 +2,7 @@
 
 import type { ClusterAdmin } from '../../admin/cluster-admin.ts'
 import { type RaftGroupState, LossModel, visitPartitions } from '../../admin/survival/loss-model.ts'
-import type { ReplicaSurvey } from '../../admin/survival/replica-survey.ts'
+import type { ReplicaSurvey } from '../../admin/survival/survey-types.ts'
 import { NO_NODES } from '../../base/availability.ts'
 import { describeReplicaFault } from '../../base/features/replica-faults.ts'
 import { METADATA_LOG_DIRECTORY } from '../../controller/metadata/metadata-image.ts'
@@ -94,8 +94,8 @@ export class StopAssessment {
 }
 
 /**
- * The stop order, and not the survey, says which stopping nodes count: otherwise two of them would wait for each other. A node whose own
- * metadata is stuck decides by the metadata that it has, because only a restart may cure it.
+ * The stop order, and not the survey, says which stopping nodes count: otherwise two of them would wait for each other.
+ * A node whose own metadata is stuck decides by the metadata that it has, because only a restart may cure it.
  */
 function forStoppingNode(survey: ReplicaSurvey): ReplicaSurvey {
   const staying = Array.from(survey.reports, ([nodeId, report]) => {

@@ -42,6 +42,14 @@ export const survivalSchema = z.strictObject({
     'The replicas on live nodes that do not count; absent if there are none.',
     z.optional(uncounted()),
   ),
+  favors: withDescription(
+    'If the racks allow surviving any two nodes or any rack, but not both: the loss that the metadata survives.',
+    z.optional(z.enum(['nodes', 'rack'])),
+  ),
+  unreplicatedInternal: withDescription(
+    'Partitions of internal topics with one replica, in a cluster of several machines; absent if there are none.',
+    z.optional(integerField()),
+  ),
   unwritable: withDescription(
     'Partitions that have a leader, but no majority that can store records; absent if there are none.',
     z.optional(integerField()),
