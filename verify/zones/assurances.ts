@@ -156,6 +156,10 @@ class AssuranceDrill {
     for (const partition of this.#drill.partitions) {
       const { topic, voters } = partition
       if (isListed(report, partition, 'alreadyOffline')) continue
+      // A full replica may have missed a record, and nobody can tell whether a node that is down has it.
+      const isImpaired = (id: number): boolean => ['full', 'down'].includes(this.#states.get(id) ?? '')
+      const hasSoundVoter = voters.some((id) => !report.nodes.includes(id) && !isImpaired(id))
+      if (!hasSoundVoter && isListed(report, partition, 'unknownRecords')) continue
       const isAtRisk = voters.filter((id) => report.nodes.includes(id)).length >= majorityOf(voters.length)
       const isFeared = isListed(report, partition, 'mayLoseRecords', 'losesAllReplicas')
       assert.equal(isFeared, isAtRisk, `false ${isFeared ? 'alarm' : 'assurance'}: the records of ${topic}; ${where}`)

@@ -159,7 +159,7 @@ test('if no record is left below the high watermark, the consumer waits there', 
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: newest })
 })
 
-test('a log that was truncated below its high watermark is not searched for ever', async () => {
+test('a log that was truncated below its high watermark is not searched for ever, nor taken for a hole', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   append(log, [{ key: 'k', value: paddedRecordValue(1) }])
@@ -170,5 +170,5 @@ test('a log that was truncated below its high watermark is not searched for ever
     { log: { ...cut, logEnd, highWatermark: ahead }, ...rest },
     fetchRequestAt(log.end.offset),
   )
-  assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: ahead })
+  assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: log.end.offset })
 })

@@ -32,7 +32,7 @@ test('a run that need not find a bug selects none', () => {
 })
 
 test('arguments that select nothing are refused', () => {
-  assert.throws(() => selected('--bugs --mode link --recorded'), /no planted bug fits these options/)
+  assert.throws(() => selected('--bugs --mode expiry --recorded'), /no planted bug fits these options/)
   assert.throws(() => selected('--bugs --mode shrot'), /--mode takes one of full, short, /)
   assert.throws(() => selected('--bugs --mode link --bug answers-swapped'), /needs the feature replication/)
 })
