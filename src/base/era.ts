@@ -39,6 +39,18 @@ export function firstEpochOfTrackedEra(era: number, nowMs: number): LeaderEpoch 
   return asLeaderEpoch(era * EPOCHS_PER_ERA + TRACKED_EPOCHS_FROM + ticks)
 }
 
+/** The range of `isRecentEra`. It begins in the future, because clocks differ and each election adds half a second. */
+const RECENT_MS = { ahead: 300_000, ago: 3_600_000 }
+
+/**
+ * Whether the tracked era of this epoch began within the last hour. It is also true of an older era for one hour in every 4.6 days, so
+ * it proves nothing, and may only cause redelivery.
+ */
+export function isRecentEra(epoch: LeaderEpoch, nowMs: number): boolean {
+  const ticks = firstEpochOfTrackedEra(epochEraOf(epoch), nowMs + RECENT_MS.ahead) - epoch
+  return ((ticks + CLOCK_EPOCHS) % CLOCK_EPOCHS) * MS_PER_CLOCK_EPOCH < RECENT_MS.ahead + RECENT_MS.ago
+}
+
 export interface Era {
   readonly era: number
   readonly isTracked: boolean

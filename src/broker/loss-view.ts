@@ -2,7 +2,6 @@
 
 import { asLeaderEpoch, asLogId, type LogId } from '../base/brand.ts'
 import { eraOf } from '../base/era.ts'
-import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { LogCuts, LossView, TopicIdPartition } from '../replicated-log/position-mending.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
@@ -22,7 +21,7 @@ export function createLossView(
       return !eras.isEmpty
     },
     get clusterEra() {
-      return Math.max(controller.image.reservedEra, eras.of(METADATA_LOG_ID)?.era ?? 0)
+      return controller.image.reservedEra
     },
     eraOf: (of) => (eras.isEmpty || !controller.image.topicsById.has(of.topicId) ? undefined : eras.of(idOf(of))),
     checkedEraOf: (of) => {

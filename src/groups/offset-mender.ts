@@ -3,9 +3,15 @@
 // then fail, and they join again and fetch the mended offsets.
 
 import { assert } from '../base/assert.ts'
-import type { Era } from '../base/era.ts'
+import { isRecentEra } from '../base/era.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { type LogCuts, type LossView, MendingLoop, type TopicIdPartition } from '../replicated-log/position-mending.ts'
+import {
+  type KnownEra,
+  type LogCuts,
+  type LossView,
+  MendingLoop,
+  type TopicIdPartition,
+} from '../replicated-log/position-mending.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
 import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import { ConsumerGroup } from './consumer/consumer-group.ts'
@@ -31,6 +37,8 @@ export class OffsetMender {
   #mustScan = false
   /** For a group whose members have lived through a loss, the `clusterEra` from before it. Their first commit may be stale. */
   readonly #membersSince = new WeakMap<Group, number>()
+  /** The groups that were loaded with members, of which this coordinator can't tell when they began to read. */
+  readonly #inherited = new WeakSet<Group>()
   /** The `clusterEra` that `#membersSince` takes into account. */
   #clusterEra = 0
 
@@ -45,10 +53,11 @@ export class OffsetMender {
     this.#stopListening()
   }
 
-  /** Called when this node becomes the coordinator. `hasLostCommits` says that the coordinator's own log has just been cut. */
-  start(hasLostCommits: boolean): void {
+  /** Called when this node becomes the coordinator. */
+  start(): void {
     this.#waiting.clear()
-    this.#clusterEra = hasLostCommits ? 0 : this.#losses.clusterEra
+    this.#clusterEra = this.#losses.clusterEra
+    for (const group of this.#host.groups.values()) if (group.memberCount > 0) this.#inherited.add(group)
     if (this.#losses.hasLosses) this.#requestScan()
   }
 
@@ -135,9 +144,13 @@ export class OffsetMender {
     const isOfConsumer = commit.isTransactional || commit.generationIdOrMemberEpoch >= 0
     // Only a mend, which removes the members, shows that they no longer hold positions from before a cut.
     if (previous !== undefined && isOfConsumer) return previous.checkedEra ?? 0
-    if (previous !== undefined && this.#eraOf(offset) === undefined) return previous.checkedEra ?? 0
+    const era = this.#eraOf(offset)
+    if (previous !== undefined && era === undefined) return previous.checkedEra ?? 0
     const current = this.#losses.checkedEraOf(this.#idOf(offset))
-    return isOfConsumer && group !== undefined ? Math.min(current, this.#membersSince.get(group) ?? current) : current
+    if (!isOfConsumer || group === undefined) return current
+    const mayPredate =
+      era?.isTracked === true && this.#inherited.has(group) && isRecentEra(era.epoch, this.#host.env.clock.nowMs())
+    return Math.min(mayPredate ? current - 1 : current, this.#membersSince.get(group) ?? current)
   }
 
   #previous(groupId: string, { topic, partition, entry }: CommittedOffsetEntry): OffsetEntry | undefined {
@@ -160,7 +173,7 @@ export class OffsetMender {
   }
 
   /** Undefined also for an offset of a deleted topic whose name was reused. */
-  #eraOf(offset: CommittedOffsetEntry): Era | undefined {
+  #eraOf(offset: CommittedOffsetEntry): KnownEra | undefined {
     if (!this.#losses.hasLosses) return undefined
     const id = this.#idOf(offset)
     return (topicIdOf(offset.entry) ?? id.topicId) === id.topicId ? this.#losses.eraOf(id) : undefined
@@ -260,6 +273,7 @@ export class OffsetMender {
     }
     if (group instanceof ConsumerGroup && !group.isEmpty) return false
     this.#membersSince.delete(group)
+    this.#inherited.delete(group)
     const message = 'the members of a group must join again, because a partition that it reads may have lost records'
     if (members > group.memberCount) host.env.log.warn(message, { event: 'group', group: groupId, members })
     return true

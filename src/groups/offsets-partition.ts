@@ -2,8 +2,6 @@
 // This file holds what all group types share: loading, offset commits and deletion.
 
 import { assert } from '../base/assert.ts'
-import { asOffset } from '../base/brand.ts'
-import { epochEraOf } from '../base/era.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { type CoordinatorWriteOptions, CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
@@ -50,7 +48,6 @@ export class OffsetsPartition {
   readonly offsets = new GroupOffsetStore()
   /** Undefined if no log is ever cut. */
   readonly mender: OffsetMender | undefined
-  readonly #log: ReplicatedLog
   readonly #stored = new StoredGroups()
   readonly #partition: CoordinatorPartition<OffsetsTopicRecord>
   readonly #cleanUp: GroupCleanup
@@ -82,7 +79,6 @@ export class OffsetsPartition {
     const parts = { coordinatorPartition: this.#partition, stored: this.#stored, offsets: this.offsets }
     this.host = new CoordinatedGroups({ ...options, ...parts })
     this.#cleanUp = new GroupCleanup(this.host)
-    this.#log = log
     this.mender = options.losses && new OffsetMender(this.host, options.losses)
     this.#partition.start()
   }
@@ -241,9 +237,7 @@ export class OffsetsPartition {
       if (!host.groups.has(groupId)) host.add(new ClassicGroup(groupId))
     }
     this.#cleanUp.start()
-    const { epochs, logEnd, role } = this.#log
-    const lastWriteEpoch = epochs.epochAt(asOffset(logEnd.offset - 1))
-    this.mender?.start(epochEraOf(lastWriteEpoch) < epochEraOf(role.epoch))
+    this.mender?.start()
   }
 
   #resign(): void {

@@ -1,12 +1,11 @@
 // What the group coordinator and the share coordinator share to move groups' positions back to where a log was cut (law R17).
 
-import type { Era } from '../base/era.ts'
 import type { Env } from '../env/env.ts'
 import { backoffMs, raceTimeout } from '../env/retry.ts'
-import type { LogCuts } from '../replication/loss/log-eras.ts'
+import type { KnownEra, LogCuts } from '../replication/loss/log-eras.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
 
-export type { LogCuts }
+export type { KnownEra, LogCuts }
 
 export interface TopicIdPartition {
   readonly topicId: string
@@ -17,10 +16,10 @@ export interface TopicIdPartition {
 export interface LossView {
   /** False while this node knows of no log that was ever cut, so that no position needs to be looked at. */
   readonly hasLosses: boolean
-  /** Rises whenever a loss is accepted, or a single node is rolled back. */
+  /** Rises before a loss in any partition is accepted. */
   readonly clusterEra: number
   /** Undefined unless the partition is known to have been cut. */
-  eraOf(of: TopicIdPartition): Era | undefined
+  eraOf(of: TopicIdPartition): KnownEra | undefined
   /** The `checkedEra` of a position that is taken now. */
   checkedEraOf(of: TopicIdPartition): number
   /** Asks the leaders. The returned function gives undefined for a partition whose leader did not report its current era. */

@@ -32,10 +32,15 @@ export const LOG_ERAS_RPC = defineRpc({
   response: jsonBody(json.array(json.nullable(logCuts))),
 })
 
+export interface KnownEra extends Era {
+  /** The first epoch of the era that this node has seen. */
+  readonly epoch: LeaderEpoch
+}
+
 /** The eras of all logs of the cluster that this node has learned of. */
 export class KnownEras {
   /** Only the logs beyond era 0 have an entry, so it grows with accepted losses alone. */
-  readonly #eras = new Map<LogId, Era>()
+  readonly #eras = new Map<LogId, KnownEra>()
   readonly #listeners = new Set<() => void>()
 
   get isEmpty(): boolean {
@@ -43,7 +48,7 @@ export class KnownEras {
   }
 
   /** Undefined unless the log is known to have been cut. */
-  of(id: LogId): Era | undefined {
+  of(id: LogId): KnownEra | undefined {
     return this.#eras.get(id)
   }
 
@@ -51,7 +56,7 @@ export class KnownEras {
   notice(id: LogId, epoch: LeaderEpoch): void {
     const era = epochEraOf(epoch)
     if (era === 0 || era <= (this.#eras.get(id)?.era ?? 0)) return
-    this.#eras.set(id, eraOf(epoch))
+    this.#eras.set(id, { ...eraOf(epoch), epoch })
     for (const listener of this.#listeners) listener()
   }
 

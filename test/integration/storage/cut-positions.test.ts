@@ -5,7 +5,8 @@ import { test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
-import { fetchCommittedWithEpochs } from '../../../src/client/consumer/group-offsets.ts'
+import { GroupMember } from '../../../src/client/consumer/group-member.ts'
+import { commitOffsets, fetchCommittedWithEpochs } from '../../../src/client/consumer/group-offsets.ts'
 import type { Truncation } from '../../../src/client/consumer/truncation.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
@@ -64,11 +65,15 @@ async function committed(cluster: SimCluster, client: Cluster, groupId: string):
   return (await cluster.settle(fetched, WAIT_MS))[0]?.offset
 }
 
-async function upgrade(cluster: SimCluster): Promise<void> {
-  cluster.levels.clear()
+async function restart(cluster: SimCluster): Promise<void> {
   for (const id of cluster.ids) cluster.kill(id)
   await cluster.boot(...cluster.ids)
   await cluster.until('the partition is led', () => cluster.leaderOf('audit') === 2)
+}
+
+async function upgrade(cluster: SimCluster): Promise<void> {
+  cluster.levels.clear()
+  await restart(cluster)
   await cluster.pass(1_000)
   await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }), WAIT_MS)
 }
@@ -165,4 +170,29 @@ test('a rollback after the upgrade does not begin the era of one before it', asy
     [await committed(cluster, client, 'with epoch'), await committed(cluster, client, 'without')],
     [2, 2],
   )
+})
+
+test("a member's first commit is moved back also by a coordinator that took over after the cut", async () => {
+  const { cluster, client, rollBack } = await withDoomedRecords()
+  const timers = { sessionTimeoutMs: 120_000, rebalanceTimeoutMs: WAIT_MS, heartbeatMs: 1_000 }
+  const joined = async (groupId: string): Promise<GroupMember> => {
+    const member = new GroupMember(client, { groupId, topics: ['audit'], ...timers }, () => undefined)
+    await cluster.settle(member.join(), WAIT_MS)
+    return member
+  }
+  const commitAs = (member: GroupMember, groupId: string): Promise<void> =>
+    cluster.settle(
+      commitOffsets(member.coordinator, groupId, [{ ...PARTITION, offset: 5 }], member.committer, WAIT_MS),
+      WAIT_MS,
+    )
+  const older = await joined('older')
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  await restart(cluster)
+  const newer = await joined('newer')
+  await commitAs(older, 'older')
+  await commitAs(newer, 'newer')
+  assert.deepEqual([await committed(cluster, client, 'older'), await committed(cluster, client, 'newer')], [2, 5])
+  await assert.rejects(commitAs(older, 'older'), { error: 'UNKNOWN_MEMBER_ID' })
+  for (const member of [older, newer]) member.stop()
 })
