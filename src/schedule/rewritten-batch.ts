@@ -62,7 +62,7 @@ export class RewrittenBatch {
     }
   }
 
-  /** Whether `stored` is what a leader made of the record at `index`. `storedMs` is the stored batch's first timestamp. */
+  /** Whether `stored` is what a leader made of the record at `index`. `storedMs` is its timestamp. */
   isStoredAs(index: number, stored: ScheduleRecord, storedMs: number): boolean {
     const sent = this.#sent[index]!
     const sentHeaders = new ScheduleHeaders(sent.headers)

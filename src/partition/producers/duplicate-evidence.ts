@@ -6,6 +6,7 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '../../records/codecs.ts'
 import { BadBatchError, type LogRecord, openRecordCursor, partAt } from '../../records/read.ts'
+import { recordTimestamp } from '../../records/timestamps.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import { type ProducedBatch, sequenceDistance } from './producer-entry.ts'
@@ -34,7 +35,7 @@ export interface BatchRewriter {
 }
 
 export interface RewriteMatcher {
-  /** Whether `stored` is what a leader made of the batch's record at `index`. `storedMs` is the stored batch's first timestamp. */
+  /** Whether `stored` is what a leader made of the batch's record at `index`. `storedMs` is its timestamp. */
   isStoredAs(index: number, stored: Pick<LogRecord, 'key' | 'value' | 'headers'>, storedMs: number): boolean
 }
 
@@ -107,11 +108,13 @@ function compareRecords(
 ): DuplicateVerdict {
   const sent = openRecordCursor(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX)
   const stored = openRecordCursor(original, 0, STORED_UNCOMPRESSED_BYTES_MAX)
+  // Compaction may have replaced this with a delete horizon, so only a record's own timestamp shows when it was stored.
+  const baseMs = header.baseTimestampAt(original, 0)
   let hasMatch = false
   for (let hasStored = stored.next(); hasStored && sent.next();) {
     if (sent.offsetDelta < stored.offsetDelta) continue
     const isSame =
-      rewrites?.isStoredAs(sent.offsetDelta, recordAt(stored), header.baseTimestampAt(original, 0)) ??
+      rewrites?.isStoredAs(sent.offsetDelta, recordAt(stored), recordTimestamp(stored, baseMs, original, 0)) ??
       isSameRecord(sent, stored)
     if (!isSame) return 'different'
     hasMatch = true

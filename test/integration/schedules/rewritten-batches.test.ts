@@ -9,7 +9,7 @@ import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { compareWithLog, type DuplicateVerdict } from '../../../src/partition/producers/duplicate-evidence.ts'
 import { ProducerState } from '../../../src/partition/producers/producer-state.ts'
 import { buildBatch } from '../../../src/records/build.ts'
-import { emptiedBatch } from '../../../src/records/filter.ts'
+import { deleteHorizonAt, emptiedBatch, filterBatch } from '../../../src/records/filter.ts'
 import { ReplicatedLogDouble } from '../../../src/replicated-log/testing/double.ts'
 import { CronTimes } from '../../../src/schedule/cron-times.ts'
 import { RewrittenBatch } from '../../../src/schedule/rewritten-batch.ts'
@@ -167,6 +167,16 @@ test('once compaction has removed the records, the CRC counts unless the leader 
   assert.equal(await verdictAfter('cancellation', 'schedule'), 'unknown')
   assert.equal(await verdictAfter('window', 'schedule'), 'unknown')
   assert.equal(await verdictAfter('window', 'window'), 'same')
+})
+
+test('a retry still matches after compaction has put a delete horizon in the place of the base timestamp', async () => {
+  const records = [RECORDS['another cancellation']!, RECORDS.window!, RECORDS['interval whose start is moved']!]
+  for (const level of LEVELS) {
+    const stored = store(records, level)
+    const compacted = filterBatch(stored, 0, () => true, NOW_MS + 86_400_000)
+    assert.equal(deleteHorizonAt(compacted.batch!, 0), NOW_MS + 86_400_000)
+    assert.equal(await verdictOn(batchOf(records), stored, compacted.batch), 'same')
+  }
 })
 
 test('a batch that no leader would take is different', async () => {
