@@ -15,6 +15,8 @@ import type { StoredLog } from '../../storage/store.ts'
 const VERSION = 2
 const ENTRY_BYTES = 32
 const CRC_AT = 28
+/** A write of its own costs about as much as this many bytes, so changes that are closer together share one. */
+export const WRITE_COST_BYTES = 4096
 
 /** Incarnations start again after the journal was corrupt, so it takes the id too to identify a replica. */
 export type ReplicaIdentity = Pick<StoredLog, 'id' | 'incarnation'>
@@ -37,6 +39,8 @@ const idCrcOf = ({ id }: ReplicaIdentity): number => crc32c(Buffer.from(id))
 export class CommitTable {
   /** By incarnation. */
   readonly #entries = new Map<number, Entry>()
+  /** Stored entries that repeat an incarnation, as after a corrupt journal. `retain` chooses among them. */
+  readonly #rivals: Entry[] = []
   readonly #changed = new Set<Entry>()
   readonly #freeSlots: number[] = []
   #slotCount: number
@@ -49,7 +53,8 @@ export class CommitTable {
     this.#slotCount = Math.floor(stored.length / ENTRY_BYTES)
     for (let slot = this.#slotCount - 1; slot >= 0; slot--) {
       const entry = decodeEntry(this.#image, slot)
-      if (entry === undefined || this.#entries.has(entry.incarnation)) this.#freeSlots.push(slot)
+      if (entry === undefined) this.#freeSlots.push(slot)
+      else if (this.#entries.has(entry.incarnation)) this.#rivals.push(entry)
       else this.#entries.set(entry.incarnation, entry)
     }
   }
@@ -85,28 +90,36 @@ export class CommitTable {
   /** Frees the slots of all other replicas. */
   retain(replicas: Iterable<ReplicaIdentity>): void {
     const idCrcs = new Map(Array.from(replicas, (replica) => [replica.incarnation, idCrcOf(replica)]))
+    const isLive = (entry: Entry): boolean => idCrcs.get(entry.incarnation) === entry.idCrc
+    for (const rival of this.#rivals.splice(0)) {
+      const other = this.#entries.get(rival.incarnation)!
+      const isBetter = isLive(rival) && (!isLive(other) || comparePositions(rival.position, other.position) > 0)
+      if (isBetter) this.#entries.set(rival.incarnation, rival)
+      this.#freeSlots.push(isBetter ? other.slot : rival.slot)
+    }
     for (const entry of this.#entries.values()) {
-      if (idCrcs.get(entry.incarnation) === entry.idCrc) continue
+      if (isLive(entry)) continue
       this.#entries.delete(entry.incarnation)
       this.#changed.delete(entry)
       this.#freeSlots.push(entry.slot)
     }
   }
 
-  /** Returns one range that covers all changed entries. Its bytes are valid until the next call. */
-  takeChange(): CommitTableChange {
+  /** Returns ranges that cover all changed entries. Their bytes are valid until the next call. */
+  takeChanges(): CommitTableChange[] {
     assert(this.hasChanges, 'only a changed table is written')
     const tableBytes = this.#slotCount * ENTRY_BYTES
     if (this.#image.length < tableBytes) this.#image = Buffer.concat([this.#image], 2 * tableBytes)
-    let [from, to] = [tableBytes, 0]
-    for (const entry of this.#changed) {
+    const ranges: { readonly from: number; to: number }[] = []
+    for (const entry of [...this.#changed].sort((a, b) => a.slot - b.slot)) {
       const at = entry.slot * ENTRY_BYTES
       encodeEntry(this.#image.subarray(at, at + ENTRY_BYTES), entry)
-      from = Math.min(from, at)
-      to = Math.max(to, at + ENTRY_BYTES)
+      const last = ranges.at(-1)
+      if (last !== undefined && at - last.to < WRITE_COST_BYTES) last.to = at + ENTRY_BYTES
+      else ranges.push({ from: at, to: at + ENTRY_BYTES })
     }
     this.#changed.clear()
-    return { at: from, bytes: this.#image.subarray(from, to) }
+    return ranges.map(({ from, to }) => ({ at: from, bytes: this.#image.subarray(from, to) }))
   }
 
   /** Called after a failed write, which may have left any entry unwritten. */

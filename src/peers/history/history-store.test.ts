@@ -143,3 +143,38 @@ test('the slots of deleted replicas are used again, and a large table is written
     [true, false, true],
   )
 })
+
+test('two busy replicas of a large table have their positions written as promptly as in a small one', async () => {
+  const { simulation, store, reopen } = await saved()
+  for (let incarnation = 1; incarnation <= 16_000; incarnation++)
+    store.commits.raise(replica(incarnation), position(0, 1))
+  await simulation.settle(store.save())
+  await simulation.run({ untilMs: simulation.nowMs + 1_000 })
+  const busy = [replica(16_000), replica(1), replica(3)]
+  for (const offset of [2, 3]) {
+    await simulation.run({ untilMs: simulation.nowMs + 20 })
+    for (const log of busy) store.commits.raise(log, position(0, offset))
+    await simulation.settle(store.save())
+    assert.ok(!store.commits.hasChanges, `offset ${offset} is written`)
+  }
+  await simulation.settle(store.close())
+  const { commits } = await reopen()
+  assert.deepEqual(
+    [...busy, replica(2), replica(8_000)].map((log) => commits.get(log)?.offset),
+    [3, 3, 3, 1, 1],
+  )
+})
+
+test("an entry from before a corrupt journal does not hide the position of its incarnation's new replica", async () => {
+  const { simulation, store, reopen } = await saved()
+  for (const incarnation of [1, 2]) store.commits.raise(replica(incarnation), position(1, 9))
+  await simulation.settle(store.close())
+  const successor = replica(2, 'another')
+  const restarted = await reopen()
+  restarted.commits.retain([])
+  restarted.commits.raise(successor, position(0, 5))
+  await simulation.settle(restarted.close())
+  const { commits } = await reopen()
+  commits.retain([successor])
+  assert.deepEqual([commits.get(successor), commits.size], [position(0, 5), 1])
+})

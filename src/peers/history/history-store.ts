@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
-import { CommitTable } from './commit-table.ts'
+import { CommitTable, WRITE_COST_BYTES } from './commit-table.ts'
 import { readHistoryFile, type StoredHistories, writeHistoryFile } from './history-file.ts'
 import { PROGRESS_ENTRIES_MAX, ProgressFile, type PeerProgress } from './progress-file.ts'
 import { type Run, type RunHistory, withLsn } from './run-history.ts'
@@ -161,10 +161,11 @@ export class HistoryStore {
 
   async #writeCommits(): Promise<void> {
     const { clock } = this.#env
-    const change = this.#commits.takeChange()
-    this.#commitsDueMs = clock.monotonicMs() + Math.floor(change.bytes.length / COMMIT_BYTES_PER_MS)
+    const changes = this.#commits.takeChanges()
+    const costBytes = changes.reduce((sum, { bytes }) => sum + bytes.length, (changes.length - 1) * WRITE_COST_BYTES)
+    this.#commitsDueMs = clock.monotonicMs() + Math.floor(costBytes / COMMIT_BYTES_PER_MS)
     this.#progress.made++
-    if (await this.#attempt(this.#progressFile.writeCommits(change))) return
+    if (await this.#attempt(this.#progressFile.writeCommits(changes))) return
     this.#commits.markAllChanged()
     this.#commitsDueMs = clock.monotonicMs() + PROGRESS_SYNC_MS
   }

@@ -49,10 +49,10 @@ export class ProgressFile {
     return { entries, commits: new CommitTable(bytes.subarray(COMMITS_AT)) }
   }
 
-  /** The next durable `write` covers this one too. */
-  async writeCommits({ at, bytes }: CommitTableChange): Promise<void> {
+  /** The next durable `write` covers these too. */
+  async writeCommits(changes: readonly CommitTableChange[]): Promise<void> {
     this.#file ??= await this.#open()
-    await this.#file.write([bytes], COMMITS_AT + at)
+    for (const { at, bytes } of changes) await this.#file.write([bytes], COMMITS_AT + at)
   }
 
   /** Without `isDurable`, the entries survive a kill, but perhaps no power cut. */
