@@ -446,7 +446,9 @@ export class ClusterNode {
   #onFrame(from: NodeIdentity, lane: Lane, frame: Uint8Array, handlers: ClusterHandlers): void {
     const reader = new Reader(frame)
     const kind = reader.uint8()
-    if (kind !== FrameKind.FORMATION && !this.isCurrentDirectory(from.directoryId)) return
+    // A node that waits with an empty disk knows of no replacements yet, and any member may ask it to accept a loss.
+    const isCallToEmptyNode = kind === FrameKind.CALL && this.#formation?.lacksMajority === true
+    if (kind !== FrameKind.FORMATION && !isCallToEmptyNode && !this.isCurrentDirectory(from.directoryId)) return
     if (this.#rollbacks?.admits(from.nodeId) === false && !KINDS_BEFORE_ADMISSION.has(kind)) return
     switch (kind) {
       case FrameKind.PROGRESS:

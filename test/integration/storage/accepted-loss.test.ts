@@ -22,6 +22,21 @@ async function values(cluster: SimCluster, topic = 't'): Promise<string> {
   return (await cluster.settle(fetchValues(client, topic, 0))).join(' ')
 }
 
+test('a node whose own disk was replaced earlier can admit new disks', async () => {
+  const cluster = await SimCluster.start()
+  await cluster.create('t', { assignments: ALL })
+  await write(cluster, 'a')
+  await replaceDisks(cluster, 1)
+  await cluster.boot(1)
+  await cluster.until('whole', () => cluster.node(1).admin.view().suspects === undefined, 20_000)
+  await replaceDisks(cluster, 2, 3)
+  const both = cluster.begin(2, 3)
+  await cluster.pass(3_000)
+  assert.deepEqual((await acceptAllDataLoss(cluster, 1)).slice(0, 2), ['disk of 2', 'disk of 3'])
+  await cluster.settle(both)
+  assert.equal(await values(cluster), '0:a')
+})
+
 test("after two of three disks are lost, the third's data is kept and the cluster continues", async () => {
   const lines: string[] = []
   const cluster = await SimCluster.start({ log: (line) => lines.push(line) })
