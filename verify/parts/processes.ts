@@ -39,6 +39,7 @@ function queryPart(seed: number): Part {
 
 function growingPart(seed: number): Part {
   const simulated = node('--test verify/members/growing.suite.ts')
+  const zoneBugs = node('verify/zones/main.ts --bugs --seeds 40')
   const whatIf = node('--test verify/zones/what-if.suite.ts')
   const released = node('--test verify/members/processes.suite.ts')
   const underLoad = (runs: number, from: number): Command =>
@@ -60,6 +61,7 @@ function growingPart(seed: number): Part {
         zones('--assurances --seeds 60'),
         whatIf,
       ),
+      slot(150, zoneBugs),
     ],
     // Only seed 1 replaces all of the first nodes.
     soak: [
@@ -73,7 +75,7 @@ function growingPart(seed: number): Part {
       zones('--guarantees --seeds 204'),
       zones('--assurances --seeds 500'),
       whatIf,
-      node('verify/zones/main.ts --bugs --seeds 40'),
+      zoneBugs,
     ],
     sample: [simulated],
   }

@@ -196,6 +196,9 @@ class AssuranceDrill {
   async #judgeStop(): Promise<void> {
     const drill = this.#drill
     const { chance, cluster, stopWaitMs } = drill
+    // An idle node notices its full disk only with a write, which it may still store.
+    await drill.write(2_000)
+    await cluster.pass(500)
     const before = await drill.write(FAILS_FOR_MS)
     const id = chance.pick(this.#responsive)
     const sinceMs = cluster.simulation.nowMs

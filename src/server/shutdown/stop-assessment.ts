@@ -3,8 +3,9 @@
 import type { ClusterAdmin } from '../../admin/cluster-admin.ts'
 import { type RaftGroupState, LossModel, visitPartitions } from '../../admin/survival/loss-model.ts'
 import type { ReplicaSurvey } from '../../admin/survival/survey-types.ts'
-import { NO_NODES } from '../../base/availability.ts'
+import { NO_NODES, type Quorum } from '../../base/availability.ts'
 import { describeReplicaFault } from '../../base/features/replica-faults.ts'
+import { majorityOf } from '../../base/voter-set.ts'
 import { METADATA_LOG_DIRECTORY } from '../../controller/metadata/metadata-image.ts'
 import type { Env } from '../../env/env.ts'
 import { assessReplicaShutdown, type ReplicaShutdownSafety } from './replica-need.ts'
@@ -21,7 +22,7 @@ export interface StopAssessmentOptions {
 
 export class StopAssessment {
   readonly needs = new Set<ReplicaShutdownSafety>()
-  /** The groups that take writes now, and might not without this node: their number, and the first names. */
+  /** The groups that serve now, and might not without this node: their number, and the first names. */
   readonly interrupted = { count: 0, names: [] as string[] }
   /** How long the pass over the partitions took, without the wait for the nodes' reports. */
   passMs = 0
@@ -75,7 +76,12 @@ export class StopAssessment {
     const after = this.#model.availability(group, this.#gone)
     if (after === 'writable') return false
     const now = this.#model.availability(group, NO_NODES)
-    return now !== 'offline' && (after !== 'underMinInSync' || now === 'writable')
+    if (now !== 'offline') return after !== 'underMinInSync' || now === 'writable'
+    // A group that can't store records still serves reads while it has a leader, which needs a live majority.
+    const losesLeader = ({ voters, faults }: Quorum): boolean =>
+      voters.filter((id) => !this.#gone.has(id) && faults.get(id)?.includes('down') !== true).length <
+      majorityOf(voters.length)
+    return !group.isOffline && group.quorums.some(losesLeader)
   }
 
   #addReasons(name: () => string, { voters, quorums }: RaftGroupState): void {
