@@ -135,6 +135,7 @@ const laterParts: readonly string[] = [
   'delegationTokens',
   'revocations',
   'logouts',
+  'reservedEra',
   'deniedGroups',
   'clientQuotas',
   'reassignments',
