@@ -164,6 +164,16 @@ test('the fields that limits add to these RPCs at feature level 25 are unchanged
   ])
 })
 
+test('the fields that tracked eras add to these RPCs at feature level 27 are unchanged', () => {
+  const eraStarts = [{ era: 10, startOffset: 8, isTracked: true }]
+  const counts = { deliveryCompleteCount: 7, archivingCount: 2, retryingCount: 0 }
+  const report = { ...id, ...state, ...counts, packedBatches: new Uint8Array(0), checkedEra: 11 }
+  checkFixture('share-tracked-eras', [
+    sample(SHARE_STATE_RPC.request, { commands: [newStateCommand(StateCommandKind.READ, id, { eraStarts })] }),
+    sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report], grant: null }] }),
+  ])
+})
+
 function checkFixture(
   name: string,
   samples: readonly { value: unknown; hex: string; decode: (bytes: Uint8Array) => unknown }[],
