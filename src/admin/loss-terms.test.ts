@@ -20,7 +20,7 @@ function rig() {
   }
   /** Returns a node's function that accepts a loss in a log whose replicas know only era 0, and gives the chosen era. */
   const startNode = () => {
-    const terms = new LossTerms({ clock: { nowMs: () => 0 }, metadata: () => controller })
+    const terms = new LossTerms({ clock: { nowMs: () => 0, monotonicMs: () => 0 }, metadata: () => controller })
     return async (log: string, isOwnRollback = false): Promise<number | undefined> => {
       const chosen = await terms.choose(new Map([[asLogId(log), asLeaderEpoch(1_000_000)]]), isOwnRollback)
       const term = chosen?.get(asLogId(log))

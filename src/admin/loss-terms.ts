@@ -9,16 +9,22 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
+/**
+ * How long an era serves an operator's further requests. A later loss needs its own, because only a new reservation makes the
+ * coordinators note which groups have members.
+ */
+const REUSE_MS_MAX = 10_000
+
 export interface LossTermsOptions {
-  readonly clock: Pick<Clock, 'nowMs'>
+  readonly clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   /** Returns undefined until the metadata log first has a leader. */
   readonly metadata: () => Pick<MetadataView, 'image' | 'reserveEra'> | undefined
 }
 
 export class LossTerms {
   readonly #options: LossTermsOptions
-  /** The era that this process reserved last, and the partitions that it has offered it to. */
-  #reserved = { era: 0, offeredTo: new Set<LogId>() }
+  /** The era that this process reserved last, when it did, and the partitions that it has offered it to. */
+  #reserved = { era: 0, atMs: 0, offeredTo: new Set<LogId>() }
 
   constructor(options: LossTermsOptions) {
     this.#options = options
@@ -40,10 +46,12 @@ export class LossTerms {
     let reserved = this.#reserved
     const mayBeUsed =
       reserved.era !== controller.image.reservedEra || [...lowest.keys()].some((id) => reserved.offeredTo.has(id))
-    if (reserved.era < eraMin || (mayBeUsed && !isOwnRollback)) {
+    const askedMs = this.#options.clock.monotonicMs()
+    const isOld = askedMs - reserved.atMs > REUSE_MS_MAX
+    if (reserved.era < eraMin || ((mayBeUsed || isOld) && !isOwnRollback)) {
       const { errorCode, era } = await controller.reserveEra(eraMin)
       if (errorCode !== ErrorCode.NONE) return undefined
-      reserved = this.#reserved = { era, offeredTo: new Set() }
+      reserved = this.#reserved = { era, atMs: askedMs, offeredTo: new Set() }
     }
     for (const id of lowest.keys()) reserved.offeredTo.add(id)
     const nowMs = this.#options.clock.nowMs()

@@ -23,6 +23,9 @@ import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { ConsumerGroupDescription } from './consumer/describe.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
 
+/** The first version of OffsetFetch whose clients know UNSTABLE_OFFSET_COMMIT (KIP-447). */
+export const UNSTABLE_SINCE = 7
+
 export interface GroupRequestContext {
   /** Empty if the client sent none. */
   readonly clientId: string

@@ -4,7 +4,13 @@
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { CommittedOffsetEntry } from './committed-offsets.ts'
-import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
+import {
+  type GroupMetadataPort,
+  type GroupRequestContext,
+  type OffsetFetchRequest,
+  type OffsetFetchResponse,
+  UNSTABLE_SINCE,
+} from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
 
@@ -68,12 +74,21 @@ export async function fetchOffsets(
   const asked = request.topics?.map((topic) => ({ ...topic, topicId: '' }))
   const { groupId } = request
   const wanted = { groupId, asked, byId, requireStable, memberId: null, memberEpoch: -1 }
-  const { errorCode, topics } = await fetchGroup(routeOf(groupId), wanted, metadata)
+  const fetched = await fetchGroup(routeOf(groupId), wanted, metadata)
+  // An offset is also unstable until its partition's leader has said where the log was cut (law R17).
+  const mustWait = apiVersion < UNSTABLE_SINCE && hasUnstableOffset(fetched)
+  const { errorCode, topics } = mustWait ? failedGroup(groupId, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) : fetched
   if (errorCode === ErrorCode.NONE) return { errorCode, topics: topics.map(withoutId) }
   if (apiVersion >= TOP_LEVEL_ERROR_SINCE) return { errorCode, topics: [] }
   // Version 1 has only per-partition error codes.
   const failed = (asked ?? []).map((topic) => withoutId(fetchTopic(topic, () => absent(errorCode))))
   return { topics: failed }
+}
+
+function hasUnstableOffset({ topics }: FetchedGroup): boolean {
+  return topics.some(({ partitions }) =>
+    partitions.some(({ errorCode }) => errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT),
+  )
 }
 
 async function fetchGroup(

@@ -3,6 +3,7 @@
 // then fail, and they join again and fetch the mended offsets.
 
 import { assert } from '../base/assert.ts'
+import { NO_EPOCH } from '../base/epoch-table.ts'
 import { isRecentEra } from '../base/era.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {
@@ -132,6 +133,36 @@ export class OffsetMender {
     })
     if (this.#stale(stamped).length > 0) this.#request(commit.groupId)
     return stamped
+  }
+
+  /** Names the group if an accepted commit may come from a consumer that has read on across a cut. Call it before the append. */
+  warnIfUnproven(commit: Committer, offsets: readonly CommittedOffsetEntry[]): void {
+    if (!this.#losses.hasLosses) return
+    const unproven = offsets.filter((offset) => this.#isUnproven(commit, offset))
+    if (unproven.length === 0) return
+    const names = unproven
+      .slice(0, NAMED_MAX)
+      .map(({ topic, partition, entry }) => `${topic}-${partition} at ${entry.offset}`)
+    this.#host.env.log.warn(
+      'a group may have skipped records: it committed without a leader epoch in a partition that has lost records. ' +
+        'If its consumer has run since before the loss, stop it and reset the group. See docs/operations/lost-disks.md',
+      { event: 'group', group: commit.groupId, count: unproven.length, offsets: names.join(', ') },
+    )
+  }
+
+  /** Holds only for a group's first commit in the partition, or its first after the loss, so the warning does not repeat. */
+  #isUnproven(commit: Committer, offset: CommittedOffsetEntry): boolean {
+    const { entry } = offset
+    const era = this.#eraOf(offset)
+    if (era?.isTracked !== true || entry.leaderEpoch !== NO_EPOCH || needsMending(entry, era)) return false
+    const previous = this.#previous(commit.groupId, offset)
+    if (previous === undefined) {
+      const group = this.#host.groups.get(commit.groupId)
+      if (group !== undefined && group.memberCount > 0) return this.#inherited.has(group)
+      return isRecentEra(era.epoch, this.#host.env.clock.nowMs())
+    }
+    if (commit.generationIdOrMemberEpoch >= 0) return false
+    return isUnchecked(previous, era) || (previous.mendedAtMs !== undefined && entry.offset > previous.offset)
   }
 
   #isJustMended({ mendedAtMs }: OffsetEntry): boolean {

@@ -132,6 +132,7 @@ export class OffsetsPartition {
       classic.releaseIfUnused(groupId)
       return error
     }
+    if (!commit.isOfRestore) this.mender?.warnIfUnproven(commit, offsets)
     if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
     const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
     const { settled, ended } = this.#partition.append(records, {

@@ -1,15 +1,16 @@
 // OffsetCommit, OffsetFetch and OffsetDelete: checks Describe or Read on each topic, and passes only the authorized topics to the
 // group coordinator.
 
-import type {
-  GroupApi,
-  GroupRequestContext,
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-  OffsetDeleteRequest,
-  OffsetDeleteResponse,
-  OffsetFetchRequest,
-  OffsetFetchResponse,
+import {
+  type GroupApi,
+  type GroupRequestContext,
+  type OffsetCommitRequest,
+  type OffsetCommitResponse,
+  type OffsetDeleteRequest,
+  type OffsetDeleteResponse,
+  type OffsetFetchRequest,
+  type OffsetFetchResponse,
+  UNSTABLE_SINCE,
 } from '../../groups/group-api.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
@@ -29,8 +30,6 @@ type GroupAsked = OffsetFetchRequest['groups'][number]
 /** From this version on, OffsetFetch takes several groups. */
 const SEVERAL_GROUPS_SINCE = 8
 const TOPIC_IDS_SINCE = 10
-/** The first version whose clients know UNSTABLE_OFFSET_COMMIT (KIP-447). */
-const UNSTABLE_SINCE = 7
 
 export class GroupOffsetHandlers {
   readonly #services: GroupServices

@@ -166,7 +166,8 @@ async function committedBy(
     throwIfError(errorCode, `offsets of group ${group}`)
     for (const { name, partitions } of topics) {
       for (const one of partitions) {
-        if (isStrict && stillExists(one) && !isUnstable(one))
+        // Without `requireStable`, an unstable offset awaits its move after a loss. Leaving it out would say that there is none.
+        if (isUnstable(one) ? !requireStable : isStrict && stillExists(one))
           throwIfError(one.errorCode, `offset of group ${group} in ${name}-${one.partitionIndex}`)
       }
     }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
+import { fetchAllGroupOffsets } from '../../../src/client/admin/all-offsets.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { GroupMember } from '../../../src/client/consumer/group-member.ts'
@@ -12,6 +13,9 @@ import { Coordinator } from '../../../src/client/coordinator.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
+import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
+import { LogCutReader } from '../../../src/replication/loss/log-eras.ts'
+import { acceptAllDataLoss, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { declareRollback, snapshotDisk } from '../../../src/server/testing/rollbacks.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -20,7 +24,9 @@ const WAIT_MS = 30_000
 
 /** Node 2 has the only replica. Its snapshot has two records, and its log four. */
 async function withDoomedRecords(levelMax?: number) {
+  const lines: string[] = []
   const cluster = SimCluster.off({
+    log: (line) => lines.push(line),
     config: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
   })
   if (levelMax !== undefined) for (const id of cluster.ids) cluster.levels.set(id, { min: 1, max: levelMax })
@@ -38,7 +44,9 @@ async function withDoomedRecords(levelMax?: number) {
     await cluster.boot(2)
     await cluster.until('the partition resumes', () => cluster.leaderOf('audit') === 2 && epoch() !== before, WAIT_MS)
   }
-  return { cluster, client: cluster.client(), epoch, rollBack }
+  /** The groups that a node has named as possibly skipping records. */
+  const warned = (): string[] => lines.flatMap((line) => /may have skipped.* group=(\S+)/.exec(line)?.[1] ?? [])
+  return { cluster, client: cluster.client(), epoch, rollBack, warned }
 }
 
 /** Commits as a consumer with manually assigned partitions does, and returns the error code. */
@@ -63,6 +71,22 @@ function commit(
 async function committed(cluster: SimCluster, client: Cluster, groupId: string): Promise<number | undefined> {
   const fetched = fetchCommittedWithEpochs(new Coordinator(client, groupId), groupId, [PARTITION], WAIT_MS)
   return (await cluster.settle(fetched, WAIT_MS))[0]?.offset
+}
+
+/** Members of groups that read the partition. They commit offset 5 without a leader epoch. */
+function membersOf(cluster: SimCluster, client: Cluster) {
+  const timers = { sessionTimeoutMs: 120_000, rebalanceTimeoutMs: WAIT_MS, heartbeatMs: 1_000 }
+  const joined = async (groupId: string): Promise<GroupMember> => {
+    const member = new GroupMember(client, { groupId, topics: ['audit'], ...timers }, () => undefined)
+    await cluster.settle(member.join(), WAIT_MS)
+    return member
+  }
+  const commitAs = (member: GroupMember, groupId: string): Promise<void> =>
+    cluster.settle(
+      commitOffsets(member.coordinator, groupId, [{ ...PARTITION, offset: 5 }], member.committer, WAIT_MS),
+      WAIT_MS,
+    )
+  return { joined, commitAs }
 }
 
 async function restart(cluster: SimCluster): Promise<void> {
@@ -174,17 +198,7 @@ test('a rollback after the upgrade does not begin the era of one before it', asy
 
 test("a member's first commit is moved back also by a coordinator that took over after the cut", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
-  const timers = { sessionTimeoutMs: 120_000, rebalanceTimeoutMs: WAIT_MS, heartbeatMs: 1_000 }
-  const joined = async (groupId: string): Promise<GroupMember> => {
-    const member = new GroupMember(client, { groupId, topics: ['audit'], ...timers }, () => undefined)
-    await cluster.settle(member.join(), WAIT_MS)
-    return member
-  }
-  const commitAs = (member: GroupMember, groupId: string): Promise<void> =>
-    cluster.settle(
-      commitOffsets(member.coordinator, groupId, [{ ...PARTITION, offset: 5 }], member.committer, WAIT_MS),
-      WAIT_MS,
-    )
+  const { joined, commitAs } = membersOf(cluster, client)
   const older = await joined('older')
   await rollBack()
   await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
@@ -195,4 +209,75 @@ test("a member's first commit is moved back also by a coordinator that took over
   assert.deepEqual([await committed(cluster, client, 'older'), await committed(cluster, client, 'newer')], [2, 5])
   await assert.rejects(commitAs(older, 'older'), { error: 'UNKNOWN_MEMBER_ID' })
   for (const member of [older, newer]) member.stop()
+})
+
+test("a member's first commit is moved back after a second loss that the same node has accepted", async () => {
+  const cluster = SimCluster.off({ config: { 'offsets.topic.num.partitions': '1' } })
+  await cluster.boot(...cluster.ids)
+  const loseDisk = async (id: number): Promise<string[]> => {
+    await replaceDisks(cluster, id)
+    await cluster.boot(id)
+    return acceptAllDataLoss(cluster, 1)
+  }
+  await cluster.create('earlier', { assignments: [[3]] })
+  await cluster.writeEach('earlier', ['lost 0'])
+  assert.deepEqual(await loseDisk(3), ['earlier-0'])
+  await cluster.pass(10_000)
+  await cluster.create('audit', { assignments: [[2]] })
+  await cluster.writeEach('audit', ['lost 0', 'lost 1', 'lost 2', 'lost 3', 'lost 4'])
+  const client = cluster.client()
+  const { joined, commitAs } = membersOf(cluster, client)
+  const member = await joined('readers')
+  assert.deepEqual(await loseDisk(2), ['audit-0'])
+  await commitAs(member, 'readers')
+  assert.equal(await committed(cluster, client, 'readers'), 0)
+  member.stop()
+})
+
+test('an offset whose cut is not known yet is never taken for a missing one', async (t) => {
+  const { cluster, client, rollBack } = await withDoomedRecords()
+  assert.equal(await commit(cluster, client, 'stopped', 4), ErrorCode.NONE)
+  t.mock.method(LogCutReader.prototype, 'read', () => Promise.resolve(new Map()))
+  await rollBack()
+  const coordinator = await cluster.connect(cluster.leaderOf('__consumer_offsets')!)
+  const request = { groupId: 'stopped', topics: [{ name: 'audit', partitionIndexes: [0] }] }
+  const errorsIn = async (version: number) => {
+    const { errorCode, topics } = await cluster.settle(coordinator.send(offsetFetch, version, request), WAIT_MS)
+    return [errorCode, topics[0]?.partitions[0]?.errorCode]
+  }
+  assert.deepEqual(await errorsIn(7), [ErrorCode.NONE, ErrorCode.UNSTABLE_OFFSET_COMMIT])
+  const failed: (string | null)[] = []
+  await cluster.settle(fetchAllGroupOffsets(client, { onFailure: (groupId) => failed.push(groupId) }), WAIT_MS)
+  assert.deepEqual(
+    { olderClient: await errorsIn(6), backup: failed },
+    { olderClient: [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, undefined], backup: ['stopped'] },
+  )
+})
+
+test('a node names each group whose commit after a loss it must accept without proof, once', async () => {
+  const { cluster, client, epoch, rollBack, warned } = await withDoomedRecords()
+  const { joined, commitAs } = membersOf(cluster, client)
+  for (const groupId of ['assigned', 'with-epoch', 'rewound', 'pipeline']) await commit(cluster, client, groupId, 4)
+  const silent = await joined('silent')
+  assert.deepEqual(warned(), [])
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  const newer = await joined('newer')
+  await commitAs(newer, 'newer')
+  await commit(cluster, client, 'with-epoch', 5, epoch())
+  await commit(cluster, client, 'rewound', 1)
+  for (const groupId of ['assigned', 'assigned', 'first', 'first']) await commit(cluster, client, groupId, 5)
+  const rejoined = await joined('pipeline')
+  const producer = new TransactionalProducer(client, { transactionalId: 'pipeline' })
+  await cluster.settle(producer.init().then(() => producer.begin()))
+  await cluster.settle(producer.sendOffsets('pipeline', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
+  await cluster.settle(producer.commit(), WAIT_MS)
+  assert.deepEqual(warned(), ['assigned', 'first', 'pipeline'])
+
+  await restart(cluster)
+  for (const id of cluster.ids) cluster.host(id).skewMs = 2 * 3_600_000
+  await commitAs(silent, 'silent')
+  await commitAs(silent, 'silent')
+  assert.deepEqual(warned().slice(3), ['silent'])
+  for (const member of [silent, newer, rejoined]) member.stop()
 })
