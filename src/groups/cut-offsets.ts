@@ -38,11 +38,18 @@ export function withoutEarlierEpoch(entry: OffsetEntry, era: Era): OffsetEntry {
   return entry.leaderEpoch > 0 && predatesEra(positionOf(entry), era) ? { ...entry, leaderEpoch: NO_EPOCH } : entry
 }
 
-export function mendedEntry(entry: OffsetEntry, cuts: LogCuts, nowMs: number): OffsetEntry {
+/**
+ * What kafkajs commits when its position is out of range, to continue at the log end. After a cut, that is beyond the
+ * records that were written since, so it counts as a position above the cut while the group has members.
+ */
+export const LOG_END_OFFSET = -1
+
+export function mendedEntry(entry: OffsetEntry, cuts: LogCuts, nowMs: number, hasMembers = false): OffsetEntry {
   const era = cuts.eraStarts.at(-1)!
+  const isAtLogEnd = hasMembers && entry.offset === LOG_END_OFFSET && isUnchecked(entry, era)
   return {
     ...withoutEarlierEpoch(entry, era),
-    offset: offsetAfterCuts(entry, cuts),
+    offset: offsetAfterCuts(isAtLogEnd ? { ...entry, offset: cuts.logEnd } : entry, cuts),
     ...(era.isTracked && { checkedEra: era.era, mendedAtMs: Math.floor(nowMs) }),
   }
 }

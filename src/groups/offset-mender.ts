@@ -17,7 +17,14 @@ import { ClassicGroup } from './classic/classic-group.ts'
 import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import { ConsumerGroup } from './consumer/consumer-group.ts'
 import type { CoordinatedGroups } from './coordinated-groups.ts'
-import { isUnchecked, mendedEntry, needsMending, offsetAfterCuts, withoutEarlierEpoch } from './cut-offsets.ts'
+import {
+  isUnchecked,
+  LOG_END_OFFSET,
+  mendedEntry,
+  needsMending,
+  offsetAfterCuts,
+  withoutEarlierEpoch,
+} from './cut-offsets.ts'
 import type { CommitterIdentity, Group } from './group.ts'
 import { type OffsetEntry, type OffsetRecord, topicIdOf } from './group-records.ts'
 
@@ -255,13 +262,15 @@ export class OffsetMender {
 
   async #mendGroup(groupId: string, cutsOf: CutsOf): Promise<void> {
     const { env, offsets, coordinatorPartition } = this.#host
+    const hasMembers = (this.#host.groups.get(groupId)?.memberCount ?? 0) > 0
     const changes = this.#staleOf(groupId).flatMap((offset) => {
       const cuts = cutsOf(this.#idOf(offset))
       // A later record would override the offset of an open transaction, which must count if the transaction commits.
       if (cuts === undefined || offsets.isUnstable(groupId, offset.topic, offset.partition)) return []
       const before = offset.entry
-      const entry = mendedEntry(before, cuts, env.clock.nowMs())
-      assert(entry.offset <= before.offset, 'a mend never moves an offset forward (law R17)')
+      const entry = mendedEntry(before, cuts, env.clock.nowMs(), hasMembers)
+      const isBackward = entry.offset <= before.offset || before.offset === LOG_END_OFFSET
+      assert(isBackward, 'a mend never moves an offset forward (law R17)')
       const removesMembers = entry.offset < before.offset || isUnchecked(before, cuts.eraStarts.at(-1)!)
       return [{ mended: { ...offset, entry }, before, removesMembers }]
     })
@@ -274,7 +283,7 @@ export class OffsetMender {
     const applied = ended.then(forget)
     if ((await settled) !== ErrorCode.NONE) return
     await applied
-    const moved = changes.filter(({ mended: { entry }, before }) => entry.offset < before.offset)
+    const moved = changes.filter(({ mended: { entry }, before }) => entry.offset !== before.offset)
     if (moved.length === 0) return
     const names = moved
       .slice(0, NAMED_MAX)

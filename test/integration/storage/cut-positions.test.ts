@@ -81,9 +81,9 @@ function membersOf(cluster: SimCluster, client: Cluster) {
     await cluster.settle(member.join(), WAIT_MS)
     return member
   }
-  const commitAs = (member: GroupMember, groupId: string): Promise<void> =>
+  const commitAs = (member: GroupMember, groupId: string, offset = 5): Promise<void> =>
     cluster.settle(
-      commitOffsets(member.coordinator, groupId, [{ ...PARTITION, offset: 5 }], member.committer, WAIT_MS),
+      commitOffsets(member.coordinator, groupId, [{ ...PARTITION, offset }], member.committer, WAIT_MS),
       WAIT_MS,
     )
   return { joined, commitAs }
@@ -209,6 +209,17 @@ test("a member's first commit is moved back also by a coordinator that took over
   assert.deepEqual([await committed(cluster, client, 'older'), await committed(cluster, client, 'newer')], [2, 5])
   await assert.rejects(commitAs(older, 'older'), { error: 'UNKNOWN_MEMBER_ID' })
   for (const member of [older, newer]) member.stop()
+})
+
+test('a member that resets itself to the log end after the cut, as kafkajs does, continues at the cut', async () => {
+  const { cluster, client, rollBack } = await withDoomedRecords()
+  const { joined, commitAs } = membersOf(cluster, client)
+  const member = await joined('readers')
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2'])
+  await commitAs(member, 'readers', -1)
+  assert.equal(await committed(cluster, client, 'readers'), 2)
+  member.stop()
 })
 
 test("a member's first commit is moved back after a second loss that the same node has accepted", async () => {
