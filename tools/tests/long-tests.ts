@@ -4,6 +4,19 @@
 export const GATE_ONLY =
   /^(src\/(chaos|cli|query)|test\/(integration\/http|node\/(dev|query)|package)|tools|verify\/(chaos|runner|storage))[/.]/
 
+/** CI's sample leaves these out too. They are among the slowest, and CI's simulations or other tests cover their features. */
+export const SLOWEST_TESTS: readonly string[] = [
+  'src/server/coordinators/coordinator-upkeep.test.ts',
+  'test/integration/backup/backup.test.ts',
+  'test/integration/cluster/health.test.ts',
+  'test/integration/jobs/job-limits.test.ts',
+  'test/integration/link/link-cut.test.ts',
+  'test/integration/tiering/bucket-fence.test.ts',
+  'test/integration/tiering/clean-bucket.test.ts',
+  'test/integration/tiering/tiered-rollback.test.ts',
+  'test/node/heap.test.ts',
+]
+
 export const LONG_TESTS: readonly string[] = [
   'harness/command-line.test.ts',
   'src/broker/access.test.ts',

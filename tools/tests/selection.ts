@@ -11,7 +11,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Change, changeIn, filesIn, isRef, SelectionError } from './change.ts'
 import { affectedBy, DECLARED_PATHS } from './dependencies.ts'
-import { GATE_ONLY, LONG_TESTS } from './long-tests.ts'
+import { GATE_ONLY, LONG_TESTS, SLOWEST_TESTS } from './long-tests.ts'
 
 export interface Selection {
   readonly files: readonly string[]
@@ -45,7 +45,7 @@ export function selectTests(root: string, args: readonly string[]): Selection {
     .filter((path) =>
       parts.length === 0 ? LONG_TESTS.includes(path) === isLong : parts.some((part) => path.includes(part)),
     )
-    .filter((path) => !(isSample && GATE_ONLY.test(path)))
+    .filter((path) => !(isSample && (GATE_ONLY.test(path) || SLOWEST_TESTS.includes(path))))
   const flag = args.findLast((arg) => CHANGED_FLAG.test(arg))
   if (flag === undefined) return { files: candidates, runnerFlags, notes: [] }
 
