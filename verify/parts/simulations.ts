@@ -116,6 +116,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(10, sim('--mode responses --bugs'))],
   },
   {
+    name: 'validation-thread',
+    what: 'the verdicts and the order of batches that a slow or dying thread validates in the simulation',
+    mode: 'validation',
+    seeds: { gate: 10, soak: 500 },
+    budgetSeconds: 10,
+    fixed: [slot(10, sim('--mode validation --bugs'))],
+  },
+  {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
     seeds: { gate: 40, soak: 1000 },

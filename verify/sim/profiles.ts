@@ -30,6 +30,7 @@ import { tiering } from './features/tiering/feature.ts'
 import { transactions } from './features/transactions/feature.ts'
 import { transfers } from './features/transfers/feature.ts'
 import { uniqueJobs } from './features/unique-jobs/feature.ts'
+import { validation } from './features/validation/feature.ts'
 import type { Bug } from './world/bug.ts'
 import type { Feature, SeedConstraints } from './world/feature.ts'
 
@@ -50,6 +51,7 @@ export const FEATURES: readonly Feature[] = [
   schedules,
   registry,
   responses,
+  validation,
   operators,
   backup,
   iceberg,
@@ -153,6 +155,11 @@ export const PROFILES = {
   responses: {
     faults: 'aimed',
     features: [responses],
+    unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
+  },
+  validation: {
+    faults: 'aimed',
+    features: [validation],
     unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
   },
   schedules: {

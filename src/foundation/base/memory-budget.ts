@@ -82,6 +82,12 @@ export function lagBytesMaxOf(bytes: number): { readonly appendTimes: number; re
  */
 export const flowTableBytesMaxOf = (bytes: number): number => Math.min(8 * MIB, Math.floor(bytes / 128))
 
+/** The resident memory of the thread that validates compressed batches, with its queue and its buffers. */
+export const VALIDATION_THREAD_BYTES = 48 * MIB
+
+/** The thread is part of the runtime's reserve, and may take a fifth of it. That needs a budget of 512 MiB. */
+export const fitsValidationThread = (bytes: number): boolean => VALIDATION_THREAD_BYTES <= runtimeBytesOf(bytes) / 5
+
 interface ShareRule {
   /** Of the budget without the runtime's reserve. */
   readonly percent: number

@@ -8,6 +8,7 @@ import type { GssProgramLoader } from './gssapi.ts'
 import type { Network } from './network.ts'
 import type { OutgoingHttp } from './outgoing-http.ts'
 import type { LoopScheduler } from './scheduler/loop-scheduler.ts'
+import type { SpareCore } from './spare-core.ts'
 import type { Workers } from './workers.ts'
 
 export interface Env {
@@ -24,6 +25,8 @@ export interface Env {
   readonly logLevel?: LogLevelControl | undefined
   readonly host: Host
   readonly workers: Workers
+  /** Absent: all work of a node stays on its event loop. */
+  readonly spareCore?: SpareCore | undefined
   readonly gssapi: GssProgramLoader
 }
 

@@ -11,7 +11,13 @@ import { recordsOf } from './read.ts'
 import { setProducer, setTimestamps } from './rewrite.ts'
 import { copyBatchWithCodec } from './testing/recompressed.ts'
 import { putVarint, putVarlong } from './varint.ts'
-import { validateProducedBatch, VALIDATION_ERRORS, type ValidationError, type ValidationRules } from './validate.ts'
+import {
+  summarizeBatch,
+  validateProducedBatch,
+  VALIDATION_ERRORS,
+  type ValidationError,
+  type ValidationRules,
+} from './validate.ts'
 
 const NOW_MS = 1_700_000_000_000
 const RULES: ValidationRules = {
@@ -384,4 +390,39 @@ test('max.decompressed.message.bytes limits each record of a compressed batch, a
     if (codec === 'none') assert.equal(validateProducedBatch(oversized, rules).kind, 'valid')
     else expectInvalid(oversized, 'INVALID_RECORD', /^record 1 decompresses to 513 bytes/, rules)
   }
+})
+
+test('a summary never changes the result, whatever the rules and the damage', () => {
+  const timestampMs = fc.constantFrom(-1, NOW_MS - 11, NOW_MS - 10, NOW_MS + 10, NOW_MS + 11, Number.MAX_SAFE_INTEGER)
+  const part = fc.option(fc.uint8Array({ maxLength: 20 }))
+  const someRules = fc.record({
+    timestampType: fc.constantFrom('CreateTime', 'LogAppendTime'),
+    timestampBeforeMaxMs: fc.constantFrom(10, Infinity),
+    timestampAfterMaxMs: fc.constantFrom(10, Infinity),
+    uncompressedBytesMax: fc.constantFrom(30, 1000),
+    decompressedRecordBytesMax: fc.constantFrom(20, undefined),
+    keyRequired: fc.boolean(),
+    wideTimestampsAllowed: fc.boolean(),
+  })
+  let summarized = 0
+  const property = fc.property(
+    fc.array(fc.record({ key: part, value: part, timestampMs }), { minLength: 1, maxLength: 3 }),
+    fc.constantFrom(...CODECS.slice(1)),
+    someRules,
+    fc.option(fc.tuple(fc.nat(), fc.nat(255)), { freq: 2 }),
+    (content, codec, changed, damage) => {
+      // A batch can't hold timestamps that differ by more than 2^53.
+      fc.pre(content.every((one) => Number.isSafeInteger(one.timestampMs - content[0]!.timestampMs)))
+      const payload = Uint8Array.from(buildBatch(content).subarray(header.BATCH_HEADER_BYTES))
+      if (damage !== null) payload[damage[0] % payload.length] = damage[1]
+      const head = buildBatch(content, { codec }).subarray(0, header.BATCH_HEADER_BYTES)
+      const batch = assembleBatchWithCrc(head, compress(codec, payload))
+      const rules = { ...RULES, ...changed }
+      const summaries = { summaryOf: summarizeBatch }
+      assert.deepEqual(validateProducedBatch(batch, { ...rules, summaries }), validateProducedBatch(batch, rules))
+      if (summarizeBatch(batch) !== undefined) summarized++
+    },
+  )
+  fc.assert(property, { numRuns: 1000 })
+  assert.ok(summarized > 100)
 })

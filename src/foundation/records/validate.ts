@@ -8,6 +8,7 @@ import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { codecOf, inspectDecompressed, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
+import { SCRATCH_OUTPUT_BYTES } from './scratch/block-decoders.ts'
 import { canAddTimestampExactly, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
@@ -32,6 +33,23 @@ export interface ValidationRules {
    * Whether timestamps beyond ±2^53 may be stored, because every node can read them (`FeatureLevel.WIDE_TIMESTAMPS`).
    */
   readonly wideTimestampsAllowed?: boolean | undefined
+  /** Saves the decompression of a batch that has been summarized on another thread. It never changes the result. */
+  readonly summaries?: BatchSummaries | undefined
+}
+
+/** All that the rules need to know of a batch's records, if those are well-formed and as many as declared. */
+export interface RecordsSummary {
+  /** Their uncompressed size. */
+  readonly bytes: number
+  /** Infinity if no record has a timestamp. */
+  readonly minTimestampMs: number
+  readonly maxTimestampMs: number
+  readonly isKeyMissing: boolean
+}
+
+export interface BatchSummaries {
+  /** The result of `summarizeBatch` for exactly these bytes, if it is known. */
+  summaryOf(batch: Uint8Array): RecordsSummary | undefined
 }
 
 /** The Kafka errors that validation can return, with their codes. */
@@ -76,6 +94,20 @@ export const RECORD_ERRORS_MAX = 100
 /** Validates `bytes`, the records that a Produce request sent for one partition. */
 export function validateProducedBatch(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
   return checkFrame(bytes, rules) ?? checkHeader(bytes, rules) ?? checkPayload(bytes, rules)
+}
+
+/**
+ * Does the costly part of a compressed batch's validation, which depends on no rule. Returns undefined if the batch is
+ * malformed, has timestamps beyond ±2^53, or exceeds the memory that decompression reuses.
+ */
+export function summarizeBatch(bytes: Uint8Array): RecordsSummary | undefined {
+  const codec = bytes.length < header.BATCH_HEADER_BYTES ? undefined : codecOf(header.codecIdAt(bytes, 0))
+  if (codec === undefined) return undefined
+  return inspectDecompressed(codec, bytes.subarray(header.BATCH_HEADER_BYTES), SCRATCH_OUTPUT_BYTES, (payload) => {
+    if (payload.kind !== 'ok') return undefined
+    const summary = summarizeRecords(new RecordCursor(payload.bytes, 0, payload.bytes.length), bytes, false)
+    return 'kind' in summary ? undefined : summary
+  })
 }
 
 /** Checks that the input is exactly one complete v2 batch with a valid CRC. */
@@ -174,6 +206,12 @@ function checkPayload(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   if (codec === 'none') {
     return checkRecords(new RecordCursor(bytes, header.BATCH_HEADER_BYTES, bytes.length), bytes, codec, rules)
   }
+  // A summary can only accept a batch. Every error comes from the records themselves.
+  const summary = rules.summaries?.summaryOf(bytes)
+  const bytesMax = Math.min(rules.uncompressedBytesMax, rules.decompressedRecordBytesMax ?? Infinity)
+  if (summary !== undefined && summary.bytes <= bytesMax && areAccepted(summary, rules)) {
+    return validBatch(bytes, codec, summary)
+  }
   const compressed = bytes.subarray(header.BATCH_HEADER_BYTES)
   return inspectDecompressed(codec, compressed, rules.uncompressedBytesMax, (payload) => {
     if (payload.kind === 'corrupt') return invalid('INVALID_RECORD', payload.message)
@@ -216,12 +254,24 @@ function checkRecords(
   codec: Codec,
   rules: ValidationRules,
 ): ValidBatch | InvalidBatch {
+  const start = cursor.at
+  const summary = summarizeRecords(cursor, bytes, rules.wideTimestampsAllowed === true)
+  if ('kind' in summary) return summary
+  if (areAccepted(summary, rules)) return validBatch(bytes, codec, summary)
+  return refuseRecords(new RecordCursor(cursor.bytes, start, cursor.bytes.length), bytes, rules)
+}
+
+function summarizeRecords(
+  cursor: RecordCursor,
+  bytes: Uint8Array,
+  wideTimestampsAllowed: boolean,
+): RecordsSummary | InvalidBatch {
   const count = header.recordCountAt(bytes, 0)
   const baseTimestampMs = header.baseTimestampAt(bytes, 0)
   const start = cursor.at
   let minTimestampMs = Infinity
   let maxTimestampMs = header.NO_TIMESTAMP
-  let keyMissing = false
+  let isKeyMissing = false
   const isBaseNarrow = canAddTimestampExactly(baseTimestampMs)
   let index = 0
   for (; cursor.next(); index++) {
@@ -231,7 +281,7 @@ function checkRecords(
     }
     let timestampMs = baseTimestampMs + cursor.timestampDelta
     if (!isBaseNarrow || !canAddTimestampExactly(cursor.timestampDelta)) {
-      if (rules.wideTimestampsAllowed !== true && isTimestampBeyondSafeRange(baseTimestampMs, cursor.timestampDelta)) {
+      if (!wideTimestampsAllowed && isTimestampBeyondSafeRange(baseTimestampMs, cursor.timestampDelta)) {
         return invalid('INVALID_TIMESTAMP', UNSAFE_TIMESTAMP_ERROR_TEXT)
       }
       timestampMs = recordTimestamp(cursor, baseTimestampMs, bytes, 0)
@@ -240,20 +290,26 @@ function checkRecords(
     if (timestampMs < minTimestampMs && timestampMs !== header.NO_TIMESTAMP) {
       minTimestampMs = timestampMs
     }
-    if (cursor.keyBytes < 0) keyMissing = true
+    if (cursor.keyBytes < 0) isKeyMissing = true
   }
   if (cursor.fault !== undefined) return invalid('INVALID_RECORD', `record ${index}: ${cursor.fault}`)
   if (index !== count) return invalid('INVALID_RECORD', `the batch has ${index} records, but declares ${count}`)
+  return { bytes: cursor.at - start, minTimestampMs, maxTimestampMs, isKeyMissing }
+}
+
+function areAccepted(
+  { minTimestampMs, maxTimestampMs, isKeyMissing }: RecordsSummary,
+  rules: ValidationRules,
+): boolean {
   const { earliestMs, latestMs } = acceptedTimestampRange(rules)
-  const areTaken = minTimestampMs >= earliestMs && maxTimestampMs <= latestMs && !(keyMissing && rules.keyRequired)
-  if (!areTaken) {
-    const again = new RecordCursor(cursor.bytes, start, cursor.bytes.length)
-    return refuseRecords(again, bytes, rules)
-  }
+  return minTimestampMs >= earliestMs && maxTimestampMs <= latestMs && !(isKeyMissing && rules.keyRequired)
+}
+
+function validBatch(bytes: Uint8Array, codec: Codec, { maxTimestampMs }: RecordsSummary): ValidBatch {
   return {
     kind: 'valid',
     codec,
-    recordCount: count,
+    recordCount: header.recordCountAt(bytes, 0),
     maxTimestampMs,
     maxTimestampRight: maxTimestampMs === header.int64At(bytes, header.MAX_TIMESTAMP_FIELD_POS),
   }

@@ -62,6 +62,7 @@ import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
 import { ClientMemory } from './connection/client-memory.ts'
+import { ValidationThread } from './connection/validation-thread.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import type { Services } from './services.ts'
 import { TokenSecrets } from './token-secrets.ts'
@@ -90,6 +91,8 @@ export interface BrokerOptions {
   readonly groups: GroupApi & GroupCoordinatorControl & LagMonitorOptions['groups']
   readonly authorizer: Authorizer
   readonly memory: MemoryBudget
+  /** The number of nodes that share this machine's cores as its shards. Default: 1. */
+  readonly shards?: number | undefined
   /** Absent: every node counts as healthy. */
   readonly health?: NodeHealthView | undefined
   /** RPCs to and from the other nodes. Absent on a single node. */
@@ -142,6 +145,7 @@ export class Broker {
   readonly #revocations: RevokedSessionCloser
   readonly #memory: ClientMemory
   readonly #throttling: Throttling
+  readonly #validationThread: ValidationThread
 
   constructor(options: BrokerOptions) {
     const { env, host, controller, authorizer } = options
@@ -177,11 +181,13 @@ export class Broker {
       isStale: () => this.cluster.isStale,
     })
     this.#throttling = new Throttling(env, controller, options.metrics)
+    this.#validationThread = new ValidationThread(env, options.memory, options.shards ?? 1)
     const shared = {
       network: env.network,
       clock: env.clock,
       timers: env.timers,
       scheduler: env.scheduler,
+      validationThread: this.#validationThread,
       dispatcher,
       memory: this.#memory,
       revocations: () => controller.image.revocations,
@@ -233,7 +239,7 @@ export class Broker {
     // When this node becomes unhealthy or stale, its clients should reconnect to other nodes.
     options.health?.onShedClients(() => this.#closeConnections())
     if (options.metrics === undefined) return
-    declareConnectionMetrics(options.metrics, this.#listeners)
+    declareConnectionMetrics(options.metrics, this.#listeners, this.#validationThread)
     declarePartitionMetrics(options.metrics, this)
     this.#housekeeping.compactionBacklog.declareMetrics(options.metrics)
   }
@@ -330,6 +336,7 @@ export class Broker {
     // Long polls return the data they have.
     this.#services.longPolls.expire()
     await Promise.all(closing)
+    this.#validationThread.close()
     this.#memory.responses.close()
     this.#throttling.close()
     this.#balance.close()

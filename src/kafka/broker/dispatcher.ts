@@ -126,6 +126,7 @@ export interface RequestOrigin extends Pick<
   | 'login'
   | 'isMisrouted'
   | 'onKeyedProduce'
+  | 'summaries'
   | 'responses'
   | 'longPoll'
   | 'arrivedMs'
@@ -384,6 +385,7 @@ export class Dispatcher {
       connectedAtMs: from.connectedAtMs,
       software: from.software,
       onKeyedProduce: from.onKeyedProduce,
+      summaries: from.summaries,
       isMisrouted: from.isMisrouted,
       responses: from.responses,
       longPoll: from.longPoll,

@@ -3,6 +3,7 @@
 // batches have their place in the log, so that the next Produce request may start. Responses are always sent in request
 // order.
 
+import type { BatchSummaries } from '#foundation/records/validate.ts'
 import type { Requester } from '#foundation/security/authorizer.ts'
 import type { LongPollSlot } from './connection/long-poll.ts'
 import type { ResponseAccount } from './connection/response-memory.ts'
@@ -64,6 +65,8 @@ export interface RequestContext extends Requester {
   readonly isMisrouted: () => boolean
   /** Reports an acknowledged produce request for several partitions, outside a transaction (`produce-coalescer.ts`). */
   readonly onKeyedProduce?: (() => void) | undefined
+  /** What the validation thread has found out about the request's batches (`early-validation.ts`). */
+  readonly summaries?: BatchSummaries | undefined
   /** A handler reserves memory here before it reads records. */
   readonly responses: ResponseAccount
   /** A handler that waits for records or an election registers here. */

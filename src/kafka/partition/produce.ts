@@ -25,7 +25,7 @@ import {
 import { retryHeaderErrors } from '#foundation/records/retry-headers.ts'
 import { recompressBatch, setTimestamps } from '#foundation/records/rewrite.ts'
 import { validateOrRepairBatch } from '#foundation/records/repair.ts'
-import type { RecordError, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
+import type { BatchSummaries, RecordError, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
 import { assert, unreachable } from '#foundation/base/assert.ts'
 import type { CommitOutcome, ReplicatedLog, ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import type { TxnVerification } from '#log/replicated-log/transactional-appends.ts'
@@ -54,6 +54,7 @@ export interface ProduceRequest {
   readonly zstdAllowed: boolean
   /** The cluster's feature level (like Kafka's `metadata.version`) allows timestamps beyond ±2^53. */
   readonly wideTimestampsAllowed?: boolean
+  readonly summaries?: BatchSummaries | undefined
   /** Undefined if the coordinator was not called. */
   readonly join?: TransactionVerificationResult | undefined
   /** A transactional producer raises its epoch with every transaction (transaction version 2). */
@@ -224,7 +225,7 @@ function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: Produce
 
 function rulesFor(
   config: TopicConfigs,
-  { zstdAllowed, wideTimestampsAllowed }: ProduceRequest,
+  { zstdAllowed, wideTimestampsAllowed, summaries }: ProduceRequest,
   nowMs: number,
 ): ValidationRules {
   return {
@@ -239,6 +240,7 @@ function rulesFor(
     keyRequired: config['cleanup.policy'].includes('compact'),
     zstdAllowed,
     wideTimestampsAllowed,
+    summaries,
   }
 }
 

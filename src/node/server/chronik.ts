@@ -437,12 +437,13 @@ async function stopServingAsRemoved(
 }
 
 function newBroker(
-  { listeners = DEFAULT_LISTENERS }: ChronikOptions,
+  { listeners = DEFAULT_LISTENERS, shard }: ChronikOptions,
   certificates: readonly ListenerCertificates[],
   parts: Omit<BrokerOptions, 'listeners'>,
 ): Broker {
   return new Broker({
     ...parts,
+    shards: shard?.count,
     listeners: listeners.map(({ name, host, port, securityProtocol = 'PLAINTEXT', plainUsers }) => ({
       name,
       securityProtocol,

@@ -41,6 +41,7 @@ export const problemMeanings = {
   'client-failed': 'A client or command got a response that makes no sense, or crashed.',
   'wire-order': 'Responses on a connection did not arrive in the order of the requests.',
   'response-back': 'A response had a lower log end offset or leader epoch than an earlier one on its connection.',
+  'wrong-verdict': 'An invalid batch was acknowledged, or a batch was refused with the wrong error.',
   'leader-hidden': 'A node reported a healthy partition without a leader, or a leader that is not among its brokers.',
   'record-hidden': 'A Fetch response had no records, no error and a higher end offset, although the record exists.',
   'stale-session': 'A fetch session did not report an offset that a sessionless fetch had seen.',

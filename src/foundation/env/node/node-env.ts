@@ -13,6 +13,7 @@ import { NodeDisk } from './disk/node-disk.ts'
 import { NodeHost } from './host/node-host.ts'
 import { NodeNetwork } from './network/node-network.ts'
 import { NodeOutgoingHttp } from './http/node-outgoing-http.ts'
+import { NodeSpareCore } from './processes/node-spare-core.ts'
 import { NodeWorkers } from './processes/node-workers.ts'
 
 export interface NodeEnvOptions {
@@ -35,6 +36,7 @@ export function nodeEnv(options: NodeEnvOptions = {}): Env {
     logLevel: log,
     host: new NodeHost({ json: options.log?.json ?? false, meter }),
     workers: new NodeWorkers(),
+    spareCore: new NodeSpareCore(),
     gssapi: async (configFile) => {
       if (configFile !== '') (await import('./gssapi/config-file.ts')).useKerberosConfigFile(configFile)
       return import('./gssapi/gssapi-program.ts')

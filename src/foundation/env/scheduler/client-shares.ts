@@ -27,6 +27,8 @@ const TYPICAL_OVER_MS = 20
  * request. Otherwise one GC pause would make a quiet client look busy.
  */
 const FIRST_CHARGE_MS_MAX = 0.5
+/** About as many compressed bytes as a thread decompresses. */
+export const THREAD_BYTES_PER_MS = 50_000
 
 /** One connection's place in the scheduler. Only the scheduler changes its fields. */
 export class ScheduledClient extends RecentUsage {
@@ -44,6 +46,11 @@ export class ScheduledClient extends RecentUsage {
   constructor(resume: () => void) {
     super(WINDOW_MS)
     this.resume = resume
+  }
+
+  /** Its place in the queue of another thread. That thread's time is not measured, so the bytes stand for it. */
+  rankByBytes(nowMs: number): number {
+    return rankOf(this.sent.share(nowMs) / THREAD_BYTES_PER_MS, nowMs)
   }
 }
 

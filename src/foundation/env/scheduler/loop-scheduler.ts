@@ -16,7 +16,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { Clock, Timer, Timers } from '../env.ts'
 import { BACKGROUND_SHARES, type BackgroundKind, BackgroundShares, type BackgroundStep } from './background-shares.ts'
-import { ClientShares, NEGLIGIBLE_SHARE, type ScheduledClient } from './client-shares.ts'
+import { ClientShares, NEGLIGIBLE_SHARE, type ScheduledClient, THREAD_BYTES_PER_MS } from './client-shares.ts'
 import { SchedulerRound } from './round.ts'
 
 /** No request starts in a slice after this long. A request is never interrupted. */
@@ -132,6 +132,15 @@ export class LoopScheduler {
    */
   countRoundItem(isNew: boolean): void {
     this.#round.countItem(isNew)
+  }
+
+  /**
+   * Counts the compressed bytes that another thread has processed for the running request. Otherwise one slice and one
+   * round would take all requests in flight, and both cores would idle during their fsync.
+   */
+  countOffloaded(bytes: number): void {
+    this.#round.chargeTime(bytes / THREAD_BYTES_PER_MS)
+    this.keepSlicesShort(this.#beganMs)
   }
 
   /** Announces work that should not wait long between two turns. */

@@ -51,6 +51,10 @@ export class SchedulerRound {
     this.#requestItems = 0
   }
 
+  chargeTime(ms: number): void {
+    this.#spentMs += ms
+  }
+
   /** Keeps large appends from ending this round early. */
   keepLong(): void {
     this.#isLong = true

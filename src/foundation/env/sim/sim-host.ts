@@ -18,6 +18,7 @@ import type { CutMode } from './sim-inode.ts'
 import { SimNetworkPort, type NetHost, type SimNetwork } from './sim-network.ts'
 import { type AnswerOutgoing, SimOutgoingHttp } from './sim-outgoing-http.ts'
 import { SimProcess } from './sim-process.ts'
+import { SimSpareCore, type SpareCoreOptions } from './sim-spare-core.ts'
 import { simWorkers } from './sim-workers.ts'
 import { simGssapi } from './sim-gssapi.ts'
 
@@ -39,6 +40,8 @@ export class SimHost {
   skewMs = 0
   /** If set, each process that starts from now on has a finite CPU. */
   cpu: CpuOptions | undefined
+  /** If set, each process that starts from now on has a second core. */
+  spareCore: SpareCoreOptions | undefined
   /** Called after every step of every disk operation. It may kill the process or cut the power. */
   onDiskStep: ((operation: string) => void) | undefined
   /** V8's heap limit, as the host reports it. */
@@ -102,6 +105,7 @@ export class SimHost {
       host: this.#hostPort(state),
       gssapi: simGssapi,
       workers: simWorkers(this.#hostPort(state)),
+      spareCore: this.spareCore && new SimSpareCore(time.timers, chance.split('spare core'), this.spareCore),
     }
   }
 

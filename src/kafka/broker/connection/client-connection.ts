@@ -6,7 +6,7 @@
 // Produce requests that are *accepted*: their batches have their place in the log (handler.ts, law R15 in
 // docs/laws.md). While none can start, the socket is not read, so TCP applies backpressure. When the client closes, its
 // queued acks=0 requests still start (closed-connection-backlog.ts). The node's scheduler decides which connection's
-// request starts next.
+// request starts next. Meanwhile, another thread may decompress the queued batches (early-validation.ts).
 
 import { ScheduledClient } from '#foundation/env/scheduler/client-shares.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
@@ -17,6 +17,7 @@ import type { EvictionReason } from './client-memory.ts'
 import { ClientSession } from './client-session.ts'
 import { isUnacknowledgedProduce } from './closed-connection-backlog.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
+import { EarlyValidation } from './early-validation.ts'
 import type { InputHolder } from './input-memory.ts'
 import { LongPollSlot } from './long-poll.ts'
 import { MisroutedClientDetector } from './misrouted-client.ts'
@@ -55,6 +56,7 @@ export class ClientConnection implements InputHolder {
   /** Briefly delays small Produce requests, so that several start together and share an fsync. */
   readonly #coalescer: ProduceCoalescer
   readonly #scheduled: ScheduledClient
+  readonly #validation: EarlyValidation
   /** Notices a client that keeps sending requests meant for another node. */
   readonly #misrouted = new MisroutedClientDetector()
   readonly #longPoll = new LongPollSlot()
@@ -89,6 +91,7 @@ export class ClientConnection implements InputHolder {
     this.remoteHost = connection.remote.host
     this.#lastActiveMs = clock.monotonicMs()
     this.#scheduled = new ScheduledClient(this.#pump)
+    this.#validation = new EarlyValidation(options, this.#pump)
     const holdMsMax = limits.coalesceMsMax
     this.#coalescer = new ProduceCoalescer({ clock, timers, holdMsMax, onTimeout: this.#pump })
     this.#responses = new ResponseQueue(options, {
@@ -99,6 +102,7 @@ export class ClientConnection implements InputHolder {
       responses: this.#responses.account,
       longPoll: this.#longPoll,
       onKeyedProduce: this.#coalescer.onKeyedProduce,
+      summaries: this.#validation,
       onAccepted: () => {
         this.#unaccepted = undefined
         this.#pump()
@@ -121,7 +125,7 @@ export class ClientConnection implements InputHolder {
       takesBorrowedChunks: true,
       onData: (chunk, isBorrowed) => {
         this.#receive(chunk, isBorrowed)
-        if (this.#hasCapacity && !this.#scheduled.isWaiting)
+        if (this.#hasCapacity && !this.#awaitsCpu)
           this.#coalescer.onData(this.#requests.queued, this.#responses.requests)
         else this.#coalescer.release()
         this.#pump()
@@ -137,7 +141,7 @@ export class ClientConnection implements InputHolder {
 
   /** Monotonic time of the last activity; undefined while a request is in flight or the client is throttled. */
   get idleSinceMs(): number | undefined {
-    return this.#responses.isEmpty && !this.#isMuted && !this.#scheduled.isWaiting ? this.#lastActiveMs : undefined
+    return this.#responses.isEmpty && !this.#isMuted && !this.#awaitsCpu ? this.#lastActiveMs : undefined
   }
 
   /**
@@ -169,7 +173,7 @@ export class ClientConnection implements InputHolder {
   }
 
   onInputEvicted(): void {
-    if (this.#scheduled.isWaiting && !this.#responses.hasBacklog) {
+    if (this.#awaitsCpu && !this.#responses.hasBacklog) {
       this.#pause()
       return this.#chargeInput()
     }
@@ -193,6 +197,11 @@ export class ClientConnection implements InputHolder {
    */
   get #isMuted(): boolean {
     return this.#mute?.isOn === true && this.#releaseBacklog === undefined
+  }
+
+  /** Whether the next request waits for its turn on the event loop, or for the validation thread. */
+  get #awaitsCpu(): boolean {
+    return this.#scheduled.isWaiting || this.#validation.isWaiting
   }
 
   get #hasCapacity(): boolean {
@@ -220,17 +229,24 @@ export class ClientConnection implements InputHolder {
   readonly #pump = (): void => {
     // Ignore re-entrant calls from requests that complete synchronously: the running loop starts the next request.
     if (this.#isPumping || this.#coalescer.isHolding) return
+    this.#offerBatches()
     this.#startRequests('scheduled')
     if (!this.#isOpen) return
+    if (this.#scheduled.isWaiting) this.#offerBatches()
     const requests = this.#requests
     if (requests.next !== undefined) {
-      if (this.#scheduled.isWaiting ? this.#mayBufferInput : this.#longPoll.onBlocked(requests))
-        this.#backpressure.resume()
+      if (this.#awaitsCpu ? this.#mayBufferInput : this.#longPoll.onBlocked(requests)) this.#backpressure.resume()
       else this.#pause()
     } else if (this.#releaseBacklog !== undefined) this.#end()
     else if (this.#hasCapacity && requests.reserveArriving()) this.#backpressure.resume()
     else this.#pause()
     this.#chargeInput()
+  }
+
+  #offerBatches(): void {
+    if (!this.#validation.isWorthwhile || this.#requests.next === undefined || !this.#hasCapacity) return
+    const rank = this.#scheduled.rankByBytes(this.#options.clock.monotonicMs())
+    this.#validation.offer(this.#requests.queued, !this.#scheduled.isWaiting, rank)
   }
 
   #startRequests(when: 'scheduled' | 'at-once'): void {
@@ -239,13 +255,16 @@ export class ClientConnection implements InputHolder {
     for (let frame = requests.next; frame !== undefined; frame = requests.next) {
       if (this.#awaitsEarlier(frame) || !this.#hasCapacity) break
       if (!this.#responses.admits(frame, requests.arrivedMs)) break
+      if (when === 'scheduled' && !this.#lacksBudget && this.#validation.mustWait(frame)) break
       const scheduler = when === 'at-once' || this.#lacksBudget ? undefined : this.#options.scheduler
       if (scheduler?.begin(this.#scheduled) === false) break
       try {
         const budget = requests.dequeue(frame)
         this.#lacksBudget = budget === undefined
         if (budget === undefined) break
+        this.#validation.onRequestStarting(frame)
         this.#start(frame, budget)
+        this.#validation.onRequestStarted(frame)
         requests.release(frame)
       } finally {
         scheduler?.end(this.#scheduled, frame.length)
@@ -269,7 +288,7 @@ export class ClientConnection implements InputHolder {
   #chargeInput(): void {
     const { isPaused } = this.#backpressure
     // A client that the node holds back is never closed for that, because backpressure must not cost it its connection.
-    const isHeldBack = isPaused && (this.#hasProduced || this.#scheduled.isWaiting) && !this.#responses.hasBacklog
+    const isHeldBack = isPaused && (this.#hasProduced || this.#awaitsCpu) && !this.#responses.hasBacklog
     const isExempt = isHeldBack || this.#state === 'closed' || this.#releaseBacklog !== undefined
     const heldBackBytes = isHeldBack && this.#state !== 'closed' ? this.#requests.unbudgetedBytes : 0
     this.#options.memory.input.heldBackBytes += heldBackBytes - this.#heldBackBytes
@@ -281,11 +300,9 @@ export class ClientConnection implements InputHolder {
     this.#options.memory.input.set(this, bytes)
   }
 
-  /**
-   * Starts the requests that wait only for the coalescer or the scheduler, before the connection stops starting any.
-   */
+  /** Starts the requests that wait only for the coalescer or the CPU, before the connection stops starting any. */
   #startHeldRequests(): void {
-    if (this.#isPumping || !(this.#coalescer.isHolding || this.#scheduled.isWaiting)) return
+    if (this.#isPumping || !(this.#coalescer.isHolding || this.#awaitsCpu)) return
     this.#coalescer.release()
     this.#startRequests('at-once')
     this.#pump()
@@ -296,7 +313,7 @@ export class ClientConnection implements InputHolder {
     const isQueueing =
       this.#intake !== 'serving' ||
       this.#isMuted ||
-      this.#scheduled.isWaiting ||
+      this.#awaitsCpu ||
       this.#awaitsEarlier(this.#requests.next) ||
       this.#responses.isAtRequestLimit
     this.#backpressure.pause(isQueueing ? 'queueing' : 'memory')
@@ -364,6 +381,7 @@ export class ClientConnection implements InputHolder {
       return this.#end()
     }
     this.#responses.onSocketClosed()
+    this.#validation.clear()
     this.#requests.retain(backlog)
     // Abandon in-flight requests, so that a long poll cannot delay the queued acks=0 requests. Produce requests stay,
     // to keep record order.
@@ -376,6 +394,7 @@ export class ClientConnection implements InputHolder {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#coalescer.release()
+    this.#validation.clear()
     this.#releaseBacklog?.()
     this.#backpressure.reportThrottledTime()
     this.#mute?.cancel()

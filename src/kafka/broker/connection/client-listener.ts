@@ -11,6 +11,7 @@ import { CREDENTIAL_REVOKED, isCertificateRevoked, type Revocations } from '#fou
 import { ClientConnection } from './client-connection.ts'
 import { type ClientMemory, CONNECTION_BYTES, type EvictionReason } from './client-memory.ts'
 import type { ConnectionLimits } from './connection-options.ts'
+import type { ValidationThread } from './validation-thread.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { ListenerEncryption } from '../listener-encryption.ts'
 import type { LoginFactory } from '../login/logins.ts'
@@ -55,6 +56,7 @@ export interface ClientListenerOptions {
   readonly timers: Timers
   /** Shares the event loop among the connections, by deciding whose request starts next. */
   readonly scheduler: LoopScheduler
+  readonly validationThread: ValidationThread
   readonly dispatcher: Dispatcher
   /** Absent: the listener has no SASL. */
   readonly beginLogin?: LoginFactory | undefined

@@ -8,7 +8,7 @@ import type { ClientConnectionOptions } from './connection-options.ts'
 
 export interface ClientSessionCallbacks extends Pick<
   RequestOrigin,
-  'onAccepted' | 'responses' | 'longPoll' | 'isMisrouted' | 'onKeyedProduce'
+  'onAccepted' | 'responses' | 'longPoll' | 'isMisrouted' | 'onKeyedProduce' | 'summaries'
 > {
   readonly onAuthenticationFailed: () => void
 }
@@ -46,6 +46,7 @@ export class ClientSession {
       // A Produce request is *accepted* once its batches are appended, and *keyed* if it spans several partitions.
       onAccepted: hooks.onAccepted,
       onKeyedProduce: hooks.onKeyedProduce,
+      summaries: hooks.summaries,
       // A client is *misrouted* if it has ignored redirects to another node for seconds. A handler reserves memory in
       // `responses`, and registers in `longPoll` while it waits for records or an election.
       isMisrouted: hooks.isMisrouted,

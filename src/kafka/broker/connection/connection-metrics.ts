@@ -1,10 +1,23 @@
-// Connection metrics, per listener.
+// The metrics of client connections.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { ClientListener } from './client-listener.ts'
 import { EVICTION_REASONS } from './client-memory.ts'
+import type { ValidationThread } from './validation-thread.ts'
 
-export function declareConnectionMetrics(metrics: Metrics, listeners: readonly ClientListener[]): void {
+export function declareConnectionMetrics(
+  metrics: Metrics,
+  listeners: readonly ClientListener[],
+  validationThread: ValidationThread,
+): void {
+  metrics.read(
+    'counter',
+    {
+      name: 'chronik_validation_thread_batches_total',
+      help: 'Produced batches that were decompressed on a spare core',
+    },
+    () => validationThread.summarizedBatches,
+  )
   const each = (
     type: 'gauge' | 'counter',
     definition: { readonly name: string; readonly help: string },

@@ -10,6 +10,7 @@ import type { ClientMemory, EvictionReason } from './client-memory.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
+import type { ValidationThread } from './validation-thread.ts'
 
 export interface ConnectionLimits {
   /** socket.request.max.bytes */
@@ -46,6 +47,7 @@ export interface ClientConnectionOptions {
   readonly timers: Timers
   /** Shares the event loop among the connections, by deciding whose request starts next. */
   readonly scheduler: LoopScheduler
+  readonly validationThread: ValidationThread
   /** A rate-limited logger, for lines that clients can trigger. */
   readonly quietLog: QuietLog
   /** Reports how long a memory limit kept the socket paused. */

@@ -174,7 +174,7 @@ export class ProduceOperation {
   }
 
   #produce(i: number, partition: Partition, records: Uint8Array | null): void {
-    const { version } = this.context
+    const { version, charge, summaries } = this.context
     const result =
       (partition.schedules &&
         scheduleTargetRefusal(this.#shared.services, this.context, partition, records, this.#prepared?.targetChecks)) ??
@@ -187,6 +187,8 @@ export class ProduceOperation {
         inSyncReplicas: this.#inSyncCount(partition),
         zstdAllowed: version >= ZSTD_SINCE,
         wideTimestampsAllowed: this.#wideTimestampsAllowed,
+        // A quota on request time would not see the time of another thread.
+        summaries: charge?.countsTime === true ? undefined : summaries,
         throttle: this,
         host: this.#shared.services.host,
         ids: records === null ? undefined : this.#prepared?.ids?.get(records),

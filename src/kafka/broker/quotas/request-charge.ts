@@ -41,6 +41,10 @@ export class RequestQuotaCharge {
     this.resume()
   }
 
+  get countsTime(): boolean {
+    return this.#options.limits.request_percentage !== undefined
+  }
+
   /** Stops counting request time until `resume`. */
   pause(): void {
     if (this.#busySinceMs === undefined) return
@@ -49,7 +53,7 @@ export class RequestQuotaCharge {
   }
 
   resume(): void {
-    if (this.#options.limits.request_percentage !== undefined) this.#busySinceMs ??= this.#nowMs()
+    if (this.countsTime) this.#busySinceMs ??= this.#nowMs()
   }
 
   /**

@@ -92,6 +92,7 @@ export interface RigOptions {
   readonly time?: FakeClock
   /** Replaces the logger that records warnings. */
   readonly logging?: Pick<Env, 'log' | 'logLevel'>
+  readonly spareCore?: Env['spareCore']
   /** Intercepts the broker's calls to the controller. */
   readonly wrapController?: (controller: MetadataView) => MetadataView
 }
@@ -102,7 +103,7 @@ export async function openRig(options: RigOptions = {}) {
   const real = nodeEnv()
   const timers = time === undefined ? real.timers : { after: time.after, soon: real.timers.soon }
   const clock: Clock = time ?? real.clock
-  const env = { ...real, clock, timers, log, ...options.logging }
+  const env = { ...real, clock, timers, log, spareCore: options.spareCore, ...options.logging }
   const staticConfigs = new Map(Object.entries(options.configs ?? {}))
   const nodeId = asNodeId(1)
   const host = new LogHostDouble(nodeId)

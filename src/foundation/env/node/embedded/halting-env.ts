@@ -55,6 +55,8 @@ export class HaltingEnv {
       network: this.#network(real.network),
       outgoingHttp: { send: (request) => this.#gated(() => real.outgoingHttp.send(request)) },
       workers: this.#workers(real.workers),
+      // The other cores belong to the program.
+      spareCore: undefined,
       host: overriding(real.host, {
         fatal: (message, cause) => this.#halt(message, cause),
         watchLoop: (late) => this.#holding('now', real.host.watchLoop(this.#guarded(late))),

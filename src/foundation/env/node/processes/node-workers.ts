@@ -1,6 +1,6 @@
 // Implements the `Workers` interface with Node's worker threads.
 
-import type { Worker } from 'node:worker_threads'
+import type { ResourceLimits, Worker } from 'node:worker_threads'
 import { assert } from '#foundation/base/assert.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, Workers, WorkerThread } from '../../workers.ts'
 import { exemptWorkersFromHeapLimit } from '../host/heap-limit.ts'
@@ -26,22 +26,22 @@ parentPort.on('message', (request) => {
 const HEAP_CHECK_MS = 20
 const V8_MARGIN_MEGABYTES = 2048
 
+/** Starts a thread that runs the code in `bootstrap`. */
+export function startWorker(bootstrap: string, workerData: unknown, resourceLimits: ResourceLimits): Worker {
+  exemptWorkersFromHeapLimit()
+  const threads = process.getBuiltinModule('node:worker_threads')
+  // Do not inherit Node flags such as --input-type or --import from a program that embeds Chronik.
+  return new threads.Worker(bootstrap, { eval: true, workerData, execArgv: [], resourceLimits })
+}
+
 export class NodeWorkers implements Workers {
   start<Request, Response>(
     program: WorkerProgram<Request, Response>,
     limits: WorkerLimits,
   ): WorkerThread<Request, Response> {
-    exemptWorkersFromHeapLimit()
-    const threads = process.getBuiltinModule('node:worker_threads')
-    const worker = new threads.Worker(BOOTSTRAP, {
-      eval: true,
-      workerData: program.workerModuleUrl,
-      // Do not inherit Node flags such as --input-type or --import from a program that embeds Chronik.
-      execArgv: [],
-      resourceLimits: {
-        maxOldGenerationSizeMb: limits.heapMegabytesMax + V8_MARGIN_MEGABYTES,
-        maxYoungGenerationSizeMb: 16,
-      },
+    const worker = startWorker(BOOTSTRAP, program.workerModuleUrl, {
+      maxOldGenerationSizeMb: limits.heapMegabytesMax + V8_MARGIN_MEGABYTES,
+      maxYoungGenerationSizeMb: 16,
     })
     return new NodeWorkerThread(worker, limits.heapMegabytesMax * 1024 * 1024)
   }
