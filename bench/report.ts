@@ -84,7 +84,7 @@ export function workloadTable({ name, headline }: Workload, results: BenchResult
 /** The metrics that `regressionTable` shows in addition to each workload's headline. They vary least between rounds. */
 const CPU_METRICS = ['serverCpuUsPerRecord', 'higherRateCpuUsPerRecord'] as const
 
-/** Compares this checkout with version 0.5.0. */
+/** Compares this checkout with the last release. */
 export function regressionTable(workloads: readonly Workload[], results: BenchResults): string {
   const rows = workloads.flatMap(({ name, headline }) => {
     const of = (system: SystemName) => results.rounds(name).filter((round) => round.system === system)

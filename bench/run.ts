@@ -1,9 +1,9 @@
 // `npm run bench-clients [workload…]`: compares Chronik with Apache Kafka under real clients, which share the machine with the brokers.
 // It runs the standard workloads, or the named ones. The systems take turns, each starting fresh on the same disk. Disk and loopback
 // throughput are measured in between. An interrupted run resumes where it stopped.
-//   --regression      compares the three-node workloads with version 0.5.0 in short rounds, and stores nothing
+//   --regression      compares the three-node workloads with the last release in short rounds, and stores nothing
 //   --systems LIST    of chronik,kafka (default), kafka-flush (with fsync), each with the suffix -secured (TLS, SASL and ACLs),
-//                     and release (version 0.5.0)
+//                     and release (the last release)
 //   --rounds N (3)  --warmup N (5)  --seconds N (8)  --limit-seconds N (1)  --backlog MB (1000)
 //   --out DIRECTORY   for the results (bench/results)                --report    only regenerates the report
 //   --directory D     for the data, on the disk to measure    --port P     the first of the 120 ports that the servers use

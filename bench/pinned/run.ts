@@ -3,7 +3,7 @@
 //   --unpinned        lets the brokers and the generator share both cores, and reports the cores used; it has tables of its own
 //   --save            stores each workload's result, and rewrites the tables in docs/reference/benchmarks.md and bench/results
 //   --report          only rewrites those tables from the stored results
-//   --systems LIST    of chronik,kafka (default) and release (version 0.5.0)
+//   --systems LIST    of chronik,kafka (default) and release (the last release)
 //   --baseline D      the checkout that `release` runs instead
 //   --rounds N (3)    --seconds N   of each round, instead of the workload's own
 //   --warmup N (180)  the most seconds for which to warm the brokers up for one workload
@@ -18,7 +18,7 @@ import { parseProgramArguments } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
-import { RELEASE_0_5 } from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { PORTS_PER_CLUSTER } from '#commands/testbed/processes/nodes.ts'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { describeHardware, formatMachineStatus, killChildren } from '../machine.ts'
@@ -128,7 +128,7 @@ async function measureOnNodes(
   await makeCertificate(directory)
   const brokers = chosenSystems().map((system, i) => {
     const portBase = Number(given.port) + i * PORTS_PER_CLUSTER
-    const checkout = system === 'release' ? path.resolve(given.baseline ?? buildRelease(RELEASE_0_5)) : undefined
+    const checkout = system === 'release' ? path.resolve(given.baseline ?? buildRelease(LAST_RELEASE)) : undefined
     return new PinnedBroker({ system, nodes, checkout, directory, portBase, cores, nodeOptions: profilingFlags() })
   })
   for (const broker of brokers) await broker.start()

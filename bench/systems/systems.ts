@@ -1,9 +1,9 @@
-// The benchmarked systems: Chronik, version 0.5.0, default Apache Kafka, and Apache Kafka with fsync.
+// The benchmarked systems: Chronik, the last release, default Apache Kafka, and Apache Kafka with fsync.
 
 import { ClusterProcesses } from '#commands/testbed/processes/nodes.ts'
 import { KAFKA_JVM_FLAGS } from '../../harness/kafka/kafka-server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
-import { RELEASE_0_5 } from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from '../../harness/kafka/kafka-processes.ts'
 import { nodeCertificatePath, securedPort, securedListenerConfigs } from './secured.ts'
 
@@ -66,9 +66,9 @@ export const systems = {
     make: (place) => new ClusterProcesses(place),
   },
   release: {
-    title: `Chronik ${RELEASE_0_5.version}`,
+    title: `Chronik ${LAST_RELEASE.version}`,
     configuration: ['the previous release, in its default configuration'],
-    make: (place) => new ClusterProcesses({ ...place, checkout: buildRelease(RELEASE_0_5) }),
+    make: (place) => new ClusterProcesses({ ...place, checkout: buildRelease(LAST_RELEASE) }),
   },
   'kafka-flush': { title: 'Kafka with fsync', ...asKafkaComes(SYNCS_EACH) },
   kafka: { title: 'default Kafka', ...asKafkaComes([]) },

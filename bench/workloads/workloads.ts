@@ -39,5 +39,5 @@ export const STANDARD_WORKLOADS: readonly string[] = [
   'w9-cold',
 ]
 
-/** What `--regression` compares with version 0.5.0. */
+/** What `--regression` compares with the last release. */
 export const REGRESSION_WORKLOADS: readonly string[] = ['keyed-100', 'keyed-1000', 'w7-w1-1m', 'w7-w5', 'w7-w3-one']
