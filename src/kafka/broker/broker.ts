@@ -4,6 +4,7 @@
 //   new Broker(…) → open() partitions → bind() ports → serve() requests → close()
 
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
+import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { lagBytesMaxOf, type MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { PeerBuild } from '#log/peers/define-rpc.ts'
@@ -37,6 +38,7 @@ import { scheduleApis } from './api-tables/schedules.ts'
 import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
 import { declareConnectionMetrics } from './connection/connection-metrics.ts'
+import type { ConnectionLimits } from './connection/connection-options.ts'
 import { createMetadataBarrier } from './controller-waits.ts'
 import { RequestDeadlineTimer } from './deadlines.ts'
 import { Dispatcher, type ServedApi } from './dispatcher.ts'
@@ -202,14 +204,7 @@ export class Broker {
         }
       },
       idleMsMax: config['connections.max.idle.ms'],
-      limits: {
-        requestBytesMax: config['socket.request.max.bytes'],
-        inFlightRequestsMax: config['queued.max.requests'],
-        inFlightBytesMax: config['chronik.connection.inflight.bytes.max'],
-        heldBytesMax: HELD_BYTES_MAX,
-        // How long a small produce request may wait, in order to share an fsync with the next ones.
-        coalesceMsMax: config['chronik.produce.coalesce.ms'],
-      },
+      limits: connectionLimitsOf(config),
     }
     this.logins = new ListenerSaslRegistry(env, controller)
     const users = () => controller.image
@@ -355,6 +350,14 @@ export class Broker {
     await this.registry.close()
   }
 }
+
+const connectionLimitsOf = (config: BrokerConfigs): ConnectionLimits => ({
+  requestBytesMax: config['socket.request.max.bytes'],
+  inFlightRequestsMax: config['queued.max.requests'],
+  inFlightBytesMax: config['chronik.connection.inflight.bytes.max'],
+  heldBytesMax: HELD_BYTES_MAX,
+  coalesceMsMax: config['chronik.produce.coalesce.ms'],
+})
 
 /**
  * Kafka's APIs, and Chronik's own. A link copies topics from another cluster, a schedule is a record with delayed
