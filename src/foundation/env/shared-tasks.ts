@@ -103,6 +103,10 @@ export class SharedTasks {
     return Buffer.compare(inputOf(views, slot), input) === 0 ? resultOf(views, slot) : undefined
   }
 
+  hasEndedWithoutResult(slot: number): boolean {
+    return Atomics.load(this.#views.states, slot) === DONE && this.#views.hasResult[slot] === 0
+  }
+
   /** Ends the task, whatever its state. */
   remove(slot: number): void {
     const { states } = this.#views

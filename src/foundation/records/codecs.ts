@@ -18,6 +18,7 @@ import {
 import { assert, unreachable } from '#foundation/base/assert.ts'
 import { CodecFault, corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
+import { SCRATCH_OUTPUT_BYTES } from './scratch/block-decoders.ts'
 import { DecompressionScratch } from './scratch/scratch.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
 import { type DecodedStream, ConcatenatedStreamDecoder, type ZlibStreamFormat } from './stream-decoder.ts'
@@ -109,6 +110,21 @@ export function inspectDecompressed<T>(
   inspect: (result: DecompressResult) => T,
 ): T {
   return threadScratch.borrow(() => inspect(decompressUsing(threadScratch, codec, bytes, maxBytes, 'strict')))
+}
+
+/**
+ * Like `inspectDecompressed`, but gives up on gzip or zstd that can't be decoded in the reused memory, and on any output
+ * that exceeds it. It then returns undefined, as it does for a fault.
+ */
+export function inspectIfSmall<T>(codec: Codec, bytes: Uint8Array, inspect: (payload: Uint8Array) => T): T | undefined {
+  return threadScratch.borrow(() => {
+    if (codec === 'gzip' || codec === 'zstd') {
+      const payload = threadScratch.tryDecode(codec, bytes, SCRATCH_OUTPUT_BYTES)
+      return payload && inspect(payload)
+    }
+    const result = decompressUsing(threadScratch, codec, bytes, SCRATCH_OUTPUT_BYTES, 'strict')
+    return result.kind === 'ok' ? inspect(result.bytes) : undefined
+  })
 }
 
 /** With a `scratch`, the bytes are valid only until its next use. Without one, only the portable decoders run. */

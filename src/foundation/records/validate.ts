@@ -6,9 +6,8 @@
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { codecOf, inspectDecompressed, type Codec } from './codecs.ts'
+import { codecOf, inspectDecompressed, inspectIfSmall, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { SCRATCH_OUTPUT_BYTES } from './scratch/block-decoders.ts'
 import { canAddTimestampExactly, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
@@ -103,9 +102,8 @@ export function validateProducedBatch(bytes: Uint8Array, rules: ValidationRules)
 export function summarizeBatch(bytes: Uint8Array): RecordsSummary | undefined {
   const codec = bytes.length < header.BATCH_HEADER_BYTES ? undefined : codecOf(header.codecIdAt(bytes, 0))
   if (codec === undefined) return undefined
-  return inspectDecompressed(codec, bytes.subarray(header.BATCH_HEADER_BYTES), SCRATCH_OUTPUT_BYTES, (payload) => {
-    if (payload.kind !== 'ok') return undefined
-    const summary = summarizeRecords(new RecordCursor(payload.bytes, 0, payload.bytes.length), bytes, false)
+  return inspectIfSmall(codec, bytes.subarray(header.BATCH_HEADER_BYTES), (payload) => {
+    const summary = summarizeRecords(new RecordCursor(payload, 0, payload.length), bytes, false)
     return 'kind' in summary ? undefined : summary
   })
 }

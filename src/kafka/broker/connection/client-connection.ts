@@ -244,7 +244,10 @@ export class ClientConnection implements InputHolder {
   }
 
   #offerBatches(): void {
-    if (!this.#validation.isWorthwhile || this.#requests.next === undefined || !this.#hasCapacity) return
+    if (this.#requests.next === undefined) return
+    // A client that is throttled, or does not read its responses, must not keep its part of the thread's queue.
+    if (this.#isMuted || this.#responses.hasBacklog) return this.#validation.clear()
+    if (!this.#validation.isWorthwhile || !this.#hasCapacity) return
     const rank = this.#scheduled.rankByBytes(this.#options.clock.monotonicMs())
     this.#validation.offer(this.#requests.queued, !this.#scheduled.isWaiting, rank)
   }

@@ -362,11 +362,11 @@ export class ProducerTracker implements ProducerStateTimes {
     return this.#snapshots.save(this.#log.logEnd.offset, this.state)
   }
 
-  /** Milliseconds since 1970, ignoring any clock jumps since construction. */
   loadedForMs(): number | undefined {
     return this.#isLoaded ? this.#clock.monotonicMs() - this.#loadedSinceMs : undefined
   }
 
+  /** Milliseconds since 1970, ignoring any clock jumps since construction. */
   nowMs(): number {
     return this.#wallClockOffsetMs + this.#clock.monotonicMs()
   }

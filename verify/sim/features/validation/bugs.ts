@@ -1,6 +1,5 @@
 // Planted bugs of the validation thread.
 
-import { SharedTasks } from '#foundation/env/shared-tasks.ts'
 import { EarlyValidation } from '#kafka/broker/connection/early-validation.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
@@ -28,8 +27,14 @@ export const VALIDATION_BUGS: readonly Bug[] = [
       }),
   },
   {
-    name: 'task-ends-unreported',
-    what: 'the thread does not report the end of a task that a connection awaits',
-    plant: () => replaceMethod(SharedTasks.prototype, 'isDoneOrAwait', () => false),
+    name: 'wait-never-ends',
+    what: 'a request that has waited for the thread never starts',
+    plant() {
+      const waited = new WeakSet<Uint8Array>()
+      return replaceMethod(EarlyValidation.prototype, 'mustWait', (_self, mustWait, [frame]) => {
+        if (mustWait(frame)) waited.add(frame)
+        return waited.has(frame)
+      })
+    },
   },
 ]

@@ -32,7 +32,7 @@ export const validation: Feature = {
   create(world) {
     const chance = world.simulation.chance.split('spare cores')
     for (const { host } of world.cluster.nodes) {
-      host.spareCore = { stepMsMax: chance.pick([0.01, 0.5, 5]), deathChance: chance.pick([0, 0.002, 0.01]) }
+      host.spareCore = { stepMsMax: chance.pick([0.01, 0.5, 5, 30]), deathChance: chance.pick([0, 0.002, 0.01]) }
     }
     countPaths(world)
     const samples = sampleBatches(chance)
