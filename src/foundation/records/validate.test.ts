@@ -12,7 +12,7 @@ import { setProducer, setTimestamps } from './rewrite.ts'
 import { copyBatchWithCodec } from './testing/recompressed.ts'
 import { putVarint, putVarlong } from './varint.ts'
 import {
-  summarizeBatch,
+  summarizeCompressedBatch,
   validateProducedBatch,
   VALIDATION_ERRORS,
   type ValidationError,
@@ -418,9 +418,9 @@ test('a summary never changes the result, whatever the rules and the damage', ()
       const head = buildBatch(content, { codec }).subarray(0, header.BATCH_HEADER_BYTES)
       const batch = assembleBatchWithCrc(head, compress(codec, payload))
       const rules = { ...RULES, ...changed }
-      const summaries = { summaryOf: summarizeBatch }
+      const summaries = { summaryOf: summarizeCompressedBatch }
       assert.deepEqual(validateProducedBatch(batch, { ...rules, summaries }), validateProducedBatch(batch, rules))
-      if (summarizeBatch(batch) !== undefined) summarized++
+      if (summarizeCompressedBatch(batch) !== undefined) summarized++
     },
   )
   fc.assert(property, { numRuns: 1000 })

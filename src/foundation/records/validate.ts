@@ -47,7 +47,7 @@ export interface RecordsSummary {
 }
 
 export interface BatchSummaries {
-  /** The result of `summarizeBatch` for exactly these bytes, if it is known. */
+  /** The result of `summarizeCompressedBatch` for exactly these bytes, if it is known. */
   summaryOf(batch: Uint8Array): RecordsSummary | undefined
 }
 
@@ -99,7 +99,7 @@ export function validateProducedBatch(bytes: Uint8Array, rules: ValidationRules)
  * Does the costly part of a compressed batch's validation, which depends on no rule. Returns undefined if the batch is
  * malformed, has timestamps beyond ±2^53, or exceeds the memory that decompression reuses.
  */
-export function summarizeBatch(bytes: Uint8Array): RecordsSummary | undefined {
+export function summarizeCompressedBatch(bytes: Uint8Array): RecordsSummary | undefined {
   const codec = bytes.length < header.BATCH_HEADER_BYTES ? undefined : codecOf(header.codecIdAt(bytes, 0))
   if (codec === undefined) return undefined
   return inspectIfSmall(codec, bytes.subarray(header.BATCH_HEADER_BYTES), (payload) => {

@@ -8,7 +8,7 @@ import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { encodeRequest } from '#foundation/protocol/requests.ts'
 import { buildBatch } from '#foundation/records/build.ts'
-import { openTaskRunner, summaryOfResult } from '#foundation/records/summary-program.ts'
+import { openTaskRunner, summaryOfResult } from './validation-program.ts'
 import { BATCH_BYTES_MIN, EarlyValidation, LARGE_REQUEST_BYTES_MIN, WAIT_MS_MAX } from './early-validation.ts'
 import { QUEUE_BYTES } from './validation-thread.ts'
 

@@ -38,7 +38,7 @@ async function produceUntil(
   return rig
 }
 
-test('with the thread, batches keep their order and their verdicts', { timeout: 60_000 }, async (t) => {
+test('with the thread, batches keep their order and their verdicts', async (t) => {
   const rig = await produceUntil(
     t,
     { exists: () => true, start: (...args) => real.start(...args) },
@@ -67,7 +67,7 @@ for (const [what, start, error] of [
   ["can't load its program", startProgramAt('file:///none.js'), /none.js/],
   ['is refused by the operating system', refuseThread, /EAGAIN/],
 ] as const) {
-  test(`a thread that ${what} costs only a warning`, { timeout: 60_000 }, async (t) => {
+  test(`a thread that ${what} costs only a warning`, async (t) => {
     const { log } = await produceUntil(t, { exists: () => true, start }, (_, warnings) => warnings > 0)
     assert.equal(log.lines.length, 1)
     assert.match(log.lines[0]!.message, /^the validation thread failed/)

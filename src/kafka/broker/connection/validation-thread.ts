@@ -74,7 +74,7 @@ export class ValidationThread {
   async #start(spareCore: SpareCore): Promise<void> {
     if (!spareCore.exists(this.#shards)) return
     // `compute` only matters in the simulator, which stops its clock until the program is loaded.
-    const program = await this.#env.host.compute(() => import('#foundation/records/summary-program.ts'))
+    const program = await this.#env.host.compute(() => import('./validation-program.ts'))
     if (this.#isClosed || this.#thread !== undefined) return
     const tasks = new SharedTasks(QUEUE_BYTES)
     const onProgress = (): void => {

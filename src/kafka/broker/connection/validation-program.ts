@@ -3,13 +3,13 @@
 
 import { SharedTaskRunner } from '#foundation/env/shared-tasks.ts'
 import type { TaskRunner } from '#foundation/env/spare-core.ts'
-import { type RecordsSummary, summarizeBatch } from './validate.ts'
+import { type RecordsSummary, summarizeCompressedBatch } from '#foundation/records/validate.ts'
 
 export const workerModuleUrl: string = import.meta.url
 
 export function openTaskRunner(memory: SharedArrayBuffer): TaskRunner {
   return new SharedTaskRunner(memory, (batch, result) => {
-    const summary = summarizeBatch(batch)
+    const summary = summarizeCompressedBatch(batch)
     if (summary === undefined) return false
     result.set([summary.bytes, summary.minTimestampMs, summary.maxTimestampMs, Number(summary.isKeyMissing)])
     return true
