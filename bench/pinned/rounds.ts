@@ -55,6 +55,8 @@ export async function measureInRounds(
   const results = new Map<PinnedBroker, SystemRounds>()
   let secondsLeft = options.warmUpSecondsMax
   for (const [i, broker] of brokers.entries()) {
+    await broker.ensureTopic(workload)
+    await waitUntilQuiet(brokers)
     const warm = await warmUp(workload, broker, secondsLeft / (brokers.length - i))
     results.set(broker, warm)
     secondsLeft -= warm.warmUpSeconds
@@ -72,7 +74,6 @@ export async function measureInRounds(
 }
 
 async function warmUp(workload: PinnedWorkload, broker: PinnedBroker, secondsMax: number): Promise<SystemRounds> {
-  await broker.ensureTopic(workload)
   const passes: PassConditions[] = []
   const startMs = performance.now()
   const elapsedSeconds = () => (performance.now() - startMs) / 1000

@@ -93,7 +93,7 @@ function profilingFlags(): string[] {
 /** The last commit, marked if the measured code differs from it. Saved results alone do not count as a difference. */
 async function describeCommit(): Promise<string> {
   const git = async (...args: string[]) => (await runOrThrow('git', args, { cwd: ROOT })).stdout.toString().trim()
-  const isDirty = (await git('status', '--porcelain', '--', 'src', 'bin', 'bench')) !== ''
+  const isDirty = (await git('status', '--porcelain', '--', 'src', 'bin', 'bench', ':!bench/results')) !== ''
   return `${await git('rev-parse', '--short', 'HEAD')}${isDirty ? '-dirty' : ''}`
 }
 
