@@ -171,9 +171,10 @@ const UPGRADES = [
   'upgrade-from-0.1',
   'upgrade-in-zones',
 ]
-const LOADED_UPGRADES = ['', '--from 0.5.0', '--from 0.4.0'].map((from) =>
-  node(`verify/released/loaded/upgrade.ts ${from}`),
-)
+const LOADED_UPGRADES = [
+  ...['', '--from 0.5.0', '--from 0.4.0'].map((from) => node(`verify/released/loaded/upgrade.ts ${from}`)),
+  ...['', '--from 0.5.0'].map((from) => node(`verify/released/loaded/standby.ts ${from}`)),
+]
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)
