@@ -41,7 +41,8 @@ test('saving a workload replaces its rows, keeps the other workloads and the tex
   const [before = '', saved = ''] = [ROOT, root].map((directory) => readFileSync(path.join(directory, page), 'utf8'))
   assert.deepEqual(saved.match(/\d+(?= \| 100 \| \d\.\d\d \|)/g), ['333', '222'])
   assert.match(readFileSync(path.join(root, resultsPage), 'utf8'), /\| 444 \|  \|/)
-  const outsideMarkers = (text: string) => text.replace(/<!-- begin: written by `npm run bench .*?<!-- end -->/s, '')
+  const outsideMarkers = (text: string) =>
+    text.replace(/<!-- begin: written by `npm run bench -- --save.*?<!-- end -->/s, '')
   assert.equal(outsideMarkers(saved), outsideMarkers(before))
 
   publishResults(root, { 'produce-gzip': result(555) }, 'unpinned')
