@@ -29,9 +29,16 @@ export const EQUIVALENT_REPLICATED_LOG_MUTANTS: Readonly<Record<string, string>>
     'only frees memory: a failed waiter has resolved its promise, which ignores later outcomes',
   "raft-log.ts /sameRole always: b.kind === 'leader'":
     'a follower has no `established` field, so the next comparison is false for it',
+  "raft-log-host.ts /cutsAsLeader never: role.kind !== 'leader'":
+    'a follower has no `established` field, so the next condition is true for it',
 }
 
 export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
+  'log-eras.ts /KnownEras/notice never: era === 0': 'only saves a lookup: the next comparison is always true for era 0',
+  'loss-acceptance.ts /LossAcceptance/accept always: reconfigure':
+    'the field is then undefined instead of absent, and it is only read by destructuring',
+  'cluster-node.ts /ClusterNode/directoryOf always: original':
+    '`current` returns its argument if it knows no replacement for it, so it returns undefined for undefined',
   'elections.ts /Elections/hasPendingVote always: this.#replica.hardState.votedFor === this.#grant.to':
     'only a clearance replaces a vote within its term, and it needs entries to be durable that were accepted after the vote: ' +
     'that was durable before them, and said',

@@ -322,6 +322,33 @@ test("R6: a member that has forgotten a replacement records it again, and then a
   assert.equal(one.cluster.isUp(TWO), true)
 })
 
+test('R6: a node takes only RPCs from an unknown replacement, and only while it lacks a majority', async (t) => {
+  const simulation = new Simulation(1)
+  const [one, two] = [new Member(simulation, 1, { min: 1, max: 2 }), new Member(simulation, 2, { min: 1, max: 2 })]
+  two.store.presentId = 'd2+1.x'
+  const formation = formationOf(one)
+  one.cluster.setFormation(formation)
+  await simulation.settle(Promise.all([one.join(), two.join()]))
+  await simulation.run({ untilMs: simulation.nowMs + 1_000 })
+  const call = () => simulation.settle(two.cluster.calls.call(ONE, METHOD, new Uint8Array(), 1_000))
+  await assert.rejects(call(), /did not respond/)
+  t.mock.getter(formation, 'lacksMajority', () => true)
+  assert.ok(two.cluster.send(ONE, 'control', [Uint8Array.of(KNOWN_KIND)]))
+  assert.deepEqual(await call(), Uint8Array.of(2))
+  assert.deepEqual(one.frames, [])
+})
+
+test("a member's directory is unknown until the cluster is formed, and then follows its replacements", () => {
+  const one = new Member(new Simulation(1), 1, { min: 1, max: 2 })
+  const formation = formationOf(one)
+  one.cluster.setFormation(formation)
+  assert.equal(one.cluster.directoryOf(TWO), undefined)
+  formation.setFormed({ clusterId: 'c', voters: [ONE, TWO].map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` })) })
+  assert.equal(one.cluster.directoryOf(TWO), 'd2')
+  one.replaced.set('d2', 'd2+1.x')
+  assert.equal(one.cluster.directoryOf(TWO), 'd2+1.x')
+})
+
 /** Creates a `ClusterFormation` that only receives messages and never forms a cluster. */
 function formationOf({ cluster, env, store }: Member): ClusterFormation {
   const { timers, log } = env

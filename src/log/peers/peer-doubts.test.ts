@@ -108,3 +108,14 @@ test('a node that is cut off keeps its doubts, and the highest epoch that any lo
   assert.equal(doubts.doubtOf(lost), 'lasting')
   assert.deepEqual(doubts.lastClaim(log), { nodeId: relay, epoch: 5, mayHold: true })
 })
+
+test('a peer counts as lost only if it has been up, and only until it returns', async () => {
+  const { time, start } = threeNodes()
+  const doubts = start(self, new Set(), { upSinceMs: (peer) => (peer === lost ? 0 : undefined) })
+  assert.equal(doubts.lostForMs(lost), undefined)
+  doubts.peersChanged()
+  await time.advance(300)
+  assert.deepEqual([doubts.lostForMs(lost), doubts.lostForMs(relay)], [300, undefined])
+  doubts.peerUp(lost)
+  assert.equal(doubts.lostForMs(lost), undefined)
+})

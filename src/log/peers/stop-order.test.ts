@@ -259,3 +259,13 @@ test('the wire format of the STOPPING RPC is stable', async () => {
   await order.exchange()
   assert.deepEqual(sent, ['0000' + '0000000000000008' + '00' + reaches, '0000' + '0000000000000008' + '01' + reaches])
 })
+
+test('a node knows of its own stop once it has taken a turn, or leaves without one', () => {
+  const nodes = new Nodes(3)
+  nodes.order(1).begin()
+  nodes.order(2).leave()
+  assert.deepEqual(
+    [1, 2, 3].map((id) => nodes.order(id).isOwnStopRequested),
+    [true, true, false],
+  )
+})

@@ -32,6 +32,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     readonly older?: RemoteLog
     readonly table?: PartitionOptions['table']
     readonly link?: PartitionOptions['link']
+    readonly activity?: PartitionOptions['activity']
   } = {},
 ) {
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)
@@ -52,6 +53,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     ...(options.older === undefined ? {} : { older: options.older }),
     ...(options.table === undefined ? {} : { table: options.table }),
     ...(options.link === undefined ? {} : { link: options.link }),
+    ...(options.activity === undefined ? {} : { activity: options.activity }),
   })
   return { log, clock, logger, memory, partition }
 }

@@ -90,3 +90,17 @@ test('a probe does not wait for express appends, which may be lost', () => {
   group.group.peerOpened(asNodeId(2))
   assert.deepEqual(lanesOf(group, 'nobody'), ['data'])
 })
+
+test('a large frame that was built for one follower does not take the control lane of another', () => {
+  const group = new RaftGroupHarness().established()
+  group.express.take(asNodeId(2), EXPRESS_BYTES_MAX)
+  group.isClientQuiet = true
+  for (let i = 0; i < 2; i++) group.write(0.75 * EXPRESS_APPEND_BYTES_MAX)
+  group.group.pump()
+  const appends = group
+    .takeSent()
+    .flatMap(({ to, lane, message }) =>
+      message.kind === 'append' ? `${message.batches.length} to ${to} on ${lane}` : [],
+    )
+  assert.deepEqual(appends.slice(0, 2), ['2 to 2 on data', '1 to 3 on control'])
+})

@@ -1,0 +1,63 @@
+// Tests how a node learns that a log has lost committed records, and where (law R17 in docs/laws.md).
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asLogId, asNodeId, type LogId } from '#foundation/base/brand.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { RpcMethodId } from '#log/peers/methods.ts'
+import { CallError, type RawRpcHandler } from '#log/peers/rpc.ts'
+import { KnownEras, LogCutReader, type LogCuts } from './log-eras.ts'
+
+test("R17: a log's known era only rises, and each rise is announced once", () => {
+  const eras = new KnownEras()
+  const id = asLogId('t-0')
+  const announced: unknown[] = []
+  eras.onNewEra(() => announced.push(eras.of(id)))
+  eras.notice(id, asLeaderEpoch(999_999))
+  assert.deepEqual([eras.isEmpty, eras.of(id)], [true, undefined])
+  for (const epoch of [1_000_001, 1_000_002, 3_100_001, 2_000_001, 5]) eras.notice(id, asLeaderEpoch(epoch))
+  const latest = { era: 3, isTracked: true, epoch: 3_100_001 }
+  assert.deepEqual(announced, [{ era: 1, isTracked: false, epoch: 1_000_001 }, latest])
+  assert.deepEqual([eras.isEmpty, eras.of(id)], [false, latest])
+})
+
+const [SELF, PEER, OLD_BUILD, SILENT] = [asNodeId(1), asNodeId(2), asNodeId(3), asNodeId(4)]
+const LEADERS = new Map([
+  [asLogId('own'), SELF],
+  [asLogId('unconfirmed'), PEER],
+  [asLogId('remote'), PEER],
+  [asLogId('old'), OLD_BUILD],
+  [asLogId('silent'), SILENT],
+])
+
+const cutAt = (startOffset: number): LogCuts => ({
+  eraStarts: [{ era: 1, isTracked: true, startOffset }],
+  logStart: 0,
+  logEnd: 100,
+})
+
+test("R17: a log's cuts come only from its confirmed leader, with one call to each peer that supports it", async () => {
+  const handlers = new Map<number, RawRpcHandler>()
+  const called: number[] = []
+  const start = (nodeId: typeof SELF, cuts: Readonly<Record<LogId, LogCuts>>): LogCutReader =>
+    new LogCutReader({
+      nodeId,
+      calls: {
+        handle: (_, handler) => void handlers.set(nodeId, handler),
+        call: (to, _, body) => {
+          called.push(to)
+          return to === PEER ? handlers.get(to)!(nodeId, body) : Promise.reject(new CallError('no response'))
+        },
+      },
+      buildOf: (node) => ({
+        levels: { min: 1, max: FeatureLevel.TRACKED_ERAS },
+        lastCall: node === OLD_BUILD ? RpcMethodId.LOG_ERAS - 1 : RpcMethodId.LOG_ERAS,
+      }),
+      leaderOf: (id) => LEADERS.get(id),
+      readLocal: (id) => Promise.resolve(cuts[id] ?? null),
+    })
+  start(PEER, { [asLogId('remote')]: cutAt(20) })
+  const found = await start(SELF, { [asLogId('own')]: cutAt(10) }).read([...LEADERS.keys(), asLogId('leaderless')])
+  assert.deepEqual(Object.fromEntries(found), { own: cutAt(10), remote: cutAt(20) })
+  assert.deepEqual(called, [PEER, SILENT])
+})
