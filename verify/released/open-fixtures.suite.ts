@@ -1,7 +1,7 @@
 // Data of released builds must always open. Current nodes start on the directories that released nodes left when they were stopped,
 // or killed under load, and must serve everything that was acknowledged. Then they write more, stop, and open the data again. If a
 // fixture has a bucket, its tiered records are read and its backup is restored. Its open transactions, groups, schemas and link must
-// continue to work (`features.ts`), and so must its schedules, its queues and its deletion protection.
+// continue to work (`features.ts`), and so must its schedules, its queues, its deletion protection and its streams group.
 // `CHRONIK_FIXTURES` names another directory of fixtures.
 
 import assert from 'node:assert/strict'
@@ -42,6 +42,7 @@ import { RELEASES } from '../../harness/released/releases.ts'
 import { type FixtureLocation, FixtureCluster } from './reopened.ts'
 import { checkRepeatingSchedules, checkSchedules, REPEATED_TARGET } from './schedules.ts'
 import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
+import { checkStreamsGroup, STREAMS_INPUT } from './streams.ts'
 
 const ANSWER_MS_MAX = 20_000
 const SESSION_MS_MIN = 6_000
@@ -106,7 +107,7 @@ async function started<T>(
   try {
     await check(nodes, fixture)
     done = await then(nodes)
-    await checkSchedulesAndExpiry(nodes.cluster, fixture.state, 'disk')
+    await checkLaterFeatures(nodes.cluster, fixture.state, 'disk')
   } finally {
     await nodes.stop()
   }
@@ -139,10 +140,11 @@ async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
 
 const hasTopic = ({ topics }: FixtureState, topic: string): boolean => topics.some(({ name }) => name === topic)
 
-async function checkSchedulesAndExpiry(cluster: Cluster, state: FixtureState, from: 'disk' | 'backup'): Promise<void> {
+async function checkLaterFeatures(cluster: Cluster, state: FixtureState, from: 'disk' | 'backup'): Promise<void> {
   await checkSchedules(cluster, state, from)
   if (hasTopic(state, REPEATED_TARGET)) await checkRepeatingSchedules(cluster, from)
   if (hasTopic(state, EXPIRED_TOPIC)) await checkExpiredProducers(cluster, from)
+  if (hasTopic(state, STREAMS_INPUT)) await checkStreamsGroup(cluster, from)
 }
 
 async function checkProtectionAndJobRules(nodes: FixtureCluster, state: FixtureState): Promise<void> {
@@ -177,7 +179,7 @@ async function checkBackup(
     const read = await readAll(node.cluster, partitionsOf(state))
     assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
     if (state.features !== undefined) await checkRestoredFeatureState(node)
-    await checkSchedulesAndExpiry(node.cluster, state, 'backup')
+    await checkLaterFeatures(node.cluster, state, 'backup')
     if (hasTopic(state, QUEUE)) await resumeQueue(node.cluster)
     if (hasTopic(state, UNIQUE_QUEUE)) await unpauseJobRules(node.cluster)
     await checkProtectionAndJobRules(node, state)

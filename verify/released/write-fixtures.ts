@@ -62,6 +62,7 @@ import {
   storeConfigs,
   TIERED_TOPIC,
 } from './stores.ts'
+import { writeStreamsGroup } from './streams.ts'
 import {
   fillTopics,
   createFixtureGroups,
@@ -283,6 +284,7 @@ async function fill(
   if (level >= FeatureLevel.QUEUES) await writeQueue(cluster, ids.length)
   if (level >= FeatureLevel.DELETION_PROTECTION) await writeProtectedTopic(cluster, ids.length)
   if (level >= FeatureLevel.FAILURE_HISTORY) await writeJobRules(nodes, ids.length)
+  if (level >= FeatureLevel.STREAMS_GROUPS) await writeStreamsGroup(cluster, ids.length)
 }
 
 const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')
