@@ -182,7 +182,10 @@ test("the console logs in through the proxy, and a group's Deny wins on every po
 
   await logInOnCommandLine('bob')
   assert.match(await runAs('bob', 'chronik consume orders --until-end'), /^orders$/m)
-  await assert.rejects(runAs('bob', 'chronik consume payroll --until-end'), /one denies it/)
+  await assert.rejects(
+    runAs('bob', 'chronik consume payroll --until-end'),
+    /denied by the ACL "Group:sso:\/contractors deny all/,
+  )
   assert.match(await runAs('bob', company.commands.at(-1)!), /^logged out of \S+\n$/)
 })
 
