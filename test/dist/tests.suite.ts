@@ -86,7 +86,8 @@ for (const [platform, format] of Object.entries(BINARY_FORMATS)) {
     const home = await unpacked(archiveOf(platform))
     assert.equal(path.basename(home), `chronik-${VERSION}-${platform}`)
     const binaries = ['node_modules/node/bin/node', ...globSync('**/*.{node,so,dylib}', { cwd: home })]
-    assert.match(binaries.toSorted().join(' '), /^\S+\/duckdb\.node \S+\/libduckdb\.\w+ \S+\/crc32\.\S+\.node \S+$/)
+    const names = binaries.map((binary) => path.basename(binary).split('.')[0]!)
+    assert.deepEqual(names.toSorted(), ['crc32', 'duckdb', 'koffi', 'libduckdb', 'node'])
     for (const binary of binaries) assert.match(await output(home, 'file', '--brief', binary), format, binary)
 
     const installed = globSync('node_modules/{*,@*/*}/package.json', { cwd: home }).map((file) => {

@@ -37,6 +37,10 @@ export async function assembleInstallation(plan: InstallationPlan): Promise<Lice
   }
   // Types and source maps are two thirds of the dependencies' files.
   for (const file of globSync('node_modules/**/*.{map,ts,cts,mts}', { cwd: folder })) rmSync(path.join(folder, file))
+  // The shipped Node needs glibc.
+  for (const build of globSync('node_modules/@koromix/*/musl_*', { cwd: folder })) {
+    rmSync(path.join(folder, build), { recursive: true })
+  }
   const components = [...[node, ...installed].map((component) => withLicence(component, folder)), ...bundled]
   writeFileSync(path.join(folder, LICENCES_FILE), licencesText(components))
   writeFileSync(path.join(folder, 'sbom.cdx.json'), sbomText(new Map([[platform.name, components]]), epochSeconds))
