@@ -16,7 +16,7 @@ import { buildRelease } from '../../../harness/released/checkout.ts'
 import { findRelease, LAST_RELEASE, RELEASES } from '../../../harness/released/releases.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '#commands/testbed/processes/nodes.ts'
-import { runOrThrow } from '#commands/testbed/processes/process.ts'
+import { run as runProcess, runOrThrow } from '#commands/testbed/processes/process.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { WAIT_MS } from './site.ts'
@@ -158,6 +158,12 @@ async function finalize(cluster: ClusterProcesses): Promise<void> {
   await waitFor('the new feature level', WAIT_MS, isFinal)
 }
 
+/** Before the level of racks, all four founders vote. The controller repairs that some seconds after finalizing. */
+async function waitForRackRepair(standby: ClusterProcesses): Promise<void> {
+  const whatIf = argumentsOf(standby, 'cluster what-if --rack a')
+  await waitFor('the rack repair', WAIT_MS, async () => (await runProcess(CHRONIK, whatIf)).code === 0, 1000)
+}
+
 async function main(): Promise<void> {
   const source = await startCluster('source', ['a', 'b', 'c'])
   const standby = await startCluster('standby', RACKS)
@@ -191,6 +197,7 @@ async function main(): Promise<void> {
     assert.deepEqual(await valuesOf(RELEASED, standby, topic), HISTORY.toSorted())
   console.log('ok: the current build finishes the restore, and the released one restores into the upgraded cluster')
 
+  if (RELEASE.level < FeatureLevel.RACKS) await waitForRackRepair(standby)
   assert.deepEqual(await placements(), placed)
   await placementOf(standby, 'again')
   for (const rack of new Set(RACKS)) await run(CHRONIK, standby, `cluster what-if --rack ${rack}`)
