@@ -10,6 +10,8 @@ import type { World } from '../world/world.ts'
 const QUIET_MS = 11_000
 /** The quiet period must begin within this time. It allows for two runs of the leader balancer. */
 const SETTLING_MS = 25_000
+/** The longest back-off of a node that was sick (docs/operations/health.md). */
+const BACK_OFF_MS_MAX = 300_000
 const SAMPLE_MS = 1_000
 const NOTE_EVERY = 10
 /** The most that one node may send to another within one sample. */
@@ -27,18 +29,26 @@ export interface QuietOptions {
 /** All simulated clusters have their Raft ports in this range. */
 const isRaftPort = (port: number): boolean => port >= 9100 && port < 9200
 
+const isAnyNodeBackingOff = ({ cluster }: World): boolean =>
+  cluster.nodes.some(({ admin }) => admin?.view().nodes.some(({ health }) => health?.isBackingOff))
+
+/** A node gets its leaderships back only after its back-off, so the time to settle counts from the end of a running one. */
 export async function requireQuiet(world: World, options: QuietOptions = {}): Promise<void> {
   const { settlingMs = SETTLING_MS, groupClass = RaftGroup, otherActivity } = options
   const peers = new PeerActivity(world, groupClass)
   const beganMs = world.nowMs
+  let settlesFromMs = beganMs
+  let isBackOffRunning = true
   let busySamples = 0
   for (let quietSinceMs = beganMs; world.nowMs - quietSinceMs < QUIET_MS;) {
     await world.simulation.run({ untilMs: world.nowMs + SAMPLE_MS })
+    isBackOffRunning &&= world.nowMs - beganMs <= BACK_OFF_MS_MAX && isAnyNodeBackingOff(world)
+    if (isBackOffRunning) settlesFromMs = world.nowMs
     const activities = [...peers.take(), ...(otherActivity?.(SAMPLE_MS) ?? [])]
     if (activities.length === 0) continue
     quietSinceMs = world.nowMs
     if (busySamples++ % NOTE_EVERY === 0) world.note(`not quiet yet: ${activities.join('; ')}`)
-    if (quietSinceMs - beganMs <= settlingMs) continue
+    if (quietSinceMs - settlesFromMs <= settlingMs) continue
     const text = `in one second, ${Math.round((quietSinceMs - beganMs) / 1000)} s after the end: ${activities.join('; ')}`
     return world.report({ name: 'not-quiet', where: 'the cluster', text })
   }
