@@ -46,7 +46,9 @@ export class MachinePodNetworks {
   async #serve(socket: Socket): Promise<void> {
     let answer: PodNetworkSetupResult
     try {
-      answer = await this.#answer(JSON.parse(await text(socket)) as PodNetworkRequest)
+      // By default, reading to the end destroys the socket.
+      const request = await text(socket.iterator({ destroyOnReturn: false }))
+      answer = await this.#answer(JSON.parse(request) as PodNetworkRequest)
     } catch (error) {
       answer = { error: error instanceof Error ? error.message : String(error) }
     }
