@@ -15,9 +15,10 @@ import { buildImageRoot } from './root.ts'
 // The tests run in their own network, mount and PID namespaces, so they can't reach the outside and the kernel cleans up when PID 1
 // exits. PID 1 is a shell, because it must reap orphaned processes.
 const WORLD = ['--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-child']
+/** Without a fixed MAC address, the bridge borrows a container's, and the others lose their gateway when that one stops. */
 const FIRST = `
 ip link set lo up
-ip link add containers type bridge
+ip link add containers address 02:00:00:00:00:01 type bridge
 ip address add 10.88.0.1/24 dev containers
 ip link set containers up
 "$@"
