@@ -47,6 +47,7 @@ export class ScriptedBrokerSession {
   readonly #aliases = new Map<unknown, string>()
   readonly #connections = new Map<string, BrokerConnection>()
   #producers = 0
+  #createdTopics = 0
 
   constructor(id: string, port: number) {
     this.id = id
@@ -95,8 +96,14 @@ export class ScriptedBrokerSession {
   }
 
   async createTopic(suffix: string, numPartitions: number, configs = {}): Promise<Topic> {
-    const name = `${this.id}-${suffix}`
-    const entries = Object.entries<string>(configs).map(([key, value]) => ({ name: key, value }))
+    const topic = await this.#createTopic(`${this.id}-${suffix}`, numPartitions, configs)
+    // Kafka tells its group coordinator of a topic only after it serves the topic, but before it applies the next change.
+    await this.#createTopic(`after-${this.id}-${this.#createdTopics++}`, 1, {})
+    return topic
+  }
+
+  async #createTopic(name: string, numPartitions: number, configs: Record<string, string>): Promise<Topic> {
+    const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }))
     const { topics } = await this.ask('', APIS.CreateTopics, {
       topics: [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: entries }],
     })
