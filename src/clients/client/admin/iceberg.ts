@@ -228,13 +228,17 @@ async function send(connection: BrokerConnection, change: Change): Promise<numbe
   requireSupport(connection)
   const { errorCode, errorMessage } = await connection.request(alterIcebergApi, () => change)
   if (errorCode !== ErrorCode.FENCED_STATE_EPOCH && errorCode !== ErrorCode.INVALID_UPDATE_VERSION) {
-    throwIfError(errorCode, CONTEXT, errorMessage ?? explanationOf(errorCode, 'Alter'))
+    throwIfError(errorCode, CONTEXT, explanationOf(errorCode, 'Alter', errorMessage))
   }
   return errorCode
 }
 
-const explanationOf = (errorCode: number, operation: string): string | null =>
-  errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ? `this needs the ${operation} ACL on the cluster` : null
+/** A broker's refusal may name the ACL that caused it, but not the one that is needed. */
+function explanationOf(errorCode: number, operation: string, brokerMessage?: string | null): string | null | undefined {
+  if (errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return brokerMessage
+  const needs = `this needs the ${operation} ACL on the cluster`
+  return brokerMessage ? `${needs}. ${brokerMessage}` : needs
+}
 
 function requireSupport(connection: BrokerConnection): void {
   if (connection.versionOf(describeIcebergApi) !== undefined) return

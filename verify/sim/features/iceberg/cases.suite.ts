@@ -134,7 +134,7 @@ test('a writer without Alter on the cluster exits', async () => {
     permission: Permission.allow,
   }
   await lake.settle(addAcls(lake.client, [acl]))
-  await assert.rejects(lake.settle(lake.startWriter().ended), /Alter ACL on the cluster/)
+  await assert.rejects(lake.settle(lake.startWriter().ended), /Alter ACL on the cluster.*no ACL allows it/)
 })
 
 test('a re-created topic gets a new table', async () => {
