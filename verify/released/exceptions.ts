@@ -81,6 +81,13 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     check: 'tests',
     releases: ['0.5.0'],
+    names: ['tiering/tiered-transactions:51'],
+    kind: 'faulty-test',
+    reason: "It looks for a new replica's segment file at once, but the records may still be in the journal.",
+  },
+  {
+    check: 'tests',
+    releases: ['0.5.0'],
     names: ['transactions/cuts:48 ends'],
     kind: 'faulty-test',
     reason: 'It stops a coordinator during a commit, and the next one may rightly write the marker again.',
