@@ -110,7 +110,7 @@ export class Workload {
         this.spawn(role, main, generation + 1)
       })
     }
-    const client: Client = { workload: this, role, name, env, cluster, chance }
+    const client: Client = { workload: this, role, name, generation, env, cluster, chance }
     this.#clients.set(role, client)
     this.world.exposed.set(role, restart)
     main(client).then(ended, (error: unknown) => {
@@ -130,6 +130,8 @@ export interface Client {
   readonly role: string
   /** The process name in the history, which changes after each crash. */
   readonly name: string
+  /** 1 at first, and one more after each crash. */
+  readonly generation: number
   readonly env: Env
   readonly cluster: Cluster
   readonly chance: Prng

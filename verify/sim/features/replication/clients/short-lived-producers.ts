@@ -18,6 +18,8 @@ const STATE_BYTES = 'chronik.producer.state.bytes'
 const IDLE_MS_MIN = 300
 /** The flood makes its ids up, far above those of the cluster, because InitProducerId would throttle it before it causes evictions. */
 const FIRST_ID = 2 ** 50
+/** A client that is restarted after a crash takes the next range of ids. */
+const IDS_PER_GENERATION = 2 ** 30
 
 /** The share holds 20 to 80 producers. */
 export function planProducerFlood(plan: Plan, chance: Prng): Plan {
@@ -47,11 +49,12 @@ export async function runShortLivedProducers(client: Client): Promise<void> {
       replicationFactor,
     })
   }
+  const firstId = FIRST_ID + (client.generation - 1) * IDS_PER_GENERATION
   const written: { readonly sent: Sent; readonly offset: number }[] = []
   for (let serial = 0; isStillProducing(client); serial++) {
     const token = `${incarnation}/${name}-${serial}/0`
     const { key, value, crc } = workload.content.make(token, 10)
-    const producer = { producerId: FIRST_ID + serial, producerEpoch: 0, baseSequence: 0 }
+    const producer = { producerId: firstId + serial, producerEpoch: 0, baseSequence: 0 }
     const bytes = buildBatch([{ key, value, timestampMs: env.clock.nowMs() }], { producer })
     const sent: Sent = { topic, incarnation, token, bytes, crc }
     const offset = await sendFirst(client, sent)
