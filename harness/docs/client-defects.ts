@@ -34,6 +34,13 @@ export const clientDefects = {
       "of another of its partitions, the `send` succeeds without writing that partition's records.",
     remedy: 'Give each `send` the records of only one partition.',
   },
+  emptyProduce: {
+    client: 'kafkajs 2.2',
+    what:
+      '**Loses records.** If a connection closes during a Metadata request, the client can confuse two nodes. Its later sends to one of ' +
+      'them succeed with an empty result, and write nothing.',
+    remedy: 'Treat an empty result of `send` as a failure, and replace the producer.',
+  },
   concurrentSends: {
     client: 'kafkajs 2.2',
     what:

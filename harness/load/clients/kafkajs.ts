@@ -1,5 +1,6 @@
 // A load client that uses one idempotent kafkajs producer (load.ts describes the protocol). It follows the remedies in
-// harness/docs/client-defects.ts: a `send` has one partition, a partition has one `send` at a time, and a failure replaces the producer.
+// harness/docs/client-defects.ts: a `send` has one partition, a partition has one `send` at a time, and a failure or an empty result
+// replaces the producer.
 
 import kafkajs from 'kafkajs'
 import { readDriverCredentials } from '#commands/testbed/clients/credentials.ts'
@@ -47,7 +48,9 @@ class SharedProducer {
     this.#sends++
     try {
       await this.connect()
-      return await this.#producer.send(record)
+      const results = await this.#producer.send(record)
+      if (results.length === 0) throw new Error('kafkajs sent a Produce request without the records')
+      return results
     } catch (error) {
       if (SharedProducer.current === this) SharedProducer.current = new SharedProducer()
       throw error

@@ -1,6 +1,7 @@
 // Reproduces the defects of kafkajs's producer.
 
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import kafkajs from 'kafkajs'
 import { sleep } from '#commands/testbed/processes/process.ts'
 import { CLIENT_ID } from './responses.ts'
@@ -21,15 +22,24 @@ class Application {
     this.#config = config
   }
 
-  async send(value: string, partitions = [0]): Promise<void> {
+  async #connect(): Promise<kafkajs.Producer> {
     if (this.#producer === undefined) {
       const brokers = this.#site.bootstrap.split(',')
       const kafka = new kafkajs.Kafka({ clientId: CLIENT_ID, brokers, logLevel: kafkajs.logLevel.NOTHING })
       this.#producer = kafka.producer(this.#config)
       await this.#producer.connect()
     }
+    return this.#producer
+  }
+
+  /** Sends without counting the value as acknowledged, and returns the client's result. */
+  async sendTo(topic: string, value: string, partitions = [0]): Promise<kafkajs.RecordMetadata[]> {
+    return (await this.#connect()).send({ topic, messages: partitions.map((partition) => ({ partition, value })) })
+  }
+
+  async send(value: string, partitions = [0]): Promise<void> {
     try {
-      await this.#producer.send({ topic: this.#topic, messages: partitions.map((partition) => ({ partition, value })) })
+      await this.sendTo(this.#topic, value, partitions)
       if (partitions.includes(0)) this.#acknowledged.push(value)
     } catch (error) {
       if ((error as kafkajs.KafkaJSProtocolError).type !== 'OUT_OF_ORDER_SEQUENCE_NUMBER') throw error
@@ -103,6 +113,37 @@ export const sendAfterFailure: Reproduction = {
     await failing
     if (withRemedy) await application.discardProducer()
     await application.send('c')
+    return application.finish()
+  },
+}
+
+/**
+ * The connection to node 1, the client's seed broker, closes during a Metadata request. The client makes node 3 its seed broker, and
+ * then gives that the id 1. Its Produce requests to node 3 have no partitions from then on.
+ */
+export const emptyProduce: Reproduction = {
+  outcome: 'acknowledged a b, stored a',
+  outcomeWithRemedy: 'acknowledged a b, stored a b',
+  async run(site, withRemedy) {
+    const [topic, other] = [await site.createTopic([3, 1, 2]), await site.createTopic([2])]
+    const application = new Application(site, topic)
+    // This makes the client ask node 2 for metadata, and choose node 3 as the next seed broker.
+    const random = mock.method(Math, 'random', () => 0)
+    try {
+      await application.send('a', [0, 1, 2])
+      const toNode1 = application.send('x', [1])
+      const produce = await site.responses.hold('Produce', 1)
+      const toOtherTopic = application.sendTo(other, 'y')
+      const metadata = await site.responses.hold('Metadata', 2)
+      produce.drop()
+      await sleep(1_000)
+      metadata.release()
+      await Promise.all([toNode1, toOtherTopic])
+    } finally {
+      random.mock.restore()
+    }
+    if (withRemedy && (await application.sendTo(topic, 'b')).length === 0) await application.discardProducer()
+    await application.send('b')
     return application.finish()
   },
 }
