@@ -131,7 +131,10 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     check: 'differential',
     releases: ['0.6.0'],
-    names: ["an export's defaults give way to a cluster in use"],
+    names: [
+      "an export's defaults give way to a cluster in use",
+      "the registry's own compatibility level refuses a schema of an export",
+    ],
     kind: 'conflict',
     reason: "In 0.5.0, an export never shortens the target's own topics, nor changes its registry (decision 0191).",
   },

@@ -128,8 +128,10 @@ async function planRegistry(
   const registry = await context.openRegistry()
   const fitted = { ...context, skippedScopes: await registryScopesInUse(context, registry) }
   const planner = new SchemaPlanner(fitted, registry)
+  const earlierProblems = context.plan.problems.length
   await planner.plan()
-  const settings = await planRegistrySettings(fitted, registry)
+  const hasRefusedSchemas = context.plan.problems.length > earlierProblems
+  const settings = await planRegistrySettings(fitted, registry, { hasRefusedSchemas })
   return { ...settings, steps: planner.steps, deletions: await planSubjectDeletions(context, registry, topics) }
 }
 

@@ -138,6 +138,7 @@ export interface RegistrySettingSteps {
 export async function planRegistrySettings(
   { spec, plan, skippedScopes }: PlanContext,
   registry: RegistryClient,
+  { hasRefusedSchemas }: { readonly hasRefusedSchemas: boolean },
 ): Promise<RegistrySettingSteps> {
   const phases: Record<'unlock' | 'level' | 'config' | 'lock', ApplyStep[]> = {
     unlock: [],
@@ -184,10 +185,12 @@ export async function planRegistrySettings(
     }
     if (details.length === 0) return
     if (!isSkipped) return plan.add('update', 'registry', scope || 'settings', details)
-    plan.warnings.add(
+    const advice =
       `${scope || 'the registry'} has subjects that are not in the export, so it keeps its settings; ` +
-        `to change them (${details.join('; ')}), remove the comment "Exported defaults" from the file`,
-    )
+      `to change them (${details.join('; ')}), remove the comment "Exported defaults" from the file`
+    // The kept settings may be why a schema is refused, and a refused plan shows no warnings.
+    if (hasRefusedSchemas) plan.problems.push(advice)
+    else plan.warnings.add(advice)
   }
   for (const entry of spec.registry) {
     await planScope(entry).catch((error: unknown) => {

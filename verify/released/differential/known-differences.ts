@@ -32,6 +32,10 @@ export const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
     subject: /^apply export\.yaml .*\[staging(?!.*(the release's file|empty staging))/,
     symptom: /^(cluster|topic \S+): .*, not "\S+ \(dynamic\)"$|^(registry|subject .*): compatibilityLevel is /,
   },
+  "the registry's own compatibility level refuses a schema of an export": {
+    subject: /^apply export\.yaml .*\[staging(?!.*(the release's file|empty staging))/,
+    symptom: /^exits with 2: [^]*problems:(\n.* is not \w+ compatible: .*)+\n.*keeps its settings.*compatibility: .*$/,
+  },
   "a declared dead-letter topic gets the broker's configs": {
     subject: /^apply /,
     symptom: /^topic dlq\.\S+: \S+ is "(delete|-1|8388608) \(topic\)", not "\S+ \((default|static)\)"$/,

@@ -399,6 +399,16 @@ schemas: { r: { versions: [{ schema: ${record('R', 'int')} }, { schema: ${record
   assert.match(await exported(), /^registry:\n.*NONE\n.*READONLY/m)
 })
 
+test('a schema of an export that the kept settings refuse comes with the way to change them', async () => {
+  const source = await start()
+  await source.applies(`registry: { compatibility: NONE }\nschemas: { r: { schema: ${record('R', 'string')} } }`)
+  const text = await source.exported()
+  const { refuses, applies } = await start()
+  await applies(`schemas: { own: { schema: ${record('Own', 'int')} }, r: { schema: ${record('R', 'int')} } }`)
+  await refuses(text, /not BACKWARD compatible.*\n.*keeps its settings.*BACKWARD -> NONE.*remove the comment/)
+  assert.match(await applies(text.replace(/^#.*\n/m, '')), /applied 2 changes/)
+})
+
 test('an export applies for a user who may not change the defaults', async () => {
   const { applies, exported } = await start()
   await applies("users: { ops: { passwordEnv: FIRST } }\nacls: [{ principal: User:ops, allow: all, topic: '*' }]")
