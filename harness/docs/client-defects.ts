@@ -39,7 +39,7 @@ export const clientDefects = {
     what:
       '**Loses records.** If a connection closes during a Metadata request, the client can confuse two nodes. Its later sends to one of ' +
       'them succeed with an empty result, and write nothing.',
-    remedy: 'Treat an empty result of `send` as a failure, and replace the producer.',
+    remedy: 'If `send` returns an empty array, call `disconnect` and `connect`, and send again.',
   },
   concurrentSends: {
     client: 'kafkajs 2.2',

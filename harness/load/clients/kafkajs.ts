@@ -1,6 +1,6 @@
 // A load client that uses one idempotent kafkajs producer (load.ts describes the protocol). It follows the remedies in
-// harness/docs/client-defects.ts: a `send` has one partition, a partition has one `send` at a time, and a failure or an empty result
-// replaces the producer.
+// harness/docs/client-defects.ts: a `send` has one partition, a partition has one `send` at a time, a failure replaces the producer, and
+// an empty result makes it reconnect.
 
 import kafkajs from 'kafkajs'
 import { readDriverCredentials } from '#commands/testbed/clients/credentials.ts'
@@ -38,6 +38,8 @@ class SharedProducer {
   static current = new SharedProducer()
   readonly #producer = kafka.producer({ idempotent: true, retry: { retries } })
   #connected: Promise<void> | undefined
+  #reconnected: Promise<void> | undefined
+  readonly #inFlight = new Set<Promise<unknown>>()
   #sends = 0
 
   connect(): Promise<void> {
@@ -48,15 +50,31 @@ class SharedProducer {
     this.#sends++
     try {
       await this.connect()
-      const results = await this.#producer.send(record)
-      if (results.length === 0) throw new Error('kafkajs sent a Produce request without the records')
-      return results
+      return await this.#sendUntilWritten(record)
     } catch (error) {
       if (SharedProducer.current === this) SharedProducer.current = new SharedProducer()
       throw error
     } finally {
       if (--this.#sends === 0 && SharedProducer.current !== this) await this.#producer.disconnect()
     }
+  }
+
+  async #sendUntilWritten(record: kafkajs.ProducerRecord): Promise<kafkajs.RecordMetadata[]> {
+    for (;;) {
+      if (this.#reconnected !== undefined) await this.#reconnected
+      const sending = this.#producer.send(record)
+      this.#inFlight.add(sending)
+      const results = await sending.finally(() => this.#inFlight.delete(sending))
+      if (results.length > 0) return results
+      this.#reconnected ??= this.#reconnect().finally(() => (this.#reconnected = undefined))
+    }
+  }
+
+  /** The producer keeps its id and sequence numbers, so a record that an earlier attempt wrote is not duplicated. */
+  async #reconnect(): Promise<void> {
+    await Promise.allSettled(this.#inFlight)
+    await this.#producer.disconnect()
+    await this.#producer.connect()
   }
 }
 

@@ -47,6 +47,11 @@ class Application {
     }
   }
 
+  async reconnect(): Promise<void> {
+    await this.#producer!.disconnect()
+    await this.#producer!.connect()
+  }
+
   async discardProducer(): Promise<void> {
     await this.#producer?.disconnect()
     this.#producer = undefined
@@ -142,7 +147,7 @@ export const emptyProduce: Reproduction = {
     } finally {
       random.mock.restore()
     }
-    if (withRemedy && (await application.sendTo(topic, 'b')).length === 0) await application.discardProducer()
+    if (withRemedy && (await application.sendTo(topic, 'b')).length === 0) await application.reconnect()
     await application.send('b')
     return application.finish()
   },
