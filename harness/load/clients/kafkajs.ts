@@ -16,6 +16,8 @@ const FIRST_RETRY_MS = 100
 const RETRY_MS_MAX = 1_000
 const GROWING_RETRIES = 4
 const ANSWER_MS_MAX = 30_000
+/** One reconnection ends the client's defect. More empty results in a row point to the broker, and fail the send. */
+const EMPTY_RESULTS_MAX = 3
 
 const given = parseLoadArguments()
 const { Kafka, logLevel } = kafkajs
@@ -60,7 +62,7 @@ class SharedProducer {
   }
 
   async #sendUntilWritten(record: kafkajs.ProducerRecord): Promise<kafkajs.RecordMetadata[]> {
-    for (;;) {
+    for (let emptyResults = 0; emptyResults < EMPTY_RESULTS_MAX; emptyResults++) {
       if (this.#reconnected !== undefined) await this.#reconnected
       const sending = this.#producer.send(record)
       this.#inFlight.add(sending)
@@ -68,6 +70,7 @@ class SharedProducer {
       if (results.length > 0) return results
       this.#reconnected ??= this.#reconnect().finally(() => (this.#reconnected = undefined))
     }
+    throw new Error(`send returned an empty result ${EMPTY_RESULTS_MAX} times, although the producer reconnected`)
   }
 
   /** The producer keeps its id and sequence numbers, so a record that an earlier attempt wrote is not duplicated. */
