@@ -1,5 +1,7 @@
 // Judges how a cluster comes to rest after a fault, from a series of observations.
 
+import { BACK_OFF } from '#log/health/incidents.ts'
+
 export interface Observation {
   /** Since the end of the fault. */
   readonly atMs: number
@@ -18,8 +20,6 @@ export interface Rest {
 }
 
 export const QUIET_MS_MAX = 60_000
-/** The longest back-off (docs/operations/health.md). It begins when the node's symptom has ended. */
-const BACK_OFF_MS_MAX = 300_000
 /** Twice `leader.imbalance.check.interval.seconds`, so that a pending return of leaderships shows. */
 const CALM_MS = 20_000
 
@@ -47,7 +47,8 @@ export function judgeRest(observations: readonly Observation[]): Rest {
   const quietMs = disturbed.at(-1)?.atMs ?? 0
   if (first === undefined) return { quietMs, problems }
   if (first.atMs > QUIET_MS_MAX) problems.push(`a back-off began ${seconds(first.atMs)} after the fault: ${text}`)
-  if (untilMs > QUIET_MS_MAX + BACK_OFF_MS_MAX) problems.push(`a back-off lasted ${seconds(untilMs)}: ${text}`)
+  // A back-off begins when the node's symptom has ended.
+  if (untilMs > QUIET_MS_MAX + BACK_OFF.maxMs) problems.push(`a back-off lasted ${seconds(untilMs)}: ${text}`)
   return { quietMs, backOff: { untilMs, text }, problems }
 }
 

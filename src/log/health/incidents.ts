@@ -3,7 +3,7 @@
 
 import { backoffMs } from '#foundation/env/retry.ts'
 
-const BACK_OFF = { firstMs: 30_000, maxMs: 300_000 }
+export const BACK_OFF = { firstMs: 30_000, maxMs: 300_000 }
 /** The count starts again after this long without an incident. */
 const MEMORY_MS = 900_000
 

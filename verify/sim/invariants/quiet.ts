@@ -2,6 +2,7 @@
 // nodes. It watches the network and the replicas' class, so it covers every cluster, whichever feature started it.
 
 import { SimConnection } from '#foundation/env/sim/sim-connection.ts'
+import { BACK_OFF } from '#log/health/incidents.ts'
 import { RaftGroup } from '#log/replication/group/group.ts'
 import { replaceMethod } from '../world/replace.ts'
 import type { World } from '../world/world.ts'
@@ -10,8 +11,6 @@ import type { World } from '../world/world.ts'
 const QUIET_MS = 11_000
 /** The quiet period must begin within this time. It allows for two runs of the leader balancer. */
 const SETTLING_MS = 25_000
-/** The longest back-off of a node that was sick (docs/operations/health.md). */
-const BACK_OFF_MS_MAX = 300_000
 const SAMPLE_MS = 1_000
 const NOTE_EVERY = 10
 /** The most that one node may send to another within one sample. */
@@ -42,7 +41,7 @@ export async function requireQuiet(world: World, options: QuietOptions = {}): Pr
   let busySamples = 0
   for (let quietSinceMs = beganMs; world.nowMs - quietSinceMs < QUIET_MS;) {
     await world.simulation.run({ untilMs: world.nowMs + SAMPLE_MS })
-    isBackOffRunning &&= world.nowMs - beganMs <= BACK_OFF_MS_MAX && isAnyNodeBackingOff(world)
+    isBackOffRunning &&= world.nowMs - beganMs <= BACK_OFF.maxMs && isAnyNodeBackingOff(world)
     if (isBackOffRunning) settlesFromMs = world.nowMs
     const activities = [...peers.take(), ...(otherActivity?.(SAMPLE_MS) ?? [])]
     if (activities.length === 0) continue
