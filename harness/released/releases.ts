@@ -55,6 +55,12 @@ export const RELEASE_0_6 = {
   level: FeatureLevel.FAILURE_HISTORY,
 } as const satisfies Release
 
+export const RELEASE_0_7 = {
+  version: '0.7.0',
+  commit: '8ae68d20a734ad9a572e83b6f389dbfd4faba076',
+  level: FeatureLevel.STREAMS_GROUPS,
+} as const satisfies Release
+
 /** Oldest first. */
 export const RELEASES = [
   FIRST_RELEASE,
@@ -64,6 +70,7 @@ export const RELEASES = [
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
 ] as const
 
 /** The release that upgrades are tested from, and that the next release's checks count from. */

@@ -13,7 +13,11 @@ import { followRedirect, REDIRECTS } from './redirects.ts'
 
 const cwd = join(import.meta.dirname, '../..')
 const skip = process.env['CI'] !== 'true' && whyReleasesMissing()
-const pages = globSync('docs/**/*.md', { cwd }).map((path) => ({ path, text: readFileSync(join(cwd, path), 'utf8') }))
+/** The pages in `src` also link to the notes on older versions. */
+const pages = globSync(['docs/**/*.md', 'verify/released/older-versions.md'], { cwd }).map((path) => ({
+  path,
+  text: readFileSync(join(cwd, path), 'utf8'),
+}))
 
 /** The links in a commit's messages, help, console, alerts and systemd units. Comments are left out, because nothing prints them. */
 function linksPrintedBy(commit: string): Reference[] {

@@ -163,6 +163,7 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = [
   'upgrade',
+  'upgrade-from-0.6',
   'upgrade-from-0.5',
   'upgrade-from-0.4',
   'upgrade-from-0.3',
@@ -172,8 +173,10 @@ const UPGRADES = [
   'upgrade-in-zones',
 ]
 const LOADED_UPGRADES = [
-  ...['', '--from 0.5.0', '--from 0.4.0'].map((from) => node(`verify/released/loaded/upgrade.ts ${from}`)),
-  ...['', '--from 0.5.0'].map((from) => node(`verify/released/loaded/standby.ts ${from}`)),
+  ...['', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0'].map((from) =>
+    node(`verify/released/loaded/upgrade.ts ${from}`),
+  ),
+  ...['', '--from 0.6.0', '--from 0.5.0'].map((from) => node(`verify/released/loaded/standby.ts ${from}`)),
 ]
 
 function failuresPart(seed: number): Part {

@@ -20,6 +20,7 @@ import {
   LAST_RELEASE,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   RELEASE_0_3_RC,
   type Release,
   RELEASE_0_2,
@@ -48,6 +49,7 @@ export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
 export const releaseCandidateImage = (): Promise<PodImage> => imageOf(RELEASE_0_3_RC)
 export const release04Image = (): Promise<PodImage> => imageOf(RELEASE_0_4)
 export const release05Image = (): Promise<PodImage> => imageOf(RELEASE_0_5)
+export const release06Image = (): Promise<PodImage> => imageOf(RELEASE_0_6)
 export const lastReleaseImage = (): Promise<PodImage> => imageOf(LAST_RELEASE)
 
 /** Returns the current image with its program replaced by a released build. */

@@ -1,11 +1,12 @@
 // Upgrades a released build to the current one and downgrades it again, each with its own chart and image.
 
-import { LAST_RELEASE, RELEASE_0_4, RELEASE_0_5 } from '../../../harness/released/releases.ts'
+import { LAST_RELEASE, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6 } from '../../../harness/released/releases.ts'
 import {
   firstReleaseImage,
   lastReleaseImage,
   release04Image,
   release05Image,
+  release06Image,
   imageRepository,
   currentImage,
   type PodImage,
@@ -25,6 +26,7 @@ const upgradeFrom = (name: string, version: string, image: () => Promise<PodImag
 
 export const upgradeScenarios: readonly DisruptionScenario[] = [
   upgradeFrom('upgrade', LAST_RELEASE.version, lastReleaseImage),
+  upgradeFrom('upgrade-from-0.6', RELEASE_0_6.version, release06Image),
   upgradeFrom('upgrade-from-0.5', RELEASE_0_5.version, release05Image),
   upgradeFrom('upgrade-from-0.4', RELEASE_0_4.version, release04Image),
   upgradeFrom('upgrade-from-0.1', '0.1.0', firstReleaseImage),

@@ -15,6 +15,7 @@ import {
   RELEASE_0_3_RC,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   type Release,
   RELEASE_0_2,
 } from '../../../harness/released/releases.ts'
@@ -78,6 +79,7 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
 })
 
 export const upgrade = upgradeFrom('upgrade', LAST_RELEASE)
+export const upgradeFromRelease06 = upgradeFrom('upgrade-from-0.6', RELEASE_0_6)
 export const upgradeFromRelease05 = upgradeFrom('upgrade-from-0.5', RELEASE_0_5)
 export const upgradeFromRelease04 = upgradeFrom('upgrade-from-0.4', RELEASE_0_4)
 export const upgradeFromRelease03 = upgradeFrom('upgrade-from-0.3', RELEASE_0_3)

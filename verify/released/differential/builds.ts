@@ -15,7 +15,7 @@ export const CURRENT_BUILD = { SimCluster, NodeHttp, commands, runProgram, creat
 
 export type Build = typeof CURRENT_BUILD
 
-/** The module of each export in 0.5.0 and 0.6.0, relative to their sources. */
+/** The flat path of each export's module (harness/released/layout.ts). */
 const RELEASED_MODULES: Readonly<Record<Exclude<keyof Build, 'SimCluster'>, string>> = {
   NodeHttp: 'env/node/http/node-http.ts',
   commands: 'cli/commands.ts',

@@ -29,6 +29,7 @@ import { BusyQueue, finishParkedJobs, JOBS_SETUP, parkJobs, type QueueLibrary } 
 import { Load, type NumberedRecord, type Seen } from './load.ts'
 import { runAdministration, runNewQueue } from './new-programs.ts'
 import { breaksOfOutputs, recordCommands, recordRoutes } from './outputs.ts'
+import { checkRecordLimit, setRecordLimit } from './record-limit.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import { checkRules, setRules } from './rules.ts'
 import { PASSWORD, Site, WAIT_MS } from './site.ts'
@@ -41,6 +42,7 @@ const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from
 /** False for 0.4.0, whose jobs are in ordinary topics, and neither repeat nor deduplicate. */
 const HAS_QUEUES = RELEASE.level >= FeatureLevel.QUEUES
 const HAS_RULES = RELEASE.level >= FeatureLevel.UNIQUE_JOBS
+const HAS_RECORD_LIMIT = RELEASE.level >= FeatureLevel.RECORD_SIZE_LIMIT
 
 const CHECKOUT = buildRelease(RELEASE)
 const RELEASED = path.join(CHECKOUT, 'bin/chronik')
@@ -242,6 +244,7 @@ async function createData(site: Site): Promise<void> {
   await site.run(RELEASED, 'schedule cancel reminders b')
   await parkJobs(site, releasedLibrary, HAS_QUEUES)
   if (HAS_RULES) await setRules(site, RELEASED, releasedLibrary)
+  if (HAS_RECORD_LIMIT) await setRecordLimit(site, RELEASED)
 }
 
 /** Version 0.4.0 may be unable to read a backup that the current one has continued, so its rollback needs another. */
@@ -387,6 +390,7 @@ async function main(directory: string): Promise<void> {
   await check('the waiting, dead and retrying jobs of the released worker run', () => finishParkedJobs(site))
   if (HAS_RULES)
     await check('the protection, the revocation, the unique id and the limits hold', () => checkRules(site))
+  if (HAS_RECORD_LIMIT) await check('the limit on decompressed records holds', () => checkRecordLimit(site, RELEASED))
   await check('no node crashed', () => assert.deepEqual(site.crashes, []))
   await site.nodes.close()
 
