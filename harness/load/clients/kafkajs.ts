@@ -62,15 +62,17 @@ class SharedProducer {
   }
 
   async #sendUntilWritten(record: kafkajs.ProducerRecord): Promise<kafkajs.RecordMetadata[]> {
-    for (let emptyResults = 0; emptyResults < EMPTY_RESULTS_MAX; emptyResults++) {
+    for (let attempt = 1; ; attempt++) {
       if (this.#reconnected !== undefined) await this.#reconnected
       const sending = this.#producer.send(record)
       this.#inFlight.add(sending)
       const results = await sending.finally(() => this.#inFlight.delete(sending))
       if (results.length > 0) return results
+      if (attempt === EMPTY_RESULTS_MAX) {
+        throw new Error(`send returned an empty result ${EMPTY_RESULTS_MAX} times, although the producer reconnected`)
+      }
       this.#reconnected ??= this.#reconnect().finally(() => (this.#reconnected = undefined))
     }
-    throw new Error(`send returned an empty result ${EMPTY_RESULTS_MAX} times, although the producer reconnected`)
   }
 
   /** The producer keeps its id and sequence numbers, so a record that an earlier attempt wrote is not duplicated. */
