@@ -69,6 +69,7 @@ import { RequestMetrics } from './request-metrics.ts'
 import type { Services } from './services.ts'
 import { TokenSecrets } from './token-secrets.ts'
 import { TrafficMeter } from './traffic/traffic-meter.ts'
+import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
 export interface ListenerBinding {
   /** `PLAINTEXT`, or any name that the node is registered with. */
@@ -290,8 +291,8 @@ export class Broker {
    * Serves a connection whose client is a node (possibly this one). Its responses advertise the first listener's
    * addresses.
    */
-  acceptNode(nodeId: number, connection: Connection): void {
-    this.#internalListener.accept(connection, nodePrincipal(nodeId))
+  acceptNode(nodeId: number, connection: Connection, caller?: CommandCaller): void {
+    this.#internalListener.accept(connection, nodePrincipal(nodeId), { caller })
   }
 
   get traffic(): TrafficMeter {

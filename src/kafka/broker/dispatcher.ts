@@ -124,6 +124,7 @@ export interface RequestOrigin extends Pick<
   | 'connectedAtMs'
   | 'software'
   | 'login'
+  | 'caller'
   | 'isMisrouted'
   | 'onKeyedProduce'
   | 'summaries'
@@ -381,6 +382,7 @@ export class Dispatcher {
       listener: from.listener,
       clientHost: from.clientHost,
       login: from.login,
+      caller: from.caller,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
       connectedAtMs: from.connectedAtMs,
       software: from.software,

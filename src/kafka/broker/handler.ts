@@ -9,6 +9,7 @@ import type { LongPollSlot } from './connection/long-poll.ts'
 import type { ResponseAccount } from './connection/response-memory.ts'
 import type { SaslLogin } from './login/login.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
+import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
 /** The request gets no response (acks=0). */
 export const NO_REPLY: unique symbol = Symbol('no reply')
@@ -57,6 +58,8 @@ export interface RequestContext extends Requester {
   readonly software?: { isChronik: boolean; knowsProtection: boolean } | undefined
   /** The SASL state. Undefined if the connection needs no authentication or re-authentication. */
   readonly login: SaslLogin | undefined
+  /** For `controller.onBehalfOf`. If a node relays an HTTP request, this is the caller of that request. */
+  readonly caller: CommandCaller
   /** Tracks the request's quota usage. Undefined if no quotas apply. */
   readonly charge: RequestQuotaCharge | undefined
   /** When the connection was accepted, by the monotonic clock. */

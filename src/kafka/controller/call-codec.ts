@@ -2,6 +2,7 @@
 // are rare and small.
 
 import { json } from '#foundation/protocol/json.ts'
+import { type AccountStamp, accountStamp } from './command-caller.ts'
 import { type CommandArgsOf, type CommandName, COMMANDS } from './command-table.ts'
 
 export interface CommandCall {
@@ -9,6 +10,8 @@ export interface CommandCall {
   readonly args: CommandArgsOf<CommandName>
   /** The caller's applied metadata offset when it authorized the command. Older versions neither send nor check it. */
   readonly authorizedAt?: number
+  /** Null for a node's own command. Versions up to 0.7.0 neither send nor check it. */
+  readonly stamp?: AccountStamp | null
 }
 
 export interface CommandResponse {
@@ -20,18 +23,22 @@ export interface CommandResponse {
 
 const VERSION = 1
 
-export function encodeCommandCall({ name, args, authorizedAt }: CommandCall): Uint8Array {
-  return encode({ version: VERSION, name, args, authorizedAt })
+export function encodeCommandCall({ name, args, authorizedAt, stamp }: CommandCall): Uint8Array {
+  return encode({ version: VERSION, name, args, authorizedAt, stamp })
 }
 
 const isCommandName = (name: unknown): name is CommandName => typeof name === 'string' && Object.hasOwn(COMMANDS, name)
 
 /** Throws unless the body is a known command with valid arguments. */
 export function decodeCommandCall(body: Uint8Array): CommandCall {
-  const { name, args, authorizedAt } = decode(body)
+  const { name, args, authorizedAt, stamp } = decode(body)
   if (!isCommandName(name)) throw new Error(`no command ${String(name)}`)
-  const call = { name, args: json.check<CommandArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
-  return authorizedAt === undefined ? call : { ...call, authorizedAt: json.check(json.integer, authorizedAt, 'offset') }
+  return {
+    name,
+    args: json.check<CommandArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`),
+    ...(authorizedAt !== undefined && { authorizedAt: json.check(json.integer, authorizedAt, 'offset') }),
+    ...(stamp !== undefined && { stamp: json.check(json.nullable(accountStamp), stamp, 'stamp') }),
+  }
 }
 
 export function encodeCommandResponse({ result, offset }: CommandResponse): Uint8Array {

@@ -9,15 +9,16 @@ import { poll, raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { AccessChanges } from './access-changes.ts'
-import { decodeCommandResponse, decodeCommandCall, encodeCommandResponse, encodeCommandCall } from './call-codec.ts'
 import {
-  type CommandArgsOf,
-  type CommandName,
-  COMMANDS,
-  type CommandResultOf,
-  type ControllerCommandRunner,
-} from './command-table.ts'
-import { type CommandResult, commandError } from './commands.ts'
+  type CommandCall,
+  decodeCommandResponse,
+  decodeCommandCall,
+  encodeCommandResponse,
+  encodeCommandCall,
+} from './call-codec.ts'
+import { type AccountStamp, guardOfOlderNode, guardOfStamp } from './command-caller.ts'
+import { type CommandArgsOf, type CommandName, COMMANDS, type CommandResultOf } from './command-table.ts'
+import { type CommandResult, commandError, type DecisionGuard } from './commands.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 
@@ -31,9 +32,18 @@ export interface ControllerTransport {
   onCall(handler: (from: NodeId, body: Uint8Array) => Promise<Uint8Array>): void
 }
 
+export type LocalCommandRunner = <Name extends CommandName>(
+  name: Name,
+  args: CommandArgsOf<Name>,
+  guard: DecisionGuard | undefined,
+) => Promise<CommandResultOf<Name>>
+
+/** What the node that received a request knew when it authorized it. */
+type Authorization = Pick<CommandCall, 'authorizedAt' | 'stamp'>
+
 interface ForwarderOptions {
   readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'onChange'>
-  readonly runLocally: ControllerCommandRunner
+  readonly runLocally: LocalCommandRunner
   readonly nodeId: NodeId
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly link: ControllerTransport
@@ -52,11 +62,13 @@ const HEARD_RETRY_MS = 5
 
 export class CommandForwarder {
   readonly #controller: ForwarderOptions['controller']
-  readonly #runLocally: ControllerCommandRunner
+  readonly #runLocally: LocalCommandRunner
   readonly #nodeId: NodeId
   readonly #env: ForwarderOptions['env']
   readonly #link: ControllerTransport
   readonly #accessChanges: AccessChanges
+  /** The offset after the latest applied change of the revocations. */
+  #revocationsChangedBelow = 0
 
   constructor({ controller, runLocally, nodeId, env, link }: ForwarderOptions) {
     this.#controller = controller
@@ -67,17 +79,22 @@ export class CommandForwarder {
     this.#accessChanges = new AccessChanges(env.clock)
     // What was replayed before now may have ended with such a change.
     this.#accessChanges.applied(controller.image.offset)
-    controller.onChange(({ image, accessRulesChanged, usersChanged }) => {
+    controller.onChange(({ before, image, accessRulesChanged, usersChanged }) => {
+      if (before.revocations !== image.revocations) this.#revocationsChangedBelow = image.offset
       if (accessRulesChanged || usersChanged) this.#accessChanges.applied(image.offset)
     })
     link.onCall((_from, body) => this.#serve(body))
   }
 
-  async run<Name extends CommandName>(name: Name, args: CommandArgsOf<Name>): Promise<CommandResultOf<Name>> {
+  async run<Name extends CommandName>(
+    name: Name,
+    args: CommandArgsOf<Name>,
+    stamp?: AccountStamp,
+  ): Promise<CommandResultOf<Name>> {
     const policy = { delay: LEADER_RETRY_MS, timeoutMs: LEADER_WAIT_MS_MAX }
     // Retries keep this offset, because the caller does not authorize them again.
-    const authorizedAt = this.#controller.image.offset
-    const attempt = () => this.#attempt(name, args, authorizedAt)
+    const authorization = { authorizedAt: this.#controller.image.offset, stamp: stamp ?? null }
+    const attempt = () => this.#attempt(name, args, authorization)
     const { result } = await poll(this.#env, { ...policy, until: ({ done }) => done }, attempt)
     return result
   }
@@ -86,11 +103,11 @@ export class CommandForwarder {
   async #attempt<Name extends CommandName>(
     name: Name,
     args: CommandArgsOf<Name>,
-    authorizedAt: number,
+    authorization: Authorization,
   ): Promise<{ readonly done: boolean; readonly result: CommandResultOf<Name> }> {
     const leader = this.#controller.controllerId
     if (leader === undefined || leader === this.#nodeId) {
-      const result = await this.#local(name, args, authorizedAt)
+      const result = await this.#local(name, args, authorization)
       return { done: !isNotController(result), result }
     }
     const command = COMMANDS[name]
@@ -101,7 +118,7 @@ export class CommandForwarder {
     let why = 'this node has not caught up with it'
     try {
       const answer = decodeCommandResponse(
-        await this.#link.call(leader, encodeCommandCall({ name, args, authorizedAt })),
+        await this.#link.call(leader, encodeCommandCall({ name, args, ...authorization })),
       )
       const result = json.check(command.result, answer.result, `${name} result`)
       if (isNotController(result)) return { done: false, result }
@@ -131,24 +148,37 @@ export class CommandForwarder {
   }
 
   async #serve(body: Uint8Array): Promise<Uint8Array> {
-    const { name, args, authorizedAt } = decodeCommandCall(body)
-    const result = await this.#local(name, args, authorizedAt)
+    const { name, args, ...authorization } = decodeCommandCall(body)
+    const result = await this.#local(name, args, authorization)
     return encodeCommandResponse({ result, offset: this.#controller.image.offset })
   }
 
   async #local<Name extends CommandName>(
     name: Name,
     args: CommandArgsOf<Name>,
-    authorizedAt: number | undefined,
+    authorization: Authorization,
   ): Promise<CommandResultOf<Name>> {
+    const { authorizedAt } = authorization
     // `catchUp` changes nothing, and is how a node that is behind learns what it lacks.
     if (name !== 'catchUp' && authorizedAt !== undefined && this.#accessChanges.isMissedAt(authorizedAt)) {
       const text = 'The node that received the request had not applied the latest ACLs and users. Try again.'
       return COMMANDS[name].refuse(commandError('NOT_CONTROLLER', text), args)
     }
-    const result = await this.#runLocally(name, args)
+    const result = await this.#runLocally(name, args, this.#guardOf(authorization))
     if (COMMANDS[name].waitsForAllNodes?.(args) === true && !isNotController(result)) await this.#waitForAllNodes()
     return result
+  }
+
+  #guardOf({ stamp, authorizedAt = Infinity }: Authorization): DecisionGuard | undefined {
+    if (stamp !== undefined) return stamp === null ? undefined : guardOfStamp(stamp)
+    return guardOfOlderNode(
+      () => this.#env.clock.nowMs(),
+      ({ revocations }) => {
+        const applied = this.#controller.image.revocations
+        const isUncommitted = [...revocations].some(([user, its]) => applied.get(user)?.notBeforeMs !== its.notBeforeMs)
+        return isUncommitted || authorizedAt < this.#revocationsChangedBelow
+      },
+    )
   }
 
   /**

@@ -49,7 +49,8 @@ export const isCommandOutcomeUnknown = ({ errorCode }: CommandResult): boolean =
  * Converts a failed outcome to a Kafka error. An unknown outcome must never look like a definite failure (law R9 in
  * docs/laws.md).
  */
-export function resultOfFailedOutcome(outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>): CommandResult {
+export function resultOfFailedOutcome(outcome: Exclude<DecisionOutcome<unknown>, { kind: 'done' }>): CommandResult {
+  if (outcome.kind === 'refused') return outcome.error
   if (outcome.kind === 'unknown') {
     return commandError('REQUEST_TIMED_OUT', 'The change was not confirmed; it may still take effect.')
   }
@@ -82,6 +83,14 @@ export interface CommandContext {
   readonly era: number
 }
 
+/** Returns an error if the caller of a command may not make the decision. `state` is the one that it was made on. */
+export type DecisionGuard = (state: MetadataState, changes: readonly MetadataRecord[]) => CommandResult | undefined
+
+/** A decision that its guard has `refused` had no effect. */
+export type DecisionOutcome<Result> =
+  | CommandOutcome<Result>
+  | { readonly kind: 'refused'; readonly error: CommandResult }
+
 /** The parts of a controller that its commands run on. */
 export interface CommandHost {
   readonly machine: Pick<ReplicatedStateMachine<MetadataState, MetadataRecord>, 'state' | 'submit' | 'read'>
@@ -91,7 +100,9 @@ export interface CommandHost {
    * The end of the producer ids that this process allocated last. It is not stored, because restoring an old disk
    * snapshot would bring back an old value.
    */
-  producerIdBlockEnd?: number
+  readonly producerIds: { blockEnd?: number }
+  /** Absent for a node's own commands. */
+  readonly guard?: DecisionGuard | undefined
 }
 
 export type MetadataDecision<Result> = CommandDecision<MetadataRecord, Result>
@@ -139,16 +150,23 @@ export function defineCommand<Args, Result>({
 /** A command that does not fit `defineCommand`, because it only reads or takes several decisions. */
 export const defineCustomCommand = <Args, Result>(command: Command<Args, Result>): Command<Args, Result> => command
 
-/** Calls `decide` immediately, and resolves when its records are committed and applied. */
-export function submitDecision<Result>(
-  { machine }: CommandHost,
+/**
+ * Calls `decide` immediately, and resolves when its records are committed and applied. Every command writes through
+ * this function, so none can skip the guard.
+ */
+export async function submitDecision<Result>(
+  { machine, guard }: CommandHost,
   decide: (state: MetadataState) => MetadataDecision<Result>,
-): Promise<CommandOutcome<Result>> {
-  return machine.submit((state) => {
+): Promise<DecisionOutcome<Result>> {
+  const outcome = await machine.submit((state): MetadataDecision<DecisionOutcome<Result>> => {
     const { changes, response } = decide(state)
+    const error = guard?.(state, changes)
+    if (error !== undefined) return { changes: [], response: { kind: 'refused', error } }
     const level = activeFeatureLevelOf(state)
-    return { changes: changes.map((change) => downgradeConfigRecord(change, level)), response }
+    const records = changes.map((change) => downgradeConfigRecord(change, level))
+    return { changes: records, response: { kind: 'done', response } }
   })
+  return outcome.kind === 'done' ? outcome.response : outcome
 }
 
 /** Kafka's resource types in config requests: a topic, a broker (name '' means all brokers), or a group. */

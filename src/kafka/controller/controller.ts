@@ -10,6 +10,7 @@ import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.t
 import type { AclReach } from '#foundation/base/features/acl-reach.ts'
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import { VERSION } from '#foundation/base/version.ts'
+import { withOverrides } from '#foundation/base/with-overrides.ts'
 import { BoundLog } from '#foundation/env/bound-log.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { Voter } from '#foundation/base/voter.ts'
@@ -17,8 +18,9 @@ import type { SnapshotInterval } from '#log/replicated-log/state-snapshotter.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import { ReplicatedStateMachine } from '#log/replicated-log/state-machine.ts'
 import { NodeAclReach } from './acl-reach.ts'
-import { CommandForwarder, type ControllerTransport } from './command-forwarder.ts'
-import { CommandMethods, COMMANDS, type ControllerCommandRunner } from './command-table.ts'
+import { type CommandCaller, guardOfStamp, runOnBehalfOf, type StampedCommandRunner } from './command-caller.ts'
+import { CommandForwarder, type ControllerTransport, type LocalCommandRunner } from './command-forwarder.ts'
+import { CommandMethods, COMMANDS } from './command-table.ts'
 import type { CommandContext } from './commands.ts'
 import { bootstrapMetadataRecords, initialAclReachRecords, initialFeatureLevel } from './forming.ts'
 import type { NodeBuildLookup } from './levels.ts'
@@ -75,8 +77,9 @@ export class Controller extends CommandMethods implements MetadataView {
   readonly #aclReach: NodeAclReach
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
   readonly #reassignments: ReassignmentDriver
+  readonly #runLocally: LocalCommandRunner
   /** Runs a command on this node, until `connect` replaces it. */
-  #run: ControllerCommandRunner
+  #run: StampedCommandRunner
   #listeners: readonly ((change: MetadataChange) => void)[] = []
   #onReady: (() => void) | undefined
   #stopObserving: (() => void) | undefined
@@ -132,8 +135,10 @@ export class Controller extends CommandMethods implements MetadataView {
       machine: this.#machine,
       timers: env.timers,
       contextOf: (state: MetadataState) => this.#context(state),
+      producerIds: {},
     }
-    this.#run = (name, args) => COMMANDS[name].run(host, args)
+    this.#runLocally = (name, args, guard) => COMMANDS[name].run({ ...host, guard }, args)
+    this.#run = (name, args, stamp) => this.#runLocally(name, args, stamp && guardOfStamp(stamp))
     this.#reassignments = new ReassignmentDriver({
       env,
       nodeId,
@@ -169,12 +174,21 @@ export class Controller extends CommandMethods implements MetadataView {
   connect(link: ControllerTransport): void {
     const forwarder = new CommandForwarder({
       controller: this,
-      runLocally: this.#run,
+      runLocally: this.#runLocally,
       nodeId: this.#nodeId,
       env: this.#env,
       link,
     })
-    this.#run = (name, args) => forwarder.run(name, args)
+    this.#run = (name, args, stamp) => forwarder.run(name, args, stamp)
+  }
+
+  onBehalfOf(caller: CommandCaller): MetadataView {
+    const node = { metadata: this, run: this.#run }
+    const commands = new CommandMethods((name, args) =>
+      // A read barrier changes nothing.
+      name === 'catchUp' ? this.#run(name, args) : runOnBehalfOf(caller, node, name, args),
+    )
+    return withOverrides<MetadataView>(this, commands)
   }
 
   #checkReady(): void {

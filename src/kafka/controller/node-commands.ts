@@ -121,8 +121,8 @@ function decideProducerIds(
   if (activeFeatureLevelOf(state) >= FeatureLevel.ROLLBACKS) {
     // Any start but the end of this process's last block may have been used before a rollback (law R12.11 in
     // docs/laws.md).
-    if (first !== host.producerIdBlockEnd) first = afterRandomLeap(first, randomBytes(RANDOM_LEAP_BYTES))
-    host.producerIdBlockEnd = first + PRODUCER_ID_BLOCK
+    if (first !== host.producerIds.blockEnd) first = afterRandomLeap(first, randomBytes(RANDOM_LEAP_BYTES))
+    host.producerIds.blockEnd = first + PRODUCER_ID_BLOCK
   }
   return {
     changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],

@@ -30,6 +30,10 @@ export class ClusterLeaderMover implements LeaderMover {
     this.#parts = parts
   }
 
+  withController(controller: MetadataView): LeaderMover {
+    return new ClusterLeaderMover({ ...this.#parts, controller })
+  }
+
   async transfer(
     topic: TopicImage,
     partition: PartitionImage,

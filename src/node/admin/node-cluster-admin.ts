@@ -73,6 +73,11 @@ export interface LeaderMover {
   ): Promise<AdminResult<LeaderTransferResult>>
   /** Resolves once the change is committed to the metadata log. */
   setDraining(nodeId: number, draining: boolean): Promise<AdminResult<void>>
+  withController(controller: MetadataView): LeaderMover
+}
+
+export interface DelegableScalingAdmin extends ScalingAdmin {
+  withController(controller: MetadataView): DelegableScalingAdmin
 }
 
 export interface NodeClusterAdminOptions {
@@ -90,7 +95,7 @@ export interface NodeClusterAdminOptions {
   readonly metadataQuorum: () => MetadataQuorumView
   /** Asks every live node for the state of its replicas. */
   readonly surveyor: { survey(): Promise<ReplicaSurvey> }
-  readonly scaling: ScalingAdmin
+  readonly scaling: DelegableScalingAdmin
 }
 
 export class NodeClusterAdmin implements ClusterAdmin {
@@ -98,10 +103,17 @@ export class NodeClusterAdmin implements ClusterAdmin {
   readonly #parts: NodeClusterAdminOptions
   readonly #deletedTopics: DeletedTopics
 
-  constructor(parts: NodeClusterAdminOptions) {
+  constructor(parts: NodeClusterAdminOptions, deletedTopics = new DeletedTopics(parts.metadata)) {
     this.scaling = parts.scaling
     this.#parts = parts
-    this.#deletedTopics = new DeletedTopics(parts.metadata)
+    this.#deletedTopics = deletedTopics
+  }
+
+  /** The same admin, with its commands going through another view of the controller. */
+  withController(metadata: MetadataView): ClusterAdmin {
+    const { moves, scaling } = this.#parts
+    const changed = { metadata, moves: moves.withController(metadata), scaling: scaling.withController(metadata) }
+    return new NodeClusterAdmin({ ...this.#parts, ...changed }, this.#deletedTopics)
   }
 
   view(): AdminView {
@@ -315,6 +327,7 @@ export const SINGLE_NODE_LEADER_MOVER: LeaderMover = {
     draining
       ? failed('TARGET_UNFIT', `node ${nodeId} is the only node, so its leaderships cannot be transferred`)
       : Promise.resolve({ ok: true, value: undefined }),
+  withController: () => SINGLE_NODE_LEADER_MOVER,
 }
 
 function failed(

@@ -158,3 +158,28 @@ test("a revoked superuser's token, stream and long polls end on every node and p
     { user: 'sso:root', by: 'User:admin' },
   ])
 })
+
+test("an HTTP request that is in progress changes nothing after its caller's revocation", async () => {
+  const acl = { ...ACL, principal: 'User:eve', permission: 'allow', operation: 'all' }
+  await admin.call('createAcl', { body: { acl: { ...acl, resource: 'cluster', name: 'kafka-cluster' } } })
+  await admin.call('createUser', { body: { name: 'eve', password: 'secret' } })
+  const busy = Promise.withResolvers<void>()
+  let changes = 0
+  const keepAdding = async ({ http }: SsoCluster['nodes'][number]): Promise<void> => {
+    const headers = { ...basic('eve', 'secret'), 'content-type': 'application/json' }
+    for (let i = 0; i < 200; i++) {
+      const body = JSON.stringify({ name: `eve-${changes++}`, password: 'secret' })
+      const response = await fetch(urlOf(http!, '/api/v1/users'), { method: 'POST', headers, body })
+      await response.arrayBuffer()
+      if (changes > 24) busy.resolve()
+      if (!response.ok && changes > 24) return
+    }
+  }
+  const programs = [...sso.nodes, ...sso.nodes, ...sso.nodes, ...sso.nodes].map(keepAdding)
+  await busy.promise
+  await admin.call('revokeUser', { body: { user: 'eve' } })
+  const atRevocation = await admin.call('users', {})
+  await Promise.all(programs)
+  assert.ok(atRevocation.users.some(({ name }) => name.startsWith('eve-')))
+  assert.deepEqual(await admin.call('users', {}), atRevocation)
+})

@@ -27,6 +27,7 @@ import { userPrincipal } from '#foundation/security/principal.ts'
 import { encodeSaslPlainMessage } from '#foundation/security/sasl/plain.ts'
 import { ScramClient } from '#foundation/security/sasl/scram-client.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { saltPassword } from '#foundation/security/sasl/scram-credential.ts'
 
 /** BARE trusts the same provider as SSO, but has neither its prefix nor its groups claim. EXT has another prefix. */
 const PORTS = { PLAINTEXT: 9092, SSO: 1, BARE: 2, SSL: 3, EXT: 4 }
@@ -329,6 +330,35 @@ test("a superuser's requests that race with the revocation do not undo it", asyn
   await cluster.settle(Promise.all([race(), controller().revokeUser({ user: 'root', by: 'User:admin' })]))
   assert.deepEqual([...codes], [ErrorCode.INVALID_REQUEST])
   assert.ok(controller().image.revocations.has('root'))
+})
+
+test("no request of a user takes effect after the user's revocation, on any node and with any credential", async () => {
+  const logins = [() => withPassword('root'), () => withDelegationToken('root'), () => withToken('root', {}, 'BARE')]
+  const codes = new Set<number>()
+  for (const loginOf of logins) {
+    await cluster.settle(controller().reinstateUser('root'))
+    await cluster.pass(61_000)
+    const clients = await cluster.settle(Promise.all(cluster.up.map(await loginOf())))
+    const [salt, saltedPassword] = [
+      Buffer.from('salt'),
+      saltPassword('SCRAM-SHA-256', 'secret', { salt: Buffer.from('salt'), iterations: 4096 }),
+    ]
+    const upsertions = [{ name: 'root', mechanism: 1, iterations: 4096, salt, saltedPassword }]
+    const race = async (client: RawClient | undefined): Promise<void> => {
+      for (let i = 0; i < 200; i++) {
+        const response = await client!
+          .send(APIS.AlterUserScramCredentials, 0, { deletions: [], upsertions })
+          .catch(ifClosed)
+        if (response === undefined) return
+        codes.add(response.results[0]!.errorCode)
+        await sleepFor(env.timers, 5)
+      }
+    }
+    const revoking = sleepFor(env.timers, 50).then(() => controller().revokeUser({ user: 'root', by: 'User:admin' }))
+    await cluster.settle(Promise.all([revoking, ...clients.map(race)]))
+    assert.equal(controller().image.users.has('root'), false)
+  }
+  assert.deepEqual([...codes], [ErrorCode.NONE, ErrorCode.CLUSTER_AUTHORIZATION_FAILED])
 })
 
 test("a restore may copy its own user's revocation, if that user has a new password", async () => {

@@ -186,7 +186,7 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
   ],
 }
 
-const exchanges = [
+export const exchanges = [
   ...Object.entries(firstCommands).map(([name, exchange]) => [name, [exchange]]),
   ...Object.entries(laterCommands),
 ] as [CommandName, readonly Exchange<CommandName>[]][]

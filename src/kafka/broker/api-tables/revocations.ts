@@ -50,7 +50,7 @@ function revokeHandler(services: Services): HandlerOf<typeof revokeUserApi> {
     failed: (_request, errorCode) => ({ errorCode, errorMessage: null, report: null }),
     async handle(context, { user, notBeforeMs }) {
       const request = { user, by: principalText(context.principal), ...(notBeforeMs >= 0 && { notBeforeMs }) }
-      const result = await revokeAndReport(controller, request, (node) => cluster.isUp(node))
+      const result = await revokeAndReport(controller.onBehalfOf(context.caller), request, (node) => cluster.isUp(node))
       audit(services, context, { action: 'user.revoke', user }, result)
       return result
     },
@@ -62,7 +62,8 @@ function reinstateHandler(services: Services): HandlerOf<typeof reinstateUserApi
     notes: "Removes a user's revocation.",
     failed: (_request, errorCode) => ({ errorCode, errorMessage: null }),
     async handle(context, { user }) {
-      const result = await reinstateAnotherUser(services.controller, { user, by: principalText(context.principal) })
+      const controller = services.controller.onBehalfOf(context.caller)
+      const result = await reinstateAnotherUser(controller, { user, by: principalText(context.principal) })
       audit(services, context, { action: 'user.reinstate', user }, result)
       return result
     },

@@ -10,7 +10,7 @@ import { ANONYMOUS, type Principal } from '#foundation/security/principal.ts'
 import { CREDENTIAL_REVOKED, isCertificateRevoked, type Revocations } from '#foundation/security/revocation.ts'
 import { ClientConnection } from './client-connection.ts'
 import { type ClientMemory, CONNECTION_BYTES, type EvictionReason } from './client-memory.ts'
-import type { ConnectionLimits } from './connection-options.ts'
+import type { ClientConnectionOptions, ConnectionLimits } from './connection-options.ts'
 import type { ValidationThread } from './validation-thread.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { ListenerEncryption } from '../listener-encryption.ts'
@@ -170,7 +170,7 @@ export class ClientListener {
     if (beginLogin !== undefined) return this.accept(connection, principal)
     const isRevoked = (): boolean => isCertificateRevoked(revocations(), principal, shown)
     if (isRevoked()) return refuse(CREDENTIAL_REVOKED, principal.name)
-    this.accept(connection, principal, isRevoked)
+    this.accept(connection, principal, { isRevoked })
   }
 
   #onHandshakeFailed(client: string, reason: string, user?: string): void {
@@ -207,7 +207,11 @@ export class ClientListener {
   }
 
   /** Accepts a connection as `principal`, unless a connection limit is reached. */
-  accept(connection: Connection, principal: Principal, isRevoked?: () => boolean): void {
+  accept(
+    connection: Connection,
+    principal: Principal,
+    { isRevoked, caller }: Pick<ClientConnectionOptions, 'isRevoked' | 'caller'> = {},
+  ): void {
     const { counts, connectionLimits, quietLog, rates } = this.#options
     const { connectionsMax, connectionsPerHostMax } = connectionLimits()
     const { host } = connection.remote
@@ -237,6 +241,7 @@ export class ClientListener {
       listener: this.name,
       principal,
       isRevoked,
+      caller,
       isEncrypted: this.#options.encryption !== undefined,
       onEvicted: this.#onEvicted,
       onThrottled: (ms) => (this.#throttledMs += ms),

@@ -42,6 +42,7 @@ export class ClientSession {
       software: { isChronik: false, knowsProtection: false },
       arrivedMs: connectedAtMs,
       login: sasl?.login,
+      caller: options.caller ?? this.#callerAs(principal),
       limits: sasl === undefined ? options.quotas?.of(principal) : undefined,
       // A Produce request is *accepted* once its batches are appended, and *keyed* if it spans several partitions.
       onAccepted: hooks.onAccepted,
@@ -93,10 +94,15 @@ export class ClientSession {
     this.#closeListeners.forEach((callback) => callback())
   }
 
+  #callerAs(principal: Principal): RequestOrigin['caller'] {
+    return { principal, holds: () => this.revoked === undefined }
+  }
+
   #onAuthenticated(principal: Principal): void {
     const expires = this.#login?.hasExpiry === true
     if (!expires) this.#dispatcher = this.#options.dispatcher
     this.#origin.principal = principal
+    this.#origin.caller = this.#callerAs(principal)
     this.#origin.login = expires ? this.#login : undefined
     this.#origin.limits = this.#options.quotas?.of(principal)
   }

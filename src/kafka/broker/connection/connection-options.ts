@@ -11,6 +11,7 @@ import type { Dispatcher } from '../dispatcher.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
 import type { ValidationThread } from './validation-thread.ts'
+import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
 export interface ConnectionLimits {
   /** socket.request.max.bytes */
@@ -35,6 +36,8 @@ export interface ClientConnectionOptions {
   readonly principal: Principal
   /** Whether the client certificate that `principal` comes from has been revoked. Absent: there is none. */
   readonly isRevoked?: (() => boolean) | undefined
+  /** The HTTP caller for whom this node has opened the connection to itself. */
+  readonly caller?: CommandCaller | undefined
   /** Absent: the listener has no SASL. */
   readonly beginLogin?: LoginFactory | undefined
   readonly dispatcher: Dispatcher

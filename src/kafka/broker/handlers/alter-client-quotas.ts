@@ -24,7 +24,9 @@ export class AlterClientQuotasHandler implements ApiHandler<Request, Response> {
 
   async handle(context: RequestContext, { entries, validateOnly }: Request): Promise<Response> {
     const alterations = entries.map(alterationOf)
-    const results = await this.#services.controller.alterClientQuotas(alterations, { validateOnly })
+    const results = await this.#services.controller
+      .onBehalfOf(context.caller)
+      .alterClientQuotas(alterations, { validateOnly })
     if (!validateOnly) {
       const asked = entries.map((entry, i) => [textOf(entry), results[i]?.errorCode] as const)
       auditRequestItems(this.#services, context, 'quotasAltered', asked)

@@ -19,7 +19,7 @@ export class AlterConfigsHandler extends BrokerHandler<Request, Response> {
   handle(context: RequestContext, request: Request): Promise<Response> {
     const { controller } = this.services
     return changeConfigs(this.services, context, { ...request, replacesAll: true }, (allowed, options) =>
-      controller.alterConfigs(allowed, options),
+      controller.onBehalfOf(context.caller).alterConfigs(allowed, options),
     )
   }
 

@@ -27,10 +27,12 @@ export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Res
   }
 
   async handle(context: RequestContext, { deletions, upsertions }: Request): Promise<Response> {
-    const results = await this.#services.controller.alterUsers([
-      ...deletions.map(({ name, mechanism }) => ({ user: name, mechanism, credential: null })),
-      ...upsertions.map(changeOf),
-    ])
+    const results = await this.#services.controller
+      .onBehalfOf(context.caller)
+      .alterUsers([
+        ...deletions.map(({ name, mechanism }) => ({ user: name, mechanism, credential: null })),
+        ...upsertions.map(changeOf),
+      ])
     const errors = new Map(results.map(({ user, errorCode }) => [user, errorCode]))
     const itemOf = ({ name, mechanism }: Request['deletions'][number]): AuditedItem => [
       `${name} (${scramMechanismOf(mechanism)})`,

@@ -67,7 +67,7 @@ export class AutoTopicCreation {
   }
 
   async #run(context: RequestContext, names: readonly string[], errors: Map<string, ErrorCode>): Promise<void> {
-    const results = await this.#services.controller.autoCreateTopics(names)
+    const results = await this.#services.controller.onBehalfOf(context.caller).autoCreateTopics(names)
     const asked = results.filter(({ existed }) => !existed).map(({ name, errorCode }) => [name, errorCode] as const)
     auditRequestItems(this.#services, context, 'topicsAutoCreated', asked)
     for (const { name, errorCode } of results) {

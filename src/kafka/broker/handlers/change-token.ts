@@ -41,7 +41,7 @@ export async function renewOrExpireToken(
   const id = tokenSecrets.idOf(secret)
   if (id === undefined) return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
   const by = plainPrincipal(context.principal)
-  const changed = await controller.changeToken({ id, by, ...asked })
+  const changed = await controller.onBehalfOf(context.caller).changeToken({ id, by, ...asked })
   auditTokenChange(services, context, asked.change === 'renew' ? 'renewed' : 'ended', changed)
   const { errorCode, token } = changed
   if (token === null) return tokenErrorResponse(errorCode)

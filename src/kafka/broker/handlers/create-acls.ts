@@ -34,7 +34,7 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
     const rules = request.creations.map((creation) => aclToStore(creation, context))
     const refusals = rules.map((rule) => this.#levelRefusal(rule))
     const accepted = rules.filter((_, i) => refusals[i] === undefined)
-    const created = (await this.services.controller.createAccessRules(accepted)).values()
+    const created = (await this.services.controller.onBehalfOf(context.caller).createAccessRules(accepted)).values()
     const results = refusals.map((refusal) => refusal ?? created.next().value!)
     const asked = rules.map((rule, i) => [formatAclBinding(rule), results[i]?.errorCode] as const)
     auditRequestItems(this.services, context, 'aclsCreated', asked)

@@ -56,12 +56,14 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
     if (!tokenSecrets.areEnabled) {
       return this.failed(request, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, context)
     }
-    const made = await controller.createToken({
-      owner,
-      requester,
-      lifetimeMs: request.maxLifetimeMs,
-      renewers: request.renewers.map(({ principalType: type, principalName: name }) => ({ type, name })),
-    })
+    const made = await controller
+      .onBehalfOf(context.caller)
+      .createToken({
+        owner,
+        requester,
+        lifetimeMs: request.maxLifetimeMs,
+        renewers: request.renewers.map(({ principalType: type, principalName: name }) => ({ type, name })),
+      })
     auditTokenChange(this.#services, context, 'made', made)
     const { token } = made
     if (token === null) return this.failed(request, made.errorCode, context)

@@ -38,7 +38,7 @@ export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
           ? undefined
           : refused(name, ErrorCode.THROTTLING_QUOTA_EXCEEDED)
       },
-      act: (allowed) => controller.createPartitions(allowed, { validateOnly }),
+      act: (allowed) => controller.onBehalfOf(context.caller).createPartitions(allowed, { validateOnly }),
     })
     const grown = results.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
     const names = grown.map(({ name }) => name)

@@ -121,7 +121,7 @@ export async function createTopicsAsCaller(
       const isOverQuota = context.charge?.mayMutatePartitions(partitions, { refusable: isQuotaStrict }) === false
       return isOverQuota ? refused(name, ErrorCode.THROTTLING_QUOTA_EXCEEDED) : undefined
     },
-    act: (allowed) => services.controller.createTopics(allowed, { validateOnly }),
+    act: (allowed) => services.controller.onBehalfOf(context.caller).createTopics(allowed, { validateOnly }),
   })
   const outcomes = results.map(({ name, errorCode }) => [name, errorCode] as const)
   if (!validateOnly) auditRequestItems(services, context, 'topicsCreated', outcomes)

@@ -23,7 +23,7 @@ export class DeleteAclsHandler extends BrokerHandler<Request, Response> {
     }
     const { controller } = this.services
     const filters = request.filters.map(aclFilterOf)
-    const results = await controller.deleteAccessRules(filters)
+    const results = await controller.onBehalfOf(context.caller).deleteAccessRules(filters)
     // If a deletion failed or timed out, the matching ACLs are unknown, so audit the filter instead.
     const asked = results.flatMap(({ errorCode, rules }, i) => {
       const texts = errorCode === ErrorCode.NONE ? rules.map(formatAclBinding) : [JSON.stringify(filters[i])]

@@ -49,7 +49,7 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
     const topics = keys.map((key) => this.#topicOf(key))
     const results = await handleAuthorizedItems(keys, {
       refusalOf: (key) => (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
-      act: (allowed) => controller.deleteTopics(allowed),
+      act: (allowed) => controller.onBehalfOf(context.caller).deleteTopics(allowed),
     })
     const deleted = new Set(
       results.flatMap(({ topicId, errorCode }) => (errorCode === ErrorCode.NONE ? [topicId] : [])),

@@ -53,7 +53,7 @@ const deletesProtection = ({ name, configOperation, value }: Resource['configs']
  */
 async function alterStoredConfigs(
   controller: Services['controller'],
-  { software }: RequestContext,
+  { software, caller }: RequestContext,
   resources: readonly Resource[],
   options: { readonly validateOnly: boolean },
 ) {
@@ -71,7 +71,7 @@ async function alterStoredConfigs(
     kept.add(i)
     return { ...resource, configs: configs.filter((config) => !deletesProtection(config)) }
   })
-  const results = await controller.incrementalAlterConfigs(sent, options)
+  const results = await controller.onBehalfOf(caller).incrementalAlterConfigs(sent, options)
   return results.map((result, i) =>
     kept.has(i) && result.errorCode === ErrorCode.NONE ? { ...result, errorMessage: PROTECTION_KEPT } : result,
   )

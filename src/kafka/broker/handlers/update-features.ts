@@ -32,7 +32,9 @@ export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
       upgradeType: allowDowngrade ? UpgradeType.safeDowngrade : upgradeType,
     }))
     const { controller } = this.#services
-    const { errorCode, errorMessage } = await controller.updateFeatures(updates, { validateOnly })
+    const { errorCode, errorMessage } = await controller
+      .onBehalfOf(context.caller)
+      .updateFeatures(updates, { validateOnly })
     if (!validateOnly) {
       const asked = updates.map((update) => [`${update.feature}=${update.maxVersionLevel}`, errorCode] as const)
       auditRequestItems(this.#services, context, 'featuresUpdated', asked)

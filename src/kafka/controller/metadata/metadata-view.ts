@@ -7,6 +7,7 @@ import type { ConfigLayers } from '#foundation/base/config/resolve.ts'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { AclReach } from '#foundation/base/features/acl-reach.ts'
 import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
+import type { CommandCaller } from '../command-caller.ts'
 import type { ControllerCommands } from '../command-table.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 
@@ -30,6 +31,11 @@ export interface MetadataView extends ControllerCommands {
    * it.
    */
   onChange(listener: (change: MetadataChange) => void): () => void
+  /**
+   * The same view, whose commands fail once the caller is revoked or deleted. Every command that a client asks for must
+   * go through it.
+   */
+  onBehalfOf(caller: CommandCaller): MetadataView
   /** Where the topic's configs come from, for DescribeConfigs (`describeTopicConfigs`). */
   topicConfigLayers(topic: TopicImage): ConfigLayers
   /** The effective configs of the topic on this broker. Cached. */

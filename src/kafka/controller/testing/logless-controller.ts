@@ -30,13 +30,15 @@ export class LoglessController extends CommandMethods {
     }
     return {
       timers: { soon },
+      producerIds: {},
       machine: {
         state: this.state,
         read: (answer) => Promise.resolve({ kind: 'done', response: answer(this.state, this.nowMs) }),
         submit: (decide) => {
           const { changes, response } = decide(this.state, this.nowMs)
           this.state = changes.reduce(applyRecord, this.state)
-          if (Array.isArray(response)) this.resultsPerTurn[this.resultsPerTurn.length - 1]! += response.length
+          const { response: results } = response as { readonly response?: unknown }
+          if (Array.isArray(results)) this.resultsPerTurn[this.resultsPerTurn.length - 1]! += results.length
           return Promise.resolve({ kind: 'done', response })
         },
       },

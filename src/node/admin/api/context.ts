@@ -23,6 +23,7 @@ import type { ClusterMonitor } from '../watch/cluster-monitor.ts'
 import type { ClusterEventStream } from '../watch/feed.ts'
 import type { OperationResponse, IsAuthorized, Operation, OperationInput, CallerIdentity } from './operation.ts'
 import type { QuotaMeter } from './quota-meter.ts'
+import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
 export interface ApiContext {
   readonly admin: ClusterAdmin
@@ -62,6 +63,11 @@ export interface ApiContext {
   readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge' | 'share'>>
   /** Loads the query code on first use. */
   readonly sql: () => Promise<Pick<SqlService, 'run'>>
+  /**
+   * A context whose changes of the metadata fail once the caller is revoked or deleted. Call `close` when the request is
+   * done. Absent while the node has no controller.
+   */
+  readonly onBehalfOf?: (caller: CommandCaller) => { readonly context: ApiContext; close(): void }
 }
 
 /** Runs `scan` once `scans` has a free slot. */

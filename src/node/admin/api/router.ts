@@ -118,9 +118,13 @@ async function answer(
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
     auditHttpRequest(log, caller.requester, { operation, ...input, outcome, answer })
   const asked = new HandlerAuthorizer(caller)
+  const { principal } = caller.requester
+  const own = mayChangeMetadata(operation)
+    ? context.onBehalfOf?.({ principal, holds: () => caller.visit.holds })
+    : undefined
   let value: unknown
   try {
-    value = await handle(input as never, context, asked.may, caller.visit, meter, caller.requester)
+    value = await handle(input as never, own?.context ?? context, asked.may, caller.visit, meter, caller.requester)
   } catch (error) {
     const refusal = refusalOf(error)
     const isRejected = refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')
@@ -128,6 +132,8 @@ async function answer(
     if (refusal?.status === 403) asked.logDenial()
     else audit(isRejected ? 'failed' : 'unknown')
     throw error
+  } finally {
+    own?.close()
   }
   audit('done', value)
   // A scan may have waited for its turn, and then read records that were produced after a revocation.
@@ -148,6 +154,10 @@ async function answer(
   const content = typeof body === 'string' ? body : streamWhileAuthorized(body, operation, params, caller)
   return meter.charged({ status, contentType: text, headers, body: content })
 }
+
+/** The operations that only move records are too frequent to get a context of their own. */
+const mayChangeMetadata = ({ method, quota }: Operation): boolean =>
+  method !== 'GET' && quota !== 'produce' && quota !== 'fetch'
 
 function methodNotAllowed({ byMethod }: Route): HttpResponse {
   const allow = [...byMethod.keys()].flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])).join(', ')

@@ -39,6 +39,10 @@ export class NodeScalingAdmin implements ScalingAdmin {
     this.#removal = new NodeRemoval(parts)
   }
 
+  withController(controller: ScalingAdminOptions['controller']): NodeScalingAdmin {
+    return new NodeScalingAdmin({ ...this.#parts, controller })
+  }
+
   async reassignments(): Promise<Reassignments> {
     const { progress, moves } = await this.#parts.tracker.measure()
     return { progress, moves }

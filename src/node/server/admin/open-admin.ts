@@ -1,7 +1,11 @@
 // Assembles the cluster admin interface from this node's components.
 
-import { type LeaderMover, NodeClusterAdmin, type PeerNodeStatus } from '#node/admin/node-cluster-admin.ts'
-import type { ScalingAdmin } from '#node/admin/scaling/scaling-admin.ts'
+import {
+  type DelegableScalingAdmin,
+  type LeaderMover,
+  NodeClusterAdmin,
+  type PeerNodeStatus,
+} from '#node/admin/node-cluster-admin.ts'
 import { ReplicaSurveyor } from '#node/admin/survival/replica-survey.ts'
 import { declareSurvivalMetrics } from '#node/admin/survival/survival-metrics.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
@@ -25,7 +29,7 @@ export function createClusterAdmin(parts: {
   readonly broker: Broker
   readonly log: ReplicatedLog
   readonly moves: LeaderMover
-  readonly scaling: ScalingAdmin
+  readonly scaling: DelegableScalingAdmin
   readonly metrics: Metrics
 }): NodeClusterAdmin {
   const { env, nodeId, node, suspects, controller, broker, log, moves, scaling } = parts

@@ -3,7 +3,7 @@
 
 import type { ApiContext, LocalKafkaClient } from '#node/admin/api/context.ts'
 import type { ChaosReports } from '#node/admin/chaos-reports.ts'
-import type { ClusterAdmin } from '#node/admin/cluster-admin.ts'
+import type { NodeClusterAdmin } from '#node/admin/node-cluster-admin.ts'
 import { IcebergTables } from '#node/admin/iceberg/iceberg-tables.ts'
 import { LinkedTopics } from '#node/admin/linked-topics.ts'
 import type { DataLossAdmin } from '#node/admin/loss-admin.ts'
@@ -18,12 +18,14 @@ import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
 import { NodeClient, type NodeClientOptions, NODE_CLIENT_TIMEOUT_MS } from './node-client.ts'
+import type { CommandCaller } from '#kafka/controller/command-caller.ts'
+import { withOverrides } from '#foundation/base/with-overrides.ts'
 
 /** The limit on concurrent record scans, each of which may hold tens of megabytes. */
 const SCANS_MAX = 2
 
 export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
-  readonly admin: ClusterAdmin
+  readonly admin: NodeClusterAdmin
   readonly controller: MetadataView
   readonly watching: NodeMonitoring
   /** The stored reports of `chronik chaos`, the fault injection test. */
@@ -65,7 +67,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     const scans = this.#scans
     const links = new LinkedTopics(controller, env.clock)
     const sql = () => this.#openSql()
-    return {
+    const context: ApiContext = {
       sql,
       queues: this.#options.queues,
       traffic: this.#options.traffic,
@@ -83,7 +85,17 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
       reports,
       scans,
       registry,
+      onBehalfOf: (caller) => this.#onBehalfOf(caller, context),
     }
+    return context
+  }
+
+  #onBehalfOf(caller: CommandCaller, shared: ApiContext): { readonly context: ApiContext; close(): void } {
+    const controller = shared.controller.onBehalfOf(caller)
+    const admin = this.#options.admin.withController(controller)
+    const client = this.#client.onBehalfOf(caller, this.cluster)
+    const kafka = withOverrides<LocalKafkaClient>(this, { cluster: client.cluster })
+    return { context: { ...shared, controller, admin, kafka }, close: () => client.close() }
   }
 
   get cluster(): Cluster {

@@ -11,6 +11,8 @@ import type { Env } from '#foundation/env/env.ts'
 import { type NetAddress, NetError, type Network } from '#foundation/env/network.ts'
 import type { InternalConnector } from './internal-connector.ts'
 import type { NodeListener } from '../metadata/registration.ts'
+import type { CommandCaller } from '#kafka/controller/command-caller.ts'
+import { withOverrides } from '#foundation/base/with-overrides.ts'
 
 export const NODE_CLIENT_TIMEOUT_MS = 5_000
 const CONNECT_MS_MAX = 1_000
@@ -37,9 +39,26 @@ export class NodeClient {
 
   /** The caller must close the client. */
   open(clientId: string): Cluster {
-    const { env } = this.#options
+    return this.#open(clientId, this.#network(this.#options.env.network))
+  }
+
+  /**
+   * A view of `shared` that sends the requests for the controller on behalf of `caller`. They always go through this
+   * node, because no other node can check the caller's credential.
+   */
+  onBehalfOf(caller: CommandCaller, shared: Cluster): { readonly cluster: Cluster; close(): void } {
+    const { env, own } = this.#options
+    const home = this.#open(shared.connectionOptions.clientId, {
+      listen: (address, accept, options) => env.network.listen(address, accept, options),
+      connect: () => own.connectFor(caller),
+    })
+    const cluster = withOverrides(shared, { controllerConnection: () => home.connectionTo(this.#own) })
+    return { cluster, close: () => home.close() }
+  }
+
+  #open(clientId: string, network: Network): Cluster {
     return new Cluster(
-      { ...env, network: this.#network(env.network) },
+      { ...this.#options.env, network },
       {
         bootstrap: [this.#own],
         // Requests that any node can serve go to this node first.

@@ -3,7 +3,6 @@
 import { NodeClusterProbe } from '#node/admin/scaling/cluster-probe.ts'
 import { NodeScalingAdmin } from '#node/admin/scaling/node-scaling-admin.ts'
 import { ReassignmentTracker } from '#node/admin/scaling/reassignment-tracker.ts'
-import type { ScalingAdmin } from '#node/admin/scaling/scaling-admin.ts'
 import { declareScalingMetrics } from '#node/admin/scaling/scaling-metrics.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
@@ -25,7 +24,7 @@ export function openReassignmentServices(parts: {
   readonly log: ReplicatedLog
   readonly metrics: Metrics
   readonly closing: CleanupStack
-}): ScalingAdmin {
+}): NodeScalingAdmin {
   const { env, nodeId, dataDir, node, host, controller, log, metrics, closing } = parts
   const { cluster } = node
   const probe = new NodeClusterProbe({

@@ -27,11 +27,12 @@ export function alterIcebergHandler(
     failed: (_request, errorCode) => ({ errorCode, errorMessage: null }),
     async handle(context, request) {
       const { controller } = services
+      const onBehalf = controller.onBehalfOf(context.caller)
       const { action, writerId, leaseMs, warehouseLease, topicId } = request
-      if (action === IcebergAction.renewLease) return controller.renewIcebergLease({ writerId, leaseMs })
+      if (action === IcebergAction.renewLease) return onBehalf.renewIcebergLease({ writerId, leaseMs })
       // The cluster's lease on the warehouse keeps a clone of the cluster from changing the original's tables.
       if (action === IcebergAction.changeWarehouseLease) {
-        return warehouseLease === null ? MALFORMED : controller.changeWarehouseLease(warehouseLease)
+        return warehouseLease === null ? MALFORMED : onBehalf.changeWarehouseLease(warehouseLease)
       }
       // A topic that this node does not know yet must not pass as a deleted one, which has no ACLs to check.
       if (!controller.image.topicsById.has(topicId) && !(await catchUp())) {
@@ -59,20 +60,21 @@ function checkAccess(
 
 async function changeTable(services: Services, context: RequestContext, request: Request): Promise<CommandResult> {
   const { controller } = services
+  const onBehalf = controller.onBehalfOf(context.caller)
   const { writerId, topicId, tableId, generation, catalog, replaces, metadata, offsets, report } = request
   // Each claim has a higher generation, which fences the table's earlier writers.
   const claim = { topicId, tableId, generation }
   switch (request.action) {
     case IcebergAction.claim:
-      return controller.claimIcebergTable({ writerId, topicId, generation, catalog })
+      return onBehalf.claimIcebergTable({ writerId, topicId, generation, catalog })
     case IcebergAction.commit:
-      return controller.commitIcebergTable({ ...claim, replaces, metadata, offsets })
+      return onBehalf.commitIcebergTable({ ...claim, replaces, metadata, offsets })
     case IcebergAction.report:
-      return report === null ? MALFORMED : controller.reportIcebergTable({ ...claim, report })
+      return report === null ? MALFORMED : onBehalf.reportIcebergTable({ ...claim, report })
     case IcebergAction.release:
-      return controller.releaseIcebergTable(claim)
+      return onBehalf.releaseIcebergTable(claim)
     case IcebergAction.drop: {
-      const result = await controller.dropIcebergTable({ topicId, tableId })
+      const result = await onBehalf.dropIcebergTable({ topicId, tableId })
       auditRequestItems(services, context, 'icebergTablesDropped', [[tableId, result.errorCode]])
       return result
     }
@@ -86,7 +88,7 @@ async function changeTable(services: Services, context: RequestContext, request:
         offsets,
         folder: request.adoptedFolder,
       }
-      const result = await controller.commitIcebergTable(adoption)
+      const result = await onBehalf.commitIcebergTable(adoption)
       auditRequestItems(services, context, 'icebergTablesTakenOver', [[tableId, result.errorCode]])
       return result
     }

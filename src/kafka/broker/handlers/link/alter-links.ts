@@ -39,7 +39,8 @@ export function alterLinksHandler(services: Services): ApiHandler<Request, Respo
     failed: ({ changes }, errorCode) => ({ results: changes.map(() => ({ errorCode, errorMessage: null })) }),
     async handle(context, { changes }) {
       const allowed = changes.filter((change) => isAllowed(services, context, change))
-      const decided = allowed.length === 0 ? [] : await services.controller.alterLinks(allowed)
+      const decided =
+        allowed.length === 0 ? [] : await services.controller.onBehalfOf(context.caller).alterLinks(allowed)
       const results = new Map(allowed.map((change, i) => [change, decided[i]!]))
       for (const [audited, kind] of AUDITED) {
         const asked = allowed.filter(({ action }) => action === audited)

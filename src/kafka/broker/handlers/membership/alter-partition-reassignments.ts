@@ -22,7 +22,9 @@ export class AlterPartitionReassignmentsHandler extends BrokerHandler<Request, R
     const items = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
     )
-    const results = await this.services.controller.alterReassignments(items, { allowReplicationFactorChange })
+    const results = await this.services.controller
+      .onBehalfOf(context.caller)
+      .alterReassignments(items, { allowReplicationFactorChange })
     const audited = items.map(({ topic, partition, replicas }, i) => {
       const change = replicas === null ? 'cancelled' : `to ${replicas.join(' ')}`
       return [`${topic}-${partition} ${change}`, results[i]!.errorCode] as const

@@ -29,7 +29,7 @@ export class UnregisterBrokerHandler extends BrokerHandler<Request, Response> {
         errorMessage: `Node ${nodeId} is running. To remove it permanently, run "chronik cluster remove ${nodeId}".`,
       }
     }
-    const result = await controller.changeMember({ kind: 'leave', nodeId })
+    const result = await controller.onBehalfOf(context.caller).changeMember({ kind: 'leave', nodeId })
     auditRequestItems(this.services, context, 'nodesRemoved', [[String(nodeId), result.errorCode]])
     return { errorCode: result.errorCode, errorMessage: result.errorMessage }
   }

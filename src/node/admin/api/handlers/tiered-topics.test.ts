@@ -35,7 +35,7 @@ before(async () => {
     partitions: broker.partitions,
     controllerEpoch: () => 1,
     facts: notAsked,
-    moves: { transfer: notAsked, setDraining: notAsked },
+    moves: { transfer: notAsked, setDraining: notAsked, withController: notAsked },
     metadataQuorum: () => ({ sets: [], inSync: [] }),
     surveyor: { survey: notAsked },
     scaling: undefined as never,
