@@ -145,3 +145,21 @@ test('the untested-record counts of the newest page and of older pages are summe
   await newest.more()
   assert.partialDeepStrictEqual(newest.state.value, { undecoded: 2, untested: { binaryKeys: 4 } })
 })
+
+const lostFrom = (resumedAt: number): NonNullable<RecordPage['gaps']> => [
+  { partition: 0, reason: 'lost', offset: 3, resumedAt, missed: null, message: 'lost' },
+]
+
+test('the live list starts over after a loss, because new records have the offsets of listed ones', async () => {
+  const { reader: live } = reader({ from: 'newest' }, [page(0, 1, 2), { ...page(1), gaps: lostFrom(1) }, page(0, 1)])
+  await live.more()
+  await live.poll()
+  assert.deepEqual([offsets(live), live.state.value.gaps], [[1, 0], lostFrom(1)])
+})
+
+test('a list that is read forwards drops its lost records', async () => {
+  const { reader: forwards } = reader({}, [page(0, 1, 2), { ...page(1), gaps: lostFrom(1) }])
+  await forwards.more()
+  await forwards.more()
+  assert.deepEqual([offsets(forwards), forwards.state.value.gaps], [[0, 1], lostFrom(1)])
+})

@@ -41,14 +41,18 @@ export interface RecordListState extends ScanCounts {
   readonly paused: boolean
   /** The number of new records that are not shown yet because `hold` has frozen the list. */
   readonly waiting: number
+  /** The latest gaps that the node has reported, oldest first. */
+  readonly gaps: readonly RecordGap[]
 }
+
+export type RecordGap = NonNullable<RecordPage['gaps']>[number]
 
 type Start = Omit<GetRequestParams<'/topics/{name}/records'>, 'name'>
 
-/** A contiguous run of the newest records. `older` maps each partition to the offset below which more may exist. */
+/** A contiguous run of the newest records. `older` is the cursor below which more may exist. */
 interface Tail {
   readonly records: readonly RecordRow[]
-  readonly older: ReadonlyMap<number, number>
+  readonly older: string | null
 }
 
 const PAGE_ROWS = 50
@@ -56,6 +60,7 @@ const PAGE_ROWS = 50
 const FILTERED_ROWS = 500
 const FOLLOWED_ROWS = 200
 const ROWS_KEPT = 500
+const GAPS_KEPT = 5
 const FOLLOW_MS = 1000
 /** The divisor applied to the requested record count when the node cannot scan that many in one request. */
 const SHRINK_FACTOR = 5
@@ -80,6 +85,7 @@ export class RecordReader {
     error: undefined,
     paused: false,
     waiting: 0,
+    gaps: [],
   })
   readonly #api: Pick<Api, 'get'>
   readonly #search: RecordSearch
@@ -135,6 +141,7 @@ export class RecordReader {
 
   /**
    * Adds new records. If more arrived than one page holds, the list restarts at the newest, so that it never has a gap.
+   * So it does if the listed records are gone, and their offsets may now be those of others.
    */
   async poll(): Promise<void> {
     const isResting = (): boolean => this.state.value.paused || this.state.value.busy
@@ -142,10 +149,11 @@ export class RecordReader {
     await this.#reporting(async () => {
       const tail = this.#tail
       const fresh = tail && (await this.#ask({ from: this.#next, limit: FOLLOWED_ROWS }))
-      const page = fresh?.atEnd === true ? fresh : await this.#askNewest()
+      const page = fresh?.atEnd === true && !replacesRecords(fresh) ? fresh : await this.#askNewest()
       // Discard the page if the list was paused or replaced meanwhile. The cursor has not advanced, so a later poll
       // rereads it.
       if (isResting() || tail !== this.#tail) return
+      if (fresh !== undefined) this.#noteGaps(fresh)
       if (tail === undefined || page !== fresh) return this.#restart(page)
       this.#next = page.next
       this.#count(page)
@@ -159,7 +167,8 @@ export class RecordReader {
       const page = await this.#ask({ ...start, limit: PAGE_ROWS })
       this.#next = page.next
       this.#count(page)
-      this.#change({ records: [...this.state.value.records, ...page.records], hasMore: !page.atEnd })
+      this.#noteGaps(page)
+      this.#change({ records: [...stillStored(this.state.value.records, page), ...page.records], hasMore: !page.atEnd })
       if (page.atEnd || page.records.length > 0) return
     }
   }
@@ -179,10 +188,12 @@ export class RecordReader {
   async #readOlder(start: Tail): Promise<void> {
     this.pause(true)
     let tail = start
-    while (tail.older.size > 0 && tail.records.length === start.records.length) {
-      const page = await this.#askNewest([...tail.older].map((position) => position.join(':')).join(','))
+    while (tail.older !== null && tail.records.length === start.records.length) {
+      const page = await this.#askNewest(tail.older)
+      this.#noteGaps(page)
+      if (replacesRecords(page)) return this.#restart(await this.#askNewest())
       const records = [...tail.records, ...unseen(page.records, tail.records).toReversed()]
-      tail = { records, older: offsetsOf(page.older) }
+      tail = { records, older: page.older }
       this.#count(page)
       this.#tail = tail
       this.#show(tail)
@@ -207,7 +218,7 @@ export class RecordReader {
   #restart(page: RecordPage): void {
     this.#next = page.next
     this.#change({ ...addScanCounts(EMPTY_SCAN_COUNTS, page), error: undefined })
-    this.#keep({ records: page.records.toReversed(), older: offsetsOf(page.older) })
+    this.#keep({ records: page.records.toReversed(), older: page.older })
     if (!page.atEnd) throw new ApiError(0, 'INCOMPLETE', INCOMPLETE)
   }
 
@@ -219,7 +230,11 @@ export class RecordReader {
   }
 
   #show({ records, older }: Tail): void {
-    this.#change({ records, hasMore: older.size > 0, waiting: 0 })
+    this.#change({ records, hasMore: older !== null, waiting: 0 })
+  }
+
+  #noteGaps({ gaps }: RecordPage): void {
+    if (gaps !== undefined) this.#change({ gaps: [...this.state.value.gaps, ...gaps].slice(-GAPS_KEPT) })
   }
 
   #count(page: RecordPage): void {
@@ -258,11 +273,24 @@ const INCOMPLETE = 'Not every partition could be read in time. Try again, or sel
 /** Prepends `newer` to the list and trims it to `ROWS_KEPT`. Trimmed records can be fetched again through `older`. */
 function withNewer(tail: Tail, newer: readonly RecordRow[]): Tail {
   const records = [...unseen(newer, tail.records).toReversed(), ...tail.records]
-  const older = new Map(tail.older)
+  if (records.length <= ROWS_KEPT) return { records, older: tail.older }
+  const older = new Map(offsetsOf(tail.older))
   for (const { partition, offset } of records.splice(ROWS_KEPT)) {
     older.set(partition, Math.max(older.get(partition) ?? 0, offset + 1))
   }
-  return { records, older }
+  return { records, older: [...older].map((position) => position.join(':')).join(',') }
+}
+
+const isReplacement = ({ reason }: RecordGap): boolean => reason === 'recreated' || reason === 'lost'
+
+function replacesRecords({ gaps = [] }: RecordPage): boolean {
+  return gaps.some(isReplacement)
+}
+
+/** Leaves out the records whose offsets the page's gaps have freed for others. */
+function stillStored(records: readonly RecordRow[], { gaps = [] }: RecordPage): readonly RecordRow[] {
+  const ends = new Map(gaps.filter(isReplacement).map(({ partition, resumedAt }) => [partition, resumedAt ?? 0]))
+  return records.filter(({ partition, offset }) => offset < (ends.get(partition) ?? Infinity))
 }
 
 function offsetsOf(cursor: string | null): ReadonlyMap<number, number> {

@@ -117,7 +117,7 @@ function Found(props: {
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
   const reading = useObservable(reader.state)
-  const { records, busy, hasMore, scanned, field, error, paused, waiting } = reading
+  const { records, busy, hasMore, scanned, field, error, paused, waiting, gaps } = reading
   const newest = search.from === 'newest'
   const filtered = isFiltered(search)
   const rest = newest ? 'older' : 'newer'
@@ -158,6 +158,11 @@ function Found(props: {
         />
       )}
       {error !== undefined && <WarningBanner>This list may be incomplete: {error.message}</WarningBanner>}
+      {gaps.length > 0 && (
+        <WarningBanner>
+          The topic has changed while this list was open: {gaps.map(({ message }) => message).join('. Also, ')}.
+        </WarningBanner>
+      )}
       {unevaluatedFilterNotes(search, reading).map((note, i) => (
         <WarningBanner key={i}>{note}</WarningBanner>
       ))}

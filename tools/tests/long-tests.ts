@@ -175,6 +175,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/storage/scrub.test.ts',
   'test/integration/storage/suspect-start.test.ts',
   'test/integration/storage/unwitnessed-rollback.test.ts',
+  'test/integration/topics/changing-topics.test.ts',
   'test/integration/tiering/bucket-fence.test.ts',
   'test/integration/tiering/bucket-monitor.test.ts',
   'test/integration/tiering/clean-bucket.test.ts',

@@ -19,6 +19,16 @@ import { CONNECTION_DEFAULTS, type ConnectionOptions } from './connection-option
  */
 export const UNRESPONSIVE_NODE_TIMEOUT_MS = 1_000
 const HEDGED_REQUESTS_MAX = 2
+/** For this long, a response without a known partition is taken to be stale. Only a rollback removes partitions. */
+const STALE_METADATA_MS = 5_000
+
+/**
+ * metadata.max.age.ms: how long a running client may overlook added partitions. Large responses are requested less
+ * often.
+ */
+export function metadataAgeMsMax(partitions: number): number {
+  return Math.max(1_000, partitions)
+}
 
 export interface BootstrapOptions extends ConnectionOptions {
   readonly bootstrap: readonly NetAddress[]
@@ -81,6 +91,8 @@ export class Cluster {
   readonly #options: BootstrapOptions
   readonly #nodes = new Map<number, NodeInfo>()
   readonly #topics = new Map<string, TopicInfo>()
+  /** When a node last reported all the partitions of each entry of `#topics`, on the monotonic clock. */
+  readonly #reportedMs = new Map<string, number>()
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #established = new Set<BrokerConnection>()
   /** Aborts the connections that are being opened. */
@@ -125,9 +137,22 @@ export class Cluster {
     return this.#topics.get(name)
   }
 
+  /** The age of the topic's cached partition count. Infinity if there is none. */
+  metadataAgeMs(name: string): number {
+    return this.env.clock.monotonicMs() - (this.#reportedMs.get(name) ?? -Infinity)
+  }
+
   /** Frees the cached metadata of a topic that somebody else has deleted. */
   forgetTopic(name: string, topicId: string): void {
-    if (this.#topics.get(name)?.topicId === topicId) this.#topics.delete(name)
+    if (this.#topics.get(name)?.topicId === topicId) this.#dropTopic(name)
+  }
+
+  /** Lets the next refresh report a lower leader epoch than the cached one, as it does after some rollbacks. */
+  forgetLeader(topic: string, partition: number): void {
+    const info = this.#topics.get(topic)
+    const known = info?.partitions[partition]
+    if (info === undefined || known === undefined) return
+    this.#topics.set(topic, { ...info, partitions: info.partitions.with(partition, { ...known, leader: -1 }) })
   }
 
   /** The partition's leader according to the cached metadata. */
@@ -146,7 +171,7 @@ export class Cluster {
     return (created) => {
       replaced(created)
       const known = this.#topics.get(name)
-      if (known !== undefined && this.#incarnations.isGone(known.topicId)) this.#topics.delete(name)
+      if (known !== undefined && this.#incarnations.isGone(known.topicId)) this.#dropTopic(name)
     }
   }
 
@@ -389,20 +414,38 @@ export class Cluster {
     for (const node of nodes) this.#nodes.set(node.id, node)
     this.#controllerId = answer.controllerId
     const topics = answer.topics.map(topicInfo)
-    if (asked === 'all') this.#topics.clear()
+    if (asked === 'all') {
+      this.#topics.clear()
+      this.#reportedMs.clear()
+    }
     for (const topic of topics) {
-      const there = topic.errorCode === 0 && !this.#incarnations.isGone(topic.topicId)
-      if (there) this.#topics.set(topic.name, this.#mergeLeaders(topic))
-      else this.#topics.delete(topic.name)
+      if (topic.errorCode !== 0 || this.#incarnations.isGone(topic.topicId)) this.#dropTopic(topic.name)
+      else this.#keepTopic(topic)
     }
     return { clusterId: answer.clusterId, controllerId: answer.controllerId, nodes, topics }
   }
 
-  /** Keeps the leader with the higher epoch for each partition, because a node may respond with stale metadata. */
-  #mergeLeaders(topic: TopicInfo): TopicInfo {
+  #dropTopic(name: string): void {
+    this.#topics.delete(name)
+    this.#reportedMs.delete(name)
+  }
+
+  #keepTopic(topic: TopicInfo): void {
     const known = this.#topics.get(topic.name)
-    if (known === undefined || known.topicId !== topic.topicId) return topic
-    const partitions = topic.partitions.map((partition, i) => {
+    const isSame = known?.topicId === topic.topicId
+    const isFewer = isSame && topic.partitions.length < known.partitions.length
+    const partitions = isSame ? this.#mergeLeaders(known, topic) : [...topic.partitions]
+    if (isFewer && this.metadataAgeMs(topic.name) < STALE_METADATA_MS) {
+      partitions.push(...known.partitions.slice(partitions.length))
+    } else {
+      this.#reportedMs.set(topic.name, this.env.clock.monotonicMs())
+    }
+    this.#topics.set(topic.name, { ...topic, partitions })
+  }
+
+  /** Keeps the leader with the higher epoch for each partition, because a node may respond with stale metadata. */
+  #mergeLeaders(known: TopicInfo, topic: TopicInfo): PartitionInfo[] {
+    return topic.partitions.map((partition, i) => {
       const before = known.partitions[i]
       if (before === undefined || !this.#nodes.has(before.leader)) return partition
       // During an election, the last leader is still the best node to ask.
@@ -411,7 +454,6 @@ export class Cluster {
         ? before
         : partition
     })
-    return { ...topic, partitions }
   }
 
   #shuffled(): NodeInfo[] {

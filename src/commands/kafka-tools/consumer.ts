@@ -13,7 +13,7 @@ import { isRetriable } from '#foundation/protocol/error-codes.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { collectRepeatedOption } from '#commands/cli-common/connect/cluster-access.ts'
 import { optionAlias } from '#commands/cli-common/kafka-option-aliases.ts'
-import { skippedRecordsNote } from '#commands/cli/notes/skipped-records-note.ts'
+import { positionNotes } from '#commands/cli/notes/position-notes.ts'
 import { readClientProperties, readProperties } from './client-properties.ts'
 import {
   addToolConnectionOptions,
@@ -166,7 +166,7 @@ function prepareSource(
     ...numberOptions(property, FETCH_PROPERTIES),
     isolation: options.isolationLevel ?? choice('isolation.level', ISOLATIONS),
     withTimestampTypes: true,
-    onSkip: (skip: Parameters<typeof skippedRecordsNote>[0]) => context.say(skippedRecordsNote(skip)),
+    ...positionNotes((line) => context.say(line)),
   }
   const groupId = options.group ?? property('group.id')
   if (![groupId, ''].includes(property('group.id')))

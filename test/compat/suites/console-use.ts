@@ -11,6 +11,7 @@ export function consoleWorkflowTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'create a topic, write, find, delete', run: () => wholeLife(bench.console) },
     { name: 'messages by offset, time, key and text', run: () => searches(bench.console) },
+    { name: 'the live view of a topic that changes', run: () => changingTopic(bench.console) },
     { name: 'drain a node, and undo it', run: () => drains(bench.console) },
     { name: 'by keys alone', run: () => keys(bench.console) },
     { name: 'light and dark', run: () => themes(bench) },
@@ -96,6 +97,26 @@ async function searches(console: ConsolePage): Promise<void> {
   await console.shows(/2026-12-01 or 2026-01-12/)
   await console.fill('Time', '-1h')
   await expect('of the last hour', from(0, 50))
+}
+
+async function changingTopic(console: ConsolePage): Promise<void> {
+  const produce = (value: string, partition = 0) =>
+    console.api('/topics/changing/records', 'POST', { value, partition })
+  await console.api('/topics', 'POST', { name: 'changing', partitions: 1 })
+  await produce('of the old topic')
+  await console.go('messages/changing')
+  await console.shows('of the old topic')
+  await console.api('/topics/changing/partitions', 'POST', { total: 2 })
+  await produce('of an added partition', 1)
+  await console.shows('of an added partition')
+  await console.press('Pause')
+  await console.api('/topics/changing', 'DELETE')
+  await console.api('/topics', 'POST', { name: 'changing', partitions: 1 })
+  for (const value of ['first of the new topic', 'second of the new topic']) await produce(value)
+  await console.press('Resume')
+  await console.shows(/The topic has changed while this list was open: the topic was deleted and created again/)
+  await console.shows('first of the new topic')
+  equal((await console.rows('Messages')).length, 2, 'the rows')
 }
 
 async function drains(console: ConsolePage): Promise<void> {

@@ -8,6 +8,13 @@ export type Isolation = 'read_uncommitted' | 'read_committed'
 /** The isolation levels as encoded in requests. */
 export const ISOLATION_CODES = { read_uncommitted: 0, read_committed: 1 } as const
 
+export interface Recreation {
+  readonly topic: string
+  readonly partition: number
+  readonly from: number
+  readonly isRemoved: boolean
+}
+
 export interface ConsumerOptions {
   /** isolation.level. Unlike in Kafka's clients, the default is `read_committed`. */
   readonly isolation: Isolation
@@ -31,7 +38,13 @@ export interface ConsumerOptions {
    * point, because new records reuse the lost offsets.
    */
   readonly onTruncation?: (truncation: Truncation) => void
-  /** Called when `onOutOfRange` has moved the consumer forward, because its next records were deleted. */
+  /**
+   * Called when a topic was deleted and created again. The consumer has missed the old partition's records from offset
+   * `from` on, if there were any, and reads the new one from its beginning. `isRemoved` means that the new topic has no
+   * such partition; the consumer then waits for it.
+   */
+  readonly onRecreation?: (recreation: Recreation) => void
+  /** Called when the consumer has moved forward, because its next records were deleted. */
   readonly onSkip?: (skip: { topic: string; partition: number; from: number; to: number }) => void
 }
 

@@ -1,51 +1,37 @@
 // A consumer of manually assigned partitions. It fetches from their leaders, with one long poll per node, and returns
 // records in order. It prefetches while the caller processes the last `poll`, and holds the results for the next one,
 // so memory is bounded by one response per node.
+//
+// A position belongs to one topic id and one history of its log. If either changes, the consumer moves and says so. It
+// does that only within `poll`, so that the caller never holds records from before a move that it has been told of.
 
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
+import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
 import { fetchRecordsFromBroker, type FetchedPartition, type FetchedRecord } from './fetch-request.ts'
-import { findEndOfEpoch, mayBeTruncated } from './truncation.ts'
+import { type CheckedPosition, LogHistory } from './log-history.ts'
+import { type AssignedPartition, type LogIdentity, AssignedPosition } from './assigned-position.ts'
+import { EpochEndReader } from './truncation.ts'
 import { watchLeaders } from '../leader-watch.ts'
-import {
-  findOffsets,
-  clientPartitionKey,
-  type ConsumeStartPosition,
-  type TopicPartition,
-} from '../partition-offsets.ts'
+import { findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
+
+export type { AssignedPartition }
 
 export interface ConsumedRecord extends FetchedRecord, TopicPartition {}
 
-export interface AssignedPartition extends TopicPartition {
-  readonly from: ConsumeStartPosition
-}
-
-/**
- * One partition's fetch state. Each assignment creates a new object, so that late responses for an old one are
- * recognized.
- */
-interface Progress extends TopicPartition {
-  from: ConsumeStartPosition
-  /** The next offset to fetch; undefined until `from` is resolved. */
-  position: number | undefined
-  /** The offset after the last record that `poll` returned. */
-  consumed: number | undefined
-  /** The high watermark from the last fetch response, or -1 before the first. */
-  highWatermark: number
-  lastStableOffset: number
-  /** The leader epoch in which `position` was last found valid, or -1 before the first fetch response. */
-  readIn: number
-  /** The position that was out of range, while its replacement is looked up. */
-  outOfRangeAt?: number | undefined
-  fetching: boolean
-  notBeforeMs: number
+/** What a fetch asked of a partition. */
+interface Asked extends TopicPartition {
+  readonly progress: AssignedPosition
+  readonly topicId: string
+  readonly offset: number
 }
 
 interface Arrived {
-  readonly progress: Progress
+  readonly progress: AssignedPosition
   readonly records: readonly FetchedRecord[]
   readonly next: number
 }
@@ -60,11 +46,15 @@ export class Consumer {
    * first's long poll.
    */
   readonly #fetching = new Set<number>()
-  #partitions = new Map<string, Progress>()
+  #partitions = new Map<string, AssignedPosition>()
   #arrived: Arrived[] = []
+  /** The changes of position that the next `poll` makes and reports. */
+  readonly #moves = new Map<AssignedPosition, () => void>()
+  readonly #epochEnds: EpochEndReader
   #failure: unknown
   #wake: (() => void) | undefined
   #retry: Timer | undefined
+  #isPumpDue = false
   #resolving = false
   #refreshing = false
   #closed = false
@@ -73,18 +63,20 @@ export class Consumer {
     this.#cluster = cluster
     this.#options = { ...CONSUMER_DEFAULTS, ...options }
     this.#lane = cluster.openLane()
+    this.#epochEnds = new EpochEndReader(cluster)
   }
 
   /** Replaces the assignment, and discards records that were fetched but not yet returned. */
   assign(partitions: readonly AssignedPartition[]): void {
-    this.#partitions = new Map(partitions.map((p) => [clientPartitionKey(p), progressOf(p)]))
+    this.#partitions = new Map(partitions.map((p) => [clientPartitionKey(p), new AssignedPosition(p)]))
     this.#arrived = []
   }
 
   /** Adds partitions, or seeks in already assigned ones. Other partitions are unaffected. */
   add(partitions: readonly AssignedPartition[]): void {
     this.remove(partitions)
-    for (const partition of partitions) this.#partitions.set(clientPartitionKey(partition), progressOf(partition))
+    for (const partition of partitions)
+      this.#partitions.set(clientPartitionKey(partition), new AssignedPosition(partition))
   }
 
   remove(partitions: readonly TopicPartition[]): void {
@@ -99,6 +91,12 @@ export class Consumer {
   /** The offset after the last record returned, or the start offset if none has been. Undefined until that is known. */
   position(partition: TopicPartition): number | undefined {
     return this.#partitions.get(clientPartitionKey(partition))?.consumed
+  }
+
+  /** The log that `position` refers to. */
+  logOf(partition: TopicPartition): LogIdentity {
+    const progress = this.#partitions.get(clientPartitionKey(partition))
+    return { topicId: progress?.topicId, history: progress?.history }
   }
 
   /** The partition's high watermark from the last fetch response. Undefined before the first. */
@@ -128,7 +126,8 @@ export class Consumer {
   async poll(waitMs: number): Promise<ConsumedRecord[]> {
     if (this.#closed) throw new ClientError('closed', 'the consumer is closed')
     this.#pump()
-    if (this.#arrived.length === 0 && this.#failure === undefined) await this.#arrival(waitMs)
+    if (this.#arrived.length + this.#moves.size === 0 && this.#failure === undefined) await this.#arrival(waitMs)
+    this.#makeMoves()
     if (this.#failure !== undefined) {
       const failure = this.#failure
       this.#failure = undefined
@@ -177,18 +176,36 @@ export class Consumer {
     const idle = [...this.#partitions.values()].filter((p) => !p.fetching && p.notBeforeMs <= nowMs)
     const unresolved = idle.filter((p) => p.position === undefined)
     if (unresolved.length > 0) this.#resolve(unresolved)
-    const groups = new Map<NodeInfo, Progress[]>()
-    const leaderless: Progress[] = []
+    const groups = new Map<NodeInfo, AssignedPosition[]>()
+    const leaderless: AssignedPosition[] = []
     for (const progress of idle) {
       if (progress.position === undefined) continue
       const leader = this.#cluster.leaderOf(progress.topic, progress.partition)
       if (leader === undefined) leaderless.push(progress)
-      else if (mayBeTruncated(progress.readIn, leader.epoch)) this.#validate(progress, leader)
-      else if (this.#fetching.has(leader.node.id)) continue
-      else groups.set(leader.node, [...(groups.get(leader.node) ?? []), progress])
+      else if (this.#needsCheck(progress, leader.epoch)) this.#check(progress, progress.position, leader)
+      else if (!this.#fetching.has(leader.node.id)) getOrInsert(groups, leader.node, () => []).push(progress)
     }
+    for (const progress of leaderless) this.#reportIfRemoved(progress)
     if (leaderless.length > 0) this.#refresh(leaderless)
     for (const [node, partitions] of groups) this.#fetch(node, partitions)
+  }
+
+  #isAssigned(progress: AssignedPosition): boolean {
+    return this.#partitions.get(clientPartitionKey(progress)) === progress
+  }
+
+  #moveInPoll(progress: AssignedPosition, move: () => void): void {
+    progress.fetching = true
+    this.#moves.set(progress, move)
+    this.#wake?.()
+  }
+
+  #makeMoves(): void {
+    for (const [progress, move] of this.#moves) {
+      this.#moves.delete(progress)
+      progress.fetching = false
+      if (this.#isAssigned(progress)) move()
+    }
   }
 
   /** Schedules `#pump`, because after a failure nothing else would start the retry while `poll` waits. */
@@ -197,7 +214,7 @@ export class Consumer {
     this.#retry = this.#cluster.env.timers.after(delayMs, () => this.#pump())
   }
 
-  #backOff(partitions: readonly Progress[]): void {
+  #backOff(partitions: readonly AssignedPosition[]): void {
     const { retryBackoffMs } = this.#options
     const notBeforeMs = this.#cluster.env.clock.monotonicMs() + retryBackoffMs
     for (const progress of partitions) progress.notBeforeMs = notBeforeMs
@@ -209,34 +226,64 @@ export class Consumer {
     this.#wake?.()
   }
 
-  /** Moves the position back if the new leader's log was truncated below it. */
-  #validate(progress: Progress, leader: Parameters<typeof findEndOfEpoch>[1]): void {
+  #needsCheck(progress: AssignedPosition, leaderEpoch: number): boolean {
+    if (progress.isReplacedBy(this.#cluster.topic(progress.topic)?.topicId)) return false
+    return !(progress.history ?? LogHistory.INTACT).covers(leaderEpoch)
+  }
+
+  /** Moves the position back if the leader's log lacks records before it. A first position is taken as valid. */
+  #check(progress: AssignedPosition, from: number, leader: { readonly node: NodeInfo; readonly epoch: number }): void {
     const { topic, partition } = progress
-    const isAssigned = (): boolean => this.#partitions.get(clientPartitionKey(progress)) === progress
+    const source = this.#epochEnds.sourceOf(progress, leader)
+    const checked: Promise<CheckedPosition> =
+      progress.history?.check(from, source) ?? LogHistory.learn(source).then((history) => ({ offset: from, history }))
     progress.fetching = true
-    findEndOfEpoch(this.#cluster, leader, progress).then(
-      (end) => {
-        progress.fetching = false
-        if (!isAssigned()) return
-        progress.readIn = leader.epoch
-        const from = progress.position ?? end
-        if (end < from) {
-          startAt(progress, end)
-          this.#options.onTruncation?.({ topic, partition, from, to: end })
+    checked.then(
+      ({ offset: to, history, ...doubt }) => {
+        if (to === from && doubt.uncertainFrom === undefined) {
+          progress.fetching = false
+          progress.history = history
+          return this.#pumpSoon()
         }
-        this.#pump()
+        this.#moveInPoll(progress, () => {
+          progress.history = history
+          progress.startAt(to)
+          this.#options.onTruncation?.({ topic, partition, from, to, ...doubt })
+        })
       },
       (error: unknown) => {
         progress.fetching = false
-        if (!isAssigned()) return
+        if (!this.#isAssigned(progress)) return
+        const code = error instanceof KafkaError ? error.code : undefined
+        if (code === ErrorCode.UNKNOWN_LEADER_EPOCH) this.#cluster.forgetLeader(topic, partition)
         this.#refresh([progress])
-        const isFenced = error instanceof KafkaError && error.code === ErrorCode.FENCED_LEADER_EPOCH
-        if (!isTransient(error) && !isFenced) this.#fail(error)
+        if (!isTransient(error) && code !== ErrorCode.FENCED_LEADER_EPOCH) this.#fail(error)
       },
     )
   }
 
-  #fetch(node: NodeInfo, partitions: readonly Progress[]): void {
+  /** Pumps once for all the checks that one response has completed. */
+  #pumpSoon(): void {
+    if (this.#isPumpDue) return
+    this.#isPumpDue = true
+    this.#cluster.env.timers.soon(() => {
+      this.#isPumpDue = false
+      this.#pump()
+    })
+  }
+
+  /** The position stays, because only a leader can confirm the new topic, and the metadata may be stale. */
+  #reportIfRemoved(progress: AssignedPosition): void {
+    const { topic, partition, consumed = 0 } = progress
+    const info = this.#cluster.topic(topic)
+    if (progress.isRemoved || !progress.isReplacedBy(info?.topicId) || partition < info!.partitions.length) return
+    this.#moveInPoll(progress, () => {
+      progress.isRemoved = true
+      this.#options.onRecreation?.({ topic, partition, from: consumed, isRemoved: true })
+    })
+  }
+
+  #fetch(node: NodeInfo, partitions: readonly AssignedPosition[]): void {
     this.#fetching.add(node.id)
     for (const progress of partitions) progress.fetching = true
     let waiting = partitions
@@ -255,11 +302,17 @@ export class Consumer {
     const answerMs = this.#options.fetchWaitMs
     const watched = { waiting: () => waiting, moved, answerMs }
     const unwatch = watchLeaders(this.#cluster, node, watched)
-    const wanted = partitions.map(({ topic, partition, position }) => ({ topic, partition, offset: position ?? 0 }))
-    const epochs = partitions.map(({ topic, partition }) => this.#cluster.leaderOf(topic, partition)?.epoch ?? -1)
-    fetchRecordsFromBroker(this.#cluster, { node, lane: this.#lane }, wanted, this.#options).then(
+    const wanted = partitions.map((progress): Asked => {
+      const { topic, partition, position = 0 } = progress
+      const topicId = this.#cluster.topic(topic)?.topicId ?? ZERO_UUID
+      return { topic, partition, progress, topicId, offset: progress.isReplacedBy(topicId) ? 0 : position }
+    })
+    // A response ties a new position to its log, so the first one must not wait for records.
+    const isFirst = partitions.some(({ history }) => history === undefined)
+    const options = isFirst ? { ...this.#options, fetchBytesMin: 0 } : this.#options
+    fetchRecordsFromBroker(this.#cluster, { node, lane: this.#lane }, wanted, options).then(
       (answers) => {
-        if (end()) this.#take(partitions, epochs, answers)
+        if (end()) this.#take(wanted, answers)
       },
       (error: unknown) => {
         if (!end()) return
@@ -269,19 +322,19 @@ export class Consumer {
     )
   }
 
-  #take(
-    partitions: readonly Progress[],
-    epochs: readonly number[],
-    answers: ReadonlyMap<string, FetchedPartition>,
-  ): void {
-    const failed: Progress[] = []
-    for (const [i, progress] of partitions.entries()) {
+  #take(wanted: readonly Asked[], answers: ReadonlyMap<string, FetchedPartition>): void {
+    const failed: AssignedPosition[] = []
+    for (const { progress, topicId } of wanted) {
       const answer = answers.get(clientPartitionKey(progress))
-      if (this.#partitions.get(clientPartitionKey(progress)) !== progress) continue
+      if (!this.#isAssigned(progress)) continue
+      const isServed = answer?.errorCode === ErrorCode.NONE || answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
       if (answer === undefined) failed.push(progress)
+      else if (isServed && progress.isReplacedBy(topicId)) this.#restart(progress, topicId)
       else if (answer.errorCode !== 0) this.#takeError(progress, answer.errorCode, failed)
       else {
-        progress.readIn = epochs[i]!
+        if (topicId !== ZERO_UUID) progress.topicId = topicId
+        progress.history ??= LogHistory.INTACT
+        progress.isRemoved = false
         progress.highWatermark = answer.highWatermark
         progress.lastStableOffset = answer.lastStableOffset
         if (answer.next === undefined) continue
@@ -294,14 +347,22 @@ export class Consumer {
     else this.#pump()
   }
 
-  #takeError(progress: Progress, code: number, failed: Progress[]): void {
+  #restart(progress: AssignedPosition, topicId: string): void {
+    const { topic, partition, consumed = 0, isRemoved } = progress
+    this.#moveInPoll(progress, () => {
+      progress.restartIn(topicId)
+      if (!isRemoved) this.#options.onRecreation?.({ topic, partition, from: consumed, isRemoved })
+    })
+  }
+
+  #takeError(progress: AssignedPosition, code: number, failed: AssignedPosition[]): void {
     const { onOutOfRange } = this.#options
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE && onOutOfRange !== 'fail') {
       progress.from = onOutOfRange
-      progress.outOfRangeAt = progress.position
+      progress.leftAt = progress.position
       progress.position = undefined
-      progress.readIn = -1
     } else if (isRetriable(code) || code === ErrorCode.FENCED_LEADER_EPOCH) {
+      if (code === ErrorCode.UNKNOWN_LEADER_EPOCH) this.#cluster.forgetLeader(progress.topic, progress.partition)
       failed.push(progress)
     } else {
       const where = `fetch of ${progress.topic}-${progress.partition} at ${progress.position}`
@@ -311,7 +372,7 @@ export class Consumer {
   }
 
   /** Resolves the partitions' `from` positions to offsets, in one batch. */
-  #resolve(partitions: readonly Progress[]): void {
+  #resolve(partitions: readonly AssignedPosition[]): void {
     if (this.#resolving) return
     this.#resolving = true
     this.#positions(partitions).then(
@@ -327,11 +388,11 @@ export class Consumer {
     )
   }
 
-  async #positions(partitions: readonly Progress[]): Promise<void> {
+  async #positions(partitions: readonly AssignedPosition[]): Promise<void> {
     const byLookup: (TopicPartition & { at: 'beginning' | 'end' | { timestampMs: number } })[] = []
     for (const progress of partitions) {
       const { topic, partition, from } = progress
-      if (typeof from === 'object' && 'offset' in from) startAt(progress, from.offset)
+      if (typeof from === 'object' && 'offset' in from) progress.startAt(from.offset)
       else byLookup.push({ topic, partition, at: from })
     }
     if (byLookup.length === 0) return
@@ -348,14 +409,22 @@ export class Consumer {
     for (const progress of partitions) {
       const offset = offsets.get(clientPartitionKey(progress))
       if (offset === undefined) continue
-      const { topic, partition, outOfRangeAt: from = offset } = progress
-      progress.outOfRangeAt = undefined
-      startAt(progress, offset)
+      const { topic, partition, leftAt: from = offset } = progress
+      progress.leftAt = undefined
+      // A leader that has served the old position now ends before it, so its log was replaced.
+      const isLost = offset < from && progress.history !== undefined
+      if (!isLost) progress.startAt(offset)
       if (offset > from) this.#options.onSkip?.({ topic, partition, from, to: offset })
+      if (!isLost) continue
+      this.#moveInPoll(progress, () => {
+        progress.startAt(offset)
+        const doubt = progress.from === 'end' && offset > 0 ? { uncertainFrom: 0 } : {}
+        this.#options.onTruncation?.({ topic, partition, from, to: offset, ...doubt })
+      })
     }
   }
 
-  #refresh(partitions: readonly Progress[]): void {
+  #refresh(partitions: readonly AssignedPosition[]): void {
     this.#backOff(partitions)
     if (this.#refreshing) return
     this.#refreshing = true
@@ -365,25 +434,4 @@ export class Consumer {
       () => (this.#refreshing = false),
     )
   }
-}
-
-function progressOf({ topic, partition, from }: AssignedPartition): Progress {
-  const start = typeof from === 'object' && 'offset' in from ? from.offset : undefined
-  return {
-    topic,
-    partition,
-    from,
-    position: start,
-    consumed: start,
-    highWatermark: -1,
-    lastStableOffset: -1,
-    readIn: -1,
-    fetching: false,
-    notBeforeMs: 0,
-  }
-}
-
-function startAt(progress: Progress, offset: number): void {
-  progress.position = offset
-  progress.consumed = offset
 }

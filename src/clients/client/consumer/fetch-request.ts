@@ -38,7 +38,11 @@ export interface FetchedPartition {
   readonly next: number | undefined
 }
 
-type Wanted = TopicPartition & { readonly offset: number }
+interface Wanted extends TopicPartition {
+  readonly offset: number
+  /** If every partition has one, a broker that knows topic ids refuses to serve another topic of the same name. */
+  readonly topicId?: string | undefined
+}
 
 /** The highest Fetch version that identifies topics by name, and the first that identifies them by id. */
 const FETCH_VERSION_MAX = 12
@@ -95,15 +99,12 @@ export async function fetchBatches(
   options: Omit<ConsumerOptions, 'checkCrcs' | 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
     /** Default: `read_uncommitted`. */
     readonly isolation?: Isolation
-    /**
-     * The id of the one topic in `wanted`. A broker that knows topic ids then refuses to serve another topic of the
-     * same name.
-     */
+    /** The `topicId` of every partition in `wanted`. */
     readonly topicId?: string | undefined
   },
 ): Promise<Map<string, FetchedBatches>> {
-  const { topicId = ZERO_UUID } = options
-  const versionMax = topicId === ZERO_UUID ? FETCH_VERSION_MAX : FETCH_VERSION_BY_ID
+  const ids = new Map(wanted.map(({ topic, topicId }) => [topic, options.topicId ?? topicId ?? ZERO_UUID]))
+  const versionMax = [...ids.values()].includes(ZERO_UUID) ? FETCH_VERSION_MAX : FETCH_VERSION_BY_ID
   const connection = await cluster.connectionTo(at.node, at.lane)
   const request = () =>
     connection.request(
@@ -115,7 +116,7 @@ export async function fetchBatches(
         maxBytes: options.fetchBytesMax,
         topics: byTopic(wanted).map(([topic, partitions]) => ({
           topic,
-          topicId,
+          topicId: ids.get(topic)!,
           partitions: partitions.map(({ partition, offset, leaderEpoch }) => ({
             partition,
             fetchOffset: offset,
@@ -135,10 +136,11 @@ export async function fetchBatches(
     answer = await request()
   }
   throwIfError(answer.errorCode, 'fetch')
+  const names = new Map([...ids].map(([name, id]) => [id, name]))
   const asked = new Set(wanted.map(clientPartitionKey))
   const partitions = new Map<string, FetchedBatches>()
   for (const { partitions: answers, ...named } of answer.responses) {
-    const topic = topicId !== ZERO_UUID && named.topicId === topicId ? (wanted[0]?.topic ?? '') : named.topic
+    const topic = named.topicId === ZERO_UUID ? named.topic : (names.get(named.topicId) ?? '')
     for (const { partitionIndex, errorCode, highWatermark, records, ...more } of answers) {
       const key = clientPartitionKey({ topic, partition: partitionIndex })
       const bytes = records ?? new Uint8Array(0)

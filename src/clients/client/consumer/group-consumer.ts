@@ -7,9 +7,12 @@ import type { ConsumerOptions } from './consumer-options.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
 import { GroupMember, type GroupMemberOptions } from './group-member.ts'
 import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitter } from './group-offsets.ts'
+import { GroupStarts } from './group-starts.ts'
 import { ServerAssignedMember } from './server-assigned-member.ts'
 import type { Membership } from './membership.ts'
 import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
+import { ZERO_UUID } from '#foundation/protocol/schema.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 import { retry } from '#foundation/env/retry.ts'
 
 export interface GroupConsumerOptions extends GroupMemberOptions {
@@ -19,7 +22,10 @@ export interface GroupConsumerOptions extends GroupMemberOptions {
   readonly pattern?: string
   /** Under `consumer`: `uniform` or `range`. */
   readonly assignor?: string
-  /** Where to start in a partition whose committed offset is missing or out of range. */
+  /**
+   * Where to start in a partition whose committed offset is missing or out of range. A partition that is newer than the
+   * consumer is read from its beginning.
+   */
   readonly startAt: 'beginning' | 'end'
   /**
    * How often `poll` commits the records that earlier polls returned. If undefined, only explicit `commit` calls do.
@@ -37,7 +43,7 @@ export const GROUP_CONSUMER_DEFAULTS: Omit<GroupConsumerOptions, 'groupId' | 'to
   heartbeatMs: 3000,
   startAt: 'end',
   autoCommitMs: 5000,
-  metadataMs: 30_000,
+  metadataMs: 5_000,
 }
 
 /** The pause before offsets are fetched or committed again. */
@@ -49,6 +55,7 @@ export class GroupConsumer {
   readonly #options: GroupConsumerOptions
   readonly #consumer: Consumer
   readonly #member: Membership
+  readonly #starts: GroupStarts
   /** The partitions that the member owns, with their topic ids if the protocol provides them. */
   #owned = new Map<string, TopicPartition & { readonly topicId?: string }>()
   /** Owned partitions whose committed offsets are still to be fetched. */
@@ -67,7 +74,17 @@ export class GroupConsumer {
   ) {
     this.#cluster = cluster
     this.#options = { ...GROUP_CONSUMER_DEFAULTS, ...options }
-    this.#consumer = new Consumer(cluster, { onOutOfRange: this.#options.startAt, ...this.#options.consumer })
+    const { startAt, consumer } = this.#options
+    this.#starts = new GroupStarts(startAt)
+    this.#consumer = new Consumer(cluster, {
+      onOutOfRange: startAt,
+      ...consumer,
+      onRecreation: (recreation) => {
+        // The committed offset was deleted with its topic.
+        this.#committed.delete(clientPartitionKey(recreation))
+        consumer?.onRecreation?.(recreation)
+      },
+    })
     const wakeUp = (): void => this.#consumer.wakeUp()
     this.#member =
       this.#options.protocol === 'classic'
@@ -138,6 +155,7 @@ export class GroupConsumer {
   /** Makes the next `poll` resume every partition at its committed offset, as needed after an aborted transaction. */
   rewind(): void {
     this.#consumer.assign([])
+    this.#starts.forget()
     this.#unpositioned = [...this.#owned.values()]
   }
 
@@ -164,10 +182,17 @@ export class GroupConsumer {
       // Retry a stale member epoch, because a heartbeat response with the new epoch is on its way.
       return isStaleEpoch(error)
     }
+    const offsets = changed.map((position) => ({ ...position, topicId: this.topicIdOf(position) }))
     await retry(env, { delay: RETRY_MS, attemptsMax: STALE_EPOCH_TRIES, isRetriable }, () =>
-      commitOffsets(this.#member.coordinator, groupId, changed, this.#member.committer, requestTimeoutMs),
+      commitOffsets(this.#member.coordinator, groupId, offsets, this.#member.committer, requestTimeoutMs),
     )
     for (const position of changed) this.#committed.set(clientPartitionKey(position), position.offset)
+  }
+
+  /** The topic that a position in this partition refers to, so that it is not committed for a recreated one. */
+  topicIdOf(partition: TopicPartition): string | undefined {
+    const topicId = this.#consumer.logOf(partition).topicId ?? this.#cluster.topic(partition.topic)?.topicId
+    return topicId === ZERO_UUID ? undefined : topicId
   }
 
   /** Commits if auto-commit is enabled, leaves the group, and stops. */
@@ -232,9 +257,19 @@ export class GroupConsumer {
 
   async #join(): Promise<void> {
     if (!this.#member.keepsPartitions) this.#own([])
+    if (!this.#starts.hasStarted) await this.#noteInitialTopics()
     await this.#checkPartitionCounts()
     this.#partitions = this.#counts()
     this.#own(await this.#member.join())
+  }
+
+  async #noteInitialTopics(): Promise<void> {
+    const { topics, pattern } = this.#options
+    const cluster = this.#cluster
+    const refresh = () => cluster.refresh(pattern === undefined ? topics : 'all')
+    this.#starts.start(
+      (await retryKafkaRequest(cluster, { timeoutMs: this.#options.rebalanceTimeoutMs }, refresh)).topics,
+    )
   }
 
   /** Applies a new assignment. A partition that stays assigned keeps its position and its fetches. */
@@ -244,6 +279,10 @@ export class GroupConsumer {
     const stays = (partition: TopicPartition): boolean => {
       const now = this.#owned.get(clientPartitionKey(partition))
       return now !== undefined && now.topicId === before.get(clientPartitionKey(partition))?.topicId
+    }
+    for (const { offset, ...partition } of this.#consumer.consumed()) {
+      if (!stays(partition))
+        this.#starts.remember({ ...partition, from: { offset }, log: this.#consumer.logOf(partition) })
     }
     this.#consumer.remove(this.#consumer.assignment.filter((partition) => !stays(partition)))
     const kept = new Set(this.#consumer.assignment.map(clientPartitionKey))
@@ -255,7 +294,7 @@ export class GroupConsumer {
    * one of them.
    */
   async #position(): Promise<void> {
-    const { groupId, startAt } = this.#options
+    const { groupId } = this.#options
     const partitions = this.#unpositioned
     const { coordinator } = this.#member
     const timeoutMs = this.#cluster.requestTimeoutMs
@@ -272,9 +311,11 @@ export class GroupConsumer {
     this.#consumer.add(
       partitions.map(({ topic, partition }) => {
         const offset = this.#committed.get(clientPartitionKey({ topic, partition }))
-        return { topic, partition, from: offset === undefined ? startAt : { offset } }
+        if (offset === undefined) return this.#starts.startOf({ topic, partition }, this.#cluster)
+        return { topic, partition, from: { offset } }
       }),
     )
+    this.#starts.forget(partitions)
   }
 }
 

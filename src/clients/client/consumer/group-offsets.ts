@@ -2,6 +2,7 @@
 
 import { offsetCommit } from '#foundation/protocol/messages/offset-commit.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
+import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Coordinator } from '../coordinator.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
@@ -13,10 +14,7 @@ export interface FetchedOffset extends CommittedOffset {
   readonly metadata: string | null
 }
 
-/**
- * The highest OffsetFetch and OffsetCommit version used, because later versions identify topics by id instead of by
- * name.
- */
+/** The highest OffsetFetch and OffsetCommit version that identifies topics by name. Later ones use ids. */
 const VERSION_MAX = 9
 /** The first OffsetFetch version that takes several groups in one request. */
 const FETCH_BATCHED_SINCE = 8
@@ -80,16 +78,18 @@ export function fetchCommittedWithEpochs(
 
 /**
  * Commits offsets for a group. Throws KafkaError; after `REBALANCE_IN_PROGRESS`, `ILLEGAL_GENERATION` and similar
- * errors the member must rejoin.
+ * errors the member must rejoin. If every offset has a `topicId`, none is stored for a later topic of the same name,
+ * and the error is `UNKNOWN_TOPIC_ID`.
  */
 export function commitOffsets(
   coordinator: Coordinator,
   groupId: string,
-  offsets: readonly (CommittedOffset & Partial<Pick<FetchedOffset, 'metadata'>>)[],
+  offsets: readonly (CommittedOffset & { readonly metadata?: string | null; readonly topicId?: string | undefined })[],
   committer: OffsetCommitter,
   timeoutMs: number,
 ): Promise<void> {
-  return coordinator.call({ timeoutMs }, async (connection) => {
+  const hasIds = offsets.length > 0 && offsets.every(({ topicId }) => topicId !== undefined)
+  return coordinator.call({ timeoutMs, final: 'UNKNOWN_TOPIC_ID' }, async (connection) => {
     const answer = await connection.request(
       offsetCommit,
       () => ({
@@ -99,6 +99,7 @@ export function commitOffsets(
         ...(committer.groupInstanceId === null ? {} : { groupInstanceId: committer.groupInstanceId }),
         topics: byTopic(offsets).map(([name, list]) => ({
           name,
+          topicId: list[0]!.topicId ?? ZERO_UUID,
           partitions: list.map(({ partition, offset, metadata = '' }) => ({
             partitionIndex: partition,
             committedOffset: offset,
@@ -106,9 +107,10 @@ export function commitOffsets(
           })),
         })),
       }),
-      { versionMax: VERSION_MAX },
+      { versionMax: hasIds ? VERSION_MAX + 1 : VERSION_MAX },
     )
-    for (const { name, partitions } of answer.topics) {
+    for (const { topicId, partitions, ...named } of answer.topics) {
+      const name = offsets.find((offset) => offset.topicId === topicId)?.topic ?? named.name
       for (const { partitionIndex, errorCode } of partitions) {
         throwIfError(errorCode, `commit of group ${groupId} in ${name}-${partitionIndex}`)
       }

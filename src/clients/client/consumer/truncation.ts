@@ -1,45 +1,83 @@
-// Finds out where a partition's log was truncated under a running consumer (KIP-320). A Chronik log loses committed
-// records only if an operator accepts a loss, or if data directories are replaced by older copies (a rollback). The log
-// then continues in a new era, a range of one million leader epochs (law R17 in docs/laws.md). So leader changes in a
-// log that has never lost records need no request.
+// Asks leaders where their epochs end (OffsetForLeaderEpoch), for the rule in `log-history.ts`. After a rollback every
+// partition needs that, so the questions of one event loop turn share requests.
 
-import { asLeaderEpoch } from '#foundation/base/brand.ts'
-import { epochEraOf } from '#foundation/base/era.ts'
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
+import { nextTurn } from '#foundation/env/turns.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { offsetForLeaderEpoch } from '#foundation/protocol/messages/offset-for-leader-epoch.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import type { TopicPartition } from '../partition-offsets.ts'
+import { formatBrokerAddress } from '../connection.ts'
+import { byTopic, type TopicPartition } from '../partition-offsets.ts'
+import type { EpochSource } from './log-history.ts'
 
 /** The records of a partition from offset `to` on were lost after the consumer had fetched up to `from`. */
 export interface Truncation extends TopicPartition {
   readonly from: number
   readonly to: number
+  /** Present if the consumer may have missed the records from here up to `to`. Then `to` may equal `from`. */
+  readonly uncertainFrom?: number
 }
 
-/**
- * `readIn` is the leader epoch of the consumer's last fetch, or -1. Within a later era every change counts, because a
- * cluster that is rolled back as a whole may begin the same era again.
- */
-export function mayBeTruncated(readIn: number, leaderEpoch: number): boolean {
-  return readIn >= 0 && leaderEpoch !== readIn && epochEraOf(asLeaderEpoch(leaderEpoch)) > 0
+/** Small enough that one request does not block a leader for long. */
+const PARTITIONS_PER_REQUEST = 100
+
+interface Question extends TopicPartition {
+  readonly currentLeaderEpoch: number
+  readonly leaderEpoch: number
 }
 
-/**
- * Returns the offset up to which the leader's log has the history of epoch `readIn`. Throws KafkaError, RequestError.
- */
-export async function findEndOfEpoch(
-  cluster: Cluster,
-  leader: { readonly node: NetAddress; readonly epoch: number },
-  { topic, partition, readIn }: TopicPartition & { readonly readIn: number },
-): Promise<number> {
-  const connection = await cluster.connectionTo(leader.node)
-  const topics = [{ topic, partitions: [{ partition, currentLeaderEpoch: leader.epoch, leaderEpoch: readIn }] }]
-  const response = await connection.request(offsetForLeaderEpoch, () => ({ replicaId: -1, topics }))
-  const end = response.topics[0]?.partitions[0]
-  const what = `end of leader epoch ${readIn} in ${topic}-${partition}`
-  throwIfError(end?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, what)
-  if (end!.endOffset < 0) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE, `${what}, whose log was rolled back`)
-  return end!.endOffset
+interface Batch {
+  readonly questions: Question[]
+  readonly response: Promise<ResponseOf<typeof offsetForLeaderEpoch>>
+}
+
+export class EpochEndReader {
+  readonly #cluster: Cluster
+  /** The requests that are not sent yet, by node. */
+  readonly #open = new Map<string, Batch>()
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  /** Its `endOf` throws KafkaError, such as FENCED_LEADER_EPOCH if the leader has changed, and RequestError. */
+  sourceOf({ topic, partition }: TopicPartition, leader: { readonly node: NetAddress; readonly epoch: number }) {
+    const endOf: EpochSource['endOf'] = async (leaderEpoch) => {
+      const { topics } = await this.#ask(leader.node, {
+        topic,
+        partition,
+        leaderEpoch,
+        currentLeaderEpoch: leader.epoch,
+      })
+      const end = topics.find((found) => found.topic === topic)?.partitions.find((at) => at.partition === partition)
+      const what = `end of leader epoch ${leaderEpoch} in ${topic}-${partition}`
+      throwIfError(end?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, what)
+      // No question is above the leader's epoch, so this leader has not appended its epoch start yet.
+      if (end!.endOffset < 0) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, what)
+      return { epoch: end!.leaderEpoch, endOffset: end!.endOffset }
+    }
+    return { epoch: leader.epoch, endOf }
+  }
+
+  #ask(node: NetAddress, question: Question): Batch['response'] {
+    const key = formatBrokerAddress(node)
+    const batch = getOrInsert(this.#open, key, () => {
+      const questions: Question[] = []
+      return { questions, response: this.#send(node, questions) }
+    })
+    if (batch.questions.push(question) === PARTITIONS_PER_REQUEST) this.#open.delete(key)
+    return batch.response
+  }
+
+  async #send(node: NetAddress, questions: readonly Question[]): Batch['response'] {
+    await nextTurn(this.#cluster.env.timers)
+    const key = formatBrokerAddress(node)
+    if (this.#open.get(key)?.questions === questions) this.#open.delete(key)
+    const connection = await this.#cluster.connectionTo(node)
+    const topics = byTopic(questions).map(([topic, partitions]) => ({ topic, partitions }))
+    return connection.request(offsetForLeaderEpoch, () => ({ replicaId: -1, topics }))
+  }
 }

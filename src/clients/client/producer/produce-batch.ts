@@ -5,6 +5,7 @@ import { NO_SEQUENCE } from '#foundation/records/batch-header.ts'
 import { BatchBuilder, type BatchOptions, type RecordToAppend } from '#foundation/records/build.ts'
 import { recordsOf } from '#foundation/records/read.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
+import type { PendingProducerRecord } from './record-partitioner.ts'
 
 /** The result of one acknowledged record. */
 export interface ProducedRecordMetadata {
@@ -40,10 +41,8 @@ export interface ProducerIdentity {
   readonly producerEpoch: number
 }
 
-interface Waiting {
+interface Waiting extends PendingProducerRecord {
   readonly timestampMs: number
-  resolve(produced: ProducedRecordMetadata): void
-  reject(error: ProduceError): void
 }
 
 /**
@@ -91,6 +90,11 @@ export class ProduceBatch {
 
   get count(): number {
     return this.#waiting.length
+  }
+
+  /** The batch's records, as they were passed to `append`. */
+  get items(): readonly PendingProducerRecord[] {
+    return this.#waiting
   }
 
   /** The batch's size as sent, or its uncompressed size while it is still open. */

@@ -37,6 +37,8 @@ export interface ProducerOptions {
   readonly autoCreateTopics: boolean
   /** If a batch is refused because of some of its records, the others are sent again. Not for transactions. */
   readonly isolatesRefusals: boolean
+  /** For a producer inside a node, which knows each topic's partition count without a request. 0 if it has none. */
+  readonly partitionCountOf?: (topic: string) => number
 }
 
 /**

@@ -37,7 +37,10 @@ export class Producer {
   readonly #sender: ProduceSender
   readonly #transaction: ProducerTransactionHooks | undefined
   readonly #queues = new Map<string, ProduceQueue>()
+  /** By name, the id of the topic for which the queued records were placed. */
+  readonly #topicIds = new Map<string, string | undefined>()
   #nextOrdinal = 0
+  #nextRecordOrdinal = 0
   #wake: Timer | undefined
   #pumpSoon = false
   #flushing = 0
@@ -87,6 +90,7 @@ export class Producer {
       }
       this.#placement.place({
         record,
+        ordinal: this.#nextRecordOrdinal++,
         deadlineMs: this.#nowMs() + this.#options.deliveryTimeoutMs,
         resolve: (produced) => {
           this.#buffer.release(bytes)
@@ -174,6 +178,7 @@ export class Producer {
     if (queue === undefined) {
       queue = new ProduceQueue(topic, partition, this.#options)
       this.#queues.set(key, queue)
+      if (!this.#topicIds.has(topic)) this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
     }
     return queue
   }
@@ -188,6 +193,7 @@ export class Producer {
   #pump(): void {
     this.#pumpSoon = false
     if (this.#closed) return
+    for (const topic of this.#topicIds.keys()) if (this.isRecreated(topic)) this.#placeAgain(topic)
     const nowMs = this.#nowMs()
     const lingerMs = this.#flushing > 0 ? 0 : this.#options.lingerMs
     const departures: ProduceBatch[] = []
@@ -210,6 +216,31 @@ export class Producer {
     this.#arm(wakeMs, nowMs)
   }
 
+  /** Whether the topic's queued records were placed for an earlier topic of its name. */
+  isRecreated(topic: string): boolean {
+    const topicId = this.#cluster.topic(topic)?.topicId
+    return topicId !== undefined && topicId !== this.#topicIds.get(topic)
+  }
+
+  /**
+   * Places the queued records again once none is in flight, because the new topic may have another partition count. A
+   * batch stays if it may have been written, or has a transaction's sequence numbers, which must have no gap.
+   */
+  #placeAgain(topic: string): void {
+    const queues = [...this.#queues.values()].filter((queue) => queue.topic === topic)
+    if (queues.some((queue) => queue.all().some((batch) => queue.isInFlight(batch)))) return
+    this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
+    const items = queues.flatMap((queue) =>
+      queue.all().flatMap((batch) => {
+        if (batch.uncertain || (this.#transaction !== undefined && batch.identity !== undefined)) return []
+        queue.remove(batch)
+        this.#identity.invalidate(batch.identity)
+        return batch.items
+      }),
+    )
+    this.#placement.placeAgain(items)
+  }
+
   #arm(wakeMs: number, nowMs: number): void {
     this.#wake?.cancel()
     this.#wake = undefined
@@ -229,7 +260,7 @@ export class Producer {
   /** Takes the queue's next batch if it can be sent now, sealed and with its sequence number assigned. */
   #sendable(queue: ProduceQueue, nowMs: number): ProduceBatch | undefined {
     const batch = queue.next(nowMs)
-    if (batch === undefined) return undefined
+    if (batch === undefined || this.isRecreated(queue.topic)) return undefined
     if (this.#cluster.leaderOf(queue.topic, queue.partition) === undefined) {
       this.#placement.refresh(queue.topic)
       return undefined

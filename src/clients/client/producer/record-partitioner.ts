@@ -1,9 +1,13 @@
 // Chooses the partition for each of a producer's records, and holds records back until the topic's metadata is known.
+//
+// No response tells a producer of added partitions. So a busy producer refreshes the metadata in the background, and
+// one that has been idle does so before it hashes the next key.
 
 import { errorMessage, errorName, isRetriable } from '#foundation/protocol/error-codes.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { ClientError } from '../client-error.ts'
-import type { Cluster, ClusterInfo } from '../cluster.ts'
+import { type Cluster, type ClusterInfo, metadataAgeMsMax } from '../cluster.ts'
+import { raceTimeout } from '#foundation/env/retry.ts'
 import { partitionOfKey, StickyPartitioner } from '#foundation/records/partitioner.ts'
 import { ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import type { ProducerOptions } from './producer-options.ts'
@@ -22,6 +26,8 @@ export interface ProducerRecord {
 /** A record that the producer has accepted, with the callbacks that report its outcome. */
 export interface PendingProducerRecord {
   readonly record: ProducerRecord
+  /** The record's position in the order of `send` calls. */
+  readonly ordinal: number
   /** The delivery deadline, on the monotonic clock. */
   readonly deadlineMs: number
   resolve(produced: ProducedRecordMetadata): void
@@ -34,6 +40,8 @@ export interface RecordPartitionerCallbacks {
   /** Called when a topic's metadata may have changed. */
   changed(): void
 }
+
+const REFRESH_WAIT_MS = 2_000
 
 export class RecordPartitioner {
   readonly #cluster: Cluster
@@ -57,20 +65,51 @@ export class RecordPartitioner {
 
   /** Calls `placed` now or once the topic is known, preserving the order of calls, or rejects the record. */
   place(item: PendingProducerRecord): void {
-    const before = this.#waiting.get(item.record.topic)
-    if (before === undefined) this.#place(item, false)
-    else before.push(item)
+    const { topic, partition } = item.record
+    const before = this.#waiting.get(topic)
+    if (before !== undefined) before.push(item)
+    else if (partition === undefined && this.mustRefreshFirst(topic)) this.#placeAfterRefresh(item)
+    else this.#place(item, false)
+  }
+
+  /** Places records that were batched for an earlier topic of the same name, ahead of any that wait. */
+  placeAgain(items: readonly PendingProducerRecord[]): void {
+    for (const item of items.toSorted((a, b) => a.ordinal - b.ordinal)) this.#place(item, true)
+  }
+
+  /** Whether the cached partition count is too old to use. Begins a refresh in the background well before that. */
+  mustRefreshFirst(topic: string): boolean {
+    const known = this.#cluster.topic(topic)
+    if (known === undefined || this.#options.partitionCountOf !== undefined || this.#refreshing.has(topic)) return false
+    const age = this.#cluster.metadataAgeMs(topic) / metadataAgeMsMax(known.partitions.length)
+    if (age >= 0.5 && age < 1) this.refresh(topic)
+    return age >= 1
+  }
+
+  /** The count by which keys are hashed. */
+  partitionCountOf(topic: string): number {
+    return this.#options.partitionCountOf?.(topic) ?? this.#cluster.topic(topic)?.partitions.length ?? 0
+  }
+
+  /** If no node responds soon, the cached count is used, because the leaders may be reachable all the same. */
+  #placeAfterRefresh(item: PendingProducerRecord): void {
+    const { topic } = item.record
+    const waiting = [item]
+    this.#waiting.set(topic, waiting)
+    void raceTimeout(this.#cluster.env.timers, this.#refresh(topic), REFRESH_WAIT_MS).then(() => {
+      if (this.#waiting.get(topic) === waiting) this.#tryAgain(topic, false)
+    })
   }
 
   /** `asked` is true if the topic's metadata was just refreshed. */
   #place(item: PendingProducerRecord, asked: boolean): void {
     const { topic, partition, key } = item.record
-    const partitions = this.#cluster.topic(topic)?.partitions.length ?? 0
+    const partitions = this.partitionCountOf(topic)
     const isMissing = partition !== undefined && partition >= partitions
     if (partitions > 0 && isMissing && asked) {
       const message = `${topic} has only partitions 0 to ${partitions - 1}`
       item.reject(new ProduceError('refused', message))
-    } else if (partitions === 0 || isMissing) {
+    } else if (partitions === 0 || isMissing || this.#cluster.topic(topic) === undefined) {
       // Wait for fresh metadata, because partitions may have been added.
       const list = this.#waiting.get(topic)
       if (list === undefined) this.#waiting.set(topic, [item])
@@ -88,7 +127,10 @@ export class RecordPartitioner {
 
   /** Refreshes the topic's metadata, and allows the next refresh only after a backoff. */
   refresh(topic: string): void {
-    if (this.#refreshing.has(topic)) return
+    if (!this.#refreshing.has(topic)) void this.#refresh(topic)
+  }
+
+  #refresh(topic: string): Promise<void> {
     this.#refreshing.add(topic)
     const { retryBackoffMs, autoCreateTopics } = this.#options
     const pause = (): void => {
@@ -97,7 +139,7 @@ export class RecordPartitioner {
         this.#tryAgain(topic, false)
       })
     }
-    this.#cluster.refresh([topic], { autoCreate: autoCreateTopics }).then(
+    return this.#cluster.refresh([topic], { autoCreate: autoCreateTopics }).then(
       (info) => {
         this.#rejectOnFatalTopicError(topic, info)
         if (this.#cluster.topic(topic) !== undefined) this.#tryAgain(topic, true)

@@ -4,7 +4,7 @@ import { Command, Option, type ParseOptionsResult } from 'commander'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '#clients/client/consumer/consumer.ts'
-import type { Truncation } from '#clients/client/consumer/truncation.ts'
+import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { addHttpOptions } from '#commands/cli-common/connect/admin-client.ts'
@@ -19,8 +19,9 @@ import {
   type ConsumePlan,
   consumePlanOf,
   resolveStartPositions,
+  topicMatcher,
 } from '../consume/consume-plan.ts'
-import { skippedRecordsNote } from '../notes/skipped-records-note.ts'
+import { type PositionNotes, positionNotes } from '../notes/position-notes.ts'
 import { withDenyingAcl } from '../consume/denied-topics.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
@@ -371,9 +372,13 @@ class StallDetector {
   }
 }
 
-/** Reported even with --quiet, because printed records no longer exist. */
-function reportTruncation(context: CliContext, { topic, partition, from, to }: Truncation): void {
-  context.say(`${topic}-${partition} has lost its records from offset ${to} on; going back there from offset ${from}`)
+/** With --until-end, a recreated topic is an error, because the end offsets are those of the old one. */
+function notesOf(context: CliContext, plan: ConsumePlan): PositionNotes {
+  const notes = positionNotes((line) => context.say(line))
+  const onRecreation = ({ topic }: TopicPartition): never => {
+    throw new Failure(`${topic} was deleted and created again before its end was reached`)
+  }
+  return plan.untilEnd ? { ...notes, onRecreation } : notes
 }
 
 async function standaloneSource(
@@ -382,11 +387,13 @@ async function standaloneSource(
   plan: ConsumePlan,
   partitions: readonly TopicPartition[],
 ): Promise<Source> {
-  const onTruncation = (truncation: Truncation): void => reportTruncation(context, truncation)
-  const consumer = new Consumer(cluster, { isolation: plan.isolation, onTruncation })
+  const consumer = new Consumer(cluster, { isolation: plan.isolation, ...notesOf(context, plan) })
   consumer.assign(await resolveStartPositions(cluster, partitions, plan.from, plan.isolation))
+  const isFixed = plan.untilEnd || plan.partitions !== undefined
+  const topics = plan.regex ? topicMatcher(plan.topics) : plan.topics
+  const reader = isFixed ? consumer : new TopicFollower(cluster, consumer, topics)
   return {
-    poll: (waitMs) => consumer.poll(waitMs),
+    poll: (waitMs) => reader.poll(waitMs),
     assigned: () => partitions.map((p) => ({ ...p, position: consumer.position(p) })),
     printed: () => Promise.resolve(),
     close: () => Promise.resolve(consumer.close()),
@@ -406,6 +413,7 @@ function groupSource(
   const { plan, options, partitions, groupId } = about
   const listCommand = suggestedCommand(context, options, 'transaction list')
   const pending = new PendingOffsetsMonitor(context, plan, groupId, listCommand)
+  const notes = notesOf(context, plan)
   const consumer = new GroupConsumer(cluster, {
     groupId,
     topics: topicsOf(partitions),
@@ -413,10 +421,14 @@ function groupSource(
     autoCommitMs: undefined,
     consumer: {
       isolation: plan.isolation,
-      onSkip: (skip) => context.say(skippedRecordsNote(skip)),
+      onSkip: notes.onSkip,
       onTruncation: (truncation) => {
         printed.delete(clientPartitionKey(truncation))
-        reportTruncation(context, truncation)
+        notes.onTruncation(truncation)
+      },
+      onRecreation: (recreation) => {
+        printed.delete(clientPartitionKey(recreation))
+        notes.onRecreation(recreation)
       },
     },
   })

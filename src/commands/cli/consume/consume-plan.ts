@@ -213,13 +213,17 @@ export async function partitionsToConsume(
   })
 }
 
-/** Returns the existing topics that match. Internal topics match only patterns that begin with `__`. */
-async function matching(cluster: Cluster, patterns: readonly string[], listCommand: string): Promise<TopicInfo[]> {
+/** Internal topics match only patterns that begin with `__`. */
+export function topicMatcher(patterns: readonly string[]): (name: string) => boolean {
   const tests = patterns.map((text) => ({ text, pattern: patternOf(text) }))
-  const all = await listTopics(cluster)
-  const found = all.filter(({ name }) =>
-    tests.some(({ text, pattern }) => pattern.test(name) && (!name.startsWith('__') || text.startsWith('__'))),
-  )
+  return (name) =>
+    tests.some(({ text, pattern }) => pattern.test(name) && (!name.startsWith('__') || text.startsWith('__')))
+}
+
+/** Returns the existing topics that match. */
+async function matching(cluster: Cluster, patterns: readonly string[], listCommand: string): Promise<TopicInfo[]> {
+  const matches = topicMatcher(patterns)
+  const found = (await listTopics(cluster)).filter(({ name }) => matches(name))
   if (found.length > 0) return found
   throw new Failure(
     `no topic matches ${patterns.join(' or ')}; the expression must match the whole name, and .* matches any text ` +

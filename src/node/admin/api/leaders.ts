@@ -26,6 +26,8 @@ export interface PartitionOffsetBounds {
   readonly logStart: number
   /** The high watermark; under `read_committed`, the last stable offset. */
   readonly end: number
+  /** The epoch of the leader that reported `end`. */
+  readonly leaderEpoch: number
 }
 
 /** Keyed by `clientPartitionKey`. Partitions whose leader did not respond are missing. */
@@ -59,13 +61,13 @@ export async function fetchPartitionOffsetBounds(
 ): Promise<ByPartition<PartitionOffsetBounds>> {
   const [starts, ends] = await Promise.all([
     fetchOffsetsAtTime(context, partitions, EARLIEST),
-    fetchOffsetsAtTime(context, partitions, LATEST, isolation),
+    listOffsetsAt(context, partitions, LATEST, isolation, ({ offset, leaderEpoch }) => ({ end: offset, leaderEpoch })),
   ])
   const extents = new Map<string, PartitionOffsetBounds>()
   // `Turns` yields to the event loop now and then.
   for await (const [key, end] of new Turns(context.timers).each(ends)) {
     const logStart = starts.get(key)
-    if (logStart !== undefined) extents.set(key, { logStart, end })
+    if (logStart !== undefined) extents.set(key, { logStart, ...end })
   }
   return extents
 }
@@ -137,6 +139,16 @@ export function fetchOffsetsAtTime(
   timestampMs: number,
   isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<number>> {
+  return listOffsetsAt(context, partitions, timestampMs, isolation, ({ offset }) => offset)
+}
+
+function listOffsetsAt<T>(
+  context: ApiContext,
+  partitions: readonly TopicPartition[],
+  timestampMs: number,
+  isolation: Isolation,
+  resultOf: (found: { readonly offset: number; readonly leaderEpoch: number }) => T,
+): Promise<ByPartition<T>> {
   return askLeaders(context, partitions, async (connection, led) => {
     const answer = await connection.request(listOffsets, () => ({
       replicaId: -1,
@@ -147,8 +159,10 @@ export function fetchOffsetsAtTime(
       })),
     }))
     return answer.topics.flatMap(({ name, partitions: found }) =>
-      found.flatMap(({ partitionIndex, errorCode, offset }) =>
-        errorCode === 0 ? [[clientPartitionKey({ topic: name, partition: partitionIndex }), offset] as const] : [],
+      found.flatMap((at) =>
+        at.errorCode === 0
+          ? [[clientPartitionKey({ topic: name, partition: at.partitionIndex }), resultOf(at)] as const]
+          : [],
       ),
     )
   })

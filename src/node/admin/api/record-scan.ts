@@ -43,6 +43,8 @@ export function newScanBudget({ kafka }: ApiContext): ScanBudget {
 export interface ScanRequest {
   readonly budget: ScanBudget
   readonly topic: string
+  /** Keeps the scan out of a topic that replaces this one meanwhile. */
+  readonly topicId: string | undefined
   readonly partitions: readonly ScanRange[]
   readonly isolation: Isolation
   readonly limit: number
@@ -250,6 +252,7 @@ class Scan {
     }))
     const options = {
       isolation: this.#request.isolation,
+      topicId: this.#request.topicId,
       fetchWaitMs: 0,
       fetchBytesMin: 0,
       fetchBytesMax: FETCH_BYTES_MAX,

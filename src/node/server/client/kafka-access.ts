@@ -111,6 +111,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
       autoCreateTopics: false,
       // All callers share this producer's batches, so a refused record must not fail the others in its batch.
       isolatesRefusals: true,
+      partitionCountOf: (topic) => this.#options.admin.partitionCount(topic),
     })
     return this.#producer
   }

@@ -4,10 +4,10 @@ import { clientPartitionKey, type TopicPartition } from '#clients/client/partiti
 import { Turns } from '#foundation/env/turns.ts'
 import { ApiError } from '../../errors.ts'
 import { type Handlers, type ApiContext, withScanConcurrencyLimit } from '../context.ts'
+import { CursorCheck } from '../cursor-check.ts'
+import { parseCursor } from '../cursor-stamp.ts'
 import { findLastNRecordRanges } from '../latest-ranges.ts'
 import {
-  allPartitions,
-  requirePartitionsExist,
   type PartitionOffsetBounds,
   fetchPartitionOffsetBounds,
   noLeaderError,
@@ -20,7 +20,7 @@ import { RECORDS_PER_PAGE_DEFAULT, type recordOperations } from '../operations/r
 import { recordJson } from '../record-json.ts'
 import { RecordBrowserDecoder } from '../record-decoding.ts'
 import { RecordFilter } from '../record-filter.ts'
-import { parseOffsets, offsetsText, backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
+import { backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
 import { newScanBudget, scanRecords } from '../record-scan.ts'
 import { parseRequestTimestamp } from '../times.ts'
 
@@ -29,7 +29,14 @@ type Query = OperationInput<(typeof recordOperations)['records']>['query']
 export const recordHandlers: Handlers<typeof recordOperations> = {
   records: async ({ params: { name: topic }, query }, context, _may, _visit, meter, requester) => {
     const start = startOf(query)
-    const partitions = selectedPartitions(context, topic, { query, start })
+    const cursor = query.from ?? query.before
+    const check = await CursorCheck.open(context, {
+      topic,
+      partition: query.partition,
+      cursor: cursor === undefined ? undefined : parseCursor(topic, cursor),
+      isBackward: query.before !== undefined,
+    })
+    const partitions = check.partitions()
     let filter = new RecordFilter(query)
     const formats = { key: query.keyFormat, value: query.valueFormat }
     const useRegistry = query.decode === 'true' || (query.keySchema ?? query.valueSchema) !== undefined
@@ -46,15 +53,16 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
           })
         : undefined
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
-    const { ranges, result, decoded } = await withScanConcurrencyLimit(context, async () => {
+    const { ranges, result, decoded, positions, isAhead } = await withScanConcurrencyLimit(context, async () => {
       meter.beginFetch()
-      const found = await rangesOf(context, partitions, { query, start })
+      const { ranges: found, ...checked } = await rangesOf(context, partitions, { query, start, check })
       const first = start.kind === 'latest' ? await findLastNRecordRanges(context, topic, found, start.count) : found
       const budget = newScanBudget(context)
       const scan = async (partitions: readonly RecordPageRange[]) => {
         const result = await scanRecords(context, {
           budget,
           topic,
+          topicId: check.topicId,
           partitions,
           isolation: query.isolation,
           limit: start.kind === 'latest' ? start.count : (query.limit ?? RECORDS_PER_PAGE_DEFAULT),
@@ -75,16 +83,19 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       }
       const { ranges, result } =
         start.kind === 'latest' ? await findNewestRecords(first, scan) : { ranges: first, result: await scan(first) }
-      return { ranges, result, decoded: await decoding?.forResponse(result.records) }
+      return { ...checked, ranges, result, decoded: await decoding?.forResponse(result.records) }
     })
     const older = start.kind === 'latest' ? backwardPageCursor(ranges, result) : new Map()
+    const textOf = check.writer(positions, isAhead)
+    const gaps = [...[...positions.values()].flatMap(({ gaps }) => gaps), ...check.gapsOutside(partitions)]
     return {
       records: result.records.map((record, i) => ({ ...recordJson(record), ...decoded?.[i] })),
-      next: offsetsText(result.next),
-      older: older.size === 0 ? null : offsetsText(older),
+      next: textOf(result.next),
+      older: older.size === 0 ? null : textOf(older),
       atEnd: result.done,
       scanned: result.scanned,
       ...result.report,
+      ...(gaps.length > 0 && { gaps: gaps.toSorted((a, b) => a.partition - b.partition) }),
     }
   },
 }
@@ -92,8 +103,8 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
 type Start =
   | { readonly kind: 'offset'; readonly offset: number }
   | { readonly kind: 'time'; readonly timeMs: number }
-  | { readonly kind: 'from'; readonly offsets: ReadonlyMap<number, number> }
-  | { readonly kind: 'latest'; readonly count: number; readonly offsets?: ReadonlyMap<number, number> }
+  | { readonly kind: 'from' }
+  | { readonly kind: 'latest'; readonly count: number }
 
 function startOf({ offset, time, from, latest, limit, before, partition }: Query): Start {
   const count = Math.min(latest ?? limit ?? RECORDS_PER_PAGE_DEFAULT, limit ?? Infinity)
@@ -106,7 +117,7 @@ function startOf({ offset, time, from, latest, limit, before, partition }: Query
     if ([offset, time, from, partition].some((value) => value !== undefined)) {
       throw new ApiError('BAD_REQUEST', '"before" cannot be combined with "offset", "time", "from" or "partition"')
     }
-    return { kind: 'latest', count, offsets: parseOffsets(before) }
+    return { kind: 'latest', count }
   }
   if (offset !== undefined) return { kind: 'offset', offset }
   if (time !== undefined) return { kind: 'time', timeMs: parseRequestTimestamp(time, 'time') }
@@ -114,56 +125,45 @@ function startOf({ offset, time, from, latest, limit, before, partition }: Query
   if (partition !== undefined) {
     throw new ApiError('BAD_REQUEST', '"from" already names the partitions: omit "partition"')
   }
-  return { kind: 'from', offsets: parseOffsets(from) }
-}
-
-function selectedPartitions(
-  context: ApiContext,
-  topic: string,
-  { query, start }: { readonly query: Query; readonly start: Start },
-): readonly TopicPartition[] {
-  if (!('offsets' in start) && query.partition === undefined) return allPartitions(context, topic)
-  const indexes = 'offsets' in start ? [...start.offsets.keys()] : [query.partition ?? 0]
-  requirePartitionsExist(context, topic, indexes)
-  return indexes.map((partition) => ({ topic, partition }))
+  return { kind: 'from' }
 }
 
 /** Returns the offset range to read in each partition. Throws ApiError if a leader does not respond. */
 async function rangesOf(
   context: ApiContext,
   partitions: readonly TopicPartition[],
-  { query, start }: { readonly query: Query; readonly start: Start },
-): Promise<RecordPageRange[]> {
+  { query, start, check }: { readonly query: Query; readonly start: Start; readonly check: CursorCheck },
+) {
   const untilMs = query.until === undefined ? undefined : parseRequestTimestamp(query.until, 'until')
-  const [extents, begins, ends] = await retryUntilAllLeadersRespond(context, partitions.length, () =>
-    Promise.all([
+  const [extents, begins, ends, positions] = await retryUntilAllLeadersRespond(context, partitions.length, async () => {
+    const found = await Promise.all([
       fetchPartitionOffsetBounds(context, partitions, query.isolation),
       start.kind === 'time' ? fetchOffsetsAtTime(context, partitions, start.timeMs, query.isolation) : undefined,
       untilMs === undefined ? undefined : fetchOffsetsAtTime(context, partitions, untilMs, query.isolation),
-    ]),
-  )
+    ])
+    return [...found, await check.positions(partitions, found[0])] as const
+  })
   const ranges: RecordPageRange[] = []
+  let isAhead = false
   for await (const at of new Turns(context.timers).each(partitions)) {
     const key = clientPartitionKey(at)
     const extent = extents.get(key)
-    const begin = begins === undefined ? 0 : begins.get(key)
+    const position = positions.get(key)?.offset
+    const begin = begins === undefined ? position : begins.get(key)
     const end = ends === undefined ? -1 : ends.get(key)
-    if (extent === undefined || begin === undefined || end === undefined) throw noLeaderError(at)
-    const before = start.kind === 'latest' ? start.offsets?.get(at.partition) : undefined
-    const to = Math.min(end < 0 ? extent.end : end, before ?? Infinity)
-    ranges.push({
-      partition: at.partition,
-      from: beginOf(start, at.partition, { extent, begin, to }),
-      to,
-      logStart: extent.logStart,
-    })
+    if (extent === undefined || position === undefined || begin === undefined || end === undefined)
+      throw noLeaderError(at)
+    const to = Math.min(end < 0 ? extent.end : end, query.before === undefined ? Infinity : position)
+    const from = beginOf(start, { extent, begin, to })
+    isAhead ||= from > extent.end
+    ranges.push({ partition: at.partition, from, to, logStart: extent.logStart })
   }
-  return ranges
+  return { ranges, positions, isAhead }
 }
 
+/** `begin` is the offset of the time or of the cursor. */
 function beginOf(
   start: Start,
-  partition: number,
   {
     extent: { logStart, end },
     begin,
@@ -174,7 +174,7 @@ function beginOf(
     case 'offset':
       return Math.max(start.offset, logStart)
     case 'from':
-      return Math.max(start.offsets.get(partition) ?? 0, logStart)
+      return Math.max(begin, logStart)
     case 'time':
       return begin < 0 ? end : begin
     case 'latest':

@@ -80,6 +80,26 @@ const record = namedSchema(
   z.strictObject({ ...storedRecordFields, keyDecoded: z.optional(decoded), valueDecoded: z.optional(decoded) }),
 )
 
+const gap = namedSchema(
+  'RecordGap',
+  z.strictObject({
+    partition: nodeIdOrPartitionField(),
+    reason: withDescription(
+      '`trimmed`: retention or a deletion has removed unread records. `recreated`: the topic was deleted and created ' +
+        'again. `lost`: an accepted loss or a rollback has removed records, and new ones reuse their offsets. `unlisted`: ' +
+        'the partition was added, and is not read. `unverified`: the offset may not refer to this log, but is used.',
+      z.enum(['trimmed', 'recreated', 'lost', 'unlisted', 'unverified']),
+    ),
+    offset: withDescription('Where the reader stood.', integerField()),
+    resumedAt: withDescription('Where it goes on; null if it does not read the partition.', z.nullable(integerField())),
+    missed: withDescription(
+      'The offsets whose records the reader has or may have missed; null if there are none. `to` is exclusive, and null if unknown.',
+      z.nullable(z.strictObject({ from: integerField(), to: z.nullable(integerField()) })),
+    ),
+    message: z.string(),
+  }),
+)
+
 export const recordOperations = {
   records: {
     method: 'GET',
@@ -101,6 +121,10 @@ export const recordOperations = {
       'To continue reading, pass the `next` value of the response',
       'as the `from` parameter; at the end of the topic, repeating that request returns new records. To page backwards',
       'from the newest records, pass the `older` value of the response as the `before` parameter.',
+      '',
+      'Pass `next` and `older` unchanged, to any node. They then also identify the log that their offsets refer to: a reader of',
+      'all partitions gets added partitions from their beginning, and `gaps` reports deleted or lost records and a recreated topic.',
+      'That identity is stored in extra pairs of the first partition. If a partition occurs more than once, its last pair counts.',
     ].join('\n'),
     query: z.strictObject({
       partition: withDescription(
@@ -117,7 +141,7 @@ export const recordOperations = {
       ),
       from: withDescription(
         'The offsets to start at, as partition:offset pairs like the `next` value of a response: `0:120,1:98`. Only the ' +
-          'partitions listed in `from` are read.',
+          'partitions listed in `from` are read, unless it is the unchanged `next` of a reader of all partitions.',
         z.optional(partitionOffsetsField()),
       ),
       latest: withDescription(
@@ -195,6 +219,10 @@ export const recordOperations = {
         z.boolean(),
       ),
       scanned: withDescription('The number of records scanned.', integerField()),
+      gaps: withDescription(
+        'What has happened to the topic since the cursor in `from` or `before` was returned. Absent if there are no gaps.',
+        z.optional(z.array(gap)),
+      ),
       undecoded: withDescription(
         'The number of scanned records that failed to decode, so that the filters saw their raw bytes. Absent if there are none.',
         z.optional(integerField()),

@@ -19,7 +19,8 @@ class Line {
     this.#batches = Array.from({ length: count }, (_, ordinal) => {
       const batch = new ProduceBatch({ ...PLACE, ordinal, createdMs: 0, deadlineMs: 100 })
       const settle = { resolve: () => this.written.push(ordinal), reject: () => this.lost.push(ordinal) }
-      batch.append({ key: null, value: null, headers: [], timestampMs: 0 }, settle)
+      const record = { ...PLACE, key: null, value: null, headers: [], timestampMs: 0 }
+      batch.append(record, { record, ordinal, deadlineMs: 100, ...settle })
       this.pipeline.add(batch)
       return batch
     })

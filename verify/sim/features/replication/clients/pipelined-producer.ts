@@ -55,8 +55,9 @@ export class PipeliningProducer {
       pipeline.add(batch)
       timers.soon(() => this.#pump())
     }
-    const record = { key, value, headers: [], timestampMs: clock.nowMs() }
-    return new Promise((resolve, reject) => batch.append(record, { resolve, reject }))
+    const record = { topic, key, value, headers: [], timestampMs: clock.nowMs() }
+    const { ordinal, deadlineMs } = batch
+    return new Promise((resolve, reject) => batch.append(record, { record, ordinal, deadlineMs, resolve, reject }))
   }
 
   /** Resolves when every record has been acknowledged or has failed. */

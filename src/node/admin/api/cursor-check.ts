@@ -1,0 +1,203 @@
+// Checks a record cursor against the topic as it is now. It finds where the reader goes on in each partition, and
+// lists a *gap* wherever that is not simply the cursor's offset.
+
+import { isTransient, KafkaError } from '#clients/client/client-error.ts'
+import { type CheckedPosition, LogHistory } from '#clients/client/consumer/log-history.ts'
+import { EpochEndReader } from '#clients/client/consumer/truncation.ts'
+import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
+import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { raceTimeout } from '#foundation/env/retry.ts'
+import { Turns } from '#foundation/env/turns.ts'
+import type { ApiContext } from './context.ts'
+import { type CursorScope, type CursorStamp, cursorText, fingerprintOf, type PageCursor } from './cursor-stamp.ts'
+import {
+  allPartitions,
+  type ByPartition,
+  fetchHighWatermarks,
+  NODE_QUERY_MS_MAX,
+  type PartitionOffsetBounds,
+  requirePartitionsExist,
+} from './leaders.ts'
+import { recordGap, type RecordGap } from './record-gaps.ts'
+
+export interface CursorRequest {
+  readonly topic: string
+  /** The parameter `partition`. */
+  readonly partition: number | undefined
+  readonly cursor: PageCursor | undefined
+  /** Whether the cursor is `before`, whose reader wants the records below its offsets. */
+  readonly isBackward: boolean
+}
+
+/** Where the reader stands in each partition whose leader has responded. */
+export type CheckedPositions = ByPartition<{
+  readonly offset: number
+  readonly history: LogHistory
+  readonly gaps: readonly RecordGap[]
+}>
+
+export class CursorCheck {
+  readonly topicId: string | undefined
+  readonly #context: ApiContext
+  readonly #request: CursorRequest
+  readonly #epochEnds: EpochEndReader
+  readonly #identity: Pick<CursorStamp, 'cluster' | 'topic'>
+  readonly #partitionCount: number
+  /** Undefined if it is from another cluster, whose topic may be a copy with the same offsets. */
+  readonly #stamp: CursorStamp | undefined
+
+  /** A cursor that disagrees with this node's metadata may be the newer of the two, so the node catches up first. */
+  static async open(context: ApiContext, request: CursorRequest): Promise<CursorCheck> {
+    const check = new CursorCheck(context, request)
+    if (!check.isRecreated() && check.#removed().length === 0) return check
+    await raceTimeout(context.timers, context.controller.catchUp(), NODE_QUERY_MS_MAX)
+    return new CursorCheck(context, request)
+  }
+
+  private constructor(context: ApiContext, request: CursorRequest) {
+    const { admin, kafka } = context
+    this.#context = context
+    this.#request = request
+    this.#epochEnds = new EpochEndReader(kafka.cluster)
+    this.topicId = context.controller.image.topics.get(request.topic)?.id
+    this.#partitionCount = admin.partitionCount(request.topic)
+    this.#identity = { cluster: fingerprintOf(admin.view().clusterId), topic: fingerprintOf(this.topicId ?? '') }
+    const stamp = request.cursor?.stamp
+    this.#stamp = stamp?.cluster === this.#identity.cluster ? stamp : undefined
+  }
+
+  isRecreated(): boolean {
+    return this.#stamp !== undefined && this.#stamp.topic !== this.#identity.topic
+  }
+
+  /** Whether the reader also reads the partitions that its cursor lacks. */
+  followsTopic(): boolean {
+    const { cursor, partition, isBackward } = this.#request
+    return cursor === undefined ? partition === undefined : !isBackward && cursor.stamp?.scope === 'topic'
+  }
+
+  /** The partitions to read. Throws ApiError if the topic does not exist, or a partition that the reader has named. */
+  partitions(): readonly TopicPartition[] {
+    const { topic, cursor, partition = 0, isBackward } = this.#request
+    if (this.followsTopic()) return allPartitions(this.#context, topic)
+    let indexes = cursor === undefined ? [partition] : [...cursor.offsets.keys()]
+    if (isBackward && this.isRecreated()) indexes = [0]
+    requirePartitionsExist(this.#context, topic, indexes)
+    return indexes.map((partition) => ({ topic, partition }))
+  }
+
+  /** Call it with bounds that are newer than the cursor. A request without a cursor gets only the histories. */
+  async positions(partitions: readonly TopicPartition[], bounds: ByPartition<PartitionOffsetBounds>) {
+    const ahead = partitions.filter((at) => this.#offsetIn(at) > (bounds.get(clientPartitionKey(at))?.end ?? Infinity))
+    // The bounds may end at an open transaction.
+    const ends = await fetchHighWatermarks(this.#context, ahead)
+    const positions = new Map<string, NonNullable<ReturnType<CheckedPositions['get']>>>()
+    const checks: Promise<void>[] = []
+    for await (const at of new Turns(this.#context.timers).each(partitions)) {
+      const key = clientPartitionKey(at)
+      const known = bounds.get(key)
+      if (known === undefined) continue
+      const check = async (): Promise<void> => {
+        const checked = await this.#checkHistory(at, known.leaderEpoch)
+        if (checked !== undefined) positions.set(key, this.#positionOf(at, checked, known.logStart, ends.get(key)))
+      }
+      checks.push(check())
+    }
+    await Promise.all(checks)
+    return positions as CheckedPositions
+  }
+
+  /** The gaps in partitions that the reader does not read. */
+  gapsOutside(read: readonly TopicPartition[]): RecordGap[] {
+    const { cursor, isBackward } = this.#request
+    if (cursor === undefined) return []
+    if (isBackward && this.isRecreated()) {
+      return Array.from(cursor.offsets, ([partition, offset]) => recordGap.olderRecreated(partition, offset))
+    }
+    const reason = this.isRecreated() ? 'recreated' : 'lost'
+    const removed = this.#removed().map((partition) =>
+      recordGap.removed(partition, cursor.offsets.get(partition)!, reason),
+    )
+    const added = this.#stamp?.scope === 'listed' && !isBackward ? this.#partitionCount - read.length : 0
+    return [...removed, ...Array.from({ length: added }, (_, i) => recordGap.unlisted(read.length + i))]
+  }
+
+  /** Returns the function that writes the response's cursors. `isAhead` is true if an offset is beyond its log's end. */
+  writer(positions: CheckedPositions, isAhead: boolean): (offsets: ReadonlyMap<number, number>) => string {
+    const { topic } = this.#request
+    return (offsets) => {
+      const historyOf = (partition: number) => positions.get(clientPartitionKey({ topic, partition }))!.history
+      const histories = new Map(Array.from(offsets.keys(), (partition) => [partition, historyOf(partition)]))
+      return cursorText(topic, offsets, { ...this.#identity, scope: this.#scope(), isAhead, histories })
+    }
+  }
+
+  #scope(): CursorScope {
+    const { cursor, isBackward } = this.#request
+    if (this.followsTopic()) return 'topic'
+    const isWhole = !isBackward && cursor?.offsets.size === this.#partitionCount
+    return isWhole && cursor.stamp?.scope !== 'pinned' ? 'listed' : 'pinned'
+  }
+
+  #removed(): number[] {
+    return [...(this.#stamp?.histories.keys() ?? [])].filter((partition) => partition >= this.#partitionCount)
+  }
+
+  /** An added or recreated partition is read from offset 0. */
+  #offsetIn({ partition }: TopicPartition): number {
+    return this.isRecreated() ? 0 : (this.#request.cursor?.offsets.get(partition) ?? 0)
+  }
+
+  /** Undefined if the leader does not respond, or has changed. */
+  async #checkHistory(at: TopicPartition, epoch: number): Promise<CheckedPosition | undefined> {
+    const { admin, kafka, timers } = this.#context
+    const offset = this.#offsetIn(at)
+    const known = this.isRecreated() ? undefined : this.#stamp?.histories.get(at.partition)
+    const history = known ?? LogHistory.INTACT
+    if (history.covers(epoch)) return { offset, history }
+    const [view] = admin.eachPartition(at.topic, at.partition)
+    const node = kafka.addressOf(view?.leader ?? -1)
+    if (node === undefined) return undefined
+    const leader = this.#epochEnds.sourceOf(at, { node, epoch })
+    const checked = known?.check(offset, leader) ?? LogHistory.learn(leader).then((history) => ({ offset, history }))
+    return raceTimeout(timers, checked, NODE_QUERY_MS_MAX).catch((error: unknown) => {
+      if (isTransient(error) || (error instanceof KafkaError && error.code === ErrorCode.FENCED_LEADER_EPOCH))
+        return undefined
+      throw error
+    })
+  }
+
+  /** `end` is the high watermark, if the cursor may be beyond it. */
+  #positionOf(at: TopicPartition, checked: CheckedPosition, logStart: number, end = Infinity) {
+    const { cursor, isBackward } = this.#request
+    const { partition } = at
+    let { offset } = checked
+    const { history, uncertainFrom } = checked
+    const gaps: RecordGap[] = []
+    if (cursor === undefined || (isBackward && this.isRecreated())) return { offset, history, gaps }
+    const from = cursor.offsets.get(partition)
+    if (from === undefined) {
+      // The partition is new, so the reader has no position to lose.
+    } else if (this.isRecreated()) {
+      gaps.push(recordGap.recreated(partition, from))
+    } else if (offset < from || uncertainFrom !== undefined) {
+      gaps.push(recordGap.lost(partition, from, offset, isBackward ? undefined : uncertainFrom))
+    } else if (isBackward) {
+      // Any offset is a valid upper limit.
+    } else if (this.#stamp === undefined) {
+      if (cursor.stamp !== undefined) gaps.push(recordGap.foreign(partition, from))
+      else if (from > end) gaps.push(recordGap.beyondEnd(partition, from, end))
+    } else if (from > end && !this.#stamp.isAhead) {
+      // The log has shrunk without a new era, so nothing is known about its records.
+      offset = end
+      gaps.push(recordGap.lost(partition, from, end, 0))
+    }
+    if (isBackward) {
+      if (this.#stamp !== undefined && offset > 0 && offset <= logStart)
+        gaps.push(recordGap.olderTrimmed(partition, offset))
+    } else if (offset < logStart) {
+      gaps.push(recordGap.trimmed(partition, offset, logStart))
+    }
+    return { offset, history, gaps }
+  }
+}

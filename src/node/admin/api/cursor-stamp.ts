@@ -1,0 +1,159 @@
+// The *stamp* of a record cursor says which log its offsets refer to, so that any node can check them (decision 0211).
+// It is written as further pairs of the first partition, followed by that partition's real pair once more. A program or
+// an older node that reads the pairs into a map therefore gets the real offsets, and drops the stamp.
+
+import { type HistoryEra, HISTORY_ERAS_MAX, LogHistory } from '#clients/client/consumer/log-history.ts'
+import { asLeaderEpoch } from '#foundation/base/brand.ts'
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import { crc32c } from '#foundation/base/crc32c.ts'
+import { epochEraOf } from '#foundation/base/era.ts'
+import { offsetsText, parseOffsets } from './record-pages.ts'
+
+/**
+ * What a cursor does about added partitions. `topic` reads them. `pinned` ignores them. `listed` reports them: it began
+ * as a plain list of all partitions, which may have meant either.
+ */
+const SCOPES = ['topic', 'pinned', 'listed'] as const
+export type CursorScope = (typeof SCOPES)[number]
+
+export interface CursorStamp {
+  readonly scope: CursorScope
+  /** The `fingerprintOf` the cluster id and of the topic id. */
+  readonly cluster: number
+  readonly topic: number
+  /** Whether the reader has asked for an offset that the log has yet to reach. */
+  readonly isAhead: boolean
+  readonly histories: ReadonlyMap<number, LogHistory>
+}
+
+export interface PageCursor {
+  readonly offsets: ReadonlyMap<number, number>
+  /** Undefined if a program or an older node has built or changed the cursor. */
+  readonly stamp: CursorStamp | undefined
+}
+
+const VERSION = 1
+/** An offset may have 15 digits. */
+const BITS_PER_PAIR = 49
+/** Beyond this many bits, the stamp holds only each partition's current era. */
+export const DETAILED_BITS_MAX = 100 * BITS_PER_PAIR
+const CHECKSUM_BITS = 24
+const LENGTH_BITS = 6
+
+export const fingerprintOf = (text: string): number => crc32c(Buffer.from(text)) >>> 0
+
+export function cursorText(topic: string, offsets: ReadonlyMap<number, number>, stamp: CursorStamp): string {
+  const plain = offsetsText(offsets)
+  const histories = Array.from(offsets.keys(), (partition) => stamp.histories.get(partition)!)
+  const detailed = historyBits(histories)
+  const body =
+    bitsOf(VERSION, 2) +
+    bitsOf(SCOPES.indexOf(stamp.scope), 2) +
+    bitsOf(Number(stamp.isAhead), 1) +
+    bitsOf(stamp.cluster, 32) +
+    bitsOf(stamp.topic, 32) +
+    (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories)))
+  const pairs = Math.ceil((CHECKSUM_BITS + body.length) / BITS_PER_PAIR)
+  const padded = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
+  const bits = checksumOf(topic, plain, padded) + padded
+  const [first, offset] = offsets.entries().next().value!
+  const numbers = Array.from({ length: pairs }, (_, i) =>
+    parseInt(bits.slice(i * BITS_PER_PAIR, (i + 1) * BITS_PER_PAIR), 2),
+  )
+  return [plain, ...[...numbers, offset].map((number) => `${first}:${number}`)].join(',')
+}
+
+/** `text` must be a list of partition:offset pairs. */
+export function parseCursor(topic: string, text: string): PageCursor {
+  const offsets = parseOffsets(text)
+  const pairs = text.split(',').slice(offsets.size, -1)
+  const bits = pairs.map((pair) => bitsOf(Number(pair.split(':')[1]), BITS_PER_PAIR)).join('')
+  const body = bits.slice(CHECKSUM_BITS)
+  const isStamped = bits.startsWith(checksumOf(topic, offsetsText(offsets), body))
+  return { offsets, stamp: isStamped ? readStamp(new BitReader(body), [...offsets.keys()]) : undefined }
+}
+
+/** It covers the offsets, so that a stamp does not vouch for a cursor that a program has edited. */
+function checksumOf(topic: string, plain: string, body: string): string {
+  return bitsOf(fingerprintOf(`${topic} ${plain} ${body}`) % 2 ** CHECKSUM_BITS, CHECKSUM_BITS)
+}
+
+/** The distinct histories, and each partition's index among them. One bit if no partition has lost records. */
+function historyBits(histories: readonly LogHistory[]): string {
+  if (histories.every((history) => history.covers(0))) return '0'
+  const distinct = new Map<string, number>()
+  const indexes = histories.map(({ eras }) => {
+    const bits = eras.map(({ firstEpoch, lastEpoch, startOffset = -1 }) =>
+      firstEpoch === 0 ? numberBits(0) : [firstEpoch, lastEpoch - firstEpoch, startOffset + 1].map(numberBits).join(''),
+    )
+    return getOrInsert(distinct, numberBits(eras.length) + bits.join(''), () => distinct.size)
+  })
+  const width = widthOf(distinct.size - 1)
+  return `1${numberBits(distinct.size)}${[...distinct.keys()].join('')}${indexes.map((i) => bitsOf(i, width)).join('')}`
+}
+
+/** Gives all partitions in one era the same history, which lacks what came before. */
+function currentErasOf(histories: readonly LogHistory[]): LogHistory[] {
+  const eraOf = ({ eras }: LogHistory): number => epochEraOf(asLeaderEpoch(eras[0]!.lastEpoch))
+  const merged = new Map<number, LogHistory>()
+  for (const [era, some] of Map.groupBy(histories, eraOf)) {
+    const firstEpoch = some.reduce((min, { eras }) => Math.min(min, eras[0]!.firstEpoch), Infinity)
+    const lastEpoch = some.reduce((max, { eras }) => Math.max(max, eras[0]!.lastEpoch), 0)
+    merged.set(era, new LogHistory([{ firstEpoch, lastEpoch, startOffset: undefined }]))
+  }
+  return histories.map((history) => merged.get(eraOf(history))!)
+}
+
+/** Anybody can compute a checksum, so this trusts no count and no epoch. */
+function readStamp(reader: BitReader, partitions: readonly number[]): CursorStamp | undefined {
+  const [version, scope] = [reader.take(2), SCOPES[reader.take(2)]]
+  const [isAhead, cluster, topic] = [reader.take(1) === 1, reader.take(32), reader.take(32)]
+  const distinct = reader.take(1) === 0 ? [LogHistory.INTACT] : readHistories(reader, partitions.length)
+  const histories = new Map<number, LogHistory>()
+  for (const partition of partitions) {
+    const history = distinct[reader.take(widthOf(distinct.length - 1))]
+    if (history === undefined) return undefined
+    histories.set(partition, history)
+  }
+  return version !== VERSION || scope === undefined ? undefined : { scope, cluster, topic, isAhead, histories }
+}
+
+/** Empty if they are malformed. */
+function readHistories(reader: BitReader, countMax: number): LogHistory[] {
+  const histories: LogHistory[] = []
+  for (let left = Math.min(reader.number(), countMax); left > 0; left--) {
+    const eras = Array.from({ length: Math.min(reader.number(), HISTORY_ERAS_MAX) }, (): HistoryEra => {
+      const firstEpoch = reader.number()
+      if (firstEpoch === 0) return LogHistory.INTACT.eras[0]!
+      const [lastEpoch, start] = [firstEpoch + reader.number(), reader.number()]
+      return { firstEpoch, lastEpoch, startOffset: start === 0 ? undefined : start - 1 }
+    })
+    const isValid = ({ lastEpoch, startOffset = 0 }: HistoryEra) => lastEpoch < 2 ** 31 && startOffset < 1e15
+    if (eras.length === 0 || !eras.every(isValid)) return []
+    histories.push(new LogHistory(eras))
+  }
+  return histories
+}
+
+const widthOf = (value: number): number => (value <= 0 ? 0 : value.toString(2).length)
+const bitsOf = (value: number, width: number): string => (width === 0 ? '' : value.toString(2).padStart(width, '0'))
+const numberBits = (value: number): string => bitsOf(widthOf(value), LENGTH_BITS) + bitsOf(value, widthOf(value))
+
+class BitReader {
+  readonly #bits: string
+  #at = 0
+
+  constructor(bits: string) {
+    this.#bits = bits
+  }
+
+  /** Zeros follow the end. */
+  take(width: number): number {
+    this.#at += width
+    return parseInt(`0${this.#bits.slice(this.#at - width, this.#at).padEnd(width, '0')}`, 2)
+  }
+
+  number(): number {
+    return this.take(this.take(LENGTH_BITS))
+  }
+}
