@@ -192,8 +192,8 @@ export class BucketMonitor {
     watched.hasUnlisted = unlisted.length > 0
     // The tier state of a deleted topic outlives its objects.
     if (!metadata.hasTopic(tieredPartitionOf(log.id).topicId)) return []
-    // `isListed` means that the manifest itself could be read. A repair needs it, and the records on this disk.
-    if (damage.isListed && damage.objects.some(({ from }) => from >= log.localStart)) repair(log.id)
+    // A list of segments is made again from the bucket, and a segment from the records on this disk.
+    if (!damage.isListed || damage.objects.some(({ from }) => from >= log.localStart)) repair(log.id)
     return objects.filter(({ to }) => to > log.logStart)
   }
 

@@ -1,41 +1,76 @@
-// Recovers from a missing manifest. After an operator accepts the loss of the newest metadata, the remaining metadata
-// may name a manifest that was already replaced and deleted. A newer manifest in the bucket still lists the segments,
-// so the leader searches for it. This is safe, because the newer manifest can only replace the missing one, and the
-// committed manifest is never missing unless metadata was lost.
-//
-// A *manifest* is the object that lists a partition's tiered segments, the older ones in separate *pages*. The *tier
-// state* in the cluster metadata names the *committed* one, and records its offset range and size. `setAside` names the
-// earlier manifests that are kept because they list lost records.
+// Finds a replacement for a missing manifest. After a rollback or an accepted loss, the metadata may name a manifest that
+// was already replaced and deleted. A newer one in the bucket still lists the segments. If there is none, they are listed
+// again from their objects. One missing object must not hide the others, so the replacement may list damaged segments,
+// which the checks then report one by one.
 
-import { asOffset, type LogId } from '#foundation/base/brand.ts'
+import { asOffset, type LogId, type Offset } from '#foundation/base/brand.ts'
 import { EpochTable } from '#foundation/base/epoch-table.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'
-import { ObjectStoreError } from '#foundation/objects/object-store.ts'
-import type { Manifest } from './manifest.ts'
+import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
+import type { Manifest, TieredSegment } from './manifest.ts'
 import { isManifest } from './object-names.ts'
 import { parseTierObjectName } from './clean/orphan-names.ts'
-import { type Bucket, objectsOfPartition } from './clean/orphans.ts'
-import { logPositionBeforeOffset, objectsOfSegment } from './tier-drafts.ts'
-import type { TieredSegmentList } from './tiered-segment-list.ts'
+import { objectsOfPartition } from './clean/orphans.ts'
+import { relistSegments, restorePage } from './relist-segments.ts'
+import {
+  emptyManifest,
+  logPositionBeforeOffset,
+  objectsOfSegment,
+  type TieredLogView,
+  withSegments,
+} from './tier-drafts.ts'
+import type { ManifestCache, TieredSegmentList } from './tiered-segment-list.ts'
 
-/**
- * Returns the newest manifest whose pages and segments all exist, and that agrees with the tier state. Throws
- * ObjectStoreError.
- */
-export async function newestCompleteManifest(
-  { store, lists }: { readonly store: Pick<Bucket['store'], 'list'>; readonly lists: Bucket['lists'] },
-  log: LogId,
-  state: TierState,
-): Promise<Manifest | undefined> {
+export interface LostManifestSearch {
+  readonly store: Pick<ObjectStore, 'get' | 'list' | 'put'>
+  readonly lists: Pick<ManifestCache, 'open' | 'of'>
+  readonly log: LogId
+  readonly state: TierState
+  readonly view: TieredLogView
+  readonly names: Parameters<typeof emptyManifest>[0]
+}
+
+interface Candidate {
+  readonly name: string
+  readonly epoch: number
+  readonly list: TieredSegmentList
+}
+
+/** Returns a draft that agrees with the tier state, if the bucket allows one. Throws ObjectStoreError. */
+export async function findReplacementManifest(search: LostManifestSearch): Promise<Manifest | undefined> {
+  const { store, log, state, view } = search
   const there = new Set<string>()
   for await (const objects of objectsOfPartition(store, log)) {
     for (const { name } of objects) there.add(name)
   }
-  const found: { readonly epoch: number; readonly list: TieredSegmentList }[] = []
+  const candidates = await newestFirst(search.lists, there)
+  // The leader's disk lacks the records below this offset, or the tier state promises them.
+  const neededEnd = asOffset(Math.max(state.end.offset, view.localStart))
+  const abandoned = new Set<string>()
+  for (const candidate of candidates) {
+    const { name, list } = candidate
+    if (abandoned.has(name)) continue
+    for (const page of list.manifest.pages) {
+      if (!there.has(page.name) && (await restorePage(store, log, page))) there.add(page.name)
+    }
+    const manifest = await usablePartOf(search, candidate, { there, neededEnd })
+    // What an unusable manifest has set aside is of an abandoned history, and must not take its place.
+    if (manifest === undefined) for (const older of list.manifest.setAside) abandoned.add(older)
+    else if (!(await contradicts(search.lists.of(manifest), state))) return manifest
+  }
+  const readable = candidates.filter(({ list }) => list.manifest.pages.every(({ name }) => there.has(name)))
+  return relisted(
+    search,
+    readable.map(({ name }) => name),
+  )
+}
+
+async function newestFirst(lists: LostManifestSearch['lists'], there: ReadonlySet<string>): Promise<Candidate[]> {
+  const found: Candidate[] = []
   for (const name of there) {
     if (!isManifest(name)) continue
     try {
-      found.push({ epoch: parseTierObjectName(name)?.epoch ?? -1, list: await lists.open(name) })
+      found.push({ name, epoch: parseTierObjectName(name)?.epoch ?? -1, list: await lists.open(name) })
     } catch (error) {
       // Skip a manifest that is damaged or was deleted since the listing.
       const code = error instanceof ObjectStoreError ? error.code : undefined
@@ -44,17 +79,57 @@ export async function newestCompleteManifest(
   }
   // Sort by `setAside` first. It gains an entry each time that the log loses uploaded records, as after a restore from
   // a disk snapshot. So the latest manifest has the most entries, even if its epoch is lower.
-  const newestFirst = found.toSorted(
+  return found.toSorted(
     (first, other) =>
       other.list.manifest.setAside.length - first.list.manifest.setAside.length ||
       other.epoch - first.epoch ||
       other.list.manifest.end.offset - first.list.manifest.end.offset ||
       other.list.manifest.start - first.list.manifest.start,
   )
-  for (const { list } of newestFirst) {
-    if ((await isComplete(list, there)) && !(await contradicts(list, state))) return list.manifest
+}
+
+/**
+ * Returns the whole manifest if it has all its objects. An incomplete one must list every needed record, and is cut at
+ * its first damage beyond those, because a missing segment can't be compared with the log.
+ */
+async function usablePartOf(
+  { lists }: LostManifestSearch,
+  { name, list: { manifest } }: Candidate,
+  { there, neededEnd }: { readonly there: ReadonlySet<string>; readonly neededEnd: Offset },
+): Promise<Manifest | undefined> {
+  const missingPage = manifest.pages.findIndex((page) => !there.has(page.name))
+  const readable =
+    missingPage < 0 ? manifest : { ...manifest, pages: manifest.pages.slice(0, missingPage), segments: [] }
+  const segments: TieredSegment[] = []
+  let isComplete = missingPage < 0
+  for await (const segment of lists.of(readable).from(asOffset(0))) {
+    const isDamaged = !objectsOfSegment(segment).every((object) => there.has(object))
+    isComplete &&= !isDamaged
+    if (isDamaged && segment.from >= neededEnd) break
+    segments.push(segment)
   }
-  return undefined
+  if (isComplete) return manifest
+  const end = segments.at(-1)?.to ?? manifest.start
+  if (end < neededEnd) return undefined
+  if (end === manifest.end.offset) return manifest
+  const own = { epochs: new EpochTable(manifest.epochs) }
+  // The search for orphans must be able to read a manifest that is set aside.
+  const setAside = missingPage < 0 ? [...manifest.setAside, name] : manifest.setAside
+  return { ...withSegments(emptyManifest(manifest, own, manifest.start), segments, own), setAside }
+}
+
+/** The bucket's other manifests are set aside, because the missing one may have done so. */
+async function relisted(
+  { store, log, state, view, names }: LostManifestSearch,
+  setAside: readonly string[],
+): Promise<Manifest | undefined> {
+  // With records beyond the tier state that only the bucket has, the result would turn their objects into orphans.
+  if (view.localStart > state.end.offset || !view.epochs.holds(state.end, view.end)) return undefined
+  const all = await relistSegments(store, log, { ...state, from: state.start, to: state.end.offset })
+  const start = asOffset(Math.max(state.start, view.start))
+  const segments = all?.filter(({ to }) => to > start) ?? []
+  if (segments.length === 0) return undefined
+  return { ...withSegments(emptyManifest(names, view, start), segments, view), setAside }
 }
 
 /**
@@ -72,12 +147,4 @@ async function contradicts(list: TieredSegmentList, { start, end, bytes }: TierS
     if (segment.to === end.offset) break
   }
   return manifest.start <= start && listedBytes !== bytes
-}
-
-async function isComplete(list: TieredSegmentList, there: ReadonlySet<string>): Promise<boolean> {
-  if (!list.manifest.pages.every(({ name }) => there.has(name))) return false
-  for await (const segment of list.from(asOffset(0))) {
-    if (!objectsOfSegment(segment).every((name) => there.has(name))) return false
-  }
-  return true
 }

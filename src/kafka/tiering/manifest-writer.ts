@@ -11,7 +11,7 @@ import type { TierStateUpdate, TierState } from '#foundation/base/features/tier-
 import type { Env } from '#foundation/env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
 import type { DelayedObjectDeleter } from './clean/delayed-deleter.ts'
-import { newestCompleteManifest } from './lost-manifest.ts'
+import { findReplacementManifest, type LostManifestSearch } from './lost-manifest.ts'
 import { encodeManifest, encodeManifestPage } from './manifest-codec.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
 import { type TierObjectNamer, partitionFolder } from './object-names.ts'
@@ -19,14 +19,8 @@ import { inMemoryBody } from './copy/segment-upload.ts'
 import { objectsOfSegment, tierStateOf, withSegmentsMovedToPage } from './tier-drafts.ts'
 import type { TierLimits } from './tier-limits.ts'
 import type { TieredSegmentList, ManifestCache } from './tiered-segment-list.ts'
-import type { TierIntervals } from './tier-intervals.ts'
+import { manifestReplacementMs, type TierIntervals } from './tier-intervals.ts'
 import type { TierStateStore } from './tier-state-store.ts'
-
-/**
- * A missing manifest is replaced only after this many deletion delays, so that pending deletions have finished, even
- * after a store outage. A deletion delay is how long an unreferenced object stays for its readers.
- */
-const DELETIONS_WAITED = 3
 
 /** Thrown when the outcome of a manifest change is unknown. The change must be retried. */
 export class Unsettled extends Error {
@@ -61,7 +55,7 @@ export interface ManifestWriterOptions {
   readonly topic: string
   readonly log: { readonly id: LogId }
   readonly epoch: LeaderEpoch
-  readonly store: Pick<ObjectStore, 'list' | 'put'>
+  readonly store: Pick<ObjectStore, 'get' | 'list' | 'put'>
   readonly lists: ManifestCache
   readonly register: TierStateStore
   readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
@@ -159,34 +153,37 @@ export class ManifestWriter {
   }
 
   /**
-   * Replaces a missing committed manifest with the newest complete one in the bucket. Does nothing at first, because a
-   * manifest that looks complete may reference objects that are about to be deleted. Returns undefined if it is too
-   * early or no manifest is found.
+   * Replaces a missing committed manifest (`lost-manifest.ts`). Does nothing at first, because another manifest may
+   * reference objects that are about to be deleted. Returns undefined if it is too early or nothing is found.
    */
-  async replaceMissing(): Promise<Manifest | undefined> {
-    const { env, register, log, lists, epoch, store, names, check, disposal, times, topic } = this.#options
+  async replaceMissing(of: Pick<LostManifestSearch, 'view' | 'names'>): Promise<Manifest | undefined> {
+    const { env, register, log, lists, epoch, store, check, disposal, times, topic } = this.#options
     const state = register.stateOf(log.id)
     if (state === undefined) return undefined
     const before = state.manifest
     const nowMs = env.clock.monotonicMs()
     if (this.#missing?.name !== before) this.#missing = { name: before, sinceMs: nowMs }
-    if (nowMs - this.#missing.sinceMs < DELETIONS_WAITED * times.deletionMs) return undefined
-    const found = await newestCompleteManifest({ store, lists }, log.id, state)
+    if (nowMs - this.#missing.sinceMs < manifestReplacementMs(times)) return undefined
+    const found = await findReplacementManifest({ store, lists, log: log.id, state, ...of })
     check()
-    if (found === undefined) return undefined
-    const manifest = { ...found, garbage: [] }
-    const name = names.manifest()
-    await store.put(name, inMemoryBody(encodeManifest(manifest)))
-    check()
+    if (found === undefined) {
+      // The search may read every segment's index, so wait again before the next one.
+      this.#missing = { name: before, sinceMs: env.clock.monotonicMs() }
+      return undefined
+    }
+    const { manifest, name, written } = await this.#put({ ...found, garbage: [] })
     const to = tierStateOf(manifest, name)
     const outcome = await register.change({ log: log.id, epoch, before, to })
-    if (outcome === 'refused') disposal.delete([name])
+    if (outcome === 'refused') disposal.delete(written)
     if (outcome !== 'done') return undefined
     const { partition, start, end } = manifest
-    env.log.warn(
-      'the committed manifest is missing: adopted the newest complete manifest (list of tiered segments) in the bucket',
-      { topic, partition, gone: before, from: start, to: end.offset },
-    )
+    env.log.warn('the committed manifest (list of tiered segments) is missing: replaced it from what the bucket has', {
+      topic,
+      partition,
+      gone: before,
+      from: start,
+      to: end.offset,
+    })
     return manifest
   }
 
@@ -207,10 +204,19 @@ export class ManifestWriter {
       readonly copied: readonly TieredSegment[]
     },
   ): Promise<void> {
-    const { log, epoch, store, check, names, limits, disposal } = this.#options
+    const { log, epoch } = this.#options
     const garbage = draft.garbage.filter((name) => this.#garbage.get(name) !== 'gone')
     if (of.replaced !== undefined) garbage.push(of.replaced.name)
-    let manifest: Manifest = { ...draft, garbage }
+    const { manifest, name, written: lists } = await this.#put({ ...draft, garbage })
+    const to = tierStateOf(manifest, name)
+    const change = { log: log.id, epoch, before: this.#name ?? null, to }
+    this.#pending = { change, manifest, copied: of.copied, lists, lost: of.lost, isDoubtful: false }
+  }
+
+  /** Writes the draft, after moving its oldest segments to new pages if it is long. */
+  async #put(draft: Manifest): Promise<{ manifest: Manifest; name: string; written: readonly string[] }> {
+    const { store, check, names, limits, disposal } = this.#options
+    let manifest = draft
     const lists: string[] = []
     const put = async (name: string, content: Uint8Array): Promise<void> => {
       check()
@@ -231,9 +237,7 @@ export class ManifestWriter {
       disposal.delete(lists)
       throw error
     }
-    const to = tierStateOf(manifest, name)
-    const change = { log: log.id, epoch, before: this.#name ?? null, to }
-    this.#pending = { change, manifest, copied: of.copied, lists, lost: of.lost, isDoubtful: false }
+    return { manifest, name, written: lists }
   }
 
   /**

@@ -5,7 +5,7 @@
 // In tiered storage, each segment has a *records* object and an *extras* object with its indexes. A *manifest* lists
 // the segments, and a *page* holds an older part of that list.
 
-import type { LeaderEpoch, LogId, Offset } from '#foundation/base/brand.ts'
+import { asOffset, type LeaderEpoch, type LogId, type Offset } from '#foundation/base/brand.ts'
 import type { Random } from '#foundation/env/env.ts'
 
 const OFFSET_DIGITS = 20
@@ -36,6 +36,14 @@ export function tieredPartitionOf(log: LogId): TieredPartition {
 export const isTierFileName = (name: string): boolean => FILE_NAME.test(name)
 
 export const isManifest = (name: string): boolean => name.includes('/manifest-')
+
+export const isManifestPage = (name: string): boolean => name.includes('/page-')
+
+/** Undefined for any other kind of object. */
+export function firstOffsetOfRecordsObject(name: string): Offset | undefined {
+  const [, digits] = /\/(\d{20})-[^/]*\.log$/.exec(name) ?? []
+  return digits === undefined ? undefined : asOffset(Number(digits))
+}
 
 /** Generates unique names for the objects that a leader writes in one epoch. */
 export class TierObjectNamer {

@@ -110,7 +110,7 @@ const isCompacted = (header: Uint8Array): boolean =>
   recordCountAt(header, 0) <= lastOffsetDeltaAt(header, 0) || (attributesAt(header, 0) & DELETE_HORIZON_BIT) !== 0
 
 /** Finds the batch with the segment's last offset, by the offset index in the segment's `extras` object. */
-async function lastBatchPosition(store: Store, segment: TieredSegment): Promise<number> {
+export async function lastBatchPosition(store: Store, segment: TieredSegment): Promise<number> {
   const index = new TieredIndex(segment.from, decodeAndCheckSegmentExtras(segment, await store.get(segment.extras)))
   const last = asOffset(segment.to - 1)
   const read = async (target: Uint8Array, from: number): Promise<number> => {

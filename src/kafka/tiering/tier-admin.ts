@@ -11,6 +11,7 @@ import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-s
 import { TierCheckJobs } from './check-jobs.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import type { TierCleaner } from './clean/clean.ts'
+import { adviceOn, type DamageAdvice, type DamagedPartition } from './damage-advice.ts'
 import { type DamagedObject, findDamagedObjects } from './damage-check.ts'
 import type { BucketFence, FenceStatus } from './fence/bucket-fence.ts'
 import { tieredPartitionOf } from './object-names.ts'
@@ -23,6 +24,8 @@ export interface DamagedPartitionObject extends DamagedObject {
 
 export interface TierCheckPage extends OrphanCheckPage {
   readonly damaged: readonly DamagedPartitionObject[]
+  /** One entry for each partition in `damaged`. */
+  readonly advice?: readonly DamageAdvice[]
   readonly fence: FenceStatus
 }
 
@@ -39,6 +42,8 @@ export interface TierAdminOptions {
   readonly topicName: (topicId: string) => string | undefined
   /** Uploads the partition's damaged objects again, as far as this node has their records on disk. */
   readonly repair: (log: LogId) => void
+  readonly replicasOf: (log: LogId) => Pick<DamagedPartition, 'replicas' | 'local'>
+  readonly replacementMs: number
 }
 
 /** The time limit for a response, because CLI commands report a node as unresponsive after ten seconds. */
@@ -86,6 +91,7 @@ export class TierAdmin {
       throw new ObjectStoreError(code, fence.reason ?? NOT_YET)
     }
     const damaged: DamagedPartitionObject[] = []
+    const advice: DamageAdvice[] = []
     const inspect = async (log: LogId): Promise<boolean> => {
       const { topicId, partition } = tieredPartitionOf(log)
       if (topicName(topicId) === undefined) return false
@@ -93,11 +99,21 @@ export class TierAdmin {
       const topic = topicName(topicId)
       if (topic !== undefined) damaged.push(...objects.map((object) => ({ topic, partition, ...object })))
       if (objects.length > 0) repair(log)
+      if (objects.length > 0 && topic !== undefined)
+        advice.push(...(await this.#adviceOn({ log, topic, partition, objects })))
       // Skip the orphan check of a damaged partition: an apparent orphan may be the only other copy of the damaged
       // data.
       return objects.length === 0
     }
-    return { ...(await cleaner.checkOrphans(remove, after, inspect)), damaged }
+    return { ...(await cleaner.checkOrphans(remove, after, inspect)), damaged, ...(advice.length > 0 && { advice }) }
+  }
+
+  async #adviceOn(damage: Pick<DamagedPartition, 'log' | 'topic' | 'partition' | 'objects'>): Promise<DamageAdvice[]> {
+    const { store, metadata, replicasOf, replacementMs } = this.#options
+    const fence = await this.#options.fence.check()
+    const state = metadata.tiers.get(damage.log)
+    if (state === undefined) return []
+    return [await adviceOn(store, { ...damage, ...replicasOf(damage.log), state, fence, replacementMs })]
   }
 
   /**

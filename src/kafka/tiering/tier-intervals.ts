@@ -39,6 +39,12 @@ export const TIER_INTERVALS: TierIntervals = {
 /** How often the cluster renews the lease that keeps copies of it from changing the bucket: 15 s. */
 export const leaseRenewalMs = ({ deletionMs }: TierIntervals): number => deletionMs / 4
 
+/**
+ * How long a leader waits before it replaces a missing manifest, so that pending deletions have finished, even after a
+ * store outage: 3 minutes.
+ */
+export const manifestReplacementMs = ({ deletionMs }: Pick<TierIntervals, 'deletionMs'>): number => 3 * deletionMs
+
 /** The time between two requests of the automatic check for missing objects: 200 ms. */
 export const checkRequestGapMs = ({ lookMs }: TierIntervals): number => lookMs / 25
 

@@ -82,6 +82,16 @@ class Drill {
     assert.equal(this.cluster.metric('chronik_remote_damaged_partitions')[0], 0)
   }
 
+  /** Deletes the first object whose key matches. */
+  lose(pattern: RegExp): void {
+    assert.ok(this.world.s3.server.objects.delete(this.world.objects.find((key) => pattern.test(key))!))
+  }
+
+  async advice(): Promise<string> {
+    const { advice = [] } = await this.sim.settle(this.sim.node(1).tiers!.check(false))
+    return advice.map(({ text }) => text).join()
+  }
+
   get segments() {
     return [...this.world.s3.server.objects].filter(([key]) => key.endsWith('.log'))
   }
@@ -157,4 +167,60 @@ test('a topic that was deleted after the snapshot is reported as damaged until i
   assert.deepEqual(drill.cluster.metric('chronik_remote_damaged_partitions'), [1])
   await drill.trim(2)
   await drill.assertTiered('cc', 2)
+})
+
+test('no deletion is advised while the manifest of a rollback awaits its replacement', async () => {
+  const drill = await new Drill(1).begin()
+  const revert = await drill.snapshot()
+  for (const letters of ['bbb', 'cc']) {
+    await drill.write(letters)
+    await revert()
+    assert.match(await drill.advice(), /^Delete nothing\. Nothing is repaired/)
+    await drill.sim.settle(drill.sim.node(1).tiers!.claim())
+    assert.match(await drill.advice(), /^Delete nothing\. Only a list/)
+    await drill.sim.pass(2 * TIERING_SETTLE_MS)
+    assert.equal(await drill.advice(), '')
+  }
+  await drill.write('dd')
+  await drill.assertTiered('aadd')
+})
+
+for (const [what, pattern] of [
+  ['newer segment', /0{19}3-.*\.log$/],
+  ['newer manifest', /manifest-/],
+] as const) {
+  test(`a missing ${what} hides no record from before the rollback, in two rollbacks`, async () => {
+    const drill = await new Drill(1).begin()
+    const revert = await drill.snapshot()
+    await drill.write('bbbb')
+    await revert()
+    drill.lose(pattern)
+    await drill.write('ccc')
+    await drill.claim()
+    await drill.assertTiered('aaccc')
+    const revertAgain = await drill.snapshot()
+    await drill.write('ddd')
+    await revertAgain()
+    drill.lose(/0{19}6-.*\.log$/)
+    await drill.write('ee')
+    await drill.claim()
+    await drill.assertTiered('aacccee')
+  })
+}
+
+test('a trim is advised only for lost records that have no intact ones before them', async () => {
+  const drill = await new Drill(1).begin()
+  await drill.write('bb')
+  const revert = await drill.snapshot()
+  await drill.write('cc')
+  await revert()
+  drill.lose(/0{19}1-.*\.log$/)
+  await drill.claim()
+  assert.match(await drill.advice(), /consumers to offset 2\. A trim would also remove offsets 0 to 0/)
+  for (const offset of [0, 2]) {
+    const [value] = await drill.sim.settle(fetchValues(await drill.sim.connect(1), 't', offset, { maxWaitMs: 500 }))
+    assert.equal(value!.trim().at(-1), 'aab'[offset])
+  }
+  drill.lose(/0{19}0-.*\.log$/)
+  assert.match(await drill.advice(), /"chronik topic trim t --partition 0 --before offset:2"/)
 })

@@ -60,6 +60,21 @@ export class TieringInvariantChecker {
     return newest.flatMap(({ records, extras }) => [records, extras]).map((name) => `${this.#image?.clusterId}/${name}`)
   }
 
+  /** Each partition's active manifest and pages, by their bucket keys, with the segments that they lead to. */
+  lists(): { readonly key: string; readonly log: LogId; readonly segments: readonly TieredSegment[] }[] {
+    return [...this.#inForce].flatMap(([log, { objects, segments }]) => {
+      const names =
+        segments.length > 0 && this.#exists(log) ? [...objects].filter((name) => name.endsWith('.json')) : []
+      return names.map((name) => ({ key: `${this.#image?.clusterId}/${name}`, log, segments }))
+    })
+  }
+
+  /** The segments of the partition's active manifest, as the bucket lists them now. */
+  listedSegments(log: LogId): readonly TieredSegment[] {
+    const state = this.#inForce.get(log)?.state
+    return (state && this.#read(log, state)?.segments) ?? []
+  }
+
   /** Starts tracking a node's metadata. Called each time the node starts. */
   follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
     for (const key of this.#store.server.objects.keys()) {

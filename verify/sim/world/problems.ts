@@ -21,6 +21,8 @@ export const problemMeanings = {
   'not-released': 'After the faults had ended, a tiered partition kept closed segments on its disk.',
   'bucket-incomplete': 'An object that the metadata refers to is missing or has other content.',
   'bucket-loss-unnoticed': 'An object vanished from the bucket, and no node reported it or uploaded it again.',
+  'bucket-list-not-restored':
+    'A manifest or a page vanished from the bucket, and its segments were not listed again as they were.',
   'bucket-false-alarm': 'A node reported missing objects although the bucket had all that it needed.',
   'bucket-untidy': 'Orphaned objects stayed in the bucket after the faults had ended.',
   'rollback-unreported': 'A peer had seen a rolled-back node in a later state, yet the status did not report it.',

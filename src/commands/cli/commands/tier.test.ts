@@ -66,7 +66,7 @@ test('all pages are requested, and the findings are reported', async () => {
   }
   const dry = await run('check --http 127.0.0.1:1', cleaner)
   assert.deepEqual([dry.code, dry.out], [0, 'topics/1 1500\ntopics/2 1500\n'])
-  assert.equal(dry.said, '2 orphaned objects (3.0 kB): --remove deletes them')
+  assert.match(dry.said, /^2 orphaned objects \(3\.0 kB\): --remove deletes them\. After a rollback/)
   const removed = await run('check --http 127.0.0.1:1 --remove --json', cleaner)
   const { objects, ...total } = JSON.parse(removed.out)
   assert.deepEqual([objects.length, total], [2, { count: 2, bytes: 3000, removed: true, damaged: [], fence: OPEN }])
@@ -95,6 +95,13 @@ test('damaged objects and a fenced cluster are reported, with exit code 1', asyn
   const lost = await run('check --http 127.0.0.1:1', { claim, check: () => Promise.resolve({ ...NOTHING, damaged }) })
   assert.equal(lost.code, 1)
   assert.match(lost.said, /topic t, partition 2, offsets 5 to 8: a\.log is missing/)
+  assert.doesNotMatch(lost.said, /trim|delete/, 'an older node has proved nothing')
+  const advice = [{ topic: 't', partition: 2, isPending: true, text: 'Wait.' }]
+  const pending = await run('check --http 127.0.0.1:1', {
+    claim,
+    check: () => Promise.resolve({ ...NOTHING, damaged, advice }),
+  })
+  assert.match(pending.said, /partition 2: Wait\.\n.*This may pass/)
   const fenced = await run('check --http 127.0.0.1:1', {
     claim,
     check: () => Promise.resolve({ ...NOTHING, fence: { state: 'fenced', reason: 'Why.' } }),

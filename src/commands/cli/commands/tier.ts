@@ -54,6 +54,7 @@ function check(getContext: () => AdminCliContext): Command {
       const total = { count: 0, bytes: 0 }
       const objects: Answer['objects'][number][] = []
       const damaged: DamagedPartitionObject[] = []
+      const advice: NonNullable<Answer['advice']>[number][] = []
       let fence: FenceStatus | undefined
       for (let after: string | null | undefined; after !== null;) {
         // Do not retry: the check can take arbitrarily long, and a retry would start a second check while the first is
@@ -62,6 +63,7 @@ function check(getContext: () => AdminCliContext): Command {
         total.count += page.count
         total.bytes += page.bytes
         damaged.push(...(page.damaged ?? []))
+        advice.push(...(page.advice ?? []))
         fence = page.fence
         after = page.next
         if (options.json === true) objects.push(...page.objects)
@@ -72,22 +74,23 @@ function check(getContext: () => AdminCliContext): Command {
         }
       }
       if (options.json === true) {
-        const found = { ...total, removed: remove, objects, damaged, fence }
+        const found = { ...total, removed: remove, objects, damaged, ...(advice.length > 0 && { advice }), fence }
         await output.write(`${JSON.stringify(found)}\n`)
       } else {
         for (const damage of damaged) say(damageText(damage))
+        for (const { topic, partition, text } of advice) say(`topic ${topic}, partition ${partition}: ${text}`)
         if (fence?.state === 'waiting') say('uploads wait until the bucket lease is renewed')
         // Damaged partitions are not searched for orphans, so do not report "no orphaned objects" if there is damage.
         const isSilent = fence?.state === 'fenced' || (damaged.length > 0 && total.count === 0)
-        if (!isSilent) say(orphansText(total, remove))
+        if (!isSilent) say(orphansText(total, remove, fence))
       }
       requireNotFenced(fence)
       if (damaged.length === 0) return
-      throw new Failure(
-        `${plural(damaged.length, 'object')} missing or damaged. A replica that still has the records on disk uploads them again ` +
-          'before it deletes them. Otherwise, restore the objects in the bucket, or delete the affected records ' +
-          '(see "chronik topic trim --help")',
-      )
+      const isPending = advice.length > 0 && advice.every((entry) => entry.isPending)
+      const next = isPending
+        ? 'This may pass, so check again'
+        : 'See "Check the bucket" in docs/operations/tiered-storage.md'
+      throw new Failure(`${plural(damaged.length, 'object')} missing or damaged. ${next}`)
     })
 }
 
@@ -124,8 +127,15 @@ function requireNotFenced(fence: FenceStatus | undefined): void {
 const damageText = ({ topic, partition, from, to, name, problem }: DamagedPartitionObject): string =>
   `topic ${topic}, partition ${partition}, offsets ${from} to ${to - 1}: ${name} ${problem}`
 
-function orphansText({ count, bytes }: { count: number; bytes: number }, removed: boolean): string {
+function orphansText(
+  { count, bytes }: { count: number; bytes: number },
+  removed: boolean,
+  fence: FenceStatus | undefined,
+): string {
   if (count === 0) return 'no orphaned objects'
   const what = `${plural(count, 'orphaned object')} (${bytesText(bytes)})`
-  return removed ? `${what} deleted` : `${what}: --remove deletes them`
+  if (removed) return `${what} deleted`
+  if (fence?.state === 'waiting')
+    return `${what}, unless another copy of the cluster uses them: check again in 90 seconds`
+  return `${what}: --remove deletes them. After a rollback they may be the only copy of later records, so save them first`
 }

@@ -19,7 +19,6 @@ import {
 import { linkStatusOf } from '#foundation/base/features/link-status.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { STOPPED_PARTITION_ADVICE } from '#side-processes/link/copy/partition-copy.ts'
 import { findUserMismatchWarnings } from '#side-processes/link/inspect/check.ts'
 import { findGroupsOnlyInDestination, findUncopiedSourceData } from '#side-processes/link/inspect/left-behind.ts'
 import {
@@ -92,10 +91,11 @@ const ADVICE: Readonly<Record<PromotionObstacle['kind'], string>> = {
 
 /**
  * Removes the advice to delete the destination topic from a stop reason, because that topic may now be the only copy.
+ * Every version's advice begins with the same words.
  */
 const withoutAdvice = <T extends LinkNotice>(remark: T): T => ({
   ...remark,
-  message: remark.message.replace(`. ${STOPPED_PARTITION_ADVICE}`, ''),
+  message: remark.message.replace(/\. Nothing was deleted here\b.*$/s, ''),
 })
 
 export function promoteAction(context: LinkCliContext, options: SwitchoverOptions, command: Command): Promise<void> {

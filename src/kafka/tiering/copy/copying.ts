@@ -124,8 +124,9 @@ export class TierUploader {
     this.#scheduleScan(0)
   }
 
-  /** Uploads the partition's missing objects again from this node's disk, whether or not it leads. */
+  /** Uploads the partition's missing objects again, whether or not this node leads. Only a leader replaces a manifest. */
   repair(log: LogId): void {
+    this.#led.get(log)?.writer.doubtManifest()
     this.#repair.request(log)
   }
 

@@ -25,6 +25,7 @@ import { firstOnDisk } from '../shared-history.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierStateStore } from '../tier-state-store.ts'
 import { expectedObjects, findObjectProblem, verifyAbortedTxnIndex } from '../verify-object.ts'
+import { restorePage } from '../relist-segments.ts'
 
 const LOG_INTERVAL_MS = 3_600_000
 
@@ -37,7 +38,7 @@ export interface LocalReplica {
 export interface TieredSegmentRepairOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
   /** The object store. It refuses writes if another copy of the cluster owns the bucket, and reads each write back. */
-  readonly store: Pick<ObjectStore, 'get' | 'put'>
+  readonly store: Pick<ObjectStore, 'get' | 'list' | 'put'>
   /** Reads manifests through the node's cache. */
   readonly lists: Pick<ManifestCache, 'open'>
   /** The cluster metadata, which names each partition's current manifest and the leader epoch that committed it. */
@@ -95,7 +96,12 @@ export class TieredSegmentRepair {
     if (state === undefined || !log.epochs.holds(state.end, log.logEnd.offset)) return
     // Repair nothing if the manifest is missing too, because this node may be configured with the wrong bucket.
     if ((await findObjectProblem(store, { name: state.manifest })) !== undefined) return
-    for await (const segment of (await lists.open(state.manifest)).from(firstOnDisk(log))) {
+    const list = await lists.open(state.manifest)
+    for (const page of list.manifest.pages) {
+      if ((await findObjectProblem(store, { name: page.name })) === undefined) continue
+      if (await restorePage(store, log.id, page)) this.#repaired(replica, page.name, 'is missing')
+    }
+    for await (const segment of list.from(firstOnDisk(log))) {
       // Stop if another leader has committed a manifest, because it may list different objects for these offsets.
       if (this.#isClosed || register.stateOf(log.id)?.epoch !== state.epoch) return
       if (segment.from < firstOnDisk(log) || segment.to > log.highWatermark) continue

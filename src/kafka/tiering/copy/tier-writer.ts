@@ -40,6 +40,7 @@ import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierIntervals } from '../tier-intervals.ts'
 import { type TieredRecordsLostFromLog, type CommittedManifest, ManifestWriter } from '../manifest-writer.ts'
 import type { TierStateStore } from '../tier-state-store.ts'
+import { findObjectProblem } from '../verify-object.ts'
 
 const NOT_IDLE = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
 
@@ -107,6 +108,8 @@ export class TierWriter {
   readonly #tierEpoch: LeaderEpoch
   /** The last manifest that this writer has compared with the log, or has written. */
   #compared: string | null | undefined
+  /** A manifest that a check has reported. This node's cache would hide its loss from the writer. */
+  #doubted: string | undefined
 
   constructor(options: TierWriterOptions) {
     this.#options = options
@@ -148,7 +151,7 @@ export class TierWriter {
     const manifests = this.#manifests
     if (manifests.hasPendingChange || (state?.manifest ?? null) !== (manifests.name ?? null)) return true
     if (state !== undefined) {
-      if (state.manifest !== this.#compared || !this.#holds(state)) return true
+      if (state.manifest !== this.#compared || state.manifest === this.#doubted || !this.#holds(state)) return true
       if (logStart > state.start && state.segments > 0) {
         // `firstEnd` is the end of the oldest tiered segment. `droppable` is 0 while too much garbage awaits deletion.
         const isPassed = manifests.firstEnd === undefined || logStart >= manifests.firstEnd
@@ -196,13 +199,14 @@ export class TierWriter {
     } catch (error) {
       if (!(error instanceof ObjectStoreError) || error.code !== 'not-found') throw error
       await this.#confirmLeadership()
-      const found = await this.#manifests.replaceMissing()
-      if (found === undefined) throw error
-      const { store, log, lists } = this.#options
-      await this.#followStart(found, await findSharedEnd(store, log, lists.of(found)))
-      return true
+      if (await this.#replaceMissing()) return true
+      throw error
     }
     await this.#confirmLeadership()
+    if (inForce !== undefined && inForce.name === this.#doubted && !inForce.isGone) {
+      if ((await findObjectProblem(this.#options.store, inForce)) === undefined) this.#doubted = undefined
+      else if (await this.#replaceMissing()) return true
+    }
     // `isGone`: the manifest is missing, but all of its records have expired, so an empty one replaces it.
     if (inForce?.isGone === true) return this.#commitManifest(inForce, inForce.list.manifest)
     if (inForce !== undefined && !(await this.#matchesLog(inForce))) return this.#cut(inForce)
@@ -216,6 +220,11 @@ export class TierWriter {
       throw error
     }
     return this.#advanceManifest(inForce)
+  }
+
+  /** Makes `run` look for the committed manifest in the bucket, and replace it if it stays missing. */
+  doubtManifest(): void {
+    this.#doubted = this.#state()?.manifest
   }
 
   /** The partition's name for log messages. */
@@ -319,6 +328,14 @@ export class TierWriter {
       this.#idle = NOT_IDLE
     }
     return inForce
+  }
+
+  async #replaceMissing(): Promise<boolean> {
+    const found = await this.#manifests.replaceMissing({ view: this.#view(), names: this.#names })
+    if (found === undefined) return false
+    const { store, log, lists } = this.#options
+    await this.#followStart(found, await findSharedEnd(store, log, lists.of(found)))
+    return true
   }
 
   /**

@@ -105,7 +105,8 @@ async function shortages(
 const REMEDIES: Readonly<Record<EvacuationRefusal['kind'], string>> = {
   'too-few-nodes': 'Add a node first, or lower the replication factor.',
   'no-majority':
-    'Only a partition with a leader can move. Start the missing nodes, replace their disks and accept the loss, or delete the topic.',
+    'Only a partition with a leader can move. Start the missing nodes. ' +
+    'Only if their disks are lost for good, replace them and accept the loss, or delete the topic.',
 }
 
 /** One sentence for each kind of refusal. */

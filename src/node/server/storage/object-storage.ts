@@ -37,7 +37,12 @@ import { FencedObjectStore } from '#kafka/tiering/fenced-object-store.ts'
 import { tieredPartitionOf } from '#kafka/tiering/object-names.ts'
 import { TierAdmin } from '#kafka/tiering/tier-admin.ts'
 import { ManifestCache } from '#kafka/tiering/tiered-segment-list.ts'
-import { leaseRenewalMs, TIER_INTERVALS, type TieringOverrides } from '#kafka/tiering/tier-intervals.ts'
+import {
+  leaseRenewalMs,
+  manifestReplacementMs,
+  TIER_INTERVALS,
+  type TieringOverrides,
+} from '#kafka/tiering/tier-intervals.ts'
 import { TierReadService } from '#kafka/tiering/read/tier-reading.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
 
@@ -176,6 +181,12 @@ export class ObjectStorage {
       env,
       repair: (log) => copying.repair(log),
       topicName: (topicId) => this.#topicName(topicId),
+      replicasOf: (log) => {
+        const { topicId, partition } = tieredPartitionOf(log)
+        const replicas = controller.image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? []
+        return { replicas, local: broker.partitions.getById(topicId, partition)?.log }
+      },
+      replacementMs: manifestReplacementMs(bounds?.pace ?? TIER_INTERVALS),
     })
   }
 
@@ -217,7 +228,7 @@ export class ObjectStorage {
       if (this.#tiers.stateOf(log)?.manifest !== manifest) continue
       env.log.error(
         'the object store lacks a manifest (list of tiered segments) that this cluster committed: set ' +
-          'chronik.object.store to the store that has its tiered records',
+          'chronik.object.store to the store that has its tiered records; after a rollback, run "chronik tier check"',
         { manifest },
       )
       return

@@ -28,7 +28,8 @@ import type { TopicCopyState } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
 
 export const STOPPED_PARTITION_ADVICE =
-  'Nothing was deleted here. Keep the copy with "chronik link failover --topic", or delete the topic here to copy it again'
+  'Nothing was deleted here, and this may be the only copy of some records. Keep it with "chronik link failover --topic". ' +
+  'To copy the topic again, first save what "chronik link verify" finds only here, then delete it here'
 const GOALS_MAX = 16
 
 /** Times are on the monotonic clock. */

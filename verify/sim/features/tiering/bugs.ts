@@ -16,6 +16,7 @@ import { TierReader } from '#kafka/tiering/read/tier-reader.ts'
 import { injectStoreFaults } from '../../faults/store-faults.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
+import { ManifestWriter } from '#kafka/tiering/manifest-writer.ts'
 
 const HOUR_MS = 3_600_000
 /** Longer than the interval of the check for lost objects. */
@@ -119,6 +120,13 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true },
     plant: () => replaceMethod(BucketMonitor.prototype, 'start', () => {}),
+  },
+  {
+    name: 'lost-manifest-hides-segments',
+    what: 'a manifest that has vanished without a successor is never replaced, although its segments are intact',
+    nodes: 3,
+    needs: { tiers: true },
+    plant: () => replaceMethod(ManifestWriter.prototype, 'replaceMissing', () => Promise.resolve(undefined)),
   },
   {
     name: 'outage-taken-for-loss',

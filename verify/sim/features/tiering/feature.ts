@@ -6,7 +6,7 @@ import type { TieringInvariantChecker } from '../../invariants/tiered-storage.ts
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { TIER_BUGS } from './bugs.ts'
-import { requireLossNoticed, requireNoAlarm } from './lost-objects.ts'
+import { requireListRestored, requireLossNoticed, requireNoAlarm } from './lost-objects.ts'
 
 const CHECK_MS = 250
 /** Once nobody writes, an orphaned object must be deleted within this time. */
@@ -41,6 +41,7 @@ export const tiering: Feature = {
         // Stop checking before the final audit, which may wipe disks and lose the metadata that the check relies on.
         isWatching = false
         await requireLossNoticed(world, tiers)
+        await requireListRestored(world, tiers)
       },
     }
   },

@@ -1,5 +1,6 @@
 // Checks the nodes' search for lost objects: it reports nothing under any fault, and finds an object that is taken away at the end.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { TieringInvariantChecker } from '../../invariants/tiered-storage.ts'
 import type { World } from '../../world/world.ts'
 
@@ -21,11 +22,30 @@ export function requireNoAlarm(world: World): void {
   for (const text of alarms(world)) world.report({ name: 'bucket-false-alarm', where: 'the bucket', text })
 }
 
+const isChecked = ({ plan, cluster }: World): boolean =>
+  plan.tiering?.bounds.checkMs !== undefined && !cluster.nodes.some((node) => node.runsRelease)
+
+/** Takes a manifest or a page away. Its segments must be listed again, with the same offsets and timestamps. */
+export async function requireListRestored(world: World, tiers: TieringInvariantChecker): Promise<void> {
+  const lists = tiers.lists()
+  if (!isChecked(world) || lists.length === 0 || world.problems.length > 0) return
+  const { key, log, segments } = world.simulation.chance.split('lost list').pick(lists)
+  const { objects } = world.store.server
+  Map.prototype.delete.call(objects, key)
+  world.note(`fault: ${key} vanishes`)
+  const isOver = (): boolean => objects.has(key) || !tiers.lists().some((list) => list.key === key)
+  const hidden = { name: 'bucket-list-not-restored', where: log, text: key } as const
+  if (!(await world.stage(world.until(isOver, POLL_MS), () => hidden, NOTICE_MS_MAX))) return
+  const before = new Map(segments.map((segment) => [segment.records, segment]))
+  for (const segment of tiers.listedSegments(log)) {
+    if (isDeepStrictEqual(before.get(segment.records) ?? segment, segment)) continue
+    world.report({ ...hidden, text: `${JSON.stringify(segment)} was ${JSON.stringify(before.get(segment.records))}` })
+  }
+}
+
 export async function requireLossNoticed(world: World, tiers: TieringInvariantChecker): Promise<void> {
   const keys = tiers.newestKeys()
-  const isChecked =
-    world.plan.tiering?.bounds.checkMs !== undefined && !world.cluster.nodes.some((node) => node.runsRelease)
-  if (!isChecked || keys.length === 0 || world.problems.length > 0) return
+  if (!isChecked(world) || keys.length === 0 || world.problems.length > 0) return
   const key = world.simulation.chance.split('lost object').pick(keys)
   const { objects } = world.store.server
   const object = objects.get(key)!

@@ -77,6 +77,14 @@ export const tierOperations = {
           }),
         ),
       ),
+      advice: withDescription(
+        'What to do about each partition in `damaged`. With `isPending`, the damage may pass, and `text` says what is awaited.',
+        z.optional(
+          z.array(
+            z.strictObject({ topic: z.string(), partition: integerField(), isPending: z.boolean(), text: z.string() }),
+          ),
+        ),
+      ),
       fence,
       next: nextPageField(),
     }),
