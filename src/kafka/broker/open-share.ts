@@ -24,6 +24,7 @@ import { coalesceCalls, createMetadataBarrier, whileControllerKnown } from './co
 import { createLossView } from './loss-view.ts'
 import type { Services } from './services.ts'
 import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
+import { expiringProtectedQueues } from '#kafka/controller/topic-rules/protection.ts'
 
 export interface CreateShareManagerOptions
   extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
@@ -94,6 +95,11 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
     hasFailureHistory: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.FAILURE_HISTORY,
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),
+    isExpiringProtectedQueue: (topicId) => {
+      const topic = controller.image.topicsById.get(topicId)
+      const { staticBroker } = controller.brokerConfigLayers()
+      return topic !== undefined && expiringProtectedQueues(controller.image, [topic], staticBroker).length > 0
+    },
     createStateTopic: whileControllerKnown<ShareErrorStatus>(
       options,
       coalesceCalls(async () => {

@@ -130,6 +130,8 @@ export interface ShareCluster {
   hasFailureHistory(): boolean
   topicById(topicId: string): ShareTopic | undefined
   topicByName(name: string): ShareTopic | undefined
+  /** Whether the topic is a protected queue whose finished jobs expire. It may look at every topic. */
+  isExpiringProtectedQueue(topicId: string): boolean
   /** `__share_group_state`; undefined until it is created. */
   stateTopic(): ShareTopic | undefined
   /** The partition of `__share_group_state` for a key, by Kafka's hash. */

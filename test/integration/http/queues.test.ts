@@ -217,6 +217,13 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
   assert.equal((await receive('dlq.mails'))[0]?.headers[0]?.key, 'chronik-attempts')
   assert.partialDeepStrictEqual(await receive(topic), [{ offset: 2, deliveryCount: 1 }])
 
+  const warnings = async () => (await api.call('listQueues', {})).queues[0]!.warnings.join()
+  await api.call('changeGroupConfigs', { params, body: { set: { 'chronik.share.dead.letter.topics': `${topic}:` } } })
+  assert.equal(await warnings(), '')
+  const set = { 'chronik.deletion.protection': 'true' }
+  await api.call('changeTopicConfigs', { params: { name: topic }, body: { set } })
+  assert.match(await warnings(), /^Group .*retention deletes its failed jobs/)
+
   denied = params.id
   assert.deepEqual((await api.call('listQueues', {})).queues[0]?.groups, [])
   denied = topic

@@ -16,7 +16,12 @@ const QUEUE = { type: 'topic', name: 'pay' } as const
 const REFUSED = { error: 'POLICY_VIOLATION' }
 
 async function start(nodes: number, level?: number) {
-  const cluster = SimCluster.off({ nodes, config: { ...CONFIG, 'log.retention.check.interval.ms': '500' } })
+  const lines: string[] = []
+  const cluster = SimCluster.off({
+    nodes,
+    log: (line) => void lines.push(line),
+    config: { ...CONFIG, 'log.retention.check.interval.ms': '500' },
+  })
   if (level !== undefined) cluster.levels.set(1, { min: FeatureLevel.FIRST, max: level })
   await cluster.boot(...cluster.ids)
   const [app, shell] = [new App(cluster), new SimulatedCliRunner(cluster)]
@@ -26,6 +31,7 @@ async function start(nodes: number, level?: number) {
   return {
     app,
     shell,
+    lines,
     reset: (group: string, offset: number) =>
       app.settle(resetShareOffsets(app.admin, group, [{ topic: 'pay', partition: 0, offset }])),
     /** Sends the request as a client that is not Chronik's, unless it states `versions`. */
@@ -138,6 +144,31 @@ test('turning dead letters off is refused where no warning is possible', async (
   assert.match(await setTopic('dlq.all'), /in dlq.all are not protected/)
   assert.match(await setTopic(''), /^warning: .*\naltered pay/)
   assert.equal(await alterAsTool(reader, { [name]: '' }), 'NONE')
+})
+
+test('a node warns of a group without dead letters, whatever the order of the changes', async () => {
+  const { app, shell, lines, alterAsTool } = await start(1)
+  const [name, list] = ['errors.deadletterqueue.topic.name', 'chronik.share.dead.letter.topics']
+  const warned = () => lines.flatMap((line) => /deletes its failed jobs.*group\W+(\w+)/.exec(line)?.[1] ?? [])
+  const run = async (group: string): Promise<void> => {
+    const ran = Promise.withResolvers<void>()
+    const worker = app.worker('pay', () => ran.resolve(), { group })
+    await app.add('pay', 1)
+    await app.settle(ran.promise)
+    await app.settle(worker.close())
+  }
+  await run('careful')
+  assert.equal(await alterAsTool({ type: 'group', name: 'early' }, { [name]: '' }), 'NONE')
+  await run('early')
+  assert.deepEqual(warned(), ['early'])
+
+  await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'false' })
+  assert.equal(await alterAsTool({ type: 'group', name: 'idle' }, { [list]: 'pay:' }), 'NONE')
+  await run('idle')
+  assert.deepEqual(warned(), ['early'])
+  await shell.out(`topic alter pay -c ${PROTECTION_CONFIG}=true`)
+  await app.cluster.pass(5_000)
+  assert.deepEqual(warned(), ['early', 'idle'])
 })
 
 test("Chronik's programs lift the protection by deleting it only if their version knows it", async () => {

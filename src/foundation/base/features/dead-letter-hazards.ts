@@ -1,6 +1,7 @@
-// Two hazards of a share group's dead-letter configs, about which clients and nodes warn (decision 0197). In a *loop*,
+// Hazards of a share group's dead-letter configs, about which clients and nodes warn (decision 0197). In a *loop*,
 // groups read each other's dead-letter topics, so that a record which all of them reject returns to the first. In an
-// *exposure*, a user has the broker copy records from a topic that this user may not read.
+// *exposure*, a user has the broker copy records from a topic that this user may not read. And a group without
+// dead letters lets retention delete the failed jobs of a protected queue.
 
 import { deadLetterTopicsIn } from '../config/topic/queue-configs.ts'
 import { DEAD_LETTER_TOPICS_CONFIG } from './queue-terms.ts'
@@ -14,6 +15,10 @@ export const LOOP_WARNING =
 export const EXPOSURE_WARNING =
   "a user without the Read ACL on one of the group's topics configures its dead letters; whoever may read the " +
   "dead-letter topic can then see that topic's failed records"
+
+export const DROPPED_FAILURES_WARNING =
+  'the queue is protected, but the group has no dead-letter topic, so retention deletes its failed jobs; remove the ' +
+  `empty value from the group's errors.deadletterqueue.topic.name or ${DEAD_LETTER_TOPICS_CONFIG}`
 
 /**
  * Whether the dead letters from `source` to `target` can return to `source`. `targetsOf` returns the dead-letter topics

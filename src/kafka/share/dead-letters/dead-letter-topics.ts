@@ -3,7 +3,11 @@
 // that the operator has set. A *queue* is a topic with `chronik.queue.enable`. Its own dead-letter topic is created on
 // demand.
 
-import { isDeadLetterLoop, LOOP_WARNING } from '#foundation/base/features/dead-letter-hazards.ts'
+import {
+  DROPPED_FAILURES_WARNING,
+  isDeadLetterLoop,
+  LOOP_WARNING,
+} from '#foundation/base/features/dead-letter-hazards.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
@@ -15,6 +19,9 @@ import type { ShareStateAdmin } from '../state/state-admin.ts'
 /** Limits the memory used by dead-letter batches, and the number of RPCs that carry them. */
 const CONCURRENT_WRITES_MAX = 8
 const LOG_INTERVAL_MS = 60_000
+const DROPPED_WARNING_INTERVAL_MS = 3_600_000
+
+type GroupOfTopic = Pick<SharePartitionId, 'groupId' | 'topicId'>
 
 export class DeadLetterTopics {
   readonly #writes = new Limiter(CONCURRENT_WRITES_MAX)
@@ -22,6 +29,9 @@ export class DeadLetterTopics {
   readonly #leaders: Pick<ShareLeaderRpc, 'append'>
   readonly #log: QuietLog
   readonly #state: Pick<ShareStateAdmin, 'listReaders'>
+  readonly #env: Pick<Env, 'clock' | 'log'>
+  /** The groups and queues that `warnOfDroppedFailures` has named in the current interval. */
+  #warned = { keys: new Set<string>(), untilMs: 0 }
 
   constructor(
     env: Pick<Env, 'clock' | 'log'>,
@@ -29,6 +39,7 @@ export class DeadLetterTopics {
     leaders: Pick<ShareLeaderRpc, 'append'>,
     state: Pick<ShareStateAdmin, 'listReaders'>,
   ) {
+    this.#env = env
     this.#state = state
     this.#cluster = cluster
     this.#leaders = leaders
@@ -90,6 +101,25 @@ export class DeadLetterTopics {
       return states.map((reader) => cluster.shareConfigs(reader)['errors.deadletterqueue.topic.name'])
     })
     if (isLoop) this.#log.warn(LOOP_WARNING, { group: groupId, topic: source, deadLetterTopic: target })
+  }
+
+  /**
+   * Whether retention deletes the group's failed jobs although their queue is protected. It looks only at the present
+   * configs, so their order and their route do not matter.
+   */
+  dropsProtectedFailures(id: GroupOfTopic): boolean {
+    const { queue, 'errors.deadletterqueue.topic.name': name } = this.#cluster.shareConfigs(id)
+    return queue !== undefined && name === '' && this.#cluster.isExpiringProtectedQueue(id.topicId)
+  }
+
+  /** Logs at most one line an hour for each group and queue. */
+  warnOfDroppedFailures(id: GroupOfTopic, topic: string): void {
+    const nowMs = this.#env.clock.monotonicMs()
+    if (nowMs >= this.#warned.untilMs) this.#warned = { keys: new Set(), untilMs: nowMs + DROPPED_WARNING_INTERVAL_MS }
+    const key = `${id.topicId} ${id.groupId}`
+    if (this.#warned.keys.has(key) || !this.dropsProtectedFailures(id)) return
+    this.#warned.keys.add(key)
+    this.#env.log.warn(DROPPED_FAILURES_WARNING, { group: id.groupId, topic })
   }
 
   warnOfUncopied({ groupId, partition }: SharePartitionId, topic: string, offsets: readonly number[]): void {

@@ -22,7 +22,7 @@ export interface DeadLetterWriterOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly id: SharePartitionId
   readonly source: ShareSourceReplica
-  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'failureHistory'>
+  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'failureHistory' | 'rules'>
   readonly topics: DeadLetterTopics
   readonly configs: () => ShareConfigs
   /** Makes the window's state durable. */
@@ -32,6 +32,7 @@ export interface DeadLetterWriterOptions {
 
 const BACKOFF = { firstMs: 100, maxMs: 5000 }
 const LOOP_CHECK_INTERVAL_MS = 60_000
+const DROP_CHECK_INTERVAL_MS = 10_000
 
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions
@@ -42,6 +43,7 @@ export class DeadLetterWriter {
   #wasTooLarge = false
   #error: string | null = null
   #nextLoopCheckMs = -Infinity
+  #nextDropCheckMs = -Infinity
   #closed = false
 
   constructor(options: DeadLetterWriterOptions) {
@@ -60,6 +62,7 @@ export class DeadLetterWriter {
   /** Starts writing dead letters. Does nothing if already running, or if no record is archiving. */
   start(): void {
     if (this.#isRunning || this.#closed) return
+    this.#checkDrops()
     const ranges = this.#options.window.archiving()
     if (ranges.length === 0) return
     this.#isRunning = true
@@ -69,6 +72,14 @@ export class DeadLetterWriter {
   close(): void {
     this.#closed = true
     this.#retry?.cancel()
+  }
+
+  /** A group without dead letters never has records to write, so the warning can't wait for one. */
+  #checkDrops(): void {
+    const { env, id, source, topics, window } = this.#options
+    if (window.rules.hasDeadLetterTopic || env.clock.monotonicMs() < this.#nextDropCheckMs) return
+    this.#nextDropCheckMs = env.clock.monotonicMs() + DROP_CHECK_INTERVAL_MS
+    topics.warnOfDroppedFailures(id, source.topic)
   }
 
   #onAttemptFinished(error: string | null): void {

@@ -26,7 +26,9 @@ const queue = z.strictObject({
   scheduleTopic: withDescription('A schedule topic that has this queue as its target.', z.nullable(z.string())),
   records: count('The offsets in the topic, finished or not.'),
   groups: z.array(namedSchema('QueueGroup', queueGroup)),
-  warnings: warnings('What holds up its jobs, its dead letters or its retention.'),
+  warnings: warnings(
+    'What holds up its jobs, its dead letters or its retention, and which groups drop the failed jobs of a protected queue.',
+  ),
 })
 
 const job = z.strictObject({
