@@ -8,6 +8,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { metadata } from '#foundation/protocol/messages/metadata.ts'
 import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { StaleTopicIdTracker } from './incarnations.ts'
+import { hasLostRecords } from './metadata-changes.ts'
 import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, formatBrokerAddress } from './connection.ts'
@@ -21,14 +22,6 @@ export const UNRESPONSIVE_NODE_TIMEOUT_MS = 1_000
 const HEDGED_REQUESTS_MAX = 2
 /** For this long, a response without a known partition is taken to be stale. Only a rollback removes partitions. */
 const STALE_METADATA_MS = 5_000
-
-/**
- * metadata.max.age.ms: how long a running client may overlook added partitions. Large responses are requested less
- * often.
- */
-export function metadataAgeMsMax(partitions: number): number {
-  return Math.max(1_000, partitions)
-}
 
 export interface BootstrapOptions extends ConnectionOptions {
   readonly bootstrap: readonly NetAddress[]
@@ -435,7 +428,9 @@ export class Cluster {
     const isSame = known?.topicId === topic.topicId
     const isFewer = isSame && topic.partitions.length < known.partitions.length
     const partitions = isSame ? this.#mergeLeaders(known, topic) : [...topic.partitions]
-    if (isFewer && this.metadataAgeMs(topic.name) < STALE_METADATA_MS) {
+    const mayBeRollback =
+      hasLostRecords(topic) && topic.partitions[0]?.leaderEpoch !== known?.partitions[0]?.leaderEpoch
+    if (isFewer && !mayBeRollback && this.metadataAgeMs(topic.name) < STALE_METADATA_MS) {
       partitions.push(...known.partitions.slice(partitions.length))
     } else {
       this.#reportedMs.set(topic.name, this.env.clock.monotonicMs())

@@ -5,6 +5,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import type { ConsumerOptions } from '#clients/client/consumer/consumer-options.ts'
 import { type AssignedPartition, type ConsumedRecord, Consumer } from '#clients/client/consumer/consumer.ts'
 import { GroupConsumer, type GroupConsumerOptions } from '#clients/client/consumer/group-consumer.ts'
+import { GroupStarts } from '#clients/client/consumer/group-starts.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { Deadline, sleepFor } from '#foundation/env/retry.ts'
 
@@ -40,6 +41,7 @@ export class GroupSource implements ConsoleSource {
   readonly #cluster: Cluster
   readonly #subscription: ConsoleSubscription
   readonly #nextListing: Deadline
+  readonly #starts: GroupStarts
   /** Undefined while no topic matches. */
   #member: GroupConsumer | undefined
   #topics: readonly string[] | undefined
@@ -47,6 +49,7 @@ export class GroupSource implements ConsoleSource {
   constructor(cluster: Cluster, subscription: ConsoleSubscription) {
     this.#cluster = cluster
     this.#subscription = subscription
+    this.#starts = new GroupStarts(subscription.startAt)
     this.#nextListing = new Deadline(cluster.env.clock, METADATA_MS)
   }
 
@@ -77,12 +80,7 @@ export class GroupSource implements ConsoleSource {
   /** Joins the group again if the topics have changed. The new member continues at the committed offsets. */
   async #subscribe(): Promise<void> {
     const { topics: wanted, ...options } = this.#subscription
-    const topics =
-      wanted instanceof RegExp
-        ? (await listTopics(this.#cluster))
-            .filter(({ name, internal }) => !internal && wanted.test(name))
-            .map(({ name }) => name)
-        : wanted
+    const topics = wanted instanceof RegExp ? await this.#matching(wanted) : wanted
     this.#nextListing.restart()
     if (topics.join() === this.#topics?.join()) return
     await this.close()
@@ -90,6 +88,19 @@ export class GroupSource implements ConsoleSource {
     this.#member =
       topics.length === 0
         ? undefined
-        : new GroupConsumer(this.#cluster, { ...options, topics, autoCommitMs: undefined, metadataMs: METADATA_MS })
+        : new GroupConsumer(this.#cluster, {
+            ...options,
+            topics,
+            starts: this.#starts,
+            autoCommitMs: undefined,
+            metadataMs: METADATA_MS,
+          })
+  }
+
+  /** A topic that does not match at first is new, and is read from its beginning. */
+  async #matching(pattern: RegExp): Promise<string[]> {
+    const topics = (await listTopics(this.#cluster)).filter(({ name, internal }) => !internal && pattern.test(name))
+    if (!this.#starts.hasStarted) this.#starts.start(topics)
+    return topics.map(({ name }) => name)
   }
 }

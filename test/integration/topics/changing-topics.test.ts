@@ -9,6 +9,7 @@ import { Coordinator } from '#clients/client/coordinator.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
 import { SimulatedCliRunner, type SimProcess } from '#commands/cli/testing/sim-commands.ts'
+import { GroupSource } from '#commands/kafka-tools/consumer-source.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import { handlers } from '#node/admin/api/handlers.ts'
 import type { OperationResponse } from '#node/admin/api/operation.ts'
@@ -211,6 +212,41 @@ for (const nodes of [1, 3]) {
   })
 }
 
+test('a cursor that is too large for every history still notices a newer snapshot, and names the offsets in doubt', async (t) => {
+  const count = 150
+  const { cluster, client, settle, read, snapshot } = await site(t, 1, count)
+  /** Partition i gets i + 1 records, so that no two have the same history. */
+  const writeAll = async (): Promise<void> => {
+    await cluster.until('all are led', () =>
+      cluster
+        .node(1)
+        .admin.partitionsOf(topic)
+        .every(({ leader }) => leader !== null),
+    )
+    const producer = new Producer(client())
+    const partitions = Array.from({ length: count }, (_, i) => Array.from({ length: i + 1 }, () => i)).flat()
+    await settle(
+      Promise.all(partitions.map((partition) => producer.send({ topic, partition, key: null, value: KEYS[0]! }))),
+    )
+  }
+  await writeAll()
+  const restoreOlder = snapshot()
+  await writeAll()
+  const restoreNewer = snapshot()
+  await restoreOlder()
+  await writeAll()
+  const { next } = await read({ latest: 1 })
+  assert.ok(next.length < offsetsText(parseOffsets(next)).length + 100, next)
+  assert.equal((await read({ from: next })).gaps, undefined)
+  await restoreNewer()
+  await writeAll()
+  const ends = Array.from({ length: count }, (_, i) => 2 * (i + 1))
+  assert.deepEqual(
+    (await read({ from: next })).gaps,
+    ends.map((end, i) => [i, 'lost', end, end, { from: 0, to: end }]),
+  )
+})
+
 for (const options of ['', ' --group g', ' --regex']) {
   test(`consume --from end${options} reads added and recreated partitions from their beginning`, async (t) => {
     const { cluster, write, grow, recreate, chronik, prints } = await site(t)
@@ -295,6 +331,9 @@ for (const protocol of ['classic', 'consumer'] as const) {
     await recreate(1)
     await write(numbered('new', 0, 5))
     await settle(member.tryCommit())
+    const producer = new TransactionalProducer(client(), { transactionalId: 'copier' })
+    await settle(producer.init().then(() => producer.begin()))
+    await assert.rejects(settle(producer.sendOffsets('g', member.consumed())), { error: 'UNKNOWN_TOPIC_ID' })
     assert.deepEqual(await settle(fetchCommitted(new Coordinator(client(), 'g'), 'g', null, WAIT_MS)), [])
     const offsets: number[] = []
     for (let polls = 0; polls < 40; polls++)
@@ -302,6 +341,48 @@ for (const protocol of ['classic', 'consumer'] as const) {
     assert.deepEqual(offsets, [0, 1, 2, 3, 4])
   })
 }
+
+test('consume starts over in a partition that a rollback has removed, once it is added again', async (t) => {
+  const { cluster, read, write, grow, snapshot, chronik, prints } = await site(t)
+  const restore = snapshot()
+  await grow(2)
+  await write(numbered('lost', 0, 2), 1)
+  const process = chronik.start(`consume ${topic}`)
+  await prints(process, numbered('lost', 0, 2))
+  const before = await read({})
+  await restore()
+  const after = await read({ from: before.next })
+  assert.deepEqual(after.gaps, [[1, 'lost', 2, null, { from: 2, to: null }]])
+  await cluster.pass(1_000)
+  await grow(2)
+  await write(numbered('new', 0, 4), 1)
+  await prints(process, numbered('new', 0, 4))
+  assert.deepEqual((await read({ from: after.next })).values, numbered('new', 0, 4))
+})
+
+test("Kafka's console consumer reads a topic that matches later from its beginning, and keeps its other positions", async (t) => {
+  const { cluster, client, settle, write } = await site(t)
+  await write(['before'])
+  const source = new GroupSource(client(), {
+    groupId: 'g',
+    topics: /^ord/,
+    protocol: 'classic',
+    startAt: 'end',
+    commits: false,
+  })
+  const receive = async (): Promise<string[]> => {
+    const values: string[] = []
+    for (let polls = 0; polls < 10; polls++) {
+      values.push(...(await settle(source.poll(500))).map(({ value }) => Buffer.from(value!).toString()))
+    }
+    return values.toSorted()
+  }
+  assert.deepEqual(await receive(), [])
+  await write(['matching'], 0, 'ordinals')
+  await write(['meanwhile'])
+  await cluster.pass(1_000)
+  assert.deepEqual(await receive(), ['matching', 'meanwhile'])
+})
 
 test('running producers hash keys by the new partition count', async (t) => {
   const { cluster, client, settle, call, grow, recreate } = await site(t, 3, 2)

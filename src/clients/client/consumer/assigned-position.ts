@@ -4,15 +4,15 @@ import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import type { ConsumeStartPosition, TopicPartition } from '../partition-offsets.ts'
 import type { LogHistory } from './log-history.ts'
 
-/** The log that an offset refers to. Each part is undefined until a leader has confirmed it. */
+/** The log that an offset refers to. Each part is undefined while it is unknown. */
 export interface LogIdentity {
   readonly topicId: string | undefined
-  readonly history: LogHistory | undefined
+  readonly history?: LogHistory | undefined
 }
 
 export interface AssignedPartition extends TopicPartition {
   readonly from: ConsumeStartPosition
-  /** The log that `from` refers to, if it is an earlier position of a consumer. */
+  /** The log that `from` refers to. By default, the first that the consumer reads. */
   readonly log?: LogIdentity | undefined
   /** The partition is newer than the reader, so the reader has missed whatever lies before `from`. */
   readonly isNew?: boolean
@@ -34,7 +34,7 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
   history: LogHistory | undefined
   /** The position that was given up, while its replacement is looked up. */
   leftAt: number | undefined
-  /** Whether the consumer has reported that the topic was recreated without this partition. */
+  /** Whether the consumer has reported that the topic no longer has this partition. */
   isRemoved = false
   /** True while a request is in flight, or its result waits for `poll`. */
   fetching = false
@@ -44,7 +44,7 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
     this.topic = topic
     this.partition = partition
     this.from = from
-    this.topicId = log?.topicId
+    this.topicId = log?.topicId === ZERO_UUID ? undefined : log?.topicId
     this.history = log?.history
     if (isNew === true) this.leftAt = 0
     if (typeof from === 'object' && 'offset' in from) this.startAt(from.offset)
@@ -60,8 +60,8 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
     return this.topicId !== undefined && topicId !== undefined && topicId !== ZERO_UUID && topicId !== this.topicId
   }
 
-  /** Starts over at the beginning of a recreated topic. */
-  restartIn(topicId: string): void {
+  /** Starts over at the beginning of another log. */
+  restartIn(topicId: string | undefined): void {
     this.topicId = topicId
     this.history = undefined
     this.from = 'beginning'

@@ -11,6 +11,7 @@ import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
+import { hasLostRecords } from '../metadata-changes.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
 import { fetchRecordsFromBroker, type FetchedPartition, type FetchedRecord } from './fetch-request.ts'
 import { type CheckedPosition, LogHistory } from './log-history.ts'
@@ -35,6 +36,9 @@ interface Arrived {
   readonly records: readonly FetchedRecord[]
   readonly next: number
 }
+
+/** The additional pause between lookups of a partition that no longer exists. */
+const REMOVED_MS = 1_000
 
 export class Consumer {
   readonly #cluster: Cluster
@@ -217,7 +221,7 @@ export class Consumer {
   #backOff(partitions: readonly AssignedPosition[]): void {
     const { retryBackoffMs } = this.#options
     const notBeforeMs = this.#cluster.env.clock.monotonicMs() + retryBackoffMs
-    for (const progress of partitions) progress.notBeforeMs = notBeforeMs
+    for (const progress of partitions) progress.notBeforeMs = notBeforeMs + (progress.isRemoved ? REMOVED_MS : 0)
     this.#pumpLater(retryBackoffMs + 1)
   }
 
@@ -272,15 +276,25 @@ export class Consumer {
     })
   }
 
-  /** The position stays, because only a leader can confirm the new topic, and the metadata may be stale. */
   #reportIfRemoved(progress: AssignedPosition): void {
     const { topic, partition, consumed = 0 } = progress
     const info = this.#cluster.topic(topic)
-    if (progress.isRemoved || !progress.isReplacedBy(info?.topicId) || partition < info!.partitions.length) return
-    this.#moveInPoll(progress, () => {
-      progress.isRemoved = true
-      this.#options.onRecreation?.({ topic, partition, from: consumed, isRemoved: true })
-    })
+    if (info === undefined || progress.isRemoved || partition < info.partitions.length) return
+    if (progress.isReplacedBy(info.topicId)) {
+      // The position stays, because only a leader can confirm the new topic, and the metadata may be stale.
+      this.#moveInPoll(progress, () => {
+        progress.isRemoved = true
+        this.#options.onRecreation?.({ topic, partition, from: consumed, isRemoved: true })
+      })
+    } else if (progress.history !== undefined && hasLostRecords(info)) {
+      // A rollback of the metadata has removed the partition. One that is added in its place begins no era.
+      this.#moveInPoll(progress, () => {
+        progress.restartIn(progress.topicId)
+        progress.startAt(0)
+        progress.isRemoved = true
+        if (consumed > 0) this.#options.onTruncation?.({ topic, partition, from: consumed, to: 0 })
+      })
+    }
   }
 
   #fetch(node: NodeInfo, partitions: readonly AssignedPosition[]): void {

@@ -34,6 +34,8 @@ export interface GroupConsumerOptions extends GroupMemberOptions {
   /** metadata.max.age.ms: how often the consumer checks whether the topics exist or have new partitions. */
   readonly metadataMs: number
   readonly consumer?: Partial<ConsumerOptions>
+  /** For a program that replaces its consumer: shared by all of them, so that each goes on where the last one stopped. */
+  readonly starts?: GroupStarts
 }
 
 export const GROUP_CONSUMER_DEFAULTS: Omit<GroupConsumerOptions, 'groupId' | 'topics'> = {
@@ -75,7 +77,7 @@ export class GroupConsumer {
     this.#cluster = cluster
     this.#options = { ...GROUP_CONSUMER_DEFAULTS, ...options }
     const { startAt, consumer } = this.#options
-    this.#starts = new GroupStarts(startAt)
+    this.#starts = options.starts ?? new GroupStarts(startAt)
     this.#consumer = new Consumer(cluster, {
       onOutOfRange: startAt,
       ...consumer,
@@ -149,7 +151,7 @@ export class GroupConsumer {
 
   /** The positions after what `poll` has returned, for `TransactionalProducer.sendOffsets`. */
   consumed(): CommittedOffset[] {
-    return this.#consumer.consumed()
+    return this.#consumer.consumed().map((position) => ({ ...position, topicId: this.topicIdOf(position) }))
   }
 
   /** Makes the next `poll` resume every partition at its committed offset, as needed after an aborted transaction. */
@@ -214,6 +216,7 @@ export class GroupConsumer {
   abort(): void {
     this.#closed = true
     this.#member.stop()
+    this.#own([])
     this.#consumer.close()
   }
 
@@ -312,7 +315,9 @@ export class GroupConsumer {
       partitions.map(({ topic, partition }) => {
         const offset = this.#committed.get(clientPartitionKey({ topic, partition }))
         if (offset === undefined) return this.#starts.startOf({ topic, partition }, this.#cluster)
-        return { topic, partition, from: { offset } }
+        const topicId =
+          this.#owned.get(clientPartitionKey({ topic, partition }))?.topicId ?? this.#cluster.topic(topic)?.topicId
+        return { topic, partition, from: { offset }, log: { topicId } }
       }),
     )
     this.#starts.forget(partitions)

@@ -1,5 +1,6 @@
 // A group's committed offsets: fetch and commit.
 
+import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { offsetCommit } from '#foundation/protocol/messages/offset-commit.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
@@ -7,7 +8,31 @@ import { throwIfError } from '../client-error.ts'
 import type { Coordinator } from '../coordinator.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 
-export type CommittedOffset = TopicPartition & { readonly offset: number }
+export interface CommittedOffset extends TopicPartition {
+  readonly offset: number
+  /**
+   * If every offset of a commit has one, none is stored for a later topic of the same name. The commit then fails with
+   * `UNKNOWN_TOPIC_ID`.
+   */
+  readonly topicId?: string | undefined
+}
+
+export const haveTopicIds = (offsets: readonly CommittedOffset[]): boolean =>
+  offsets.length > 0 && offsets.every(({ topicId }) => topicId !== undefined)
+
+/** Throws KafkaError for the first partition that a commit's response refuses. */
+export function throwIfRefused(
+  what: string,
+  offsets: readonly CommittedOffset[],
+  topics: ResponseOf<typeof offsetCommit>['topics'],
+): void {
+  for (const { name, topicId, partitions } of topics) {
+    const refused = partitions.find(({ errorCode }) => errorCode !== 0)
+    if (refused === undefined) continue
+    const topic = offsets.find((offset) => offset.topicId === topicId)?.topic ?? name
+    throwIfError(refused.errorCode, `${what} in ${topic}-${refused.partitionIndex}`)
+  }
+}
 
 export interface FetchedOffset extends CommittedOffset {
   /** The metadata string that was committed with the offset. */
@@ -78,17 +103,15 @@ export function fetchCommittedWithEpochs(
 
 /**
  * Commits offsets for a group. Throws KafkaError; after `REBALANCE_IN_PROGRESS`, `ILLEGAL_GENERATION` and similar
- * errors the member must rejoin. If every offset has a `topicId`, none is stored for a later topic of the same name,
- * and the error is `UNKNOWN_TOPIC_ID`.
+ * errors the member must rejoin.
  */
 export function commitOffsets(
   coordinator: Coordinator,
   groupId: string,
-  offsets: readonly (CommittedOffset & { readonly metadata?: string | null; readonly topicId?: string | undefined })[],
+  offsets: readonly (CommittedOffset & Partial<Pick<FetchedOffset, 'metadata'>>)[],
   committer: OffsetCommitter,
   timeoutMs: number,
 ): Promise<void> {
-  const hasIds = offsets.length > 0 && offsets.every(({ topicId }) => topicId !== undefined)
   return coordinator.call({ timeoutMs, final: 'UNKNOWN_TOPIC_ID' }, async (connection) => {
     const answer = await connection.request(
       offsetCommit,
@@ -107,13 +130,8 @@ export function commitOffsets(
           })),
         })),
       }),
-      { versionMax: hasIds ? VERSION_MAX + 1 : VERSION_MAX },
+      { versionMax: haveTopicIds(offsets) ? VERSION_MAX + 1 : VERSION_MAX },
     )
-    for (const { topicId, partitions, ...named } of answer.topics) {
-      const name = offsets.find((offset) => offset.topicId === topicId)?.topic ?? named.name
-      for (const { partitionIndex, errorCode } of partitions) {
-        throwIfError(errorCode, `commit of group ${groupId} in ${name}-${partitionIndex}`)
-      }
-    }
+    throwIfRefused(`commit of group ${groupId}`, offsets, answer.topics)
   })
 }

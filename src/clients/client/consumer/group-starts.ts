@@ -42,6 +42,6 @@ export class GroupStarts {
     const initial = this.#initial?.get(topic)
     const { topicId = initial?.topicId } = cluster.topic(topic) ?? {}
     const isNew = initial === undefined || initial.topicId !== topicId || partition >= initial.partitions
-    return { topic, partition, from: isNew ? 'beginning' : this.#startAt, isNew }
+    return { topic, partition, from: isNew ? 'beginning' : this.#startAt, isNew, log: { topicId } }
   }
 }

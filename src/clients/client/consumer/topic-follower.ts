@@ -2,7 +2,8 @@
 // it polls the metadata.
 
 import { isTransient } from '../client-error.ts'
-import { type Cluster, metadataAgeMsMax, type TopicInfo } from '../cluster.ts'
+import type { Cluster, TopicInfo } from '../cluster.ts'
+import { metadataAgeMsMax } from '../metadata-changes.ts'
 import { clientPartitionKey } from '../partition-offsets.ts'
 import type { ConsumedRecord, Consumer } from './consumer.ts'
 

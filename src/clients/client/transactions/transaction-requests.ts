@@ -9,11 +9,12 @@ import { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
 import { endTxn } from '#foundation/protocol/messages/end-txn.ts'
 import { initProducerId } from '#foundation/protocol/messages/init-producer-id.ts'
 import { txnOffsetCommit } from '#foundation/protocol/messages/txn-offset-commit.ts'
+import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { ClientError, isTransient, KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import type { CommittedOffset, OffsetCommitter } from '../consumer/group-offsets.ts'
+import { type CommittedOffset, haveTopicIds, type OffsetCommitter, throwIfRefused } from '../consumer/group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 
@@ -29,6 +30,8 @@ export const TRANSACTION_API_VERSIONS_MAX = {
   2: { produce: 13, endTxn: 5, txnOffsetCommit: 5 },
 } as const
 
+/** The TxnOffsetCommit version that identifies topics by id. It belongs to protocol 2. */
+const OFFSETS_BY_TOPIC_ID_VERSION = 6
 /** The highest AddPartitionsToTxn version for clients. Later versions are used only between brokers. */
 const ADD_PARTITIONS_VERSION_MAX = 3
 /**
@@ -139,6 +142,7 @@ export class TransactionRequests {
     if (this.#group?.id !== groupId) {
       this.#group = { id: groupId, coordinator: new Coordinator(this.#cluster, groupId, this.#lane) }
     }
+    const isById = protocol === 2 && haveTopicIds(offsets)
     return this.#call(this.#group.coordinator, async (connection) => {
       const { topics } = await connection.request(
         txnOffsetCommit,
@@ -151,6 +155,7 @@ export class TransactionRequests {
           groupInstanceId: group.groupInstanceId,
           topics: byTopic(offsets).map(([name, list]) => ({
             name,
+            topicId: list[0]!.topicId ?? ZERO_UUID,
             partitions: list.map(({ partition, offset }) => ({
               partitionIndex: partition,
               committedOffset: offset,
@@ -158,13 +163,9 @@ export class TransactionRequests {
             })),
           })),
         }),
-        { versionMax: TRANSACTION_API_VERSIONS_MAX[protocol].txnOffsetCommit },
+        { versionMax: isById ? OFFSETS_BY_TOPIC_ID_VERSION : TRANSACTION_API_VERSIONS_MAX[protocol].txnOffsetCommit },
       )
-      for (const { name, partitions } of topics) {
-        for (const { partitionIndex, errorCode } of partitions) {
-          throwIfError(errorCode, `offset of group ${groupId} in ${name}-${partitionIndex}`)
-        }
-      }
+      throwIfRefused(`offset of group ${groupId}`, offsets, topics)
     })
   }
 
@@ -203,7 +204,7 @@ export class TransactionRequests {
 
   #call<T>(coordinator: Coordinator, attempt: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     const limits = { timeoutMs: this.#timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS, signal: this.#closing.signal }
-    return coordinator.call(limits, async (connection) => {
+    return coordinator.call({ ...limits, final: 'UNKNOWN_TOPIC_ID' }, async (connection) => {
       if (this.#closing.signal.aborted) {
         this.#cluster.closeLane(this.#lane)
         throw new ClientError('closed', 'the producer is closed')

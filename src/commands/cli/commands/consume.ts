@@ -388,7 +388,9 @@ async function standaloneSource(
   partitions: readonly TopicPartition[],
 ): Promise<Source> {
   const consumer = new Consumer(cluster, { isolation: plan.isolation, ...notesOf(context, plan) })
-  consumer.assign(await resolveStartPositions(cluster, partitions, plan.from, plan.isolation))
+  const logs = partitions.map(({ topic }) => ({ topicId: cluster.topic(topic)?.topicId }))
+  const starts = await resolveStartPositions(cluster, partitions, plan.from, plan.isolation)
+  consumer.assign(starts.map((start, i) => ({ ...start, log: logs[i] })))
   const isFixed = plan.untilEnd || plan.partitions !== undefined
   const topics = plan.regex ? topicMatcher(plan.topics) : plan.topics
   const reader = isFixed ? consumer : new TopicFollower(cluster, consumer, topics)
