@@ -35,6 +35,12 @@ const TRACKED_EPOCHS_FROM = 100_000
 const CLOCK_EPOCHS = 800_000
 const MS_PER_CLOCK_EPOCH = 500
 
+/**
+ * A *lossless* era follows an acceptance after which the log still has every committed record, so it cuts nothing. It
+ * is tracked, and its first epoch lies this far into it, beyond those that the clock picks.
+ */
+const LOSSLESS_EPOCHS_FROM = 950_000
+
 /** The last era whose epochs fit in Kafka's int32. */
 export const ERA_MAX = Math.floor(2 ** 31 / EPOCHS_PER_ERA) - 1
 
@@ -47,6 +53,12 @@ export function firstEpochOfTrackedEra(era: number, nowMs: number): LeaderEpoch 
   return asLeaderEpoch(era * EPOCHS_PER_ERA + TRACKED_EPOCHS_FROM + ticks)
 }
 
+export const firstEpochOfLosslessEra = (era: number): LeaderEpoch =>
+  asLeaderEpoch(era * EPOCHS_PER_ERA + LOSSLESS_EPOCHS_FROM)
+
+const isOfLosslessEra = (epoch: LeaderEpoch): boolean =>
+  epoch > EPOCHS_PER_ERA && epoch % EPOCHS_PER_ERA >= LOSSLESS_EPOCHS_FROM
+
 /** The range of `isRecentEra`. It begins in the future, because clocks differ and each election adds half a second. */
 const RECENT_MS = { ahead: 300_000, ago: 3_600_000 }
 
@@ -55,6 +67,7 @@ const RECENT_MS = { ahead: 300_000, ago: 3_600_000 }
  * in every 4.6 days. So use the result only where a wrong answer causes nothing worse than redelivery.
  */
 export function isRecentEra(epoch: LeaderEpoch, nowMs: number): boolean {
+  if (isOfLosslessEra(epoch)) return false
   const ticks = firstEpochOfTrackedEra(epochEraOf(epoch), nowMs + RECENT_MS.ahead) - epoch
   return ((ticks + CLOCK_EPOCHS) % CLOCK_EPOCHS) * MS_PER_CLOCK_EPOCH < RECENT_MS.ahead + RECENT_MS.ago
 }
@@ -70,37 +83,22 @@ export function eraOf(epoch: LeaderEpoch): Era {
 }
 
 /**
- * Except in era 0, `startOffset` is where the log was cut. The offsets from there on may have held other records
- * before.
+ * Except in era 0 and a lossless era, `startOffset` is where the log was cut. The offsets from there on may have held
+ * other records before.
  */
 export interface EraStart extends Era {
   readonly startOffset: number
+  readonly isLossless?: boolean | undefined
+  /** The last epoch before this era, in which the cut lies. Absent if the log no longer has it. */
+  readonly previousEpoch?: number | undefined
 }
 
 /** Returns the eras of an epoch table, ascending. */
 export function eraStartsOf(entries: readonly { readonly epoch: LeaderEpoch; readonly start: number }[]): EraStart[] {
-  const eras = Map.groupBy(entries, ({ epoch }) => epochEraOf(epoch))
-  return Array.from(eras.values(), ([first]) => ({ ...eraOf(first!.epoch), startOffset: first!.start }))
-}
-
-/** What a group's stored position says about the history of the log that it refers to. */
-export interface StoredPosition {
-  /** Negative if the position has none. */
-  readonly leaderEpoch: number
-  /** The latest tracked era whose cut the position takes into account. Absent if there is none. */
-  readonly checkedEra?: number | undefined
-}
-
-/** Whether the position may refer to records that were lost when this era began (law R17 in docs/laws.md). */
-export function predatesEra({ leaderEpoch, checkedEra = 0 }: StoredPosition, { era, isTracked }: Era): boolean {
-  // A position without an epoch may have been stored after an untracked era began, so nothing is proved against it.
-  return leaderEpoch >= 0 ? epochEraOf(asLeaderEpoch(leaderEpoch)) < era : isTracked && checkedEra < era
-}
-
-/**
- * Returns the lowest offset at which the log has been cut since the position was taken, or undefined if it has not been
- * cut.
- */
-export function firstLostOffset(position: StoredPosition, eraStarts: readonly EraStart[]): number | undefined {
-  return eraStarts.find((start) => predatesEra(position, start))?.startOffset
+  return entries.flatMap(({ epoch, start }, i) => {
+    const previousEpoch = entries[i - 1]?.epoch
+    if (previousEpoch === undefined) return [{ ...eraOf(epoch), startOffset: start }]
+    if (epochEraOf(previousEpoch) === epochEraOf(epoch)) return []
+    return [{ ...eraOf(epoch), startOffset: start, previousEpoch, ...(isOfLosslessEra(epoch) && { isLossless: true }) }]
+  })
 }

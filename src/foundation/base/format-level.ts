@@ -188,9 +188,14 @@ export const FeatureLevel = {
   STREAMS_GROUPS: 30,
   /** `max.decompressed.message.bytes` may be lower than its default (decision 0206). */
   RECORD_SIZE_LIMIT: 30,
+  /**
+   * After a loss, a group's position holds its ancestry, `__consumer_offsets` names the members that were running, and
+   * an acceptance that loses nothing begins a lossless era (decision 0210).
+   */
+  ANCESTRIES: 31,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.STREAMS_GROUPS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.ANCESTRIES }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

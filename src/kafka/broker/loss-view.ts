@@ -5,6 +5,8 @@
 
 import { asLeaderEpoch, asLogId, type LogId } from '#foundation/base/brand.ts'
 import { eraOf } from '#foundation/base/era.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { LogCuts, LossView, TopicIdPartition } from '#log/replicated-log/position-mending.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
@@ -12,13 +14,14 @@ import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 const idOf = ({ topicId, partition }: TopicIdPartition): LogId => asLogId(`${topicId}-${partition}`)
 
 export function createLossView(
-  controller: Pick<MetadataView, 'image'>,
+  controller: Pick<MetadataView, 'image' | 'onChange'>,
   host: Pick<ReplicatedLogHost, 'eras' | 'readCuts' | 'leaderOf' | 'lastLeaderOf'>,
 ): LossView {
   const { eras } = host
   const cached = new Map<LogId, LogCuts['eraStarts']>()
   const isCurrent = (id: LogId, eraStarts: LogCuts['eraStarts'] | undefined): boolean =>
     (eraStarts?.at(-1)?.era ?? -1) >= (eras.of(id)?.era ?? 0)
+  const storesAncestries = (): boolean => activeFeatureLevelOf(controller.image) >= FeatureLevel.ANCESTRIES
   return {
     get hasLosses() {
       return !eras.isEmpty
@@ -26,6 +29,9 @@ export function createLossView(
     /** The highest era that the controller has reserved for any partition. */
     get clusterEra() {
       return controller.image.reservedEra
+    },
+    get storesAncestries() {
+      return storesAncestries()
     },
     eraOf: (of) => (eras.isEmpty || !controller.image.topicsById.has(of.topicId) ? undefined : eras.of(idOf(of))),
     checkedEraOf: (of) => {
@@ -36,7 +42,7 @@ export function createLossView(
       // This node may have started after the partition's last leader stopped. No era so far is above the reserved one.
       if (epoch < 0 && eras.of(id) === undefined) return reservedEra
       const { era, isTracked } = eras.of(id) ?? eraOf(asLeaderEpoch(epoch))
-      return isTracked ? era : 0
+      return isTracked || storesAncestries() ? era : 0
     },
     readCuts: async (partitions) => {
       const found = await host.readCuts(new Set(Array.from(partitions, idOf)))
@@ -44,6 +50,17 @@ export function createLossView(
       return (of) => (isCurrent(idOf(of), found.get(idOf(of))?.eraStarts) ? found.get(idOf(of)) : undefined)
     },
     cachedCuts: (of) => (isCurrent(idOf(of), cached.get(idOf(of))) ? cached.get(idOf(of)) : undefined),
-    onNewEra: (listener) => eras.onNewEra(listener),
+    onNewEra: (listener) => {
+      let wasActive = storesAncestries()
+      const onChange = (): void => {
+        if (wasActive || !storesAncestries()) return
+        wasActive = true
+        if (!eras.isEmpty) listener()
+      }
+      const stops = [eras.onNewEra(listener), controller.onChange(onChange)]
+      return () => {
+        for (const stop of stops) stop()
+      }
+    },
   }
 }

@@ -14,10 +14,12 @@ export type IsTopicDeleted = (topic: string, id: string | undefined) => boolean
 /**
  * Estimates of the heap that each part takes, besides its strings. A group includes the coordinator's object for it.
  */
-const BYTES = { group: 1_000, topic: 250, offset: 150 }
+const BYTES = { group: 1_000, topic: 250, offset: 150, era: 50 }
 
-export const bytesOfOffset = (entry: Pick<OffsetEntry, 'metadata'> | null | undefined): number =>
-  entry === null || entry === undefined ? 0 : BYTES.offset + entry.metadata.length
+export const bytesOfOffset = (entry: Pick<OffsetEntry, 'metadata' | 'ancestry'> | null | undefined): number =>
+  entry === null || entry === undefined
+    ? 0
+    : BYTES.offset + entry.metadata.length + BYTES.era * (entry.ancestry?.length ?? 0)
 
 /** A *commit interval* is the time between two commits of one partition. It is remembered for one to two periods. */
 const INTERVAL = { periodMs: 600_000, countMin: 2 }

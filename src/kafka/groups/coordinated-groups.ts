@@ -2,11 +2,12 @@
 // immediately, in request order, against state that includes all pending writes. Each response waits until that state
 // is committed.
 
+import { epochEraOf } from '#foundation/base/era.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CoordinatorPartition } from '#log/replicated-log/coordinator-partition.ts'
 import { type AwakeTime, awakeTime } from './awake-time.ts'
 import { ClassicGroups } from './classic/classic-groups.ts'
-import type { Group } from './group.ts'
+import { type Group, isReplaceable } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import type { GroupLimits } from './group-limits.ts'
 import { GroupWriteBatch, GroupError } from './group-write-batch.ts'
@@ -46,6 +47,7 @@ export class CoordinatedGroups {
   isMetadataCurrent = false
   /** Empty while this node is not the partition's coordinator. */
   readonly #groups = new Map<string, Group>()
+  readonly #losses: CoordinatedGroupsOptions['losses']
 
   constructor(options: CoordinatedGroupsOptions) {
     this.env = options.env
@@ -56,6 +58,7 @@ export class CoordinatedGroups {
     this.stored = options.stored
     this.offsets = options.offsets
     this.limits = options.limits
+    this.#losses = options.losses
     this.awake = awakeTime(options.env, options.frozenMs ?? (() => 0))
     this.inherited = new InheritedTimeouts(this.awake.clock)
     this.classic = new ClassicGroups(this)
@@ -63,6 +66,22 @@ export class CoordinatedGroups {
 
   get groups(): ReadonlyMap<string, Group> {
     return this.#groups
+  }
+
+  /** The era of this partition's own log, while this node is its coordinator. */
+  get logEra(): number {
+    const { serving } = this.coordinatorPartition
+    return serving === undefined ? 0 : epochEraOf(serving)
+  }
+
+  /**
+   * Whether a rollback or an accepted loss may have removed a running member's group, or its conversion from another
+   * type. The member must then be told to join again, because clients treat GROUP_ID_NOT_FOUND as fatal. Any log's loss
+   * counts, since a snapshot may be older than `__consumer_offsets` itself.
+   */
+  mayHaveLost(groupId: string): boolean {
+    const group = this.#groups.get(groupId)
+    return (this.logEra > 0 || this.#losses?.hasLosses === true) && (group === undefined || isReplaceable(group))
   }
 
   /**

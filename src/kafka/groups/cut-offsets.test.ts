@@ -21,6 +21,7 @@ const CUTS = {
   logStart: 0,
   logEnd: 200,
 }
+const AT_LEVEL_27 = { nowMs: 9, hasMembers: false, storesAncestries: false }
 const offsetOf = (fields: Partial<OffsetEntry>, logStart = 0): number =>
   offsetAfterCuts({ ...COMMITTED, ...fields }, { ...CUTS, logStart })
 
@@ -40,19 +41,32 @@ test('an offset stops at the log start offset, and is never moved forward to it'
 
 test('a mended offset that a link has copied still counts as copied', () => {
   assert.equal(
-    mendedEntry({ ...COMMITTED, leaderEpoch: LINKED_OFFSET_EPOCH }, CUTS, 9).leaderEpoch,
+    mendedEntry({ ...COMMITTED, leaderEpoch: LINKED_OFFSET_EPOCH }, CUTS, AT_LEVEL_27).leaderEpoch,
     LINKED_OFFSET_EPOCH,
   )
 })
 
 test('the format of a mended offset of feature level 27 is unchanged, and keeps its expiry time', () => {
-  const entry = mendedEntry({ ...COMMITTED, expireTimestampMs: 8 }, CUTS, 9)
+  const entry = mendedEntry({ ...COMMITTED, expireTimestampMs: 8 }, CUTS, AT_LEVEL_27)
   const record = { type: 'offset', group: 'g', topic: 't', partition: 1, entry } as const
   const encoded = encodeGroupRecord(record)
   assert.equal(
     Buffer.from(encoded.value!).toString('hex'),
     '00040000000000000032ffffffff026d0000000000000007040010000102030405060708090a0b0c0d0e0f' +
       '904e0400000006914e080000000000000009924e080000000000000008',
+  )
+  assert.deepEqual(decodeGroupRecord(encoded), record)
+})
+
+test('the format of a mended offset of feature level 31 is unchanged', () => {
+  const entry = mendedEntry({ ...COMMITTED, leaderEpoch: 3 }, CUTS, { ...AT_LEVEL_27, storesAncestries: true })
+  assert.deepEqual([entry.droppedEpoch, entry.ancestry?.map(({ startOffset }) => startOffset)], [3, [0, 20, 50, 70]])
+  const record = { type: 'offset', group: 'g', topic: 't', partition: 1, entry } as const
+  const encoded = encodeGroupRecord(record)
+  assert.equal(
+    Buffer.from(encoded.value!).toString('hex'),
+    '00040000000000000014ffffffff026d0000000000000007050010000102030405060708090a0b0c0d0e0f904e0400000006914e080000000000000009' +
+      '934e350500000000000000000000000000000000010000000000000014000000000400000000000000320000000006000000000000004600944e0400000003',
   )
   assert.deepEqual(decodeGroupRecord(encoded), record)
 })

@@ -1,19 +1,18 @@
-// Corrects (*mends*) a committed offset after its partition has lost records, through an accepted data loss or a
-// restored disk snapshot (law R17 in docs/laws.md). The log is then *cut* at an offset, and new records reuse the later
-// offsets. A group that had read the lost records would skip as many new ones, so its offset moves back to the cut.
+// Applies the rule for stored positions (`base/stored-position.ts`) to a committed offset. To *mend* an offset is to
+// move it back to where its partition has lost records, and to mark it as valid in the partition's current era.
 //
-// Each loss begins a new *era*, a range of leader epochs, so a commit's leader epoch shows whether it predates the
-// loss. Not every commit has an epoch. For a *tracked* era, the coordinator therefore also stores `checkedEra`, the era
-// in which the offset is known to be valid.
+// An offset has two witnesses of its era. Its leader epoch comes from the client, and may be missing. Its `checkedEra`
+// comes from the coordinator.
 
-import { type Era, predatesEra, type StoredPosition } from '#foundation/base/era.ts'
+import type { Era, EraStart } from '#foundation/base/era.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
+import { firstLostOffset, ancestryIn, predatesEra, type StoredPosition } from '#foundation/base/stored-position.ts'
 import type { LogCuts } from '#log/replicated-log/position-mending.ts'
 import type { OffsetEntry } from './group-records.ts'
 
 /** Epoch 0 comes from Apache Kafka, and says nothing about this log. */
-function positionOf({ leaderEpoch, checkedEra }: OffsetEntry): StoredPosition {
-  return { leaderEpoch: leaderEpoch > 0 ? leaderEpoch : NO_EPOCH, checkedEra }
+function positionOf({ leaderEpoch, checkedEra, ancestry }: OffsetEntry): StoredPosition {
+  return { leaderEpoch: leaderEpoch > 0 ? leaderEpoch : NO_EPOCH, checkedEra, ancestry }
 }
 
 /** Whether the group may still have members that read the partition before this era began. */
@@ -21,8 +20,17 @@ export function isUnchecked({ checkedEra }: OffsetEntry, era: Era): boolean {
   return predatesEra({ leaderEpoch: NO_EPOCH, checkedEra }, era)
 }
 
+/** Whether the group's members may hold positions among lost records. */
+export function isUncheckedAfterLoss(entry: OffsetEntry, eraStarts: readonly EraStart[]): boolean {
+  return eraStarts.some((start) => start.isLossless !== true && isUnchecked(entry, start))
+}
+
+export function hasEarlierEpoch(entry: OffsetEntry, era: Era): boolean {
+  return entry.leaderEpoch > 0 && predatesEra(positionOf(entry), era)
+}
+
 export function needsMending(entry: OffsetEntry, era: Era): boolean {
-  return isUnchecked(entry, era) || predatesEra(positionOf(entry), era)
+  return isUnchecked(entry, era) || hasEarlierEpoch(entry, era)
 }
 
 /**
@@ -32,7 +40,8 @@ export function needsMending(entry: OffsetEntry, era: Era): boolean {
  */
 export function offsetAfterCuts(entry: OffsetEntry, cuts: Pick<LogCuts, 'eraStarts' | 'logStart'>): number {
   // A later epoch proves nothing by itself: a consumer that has read on across the cut commits it too.
-  const lostFrom = cuts.eraStarts.find((start) => needsMending(entry, start))?.startOffset ?? Infinity
+  const witnesses = [positionOf(entry), { ...positionOf(entry), leaderEpoch: NO_EPOCH }]
+  const lostFrom = Math.min(...witnesses.map((position) => firstLostOffset(position, cuts.eraStarts) ?? Infinity))
   return Math.min(entry.offset, Math.max(lostFrom, cuts.logStart))
 }
 
@@ -41,7 +50,7 @@ export function offsetAfterCuts(entry: OffsetEntry, cuts: Pick<LogCuts, 'eraStar
  * have fetched with every later offset, which would then look like a position among the lost records.
  */
 export function withoutEarlierEpoch(entry: OffsetEntry, era: Era): OffsetEntry {
-  return entry.leaderEpoch > 0 && predatesEra(positionOf(entry), era) ? { ...entry, leaderEpoch: NO_EPOCH } : entry
+  return hasEarlierEpoch(entry, era) ? { ...entry, leaderEpoch: NO_EPOCH } : entry
 }
 
 /**
@@ -50,12 +59,24 @@ export function withoutEarlierEpoch(entry: OffsetEntry, era: Era): OffsetEntry {
  */
 export const LOG_END_OFFSET = -1
 
-export function mendedEntry(entry: OffsetEntry, cuts: LogCuts, nowMs: number, hasMembers = false): OffsetEntry {
-  const era = cuts.eraStarts.at(-1)!
-  const isAtLogEnd = hasMembers && entry.offset === LOG_END_OFFSET && isUnchecked(entry, era)
-  return {
-    ...withoutEarlierEpoch(entry, era),
-    offset: offsetAfterCuts(isAtLogEnd ? { ...entry, offset: cuts.logEnd } : entry, cuts),
-    ...(era.isTracked && { checkedEra: era.era, mendedAtMs: Math.floor(nowMs) }),
-  }
+export interface MendOptions {
+  readonly nowMs: number
+  readonly hasMembers: boolean
+  readonly storesAncestries: boolean
+}
+
+export function mendedEntry(entry: OffsetEntry, cuts: LogCuts, options: MendOptions): OffsetEntry {
+  const { eraStarts } = cuts
+  const era = eraStarts.at(-1)!
+  const isAfterLoss = isUncheckedAfterLoss(entry, eraStarts)
+  const isAtLogEnd = options.hasMembers && entry.offset === LOG_END_OFFSET && isAfterLoss
+  const offset = offsetAfterCuts(isAtLogEnd ? { ...entry, offset: cuts.logEnd } : entry, cuts)
+  const mended = { ...withoutEarlierEpoch(entry, era), offset }
+  if (!era.isTracked && !options.storesAncestries) return mended
+  const isAffected = isAfterLoss || offset !== entry.offset
+  const checked = { ...mended, checkedEra: era.era, ...(isAffected && { mendedAtMs: Math.floor(options.nowMs) }) }
+  if (!options.storesAncestries) return checked
+  const isEpochDropped = isAffected && hasEarlierEpoch(entry, era)
+  const ancestry = ancestryIn(eraStarts, entry.ancestry)
+  return { ...checked, ancestry, ...(isEpochDropped && { droppedEpoch: entry.leaderEpoch }) }
 }

@@ -23,14 +23,17 @@ export class GroupCleanup {
     this.#host = host
   }
 
-  /** Called when this node becomes the partition's coordinator. */
-  start(): void {
+  /** Called when this node becomes the partition's coordinator. `onCheck` runs with each check for expiry. */
+  start(onCheck: () => void): void {
     const { configs, coordinatorPartition } = this.#host
     this.#isRetryScheduled = false
     this.#startDropDeleted()
     coordinatorPartition.every(
       () => configs()['offsets.retention.check.interval.ms'],
-      () => this.#expire(),
+      () => {
+        this.#expire()
+        onCheck()
+      },
     )
   }
 

@@ -2,6 +2,7 @@
 // first int16 gives the record type, and a null value is a tombstone. Other record types (of other group protocols) are
 // skipped, as in Kafka.
 
+import type { Ancestry } from '#foundation/base/stored-position.ts'
 import {
   decodeVersioned,
   encodeVersioned,
@@ -36,6 +37,10 @@ export interface OffsetEntry {
   readonly checkedEra?: number
   /** When the coordinator checked this offset after its partition lost records. Absent in a client's commit. */
   readonly mendedAtMs?: number
+  /** Only with `checkedEra`, which is its last era. */
+  readonly ancestry?: Ancestry
+  /** The leader epoch from before the loss that the coordinator has removed. Absent in a client's commit. */
+  readonly droppedEpoch?: number
 }
 
 export type GroupMetadata = DecodedMessageOf<typeof groupMetadataValue>
@@ -105,6 +110,8 @@ function encodeOffset(entry: OffsetEntry): Uint8Array {
       checkedEra: entry.checkedEra,
       mendedTimestamp: entry.mendedAtMs ?? 0,
       ownExpireTimestamp: expireTimestampMs,
+      ancestry: entry.ancestry ?? [],
+      droppedEpoch: entry.droppedEpoch ?? 0,
     }),
   }
   return encodeVersioned(offsetCommitValue, versionOf(entry), value)
@@ -147,6 +154,8 @@ function decodeOffset(value: Uint8Array): OffsetEntry {
     topicId: read.topicId,
     ...(read.checkedEra > 0 && { checkedEra: read.checkedEra }),
     ...(read.mendedTimestamp > 0 && { mendedAtMs: read.mendedTimestamp }),
+    ...(read.ancestry.length > 0 && { ancestry: read.ancestry }),
+    ...(read.droppedEpoch > 0 && { droppedEpoch: read.droppedEpoch }),
   }
 }
 

@@ -161,8 +161,7 @@ function epochOf(
   // Keep the epoch where it can't cause a false truncation: a group member got it from this cluster, the current epoch
   // has not ended, and epoch 0 is reported as ending at the log end (`EpochTable.endOf`).
   if (isOfMember || epoch === current || epoch === 0) return epoch
-  // Each data loss begins a new *era*, a range of epochs. An epoch of an earlier era shows that the offset may lie
-  // among the lost records (law R17 in docs/laws.md).
+  // With an epoch of an earlier era, the offset may lie among lost records. The mender drops the epoch if it does not.
   if (epochEraOf(asLeaderEpoch(epoch)) < epochEraOf(asLeaderEpoch(current))) return epoch
   // The commit has no generation, so it may come from a tool that copies offsets between clusters, or from a consumer
   // that uses `assign()`. Keep the epoch only if the local log agrees with it.

@@ -1,17 +1,13 @@
-// Corrects the committed offsets of one coordinator partition after a data loss (law R17 in docs/laws.md). A log that
-// has lost records is *cut* at an offset, and reuses the later offsets in a new *era*, a range of leader epochs. A
-// *mend* moves a committed offset back to the cut, so that the group does not skip the new records. An offset's
-// `checkedEra` is the era in which it is known to be valid, and `clusterEra` is the highest era that the controller has
-// reserved.
+// Mends the committed offsets of one coordinator partition after a loss, and stamps each commit with the era in which
+// it is known to be valid (law R17 in docs/laws.md).
 //
 // A running consumer holds its position in memory, and many clients never check it. So the group's members are removed
 // before the offsets are written: their commits then fail, and they join again and fetch the mended offsets.
-//
-// An era is *tracked* if coordinators store it as `checkedEra`. Otherwise only a commit's leader epoch shows its era.
 
 import { assert } from '#foundation/base/assert.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
-import { isRecentEra } from '#foundation/base/era.ts'
+import { type EraStart, isRecentEra } from '#foundation/base/era.ts'
+import { lacksAncestry, ancestryIn } from '#foundation/base/stored-position.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {
   type KnownEra,
@@ -25,14 +21,18 @@ import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import { ReconcilingGroup } from './heartbeat/reconciling-group.ts'
 import type { CoordinatedGroups } from './coordinated-groups.ts'
 import {
+  hasEarlierEpoch,
   isUnchecked,
+  isUncheckedAfterLoss,
   LOG_END_OFFSET,
   mendedEntry,
   needsMending,
   offsetAfterCuts,
   withoutEarlierEpoch,
 } from './cut-offsets.ts'
-import type { CommitterIdentity, Group } from './group.ts'
+import { type Cohort, type StoredEarlierMembers, UNKNOWN_ERA } from './earlier-members-records.ts'
+import { EarlierMembers } from './earlier-members.ts'
+import type { CommitterIdentity } from './group.ts'
 import { type OffsetEntry, type OffsetRecord, topicIdOf } from './group-records.ts'
 
 /**
@@ -44,8 +44,13 @@ const NAMED_MAX = 20
 
 type Committer = CommitterIdentity & { readonly groupId: string }
 type CutsOf = (of: TopicIdPartition) => LogCuts | undefined
+type TopicPartition = Pick<CommittedOffsetEntry, 'topic' | 'partition'>
+
+/** Any other commit may be a reset. */
+const isOfConsumer = (commit: Committer): boolean => commit.isTransactional || commit.generationIdOrMemberEpoch >= 0
 
 export class OffsetMender {
+  readonly earlierMembers: EarlierMembers
   readonly #host: CoordinatedGroups
   readonly #losses: LossView
   readonly #loop: MendingLoop
@@ -53,19 +58,11 @@ export class OffsetMender {
   /** The groups that may have offsets to mend. */
   readonly #waiting = new Set<string>()
   #mustScan = false
-  /**
-   * For a group whose members have lived through a loss, the `clusterEra` from before it. Their first commit may be
-   * stale.
-   */
-  readonly #membersSince = new WeakMap<Group, number>()
-  /** The groups that were loaded with members, of which this coordinator can't tell when they began to read. */
-  readonly #inherited = new WeakSet<Group>()
-  /** The `clusterEra` that `#membersSince` takes into account. */
-  #clusterEra = 0
 
   constructor(host: CoordinatedGroups, losses: LossView) {
     this.#host = host
     this.#losses = losses
+    this.earlierMembers = new EarlierMembers(host, losses)
     this.#loop = new MendingLoop({ env: host.env, partition: host.coordinatorPartition, mend: () => this.#mendAll() })
     this.#stopListening = losses.onNewEra(() => this.#requestScan())
   }
@@ -75,16 +72,15 @@ export class OffsetMender {
   }
 
   /** Called when this node becomes the coordinator. */
-  start(): void {
+  start(stored: StoredEarlierMembers): void {
     this.#waiting.clear()
-    this.#clusterEra = this.#losses.clusterEra
-    for (const group of this.#host.groups.values()) if (group.memberCount > 0) this.#inherited.add(group)
+    this.earlierMembers.start(stored)
     if (this.#losses.hasLosses) this.#requestScan()
   }
 
   /** Resolves when these offsets are mended, or can't be for now. Undefined if none needs it. */
   mendNow(groupId: string, offsets: () => Iterable<CommittedOffsetEntry>): Promise<unknown> | undefined {
-    if (!this.#losses.hasLosses || this.#stale(offsets()).length === 0) return undefined
+    if (!this.#losses.hasLosses || ![...offsets()].some((offset) => this.#needsMending(offset))) return undefined
     this.#request(groupId)
     return this.#loop.settled
   }
@@ -148,16 +144,8 @@ export class OffsetMender {
    */
   stamp(commit: Committer, offsets: readonly CommittedOffsetEntry[]): readonly CommittedOffsetEntry[] {
     if (!this.#losses.hasLosses && this.#losses.clusterEra === 0) return offsets
-    this.#noteMembers()
-    const stamped = offsets.map((offset) => {
-      const checkedEra = this.#checkedEraOf(commit, offset)
-      const entry = checkedEra > 0 ? { ...offset.entry, checkedEra } : offset.entry
-      // A consumer that is still below the cut commits earlier epochs, and needs no mend.
-      const era = this.#eraOf(offset)
-      const eraStarts = this.#losses.cachedCuts(this.#idOf(offset))
-      const isValid = era && eraStarts && offsetAfterCuts(entry, { eraStarts, logStart: 0 }) === entry.offset
-      return { ...offset, entry: isValid === true ? withoutEarlierEpoch(entry, era) : entry }
-    })
+    this.earlierMembers.noteNewEra()
+    const stamped = offsets.map((offset) => ({ ...offset, entry: this.#stampedEntry(commit, offset) }))
     if (this.#stale(stamped).length > 0) this.#request(commit.groupId)
     return stamped
   }
@@ -191,7 +179,8 @@ export class OffsetMender {
     const previous = this.#previous(commit.groupId, offset)
     if (previous === undefined) {
       const group = this.#host.groups.get(commit.groupId)
-      if (group !== undefined && group.memberCount > 0) return this.#inherited.has(group)
+      if (group !== undefined && group.memberCount > 0)
+        return this.#cohortsOf(commit, offset).some(({ era: before }) => before === UNKNOWN_ERA)
       return isRecentEra(era.epoch, this.#host.env.clock.nowMs())
     }
     if (commit.generationIdOrMemberEpoch >= 0) return false
@@ -202,19 +191,52 @@ export class OffsetMender {
     return mendedAtMs !== undefined && this.#host.env.clock.nowMs() - mendedAtMs < ZOMBIE_MS
   }
 
+  #stampedEntry(commit: Committer, offset: CommittedOffsetEntry): OffsetEntry {
+    const previous = this.#previous(commit.groupId, offset)
+    const era = this.#eraOf(offset)
+    const eraStarts = this.#losses.cachedCuts(this.#idOf(offset))
+    const checkedEra = this.#checkedEraOf(commit, offset)
+    const kept = checkedEra === previous?.checkedEra ? previous.ancestry : undefined
+    const isCurrent = this.#losses.storesAncestries && checkedEra === eraStarts?.at(-1)?.era
+    const ancestry = kept ?? (isCurrent ? ancestryIn(eraStarts, previous?.ancestry) : undefined)
+    const entry = checkedEra > 0 ? { ...offset.entry, checkedEra, ...(ancestry && { ancestry }) } : offset.entry
+    if (era === undefined || !hasEarlierEpoch(entry, era)) return entry
+    // A consumer that is still below the cut commits earlier epochs, and needs no mend.
+    const isValid = eraStarts !== undefined && offsetAfterCuts(entry, { eraStarts, logStart: 0 }) === entry.offset
+    const isLost = isOfConsumer(commit) || this.isLostEpoch(entry.leaderEpoch, previous, eraStarts?.at(-1))
+    return isLost && !isValid ? entry : withoutEarlierEpoch(entry, era)
+  }
+
+  /**
+   * Whether the group has read lost records in this epoch of an earlier era. Any other epoch may come from a tool that
+   * copies offsets from another cluster, and proves nothing.
+   */
+  isLostEpoch(epoch: number, previous: OffsetEntry | undefined, cut: EraStart | undefined): boolean {
+    if (previous === undefined) return false
+    const committed = previous.leaderEpoch > 0 ? previous.leaderEpoch : previous.droppedEpoch
+    return epoch === (committed ?? (this.#isJustMended(previous) ? cut?.previousEpoch : undefined))
+  }
+
   #checkedEraOf(commit: Committer, offset: CommittedOffsetEntry): number {
     const previous = this.#previous(commit.groupId, offset)
-    const group = this.#host.groups.get(commit.groupId)
-    const isOfConsumer = commit.isTransactional || commit.generationIdOrMemberEpoch >= 0
-    // Only a mend, which removes the members, shows that they no longer hold positions from before a cut.
-    if (previous !== undefined && isOfConsumer) return previous.checkedEra ?? 0
     const era = this.#eraOf(offset)
-    if (previous !== undefined && era === undefined) return previous.checkedEra ?? 0
+    // Only a mend, which removes the members, shows that they no longer hold positions from before a cut.
+    if (previous !== undefined && (isOfConsumer(commit) || era === undefined)) return previous.checkedEra ?? 0
     const current = this.#losses.checkedEraOf(this.#idOf(offset))
-    if (!isOfConsumer || group === undefined) return current
-    const mayPredate =
-      era?.isTracked === true && this.#inherited.has(group) && isRecentEra(era.epoch, this.#host.env.clock.nowMs())
-    return Math.min(mayPredate ? current - 1 : current, this.#membersSince.get(group) ?? current)
+    if (!isOfConsumer(commit)) return current
+    // The clients that commit leader epochs in transactions detect a truncation themselves (KIP-320), and moving them
+    // back would duplicate their output.
+    const { entry } = offset
+    if (commit.isTransactional && era && entry.leaderEpoch > 0 && !hasEarlierEpoch(entry, era)) return current
+    const eraBefore = (cohort: Cohort): number => {
+      if (cohort.era !== UNKNOWN_ERA) return cohort.era
+      return era?.isTracked === true && isRecentEra(era.epoch, cohort.notedAtMs) ? current - 1 : current
+    }
+    return Math.min(current, ...this.#cohortsOf(commit, offset).map(eraBefore))
+  }
+
+  #cohortsOf({ groupId, memberId }: Committer, { topic }: TopicPartition): readonly Cohort[] {
+    return this.earlierMembers.cohortsOf(groupId, memberId, topic)
   }
 
   #previous(groupId: string, { topic, partition, entry }: CommittedOffsetEntry): OffsetEntry | undefined {
@@ -222,17 +244,7 @@ export class OffsetMender {
     return (topicIdOf(previous) ?? entry.topicId) === entry.topicId ? previous : undefined
   }
 
-  #noteMembers(): void {
-    const { clusterEra } = this.#losses
-    if (clusterEra <= this.#clusterEra) return
-    for (const group of this.#host.groups.values()) {
-      if (group.memberCount === 0) this.#membersSince.delete(group)
-      else if (!this.#membersSince.has(group)) this.#membersSince.set(group, this.#clusterEra)
-    }
-    this.#clusterEra = clusterEra
-  }
-
-  #idOf({ topic, partition }: Pick<CommittedOffsetEntry, 'topic' | 'partition'>): TopicIdPartition {
+  #idOf({ topic, partition }: TopicPartition): TopicIdPartition {
     return { topicId: this.#host.metadata.topicId(topic), partition }
   }
 
@@ -243,10 +255,16 @@ export class OffsetMender {
     return (topicIdOf(offset.entry) ?? id.topicId) === id.topicId ? this.#losses.eraOf(id) : undefined
   }
 
+  #needsMending(offset: CommittedOffsetEntry): boolean {
+    const era = this.#eraOf(offset)
+    return era !== undefined && needsMending(offset.entry, era)
+  }
+
+  /** Includes the valid offsets that only lack their ancestry, for which no request waits. */
   #stale(offsets: Iterable<CommittedOffsetEntry>): CommittedOffsetEntry[] {
     return [...offsets].filter((offset) => {
-      const era = this.#eraOf(offset)
-      return era !== undefined && needsMending(offset.entry, era)
+      const era = this.#losses.storesAncestries ? this.#eraOf(offset) : undefined
+      return this.#needsMending(offset) || (era !== undefined && lacksAncestry(offset.entry, era))
     })
   }
 
@@ -270,7 +288,8 @@ export class OffsetMender {
 
   async #mendAll(): Promise<boolean> {
     const { groups, coordinatorPartition } = this.#host
-    this.#noteMembers()
+    this.earlierMembers.noteNewEra()
+    if (this.#mustScan) this.earlierMembers.cleanUp()
     if (this.#mustScan) for (const groupId of groups.keys()) this.#waiting.add(groupId)
     this.#mustScan = false
     const stale = new Map<string, readonly CommittedOffsetEntry[]>()
@@ -289,15 +308,16 @@ export class OffsetMender {
   async #mendGroup(groupId: string, cutsOf: CutsOf): Promise<void> {
     const { env, offsets, coordinatorPartition } = this.#host
     const hasMembers = (this.#host.groups.get(groupId)?.memberCount ?? 0) > 0
+    const options = { nowMs: env.clock.nowMs(), hasMembers, storesAncestries: this.#losses.storesAncestries }
     const changes = this.#staleOf(groupId).flatMap((offset) => {
       const cuts = cutsOf(this.#idOf(offset))
       // A later record would override the offset of an open transaction, which must count if the transaction commits.
       if (cuts === undefined || offsets.isUnstable(groupId, offset.topic, offset.partition)) return []
       const before = offset.entry
-      const entry = mendedEntry(before, cuts, env.clock.nowMs(), hasMembers)
+      const entry = mendedEntry(before, cuts, options)
       const isBackward = entry.offset <= before.offset || before.offset === LOG_END_OFFSET
       assert(isBackward, 'a mend never moves an offset forward (law R17)')
-      const removesMembers = entry.offset < before.offset || isUnchecked(before, cuts.eraStarts.at(-1)!)
+      const removesMembers = entry.offset < before.offset || isUncheckedAfterLoss(before, cuts.eraStarts)
       return [{ mended: { ...offset, entry }, before, removesMembers }]
     })
     if (changes.length === 0) return
@@ -338,8 +358,7 @@ export class OffsetMender {
       if (!host.coordinatorPartition.append([record]).accepted) return false
     }
     if (group instanceof ReconcilingGroup && !group.isEmpty) return false
-    this.#membersSince.delete(group)
-    this.#inherited.delete(group)
+    this.earlierMembers.forget(groupId)
     const message = 'the members of a group must join again, because a partition that it reads may have lost records'
     if (members > group.memberCount) host.env.log.warn(message, { event: 'group', group: groupId, members })
     return true

@@ -14,6 +14,7 @@ import type { CommittedOffsetEntry, IsTopicDeleted } from './committed-offsets.t
 import type { ClassicProtocolHandlers, CommitterIdentity, Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { CoordinatedGroups } from './coordinated-groups.ts'
+import { StoredEarlierMembers } from './earlier-members-records.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { GroupCleanup } from './group-cleanup.ts'
 import type { GroupLimits } from './group-limits.ts'
@@ -68,6 +69,7 @@ export class OffsetsPartition {
    */
   readonly mender: OffsetMender | undefined
   readonly #stored = new StoredGroups()
+  readonly #earlierMembers = new StoredEarlierMembers()
   readonly #partition: CoordinatorPartition<OffsetsTopicRecord>
   readonly #cleanUp: GroupCleanup
   readonly #deleting = new Map<string, DeletionInParts>()
@@ -84,12 +86,14 @@ export class OffsetsPartition {
         decode: decodeOffsetsTopicRecord,
         apply: (record, { producerId }) => {
           if (record.type === 'offset') this.offsets.apply(record, producerId)
-          else this.#stored.apply(record)
+          else if (record.type === 'group' || record.type === 'keyed') this.#stored.apply(record)
+          else this.#earlierMembers.apply(record)
         },
         endTransaction: (end) => this.offsets.endTransaction(end),
         clear: () => {
           this.offsets.clear()
           this.#stored.clear()
+          this.#earlierMembers.clear()
         },
         serve: () => this.#serve(),
         resign: () => this.#resign(),
@@ -176,7 +180,8 @@ export class OffsetsPartition {
     const { groupId, isTransactional, apiVersion } = commit
     const knowsNewErrors = apiVersion >= NEW_ERRORS_SINCE[isTransactional ? 'transactional' : 'plain']
     if (this.group(groupId) === undefined && commit.generationIdOrMemberEpoch >= 0) {
-      return knowsNewErrors ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
+      if (!knowsNewErrors) return ErrorCode.ILLEGAL_GENERATION
+      return this.host.mayHaveLost(groupId) ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
     }
     const group = this.group(groupId) ?? this.host.classic.create(groupId)
     if (group === undefined) return ErrorCode.POLICY_VIOLATION
@@ -293,8 +298,8 @@ export class OffsetsPartition {
     }
     // These groups were loaded from the log, so this coordinator has not seen their earlier rebalances.
     for (const group of host.groups.values()) group.rebalances.isInherited = true
-    this.#cleanUp.start()
-    this.mender?.start()
+    this.#cleanUp.start(() => this.mender?.earlierMembers.cleanUp())
+    this.mender?.start(this.#earlierMembers)
   }
 
   #resign(): void {

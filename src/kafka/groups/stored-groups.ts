@@ -3,6 +3,11 @@
 
 import type { LogRecord } from '#foundation/records/read.ts'
 import {
+  decodeEarlierMembersRecord,
+  type EarlierMembersRecord,
+  encodeEarlierMembersRecord,
+} from './earlier-members-records.ts'
+import {
   decodeGroupRecord,
   encodeGroupRecord,
   type GroupMetadata,
@@ -16,7 +21,7 @@ import { GROUP_KINDS } from './kinds.ts'
 import { ByteTally, estimateBytes } from './member-memory.ts'
 
 /** Everything in `__consumer_offsets` that this build understands. */
-export type OffsetsTopicRecord = GroupRecord | GroupStateRecord
+export type OffsetsTopicRecord = GroupRecord | GroupStateRecord | EarlierMembersRecord
 
 export type StoredGroup =
   | { readonly kind: 'classic'; readonly metadata: GroupMetadata }
@@ -32,6 +37,7 @@ const RECORD_TYPES: ReadonlyMap<number, KnownType> = new Map(
 )
 
 export function encodeOffsetsTopicRecord(record: OffsetsTopicRecord): KeyValue {
+  if (record.type === 'cohorts' || record.type === 'noted-eras') return encodeEarlierMembersRecord(record)
   // Non-classic groups are stored as `keyed` records. `subject` is the rest of the key, such as a member id.
   if (record.type !== 'keyed') return encodeGroupRecord(record)
   const { recordType, group, subject, value } = record
@@ -45,7 +51,7 @@ export function decodeOffsetsTopicRecord(record: Pick<LogRecord, 'key' | 'value'
   const { key, value } = record
   if (key === null || key.length < 2) return undefined
   const recordType = RECORD_TYPES.get((key[0]! << 8) | key[1]!)?.type
-  if (recordType === undefined) return undefined
+  if (recordType === undefined) return decodeEarlierMembersRecord({ key, value })
   return {
     type: 'keyed',
     recordType,

@@ -6,7 +6,7 @@
 // from where. A group's earlier progress beyond that offset does not count.
 
 import { assert } from '#foundation/base/assert.ts'
-import { firstLostOffset, type StoredPosition } from '#foundation/base/era.ts'
+import { firstLostOffset, type StoredPosition } from '#foundation/base/stored-position.ts'
 import type { ShareSourceReplica } from './ports.ts'
 import type { ShareStateReport } from './state/state-commands.ts'
 

@@ -64,6 +64,7 @@ test('the RPC formats of feature level 10 are unchanged', () => {
               retryingCount: 0,
               groupId: '',
               checkedEra: 0,
+              ancestry: [],
             },
           ],
         },
@@ -127,7 +128,7 @@ test('the fields that feature level 22 adds to these RPCs are unchanged', () => 
       commands: kinds.map((kind) => ({ kind, shard: 6, ...more, eraStarts: [], ...noPermits })),
     }),
     sample(SHARE_STATE_RPC.response, {
-      results: [{ errorCode: 0, states: [{ ...report, checkedEra: 0 }], grant: null }],
+      results: [{ errorCode: 0, states: [{ ...report, checkedEra: 0, ancestry: [] }], grant: null }],
     }),
     sample(SHARE_PARTITION_RPC.response, {
       appended: [],
@@ -168,7 +169,7 @@ test('the fields that limits add to these RPCs at feature level 25 are unchanged
 test('the fields that tracked eras add to these RPCs at feature level 27 are unchanged', () => {
   const eraStarts = [{ era: 10, startOffset: 8, isTracked: true }]
   const counts = { deliveryCompleteCount: 7, archivingCount: 2, retryingCount: 0 }
-  const report = { ...id, ...state, ...counts, packedBatches: new Uint8Array(0), checkedEra: 11 }
+  const report = { ...id, ...state, ...counts, packedBatches: new Uint8Array(0), checkedEra: 11, ancestry: [] }
   checkFixture('share-tracked-eras', [
     sample(SHARE_STATE_RPC.request, { commands: [newStateCommand(StateCommandKind.READ, id, { eraStarts })] }),
     sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report], grant: null }] }),

@@ -24,6 +24,8 @@ export interface LossView {
   readonly hasLosses: boolean
   /** Rises before a loss in any partition is accepted. */
   readonly clusterEra: number
+  /** Whether `FeatureLevel.ANCESTRIES` is active. */
+  readonly storesAncestries: boolean
   /** Undefined unless the partition is known to have been cut. */
   eraOf(of: TopicIdPartition): KnownEra | undefined
   /** The era to store with a position that is taken now, to show which cuts it already takes into account. */
@@ -35,7 +37,10 @@ export interface LossView {
   readCuts(partitions: Iterable<TopicIdPartition>): Promise<(of: TopicIdPartition) => LogCuts | undefined>
   /** The cuts that were last read, if the partition is still in that era. */
   cachedCuts(of: TopicIdPartition): LogCuts['eraStarts'] | undefined
-  /** Returns a function that removes the listener. The listener must only schedule work. */
+  /**
+   * Also calls the listener when `storesAncestries` becomes true after a loss. Returns a function that removes the
+   * listener, which must only schedule work.
+   */
   onNewEra(listener: () => void): () => void
 }
 

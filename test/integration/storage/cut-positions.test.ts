@@ -4,104 +4,26 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
-import type { Cluster } from '#clients/client/cluster.ts'
 import { Consumer } from '#clients/client/consumer/consumer.ts'
-import { GroupMember } from '#clients/client/consumer/group-member.ts'
-import { commitOffsets, fetchCommittedWithEpochs } from '#clients/client/consumer/group-offsets.ts'
 import type { Truncation } from '#clients/client/consumer/truncation.ts'
-import { Coordinator } from '#clients/client/coordinator.ts'
+import { findShareOffsets, resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { TestStreamsMember } from '#clients/client/testing/streams-member.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { offsetCommit } from '#foundation/protocol/messages/offset-commit.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
 import { LogCutReader } from '#log/replication/loss/log-eras.ts'
 import { acceptAllDataLoss, replaceDisks } from '#node/server/testing/lost-disks.ts'
-import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-
-const PARTITION = { topic: 'audit', partition: 0 }
-const WAIT_MS = 30_000
-
-/** Node 2 has the only replica. Its snapshot has two records, and its log four. */
-async function withDoomedRecords(levelMax?: number) {
-  const lines: string[] = []
-  const cluster = SimCluster.off({
-    log: (line) => lines.push(line),
-    config: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
-  })
-  if (levelMax !== undefined) for (const id of cluster.ids) cluster.levels.set(id, { min: 1, max: levelMax })
-  await cluster.boot(...cluster.ids)
-  await cluster.create('audit', { assignments: [[2]] })
-  await cluster.writeEach('audit', ['kept 0', 'kept 1'])
-  let revert = snapshotDisk(cluster, 2)
-  await cluster.writeEach('audit', ['lost 2', 'lost 3'])
-  const epoch = (): number => cluster.partition(1, 'audit').leaderEpoch
-  const rollBack = async (): Promise<void> => {
-    const before = epoch()
-    revert()
-    revert = snapshotDisk(cluster, 2)
-    declareRollback(cluster, 2)
-    await cluster.boot(2)
-    await cluster.until('the partition resumes', () => cluster.leaderOf('audit') === 2 && epoch() !== before, WAIT_MS)
-  }
-  /** The groups that a node has named as possibly skipping records. */
-  const warned = (): string[] => lines.flatMap((line) => /may have skipped.* group=(\S+)/.exec(line)?.[1] ?? [])
-  return { cluster, client: cluster.client(), epoch, rollBack, warned }
-}
-
-/** Commits as a consumer with manually assigned partitions does, and returns the error code. */
-function commit(
-  cluster: SimCluster,
-  client: Cluster,
-  groupId: string,
-  committedOffset: number,
-  committedLeaderEpoch = -1,
-) {
-  const partitions = [{ partitionIndex: 0, committedOffset, committedLeaderEpoch, committedMetadata: '' }]
-  const request = { groupId, generationIdOrMemberEpoch: -1, memberId: '', topics: [{ name: 'audit', partitions }] }
-  const sent = new Coordinator(client, groupId).call({ timeoutMs: WAIT_MS }, (connection) =>
-    connection.request(offsetCommit, () => request, { versionMax: 9 }),
-  )
-  return cluster.settle(
-    sent.then(({ topics }) => topics[0]!.partitions[0]!.errorCode),
-    WAIT_MS,
-  )
-}
-
-async function committed(cluster: SimCluster, client: Cluster, groupId: string): Promise<number | undefined> {
-  const fetched = fetchCommittedWithEpochs(new Coordinator(client, groupId), groupId, [PARTITION], WAIT_MS)
-  return (await cluster.settle(fetched, WAIT_MS))[0]?.offset
-}
-
-/** Members of groups that read the partition. They commit offset 5 without a leader epoch. */
-function membersOf(cluster: SimCluster, client: Cluster) {
-  const timers = { sessionTimeoutMs: 120_000, rebalanceTimeoutMs: WAIT_MS, heartbeatMs: 1_000 }
-  const joined = async (groupId: string): Promise<GroupMember> => {
-    const member = new GroupMember(client, { groupId, topics: ['audit'], ...timers }, () => undefined)
-    await cluster.settle(member.join(), WAIT_MS)
-    return member
-  }
-  const commitAs = (member: GroupMember, groupId: string, offset = 5): Promise<void> =>
-    cluster.settle(
-      commitOffsets(member.coordinator, groupId, [{ ...PARTITION, offset }], member.committer, WAIT_MS),
-      WAIT_MS,
-    )
-  return { joined, commitAs }
-}
-
-async function restart(cluster: SimCluster): Promise<void> {
-  for (const id of cluster.ids) cluster.kill(id)
-  await cluster.boot(...cluster.ids)
-  await cluster.until('the partition is led', () => cluster.leaderOf('audit') === 2)
-}
-
-async function upgrade(cluster: SimCluster): Promise<void> {
-  cluster.levels.clear()
-  await restart(cluster)
-  await cluster.pass(1_000)
-  await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }), WAIT_MS)
-}
+import {
+  commit,
+  committed,
+  membersOf,
+  PARTITION,
+  restart,
+  upgrade,
+  WAIT_MS,
+  withDoomedRecords,
+} from './doomed-records.ts'
 
 test("a streams group's members are removed, and its offset moves back to the cut", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
@@ -202,6 +124,7 @@ test('a rollback after the upgrade does not begin the era of one before it', asy
   assert.equal(await commit(cluster, client, 'with epoch', 5, epoch()), ErrorCode.NONE)
   assert.equal(await commit(cluster, client, 'without', 5), ErrorCode.NONE)
   await upgrade(cluster)
+  await cluster.pass(1_000)
   await rollBack()
   assert.deepEqual(
     [await committed(cluster, client, 'with epoch'), await committed(cluster, client, 'without')],
@@ -282,7 +205,6 @@ test('a node names each group whose commit after a loss it must accept without p
   const { cluster, client, epoch, rollBack, warned } = await withDoomedRecords()
   const { joined, commitAs } = membersOf(cluster, client)
   for (const groupId of ['assigned', 'with-epoch', 'rewound', 'pipeline']) await commit(cluster, client, groupId, 4)
-  const silent = await joined('silent')
   assert.deepEqual(warned(), [])
   await rollBack()
   await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
@@ -297,11 +219,40 @@ test('a node names each group whose commit after a loss it must accept without p
   await cluster.settle(producer.sendOffsets('pipeline', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
   await cluster.settle(producer.commit(), WAIT_MS)
   assert.deepEqual(warned(), ['assigned', 'first', 'pipeline'])
+  for (const member of [newer, rejoined]) member.stop()
+})
 
-  await restart(cluster)
-  for (const id of cluster.ids) cluster.host(id).skewMs = 2 * 3_600_000
-  await commitAs(silent, 'silent')
-  await commitAs(silent, 'silent')
-  assert.deepEqual(warned().slice(3), ['silent'])
-  for (const member of [silent, newer, rejoined]) member.stop()
+test("hours after the loss, an earlier member's first commit is moved back, or named below the feature level", async () => {
+  for (const [levelMax, offset, named] of [
+    [undefined, 2, []],
+    [FeatureLevel.ANCESTRIES - 1, 5, ['silent']],
+  ] as const) {
+    const { cluster, client, rollBack, warned } = await withDoomedRecords(levelMax)
+    const { joined, commitAs } = membersOf(cluster, client)
+    const silent = await joined('silent')
+    await rollBack()
+    await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+    for (const id of cluster.ids) cluster.host(id).skewMs = 2 * 3_600_000
+    await restart(cluster)
+    await commitAs(silent, 'silent')
+    assert.deepEqual([await committed(cluster, client, 'silent'), warned()], [offset, named])
+    silent.stop()
+  }
+})
+
+test('after a newer snapshot, positions go back to where the older one ended, also if they predate the feature level', async () => {
+  for (const levelMax of [undefined, FeatureLevel.ANCESTRIES - 1]) {
+    const { cluster, client, rollBack, snapshot } = await withDoomedRecords(levelMax)
+    const newer = snapshot()
+    await rollBack()
+    await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+    await commit(cluster, client, 'readers', 5)
+    await cluster.settle(resetShareOffsets(client, 'workers', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
+    if (levelMax !== undefined) await upgrade(cluster)
+    await cluster.pass(1_000)
+    await rollBack(newer)
+    await cluster.pass(1_000)
+    const [share] = await cluster.settle(findShareOffsets(client, 'workers'), WAIT_MS)
+    assert.deepEqual([await committed(cluster, client, 'readers'), share?.startOffset], [2, 2])
+  }
 })

@@ -3,7 +3,7 @@
 // the commit has an expiry time, or 4 once topic ids are in use. A tombstone has no value.
 
 import { defineVersionedRecord } from '../message.ts'
-import { field, int32, int64, string, uuid } from '../schema.ts'
+import { array, field, int32, int64, string, struct, uuid } from '../schema.ts'
 
 /** The key of a committed offset. It is always written as version 1. */
 export const offsetCommitKey = defineVersionedRecord({
@@ -11,6 +11,9 @@ export const offsetCommitKey = defineVersionedRecord({
   versions: [0, 1],
   fields: [field('group', string), field('topic', string), field('partition', int32)],
 })
+
+/** See `Ancestry` in `base/stored-position.ts`. Share state has one too. */
+export const ancestrySchema = array(struct([field('era', int32), field('startOffset', int64)]))
 
 export const offsetCommitValue = defineVersionedRecord({
   name: 'OffsetCommitValue',
@@ -31,5 +34,7 @@ export const offsetCommitValue = defineVersionedRecord({
     field('checkedEra', int32, { since: 4, tag: 10_000, ignorable: true }),
     field('mendedTimestamp', int64, { since: 4, tag: 10_001, ignorable: true }),
     field('ownExpireTimestamp', int64, { since: 4, tag: 10_002, default: -1, ignorable: true }),
+    field('ancestry', ancestrySchema, { since: 4, tag: 10_003, ignorable: true }),
+    field('droppedEpoch', int32, { since: 4, tag: 10_004, ignorable: true }),
   ],
 })

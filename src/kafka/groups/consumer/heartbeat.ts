@@ -85,6 +85,7 @@ function decide(
   // would treat GROUP_ID_NOT_FOUND as fatal.
   if (group?.type === 'classic' && memberEpoch > JOIN_EPOCH) return memberError()
   if (!(group instanceof ConsumerGroup)) {
+    if (host.mayHaveLost(groupId)) return memberError()
     return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, 'There is no consumer group with this id.')
   }
   const unknown = group.checkMember(memberId, instanceId)

@@ -135,7 +135,7 @@ test('a converted group loads from every compacted form of its log', async () =>
       const isOutdated = keys.slice(i + 1, cleanedBelow).includes(keys[i]!)
       if (isOutdated || (dropsTombstones && i < cleanedBelow && record.value === null)) continue
       const decoded = decodeOffsetsTopicRecord(record)
-      if (decoded !== undefined && decoded.type !== 'offset') stored.apply(decoded)
+      if (decoded?.type === 'group' || decoded?.type === 'keyed') stored.apply(decoded)
     }
     const group = stored.all.get('g')
     assert.ok(group?.kind === CONSUMER_GROUP_KIND)

@@ -75,6 +75,7 @@ export function handleShareGroupHeartbeat(
 ): Promise<ShareHeartbeatResponse | GroupError> {
   const { groupId, memberId, memberEpoch } = request
   return host.write(groupId, (batch) => {
+    if (memberEpoch !== JOIN_EPOCH && host.mayHaveLost(groupId)) return unknownMember(memberId)
     const group =
       memberEpoch === JOIN_EPOCH ? ensureShareGroup(host, groupId, batch) : asShareGroup(groupId, batch.group)
     if (group instanceof GroupError) return group
@@ -86,11 +87,12 @@ export function handleShareGroupHeartbeat(
   })
 }
 
+const unknownMember = (memberId: string): GroupError =>
+  new GroupError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not in the group.`)
+
 function memberRefusal(group: ShareGroup, { memberId, memberEpoch }: ShareHeartbeatRequest): GroupError | undefined {
   if (!group.members.has(memberId)) {
-    if (memberEpoch !== JOIN_EPOCH) {
-      return new GroupError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not in the group.`)
-    }
+    if (memberEpoch !== JOIN_EPOCH) return unknownMember(memberId)
     if (group.isBeingDeleted) {
       return new GroupError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, 'The group is being deleted.')
     }

@@ -6,7 +6,8 @@
 // hash chain over the offsets that have failed.
 
 import { assert } from '#foundation/base/assert.ts'
-import { type EraStart, firstEpochOfEra, firstLostOffset } from '#foundation/base/era.ts'
+import { type Era, type EraStart, firstEpochOfEra } from '#foundation/base/era.ts'
+import { firstLostOffset, lacksAncestry, ancestryIn, predatesEra } from '#foundation/base/stored-position.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { NO_COPIED_STATE, UNSET_START_OFFSET } from '#foundation/protocol/share-state-port.ts'
@@ -39,6 +40,7 @@ export interface StateDecisionContext {
   /** Whether all nodes can read the state that job queues added, such as packed batches and locks. */
   readonly hasQueueFormats: boolean
   readonly hasFailureHistory: boolean
+  readonly storesAncestries: boolean
   readonly isQueue: (topicId: string) => boolean
   /** The era to store with a new start offset, so that the cuts up to that era don't apply to it. See `LossView`. */
   readonly checkedEraOf: (id: SharePartitionId) => number
@@ -163,8 +165,8 @@ function read(
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  const lostFrom = firstLostOffset(state, eraStarts)
-  const kept = lostFrom === undefined ? state : { ...withoutLost(state, lostFrom), leaderEpoch }
+  const mended = stateAfterCuts(state, eraStarts, context.storesAncestries)
+  const kept = mended === undefined ? state : { ...mended, leaderEpoch }
   const details = { ...encodeBatches(kept.stateBatches, context.hasQueueFormats), locks: kept.locks }
   const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }, context), ...details }] }
   if (kept !== state) return { result, record: nextShareSnapshotRecord(stored.id, kept, context.nowMs) }
@@ -172,18 +174,28 @@ function read(
   return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
 }
 
-/**
- * Returns the state without what it says about lost records, or undefined if it predates no cut (law R17 in
- * docs/laws.md).
- */
-export function stateAfterCuts(state: ShareSnapshot, eraStarts: readonly EraStart[]): ShareSnapshot | undefined {
+/** Whether the state has yet to be checked against the log in this era (law R17 in docs/laws.md). */
+export function stateNeedsMending(state: ShareSnapshot, era: Era, storesAncestries: boolean): boolean {
+  return predatesEra(state, era) || (storesAncestries && lacksAncestry(state, era))
+}
+
+/** Returns the state without what it says about lost records, or undefined if it needs no change. */
+export function stateAfterCuts(
+  state: ShareSnapshot,
+  eraStarts: readonly EraStart[],
+  storesAncestries: boolean,
+): ShareSnapshot | undefined {
+  const era = eraStarts.at(-1)
   const lostFrom = firstLostOffset(state, eraStarts)
-  if (lostFrom === undefined) return undefined
-  // If the era is tracked, the state stores it as `checkedEra`, so that its cut is not applied again.
-  const { era, isTracked } = eraStarts.at(-1)!
-  // The epoch is below those of the era's leaders, and fences the late writes of all earlier ones.
-  const leaderEpoch = state.leaderEpoch < 0 ? state.leaderEpoch : firstEpochOfEra(era)
-  return { ...withoutLost(state, lostFrom), leaderEpoch, ...(isTracked && { checkedEra: era }) }
+  if (era === undefined || (lostFrom === undefined && !stateNeedsMending(state, era, storesAncestries)))
+    return undefined
+  return {
+    ...(lostFrom === undefined ? state : withoutLost(state, lostFrom)),
+    // The epoch is below those of the era's leaders, and fences the late writes of all earlier ones.
+    leaderEpoch: state.leaderEpoch < 0 ? state.leaderEpoch : Math.max(state.leaderEpoch, firstEpochOfEra(era.era)),
+    ...(era.isTracked && { checkedEra: era.era }),
+    ...(storesAncestries && era.era > 0 && { ancestry: ancestryIn(eraStarts, state.ancestry) }),
+  }
 }
 
 /**
@@ -300,5 +312,6 @@ function summaryOf({ id, state }: StoredShareState, { hasQueueFormats }: StateDe
     shareState: NO_COPIED_STATE,
     groupId: '',
     checkedEra: state.checkedEra ?? 0,
+    ancestry: state.ancestry ?? [],
   }
 }

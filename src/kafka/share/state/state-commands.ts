@@ -7,6 +7,7 @@
 // `chronik.queue.enable`.
 
 import type { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { ancestrySchema } from '#foundation/protocol/persisted/offset-commit.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { structBody } from '#log/peers/rpc-bodies.ts'
@@ -103,6 +104,7 @@ const reportedState = struct([
   field('groupId', string, { tag: 4 }),
   /** Identifies the latest data loss that the start offset already accounts for. See `StoredPosition`. */
   field('checkedEra', int32, { tag: 9 }),
+  field('ancestry', ancestrySchema, { tag: 10 }),
 ])
 
 const stateResult = struct([

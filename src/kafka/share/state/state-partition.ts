@@ -11,14 +11,19 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset } from '#foundation/base/brand.ts'
-import { predatesEra } from '#foundation/base/era.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { CoordinatorPartition } from '#log/replicated-log/coordinator-partition.ts'
 import { MendingLoop } from '#log/replicated-log/position-mending.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
-import { decideStateCommand, nextShareSnapshotRecord, stateAfterCuts, type StateDecision } from './decide-state.ts'
+import {
+  decideStateCommand,
+  stateNeedsMending,
+  nextShareSnapshotRecord,
+  stateAfterCuts,
+  type StateDecision,
+} from './decide-state.ts'
 import {
   emptyStateResult,
   type StateCommand,
@@ -54,7 +59,7 @@ const REMINDER_INTERVAL_MS = 10_000
 const LONG_LOG = { records: 1_000, recordsPerPartition: 4 }
 /** Limits the rate of early pruning, and lets followers read the records first. */
 const EARLY_PRUNE_DELAY_MS = 10_000
-const { SUMMARIZE, LIST, LIST_READERS, EXPORT } = StateCommandKind
+const { INITIALIZE, SUMMARIZE, LIST, LIST_READERS, EXPORT } = StateCommandKind
 const REPORT_KINDS: ReadonlySet<number> = new Set([SUMMARIZE, LIST, LIST_READERS, EXPORT])
 
 export class ShareStatePartition {
@@ -140,6 +145,7 @@ export class ShareStatePartition {
       hasRoom,
       hasQueueFormats: cluster.hasQueueFormats(),
       hasFailureHistory: cluster.hasFailureHistory(),
+      storesAncestries: cluster.losses?.storesAncestries === true,
       isQueue: (topicId: string) => cluster.topicById(topicId)?.queue !== undefined,
       checkedEraOf: (id: SharePartitionId) => cluster.losses?.checkedEraOf(id) ?? 0,
     }
@@ -149,6 +155,7 @@ export class ShareStatePartition {
       results.push(decision.result)
       return decision.record
     })
+    if (commands.some((command) => command.kind === INITIALIZE && this.#needsMending(command))) this.#mending.request()
     // If records were written, their commit confirms the leadership and all earlier writes. Otherwise confirm both
     // explicitly.
     const errorCode = await (written ?? this.#confirm())
@@ -175,19 +182,27 @@ export class ShareStatePartition {
   async #mendAll(): Promise<boolean> {
     const { env, cluster } = this.#options
     const findStale = (): SharePartitionId[] =>
-      [...(this.#latest?.all() ?? [])].flatMap(({ id, state }) => {
-        const era = cluster.losses?.eraOf(id)
-        return era !== undefined && predatesEra(state, era) ? [id] : []
-      })
+      [...(this.#latest?.all() ?? [])].flatMap(({ id }) => (this.#needsMending(id) ? [id] : []))
     const stale = findStale()
     if (stale.length === 0 || cluster.losses === undefined) return true
     const cutsOf = await cluster.losses.readCuts(stale)
     await this.#write(stale, (tip, id) => {
       const [stored, cuts] = [tip.get(id), cutsOf(id)]
-      const kept = stored && cuts && stateAfterCuts(stored.state, cuts.eraStarts)
+      const kept =
+        stored && cuts && stateAfterCuts(stored.state, cuts.eraStarts, cluster.losses?.storesAncestries === true)
       return kept && nextShareSnapshotRecord(id, kept, env.clock.nowMs())
     })
     return findStale().length === 0
+  }
+
+  #needsMending(id: SharePartitionId): boolean {
+    const { losses } = this.#options.cluster
+    const [stored, era] = [this.#latest?.get(id), losses?.eraOf(id)]
+    return (
+      stored !== undefined &&
+      era !== undefined &&
+      stateNeedsMending(stored.state, era, losses?.storesAncestries === true)
+    )
   }
 
   /**

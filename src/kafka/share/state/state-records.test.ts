@@ -181,3 +181,15 @@ test('the era of a reset of feature level 27 is unchanged', () => {
     true,
   )
 })
+
+test('the ancestry of feature level 31 is unchanged', () => {
+  const ancestry = [
+    { era: 0, startOffset: 0 },
+    { era: 10, startOffset: 2 ** 40 },
+  ]
+  checkRecords(
+    'share-ancestry',
+    [{ id, type: 'snapshot', value: { ...large, checkedEra: 10, ancestry, stateBatches: PackedBatches.EMPTY } }],
+    true,
+  )
+})

@@ -2,6 +2,8 @@
 // snapshot, or an update of the latest snapshot. A tombstone has a snapshot's key. Chronik's additions are tagged
 // fields, which Kafka's readers skip.
 
+import type { Ancestry } from '#foundation/base/stored-position.ts'
+import { ancestrySchema } from '#foundation/protocol/persisted/offset-commit.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion, defineVersionedRecord } from '#foundation/protocol/message.ts'
 import { array, bytes, field, int16, int32, int64, int8, string, struct, uuid } from '#foundation/protocol/schema.ts'
@@ -74,6 +76,7 @@ const snapshotFormat = defineVersionedRecord({
     field('packedBatches', bytes, { tag: FIRST_OWN_TAG + 2 }),
     field('ledger', bytes, { tag: FIRST_OWN_TAG + 3 }),
     field('checkedEra', int32, { tag: FIRST_OWN_TAG + 9 }),
+    field('ancestry', ancestrySchema, { tag: FIRST_OWN_TAG + 10 }),
   ],
 })
 
@@ -120,6 +123,7 @@ export interface ShareSnapshot extends Omit<ShareUpdate, 'stateBatches'> {
    * until a leader has read the state.
    */
   readonly checkedEra?: number
+  readonly ancestry?: Ancestry
 }
 
 export type ShareStateRecord = { readonly id: SharePartitionId } & (
@@ -169,11 +173,12 @@ export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateR
   const { version: type, value: id } = decodeVersioned(keyFormat, key)
   if (value === null) return type === SNAPSHOT ? { id, type: 'tombstone' } : undefined
   if (type === SNAPSHOT) {
-    const { packedBatches, stateBatches, checkedEra, ...rest } = withLedger(
+    const { packedBatches, stateBatches, checkedEra, ancestry, ...rest } = withLedger(
       decodeVersioned(snapshotFormat, value).value,
     )
     const batches = decodeBatches({ packedBatches, stateBatches })
-    return { id, type: 'snapshot', value: { ...rest, ...(checkedEra > 0 && { checkedEra }), stateBatches: batches } }
+    const afterLoss = { ...(checkedEra > 0 && { checkedEra }), ...(ancestry.length > 0 && { ancestry }) }
+    return { id, type: 'snapshot', value: { ...rest, ...afterLoss, stateBatches: batches } }
   }
   const update = withLedger(decodeVersioned(updateFormat, value).value)
   checkStoredBatches(update.stateBatches)

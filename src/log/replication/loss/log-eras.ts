@@ -25,7 +25,15 @@ export interface LogCuts {
 
 /** An era `isTracked` if coordinators store the era with every consumer position during it. */
 const logCuts: json.Type<LogCuts> = json.object({
-  eraStarts: json.array(json.object({ era: json.integer, isTracked: json.boolean, startOffset: json.number })),
+  eraStarts: json.array(
+    json.object({
+      era: json.integer,
+      isTracked: json.boolean,
+      startOffset: json.number,
+      isLossless: json.optional(json.boolean),
+      previousEpoch: json.optional(json.integer),
+    }),
+  ),
   logStart: json.number,
   logEnd: json.number,
 })

@@ -1,13 +1,14 @@
 // Planted bugs in the mending of groups' positions (law R17).
 
 import { LossTerms } from '#node/admin/loss-terms.ts'
+import { GroupOffsetStore } from '#kafka/groups/group-offset-store.ts'
 import { OffsetMender } from '#kafka/groups/offset-mender.ts'
 import { RaftLogHost } from '#log/replicated-log/raft-log-host.ts'
 import { KnownEras } from '#log/replication/loss/log-eras.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
-const ROLLBACK = { loss: 'rollback of its only replica', rounds: 2, hasFaults: false } as const
+const ROLLBACK = { loss: 'rollback of its only replica', rounds: 2, hasFaults: false, snapshots: 'first' } as const
 const NAIVE = { kind: 'classic', client: 'no epoch' } as const
 
 export const POSITION_BUGS: readonly Bug[] = [
@@ -16,6 +17,18 @@ export const POSITION_BUGS: readonly Bug[] = [
     what: 'R17: a second rollback to one snapshot begins the era of the first',
     needs: { positions: ROLLBACK },
     plant: () => replaceMethod(LossTerms.prototype, 'choose', (_self, _original, [lowest]) => Promise.resolve(lowest)),
+  },
+  {
+    name: 'ancestry-not-stored',
+    what: 'R17: a position does not keep where its era began, so a newer snapshot after an older one hides records',
+    needs: { positions: { ...ROLLBACK, rounds: 3, snapshots: 'any', group: { ...NAIVE, life: 'running' } } },
+    plant: () =>
+      replaceMethod(GroupOffsetStore.prototype, 'apply', (_self, original, [record, producerId]) =>
+        original(
+          { ...record, entry: record.entry && { ...record.entry, ancestry: [{ era: 2_000, startOffset: 0 }] } },
+          producerId,
+        ),
+      ),
   },
   {
     name: 'cut-unnoticed',

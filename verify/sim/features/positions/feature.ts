@@ -48,7 +48,12 @@ export const positions: Feature = {
   name: 'positions',
   bugs: POSITION_BUGS,
   isStandalone: true,
-  counters: ['cuts below a stopped group', 'logs that regrew past a stopped group', 'repeated rollbacks'],
+  counters: [
+    'cuts below a stopped group',
+    'logs that regrew past a stopped group',
+    'repeated rollbacks',
+    'newer snapshots after older ones',
+  ],
   create: (world) => ({ check: () => new CutLog(world).run() }),
 }
 
@@ -65,6 +70,8 @@ class CutLog {
   readonly #roundOfEpoch = new Map<number, number>()
   /** Where each group without members must stand. */
   readonly #expected = new Map<GroupPlan, number>()
+  /** The log as it was before the last cut. */
+  #logBefore: readonly StoredRecord[] = []
   #serial = 0
 
   constructor(world: World) {
@@ -73,7 +80,7 @@ class CutLog {
     this.#plan = drawPositionsPlan(this.#chance, world.spec.needs)
     this.#site = new RollbackSite(world, this.#chance, this.#plan.nodes, CONFIGS)
     this.#cluster = this.#site.cluster
-    this.#cutter = new LogCutter(world, this.#site, this.#plan)
+    this.#cutter = new LogCutter(world, this.#site, this.#plan, this.#chance)
     const clientOf = (name: string): Cluster =>
       this.#cluster.client(world.simulation.host(name).boot(), { requestTimeoutMs: TIMEOUT_MS })
     this.#operator = clientOf('operator')
@@ -81,6 +88,11 @@ class CutLog {
       (group) => new Reader(clientOf(group.name), group, (text) => world.note(text)),
     )
     world.note(JSON.stringify(this.#plan))
+  }
+
+  /** Whether the coordinators keep all of their state. */
+  get #isExact(): boolean {
+    return this.#plan.loss.endsWith('its only replica')
   }
 
   async run(): Promise<void> {
@@ -105,6 +117,8 @@ class CutLog {
     await this.#settle(this.#write(0))
     const log = await this.#readLog()
     if (!(await this.#requireDelivery(log, 0))) return false
+    this.#logBefore = log
+    await this.#cutter.endDoomedWrites()
     for (const reader of this.#readers) {
       const { plan } = reader
       if (plan.life === 'stopped') await this.#settle(reader.stop())
@@ -136,10 +150,13 @@ class CutLog {
       const log = await this.#readLog()
       this.#checkEpochs(log)
       await this.#checkStoppedGroups(log, round)
-      if (!(await this.#requireDelivery(log))) return false
+      if (!(await this.#requireDelivery(log, this.#isExact ? 0 : 1))) return false
       if (round === rounds) break
+      this.#forgetLostRecords(log)
       await this.#cutter.beginDoomedWrites()
       await this.#settle(this.#write(round))
+      this.#logBefore = await this.#readLog()
+      await this.#cutter.endDoomedWrites()
       await this.#cluster.pass(this.#chance.between(0, 1_000))
     }
     return true
@@ -221,10 +238,18 @@ class CutLog {
     }
   }
 
-  /** The cut is where the round's first record is. A coordinator that has lost state too may be further back, but never ahead. */
+  /** A coordinator that keeps its state must deliver a lost record again if a newer snapshot brings it back. */
+  #forgetLostRecords(log: readonly StoredRecord[]): void {
+    if (!this.#isExact) return
+    const stored = new Set(log.map(({ value }) => value))
+    for (const { received } of this.#readers)
+      for (const value of received) if (!stored.has(value)) received.delete(value)
+  }
+
+  /** The cut is where the log differs from what it was. A coordinator that has lost state may be anywhere in round 0's records. */
   async #checkStoppedGroups(log: readonly StoredRecord[], round: number): Promise<void> {
-    const cut = log.findIndex(({ value }) => roundOf(value) === round)
-    const isExact = this.#plan.loss.endsWith('its only replica')
+    const cut = log.findIndex(({ value }, i) => value !== this.#logBefore[i]?.value)
+    const isExact = this.#isExact
     for (const [group, before] of this.#expected) {
       const expected = Math.min(before, cut)
       if (cut < before) this.#world.count('cuts below a stopped group')
@@ -235,10 +260,10 @@ class CutLog {
       const lags = [metric, lag].filter((value) => typeof value === 'number')
       const isRight = isExact
         ? offset === expected && lags.every((value) => value === log.length - expected)
-        : (offset ?? 0) <= expected
+        : (offset ?? 0) <= log.findIndex(({ value }) => roundOf(value) > 0)
       const text = `at ${offset} with lags ${lags.join(', ')}, after a cut at ${cut} from ${before}; the log ends at ${log.length}`
       if (!isRight) this.#world.report({ name: 'wrong-position', where: group.name, text })
-      this.#expected.set(group, expected)
+      this.#expected.set(group, isExact ? expected : Math.max(expected, offset ?? 0))
       // An operator's reset after the cut is no position among the lost records, and must stay.
       if (!isExact || group.life !== 'reset' || round === this.#plan.rounds || this.#chance.chance(0.5)) continue
       await this.#reset(group, log.length)

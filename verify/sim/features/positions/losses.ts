@@ -1,5 +1,6 @@
 // Cuts the log of the simulation's partition, and follows the manual to recover.
 
+import type { Prng } from '#foundation/env/sim/prng.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import type { DataLossAdmin } from '#node/admin/loss-admin.ts'
 import { replaceDisks } from '#node/server/testing/lost-disks.ts'
@@ -19,11 +20,17 @@ export class LogCutter {
   readonly #plan: PositionsPlan
   /** The nodes that lose data. */
   readonly #victims: readonly number[]
-  readonly #reverts = new Map<number, () => void>()
+  readonly #chance: Prng
+  /** Oldest first. Each has the function that restores it, by node. */
+  readonly #snapshots: Map<number, () => void>[] = []
+  readonly #restored = new Set<number>()
+  readonly #count: (counter: string) => void
   /** The interface of the node that has started last, which accepts losses even before the node serves. */
   #lastStarted: DataLossAdmin | undefined
 
-  constructor(world: World, site: RollbackSite, plan: PositionsPlan) {
+  constructor(world: World, site: RollbackSite, plan: PositionsPlan, chance: Prng) {
+    this.#chance = chance
+    this.#count = (counter) => world.count(counter)
     this.#site = site
     this.#plan = plan
     const { ids } = site.cluster
@@ -44,13 +51,31 @@ export class LogCutter {
 
   /** What is written from now on will be lost. */
   async beginDoomedWrites(): Promise<void> {
-    const { cluster } = this.#site
     if (this.#plan.loss === 'lost disks of a majority') this.#site.sendAway([this.replicas[0]!])
-    if (!this.#isRollback || this.#reverts.size > 0) return
+    if (this.#isRollback && (this.#snapshots.length === 0 || this.#plan.snapshots === 'any')) await this.#takeSnapshot()
+  }
+
+  /** A later rollback may bring back the records that were written so far. */
+  async endDoomedWrites(): Promise<void> {
+    if (this.#isRollback && this.#plan.snapshots === 'any') await this.#takeSnapshot()
+  }
+
+  async #takeSnapshot(): Promise<void> {
+    const { cluster } = this.#site
+    const reverts = new Map<number, () => void>()
     for (const id of this.#victims) {
-      this.#reverts.set(id, snapshotDisk(cluster, id))
+      reverts.set(id, snapshotDisk(cluster, id))
       await cluster.pass(20)
     }
+    this.#snapshots.push(reverts)
+  }
+
+  /** The first rollback is to the first snapshot, so that it loses records. */
+  #chooseSnapshot(): Map<number, () => void> {
+    const index = this.#restored.size === 0 ? 0 : this.#chance.between(0, this.#snapshots.length - 1)
+    if ([...this.#restored].some((earlier) => earlier < index)) this.#count('newer snapshots after older ones')
+    this.#restored.add(index)
+    return this.#snapshots[index]!
   }
 
   /** Loses the records, and lets the nodes start again. */
@@ -60,9 +85,10 @@ export class LogCutter {
     site.sendAway(this.#victims)
     cluster.lostDirectories.clear()
     if (!this.#isRollback) await replaceDisks(cluster, ...this.#victims)
-    for (const [id, revert] of this.#reverts) {
+    const reverts = this.#isRollback ? this.#chooseSnapshot() : new Map<number, () => void>()
+    for (const [id, revert] of reverts) {
       revert()
-      this.#reverts.set(id, snapshotDisk(cluster, id))
+      reverts.set(id, snapshotDisk(cluster, id))
       declareRollback(cluster, id)
     }
     site.away.clear()

@@ -4,7 +4,6 @@ import type { Prng } from '#foundation/env/sim/prng.ts'
 
 /**
  * How the log is cut. In the first two, the coordinators keep all of their state. In the others, they may lose some of it too.
- * A rollback restores the same snapshot in every round.
  */
 const LOSSES = [
   'rollback of its only replica',
@@ -36,6 +35,8 @@ export interface PositionsPlan {
   readonly loss: Loss
   readonly nodes: number
   readonly rounds: number
+  /** Whether a rollback restores the first snapshot in every round, or any that was taken so far. */
+  readonly snapshots: 'first' | 'any'
   /** Whether nodes are killed, paused or stalled around the recovery, which moves the coordinators. */
   readonly hasFaults: boolean
   readonly groups: readonly GroupPlan[]
@@ -58,6 +59,7 @@ export function drawPositionsPlan(chance: Prng, { positions: forced = {} }: Forc
     nodes: loss === 'rollback of a single node' ? 1 : loss === 'lost disks of a majority' ? chance.pick([3, 5]) : 3,
     rounds: chance.pick([1, 2, 2, 3]),
     hasFaults: chance.chance(0.6),
+    snapshots: chance.pick(['first', 'any', 'any'] as const),
     groups,
     ...choices,
   }
