@@ -16,8 +16,10 @@ export const clientDefects = {
   falseTruncation: {
     client: 'librdkafka 2.16',
     what:
-      '**Skips records.** If a Fetch response with the first records of a leader epoch is delayed until the same node leads ' +
-      'again in a later epoch, the client can infer a truncation and discard its prefetched records.',
+      '**Skips records.** If a Fetch response with the first records of a leader epoch arrives while the client validates its ' +
+      'position, it can infer a truncation and discard its prefetched records. With Kafka, any leader change can cause that. ' +
+      'Chronik [prevents it](../decisions/0213-epoch-ends-for-librdkafka.md), ' +
+      'except in a backlog that spans an accepted loss or a rollback.',
     remedy:
       'Set `auto.offset.reset=error`, and replace the consumer when it reports that error. ' +
       'A new group then needs committed offsets to start from.',

@@ -44,6 +44,7 @@ import { streamsGroupsSuite } from './suites/streams-groups.ts'
 import { tieringSuite } from './suites/tiering.ts'
 import { toolsSuite } from './suites/tools.ts'
 import { transactionsSuite } from './suites/transactions.ts'
+import { truncationSuite } from './suites/truncation.ts'
 
 export const suites: readonly Suite[] = [
   kcatSuite,
@@ -53,6 +54,7 @@ export const suites: readonly Suite[] = [
   imageToolsSuite,
   redriveSuite,
   reassignmentsSuite,
+  truncationSuite,
   groupsSuite,
   transactionsSuite,
   consumerProtocolSuite,

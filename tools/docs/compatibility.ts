@@ -113,8 +113,9 @@ const clientsIntro = [
 ].join('\n')
 
 const defectsIntro = [
-  'These defects occur with Apache Kafka 4.4 as with Chronik, and those in bold raise no error. `node verify/clients/defects/main.ts`',
-  '[reproduces each](../../verify/clients/README.md#defects-of-clients) on both systems, without and with its remedy.',
+  'These defects occur with Apache Kafka 4.4 as with Chronik, unless their row says otherwise. Those in bold raise no error.',
+  '`node verify/clients/defects/main.ts` [reproduces each](../../verify/clients/README.md#defects-of-clients) on both systems,',
+  'without and with its remedy.',
 ].join('\n')
 
 const loginsIntro = [

@@ -5,6 +5,7 @@
 
 import type { BatchSummaries } from '#foundation/records/validate.ts'
 import type { Requester } from '#foundation/security/authorizer.ts'
+import type { ClientSoftware } from './client-software.ts'
 import type { LongPollSlot } from './connection/long-poll.ts'
 import type { ResponseAccount } from './connection/response-memory.ts'
 import type { SaslLogin } from './login/login.ts'
@@ -51,11 +52,7 @@ export interface RequestContext extends Requester {
   /** False only for an ApiVersions request of an unknown version. */
   readonly versionSupported: boolean
   readonly clientId: string | null
-  /**
-   * What the connection's ApiVersions request has said about the client. Any client can claim this, so it grants no
-   * access. `knowsProtection` marks a Chronik client that is recent enough to know a topic's deletion protection.
-   */
-  readonly software?: { isChronik: boolean; knowsProtection: boolean } | undefined
+  readonly software?: ClientSoftware | undefined
   /** The SASL state. Undefined if the connection needs no authentication or re-authentication. */
   readonly login: SaslLogin | undefined
   /** For `controller.onBehalfOf`. If a node relays an HTTP request, this is the caller of that request. */

@@ -16,6 +16,7 @@ import type { AbortedRange, RemoteLog } from '#log/replicated-log/remote-log.ts'
 import type { LogObserver, ReplicatedLog, Role } from '#log/replicated-log/replicated-log.ts'
 import type { SegmentRange } from '#log/storage/store.ts'
 import { appendRestoredBatches, type RestoredRecords } from './append-restored.ts'
+import { endOfHistory } from './end-of-history.ts'
 import { readBarrierErrorCode, commitErrorCode } from './errors.ts'
 import { readForFetch, type PartitionFetchResult, type FetchRequest } from './fetch.ts'
 import type { CompactionResult } from './compaction/compaction.ts'
@@ -270,14 +271,15 @@ export class Partition implements LogObserver {
   async endOfEpoch(request: {
     readonly leaderEpoch: number
     readonly currentLeaderEpoch: number
+    readonly reportsOnlyLosses?: boolean
   }): Promise<{ readonly error: ErrorCode; readonly leaderEpoch: number; readonly endOffset: number }> {
     const refused = checkLeader(this.log.role, request.currentLeaderEpoch)
     if (refused !== ErrorCode.NONE) return { error: refused, leaderEpoch: -1, endOffset: -1 }
-    const end = this.log.epochs.endOf(asLeaderEpoch(request.leaderEpoch), this.log.logEnd.offset)
-    if (end !== undefined) {
-      return { error: ErrorCode.NONE, leaderEpoch: end.epoch, endOffset: end.end }
-    }
-    return { error: await this.confirmLeadership(), leaderEpoch: -1, endOffset: -1 }
+    const [epoch, logEnd] = [asLeaderEpoch(request.leaderEpoch), this.log.logEnd.offset]
+    const end = this.log.epochs.endOf(epoch, logEnd)
+    if (end === undefined) return { error: await this.confirmLeadership(), leaderEpoch: -1, endOffset: -1 }
+    const historyEnd = request.reportsOnlyLosses ? endOfHistory(this.log.epochs, epoch, logEnd) : undefined
+    return { error: ErrorCode.NONE, leaderEpoch: end.epoch, endOffset: historyEnd ?? end.end }
   }
 
   /**

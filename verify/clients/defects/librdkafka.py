@@ -66,12 +66,14 @@ def slow():
             consumer.list_topics(topic, 0)
     while offsets[-1] < 10:
         offsets.append(next_record(consumer).offset())
-    if with_remedy:
-        assert consumer.poll().error().code() == KafkaError._AUTO_OFFSET_RESET
+    print("waiting", flush=True)
+    try:
+        offsets.append(next_record(consumer).offset())
+    except KafkaException as failure:
+        assert with_remedy and failure.args[0].code() == KafkaError._AUTO_OFFSET_RESET, failure
         consumer.close()
         consumer = subscribe(settings)
-    print("waiting", flush=True)
-    offsets.append(next_record(consumer).offset())
+        offsets.append(next_record(consumer).offset())
     consumer.close()
     return f"received {' '.join(map(str, offsets))}"
 

@@ -15,9 +15,11 @@ export const closeWithPrefetchedRecords: Reproduction = {
 /**
  * Node 2 leads in two epochs. In the later one, the client asks where node 1's epoch ended. Meanwhile a late Fetch response takes it
  * past that end, and a Metadata response makes this the position under validation. The correct response then looks like a truncation.
+ * Chronik responds with the log end offset instead (law R15.8).
  */
 export const falseTruncation: Reproduction = {
   outcome: 'received 0 10 11',
+  outcomeOnChronik: 'received 0 1 2 3 4 5 6 7 8 9 10 11',
   outcomeWithRemedy: 'received 0 1 2 3 4 5 6 7 8 9 10 11',
   async run(site, withRemedy) {
     const { responses } = site

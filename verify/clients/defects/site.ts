@@ -24,7 +24,7 @@ export interface Reproduction {
   /** Runs an application with or without the manual's remedy, and describes the outcome. */
   run(site: Site, withRemedy: boolean): Promise<string>
   readonly outcome: string
-  /** The outcome without the remedy, if Chronik turns the loss into an error. */
+  /** The outcome without the remedy, if Chronik prevents the loss or turns it into an error. */
   readonly outcomeOnChronik?: string
   readonly outcomeWithRemedy: string
 }

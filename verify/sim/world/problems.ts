@@ -46,6 +46,7 @@ export const problemMeanings = {
   'wrong-verdict': 'An invalid batch was acknowledged, or a batch was refused with the wrong error.',
   'leader-hidden': 'A node reported a healthy partition without a leader, or a leader that is not among its brokers.',
   'record-hidden': 'A Fetch response had no records, no error and a higher end offset, although the record exists.',
+  'false-truncation': 'OffsetForLeaderEpoch told librdkafka of an end below its position, although no record was lost.',
   'stale-session': 'A fetch session did not report an offset that a sessionless fetch had seen.',
   'retry-misjudged': 'A retry was refused, or other records with its sequences were acknowledged.',
   'retry-written': 'A retried batch was written twice.',

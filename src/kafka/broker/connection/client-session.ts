@@ -2,6 +2,7 @@
 
 import { Bag } from '#foundation/base/collections/bag.ts'
 import type { Principal } from '#foundation/security/principal.ts'
+import { unknownSoftware } from '../client-software.ts'
 import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
 import type { SaslLogin } from '../login/login.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
@@ -39,7 +40,7 @@ export class ClientSession {
       clientHost,
       connectedAtMs,
       // ApiVersions fills this in: whether the client is Chronik's own, and recent enough to know deletion protection.
-      software: { isChronik: false, knowsProtection: false },
+      software: unknownSoftware(),
       arrivedMs: connectedAtMs,
       login: sasl?.login,
       caller: options.caller ?? this.#callerAs(principal),

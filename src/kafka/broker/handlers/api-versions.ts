@@ -7,6 +7,7 @@ import { API_VERSIONS_KEY } from '#foundation/protocol/api-keys.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
+import { identifySoftware } from '../client-software.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
@@ -23,11 +24,6 @@ export interface AdvertisedApi {
 /** Clients of earlier versions fail on a supported feature whose minimum is 0. */
 const FEATURE_MIN_ZERO_SINCE = 4
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
-/**
- * Deletion protection, a topic config that blocks deletions, came with version 0.6.0. The connection remembers whether
- * its client knows that config, because other clients may delete it unintentionally.
- */
-const VERSIONS_WITHOUT_PROTECTION = /^0\.[0-5]\./
 
 export class ApiVersionsHandler implements ApiHandler<Request, Response> {
   readonly notes = [
@@ -61,12 +57,7 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
         return this.#refused(ErrorCode.INVALID_REQUEST, [])
       }
       const { software } = context
-      if (software !== undefined) {
-        software.isChronik = clientSoftwareName === 'chronik'
-        // Chronik's clients repeat this request with a word in place of their version.
-        if (!software.isChronik || /^\d/.test(clientSoftwareVersion))
-          software.knowsProtection = software.isChronik && !VERSIONS_WITHOUT_PROTECTION.test(clientSoftwareVersion)
-      }
+      if (software) identifySoftware(software, { name: clientSoftwareName, version: clientSoftwareVersion })
     }
     const { image, knownLevels } = this.#services.controller
     const { clusterId, nodeId } = request

@@ -17,17 +17,24 @@ type Asked = Request['topics'][number]['partitions'][number]
 type PartitionAnswer = Response['topics'][number]['partitions'][number]
 
 export class OffsetForLeaderEpochHandler extends BrokerHandler<Request, Response> {
-  readonly notes = 'Chronik serves this API only to clients, not to Kafka brokers.'
+  readonly notes = [
+    'Chronik serves this API only to clients, not to Kafka brokers.',
+    'For librdkafka and the clients built on it, an epoch of the log ends where records were next lost, or else at ' +
+      'the log end offset. They could otherwise infer a truncation after a leader change, and skip records.',
+  ]
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Kafka brokers send this request too, so ClusterAction on the cluster replaces Describe on each topic.
     const isNode = allowsOnCluster(withoutDenialLogging(this.services.authorizer), context, AclOperation.clusterAction)
     const find = (name: RequestedPartition) =>
       findPartition(this.services, context, isNode ? undefined : AclOperation.describe, name)
+    const reportsOnlyLosses = context.software?.isLibrdkafka === true
     const topics = request.topics.map(async ({ topic, partitions }) => ({
       topic,
       partitions: await Promise.all(
-        partitions.map((asked) => answer(find({ topic, topicId: ZERO_UUID, index: asked.partition }), asked)),
+        partitions.map((asked) =>
+          answer(find({ topic, topicId: ZERO_UUID, index: asked.partition }), { ...asked, reportsOnlyLosses }),
+        ),
       ),
     }))
     return { throttleTimeMs: 0, topics: await Promise.all(topics) }
@@ -44,7 +51,10 @@ export class OffsetForLeaderEpochHandler extends BrokerHandler<Request, Response
   }
 }
 
-async function answer(partition: Partition | ErrorCode, asked: Asked): Promise<PartitionAnswer> {
+async function answer(
+  partition: Partition | ErrorCode,
+  asked: Asked & { reportsOnlyLosses: boolean },
+): Promise<PartitionAnswer> {
   const index = asked.partition
   if (typeof partition === 'number') return { partition: index, errorCode: partition }
   const { error, leaderEpoch, endOffset } = await partition.endOfEpoch(asked)

@@ -3,6 +3,7 @@
 import { ClusterView } from '#kafka/broker/cluster-view.ts'
 import { ResponseQueue } from '#kafka/broker/connection/response-queue.ts'
 import { FetchEntry } from '#kafka/broker/fetch/fetch-entry.ts'
+import { Partition } from '#kafka/partition/partition.ts'
 import { PeerDoubts } from '#log/peers/peer-doubts.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
@@ -33,5 +34,13 @@ export const RESPONSE_BUGS: readonly Bug[] = [
     name: 'empty-fetch-hides-record',
     what: 'R15.7: a fetch whose records are not ready is answered with no records, no error and the high watermark',
     plant: () => replaceMethod(FetchEntry.prototype, 'withholdsRecords', () => false),
+  },
+  {
+    name: 'election-looks-like-truncation',
+    what: 'R15.8: librdkafka is told where an epoch ended, although no record was lost there',
+    plant: () =>
+      replaceMethod(Partition.prototype, 'endOfEpoch', (_self, endOfEpoch, [request]) =>
+        endOfEpoch({ ...request, reportsOnlyLosses: false }),
+      ),
   },
 ]

@@ -10,6 +10,7 @@ import { NODE_PORT, nodeHost } from '../../cluster/node.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { RESPONSE_BUGS } from './bugs.ts'
+import { moveLeaders, validateLikeLibrdkafka } from './false-truncation.ts'
 import { exhaustResponseMemory, readWithoutSkipping } from './withheld-records.ts'
 
 const TOPIC = 'observed'
@@ -23,15 +24,25 @@ export const responses: Feature = {
   name: 'responses',
   bugs: RESPONSE_BUGS,
   moments: ['pipeline'],
-  counters: ['ordered log ends', 'leaderless responses', 'cut-off followers', 'withheld fetches'],
+  counters: [
+    'ordered log ends',
+    'leaderless responses',
+    'cut-off followers',
+    'withheld fetches',
+    'validations of past epochs',
+  ],
   configs: () => ({ 'auto.leader.rebalance.enable': 'false' }),
   create: (world) => ({
     topics: [{ name: TOPIC, partitions: 1, configs: { 'retention.ms': '-1' } }],
     start() {
       for (const { id } of world.cluster.nodes) void world.spawn('observer', (client) => observe(client, id))
       void world.spawn('reader', (client) => readWithoutSkipping(client, TOPIC))
+      void world.spawn('validator', (client) => validateLikeLibrdkafka(client, TOPIC))
     },
-    disturb: () => void exhaustResponseMemory(world),
+    disturb() {
+      void exhaustResponseMemory(world)
+      void moveLeaders(world, TOPIC)
+    },
     check: () => world.stage(world.spawn('auditor', cutOffFollower), 'a follower that is cut off'),
   }),
 }

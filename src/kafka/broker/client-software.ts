@@ -1,0 +1,37 @@
+// What a connection's ApiVersions request says about its client (KIP-511). Any client can claim any name, so none of
+// this grants access.
+
+export interface ClientSoftware {
+  isChronik: boolean
+  /** A Chronik client that knows a topic's deletion protection. Other clients may delete that config unintentionally. */
+  knowsProtection: boolean
+  /** librdkafka, or a client that is built on it. */
+  isLibrdkafka: boolean
+}
+
+const VERSIONS_WITHOUT_PROTECTION = /^0\.[0-5]\./
+
+/**
+ * The programs that replace librdkafka's name. kcat, node-rdkafka, rust-rdkafka, rdkafka-ruby and php-rdkafka keep it.
+ * Others are known by their version, to which librdkafka recommends appending its own.
+ */
+const RENAMED_LIBRDKAFKA: ReadonlySet<string> = new Set([
+  'confluent-kafka-dotnet',
+  'confluent-kafka-go',
+  'confluent-kafka-javascript',
+  'confluent-kafka-python',
+  'karafka',
+  'ClickHouse',
+])
+
+export const unknownSoftware = (): ClientSoftware => ({ isChronik: false, knowsProtection: false, isLibrdkafka: false })
+
+export function identifySoftware(software: ClientSoftware, client: { name: string; version: string }): void {
+  const { name, version } = client
+  software.isChronik = name === 'chronik'
+  // Chronik's clients repeat the request with a word in place of their version.
+  if (!software.isChronik || /^\d/.test(version)) {
+    software.knowsProtection = software.isChronik && !VERSIONS_WITHOUT_PROTECTION.test(version)
+  }
+  software.isLibrdkafka = RENAMED_LIBRDKAFKA.has(name) || /rdkafka/i.test(`${name} ${version}`)
+}
