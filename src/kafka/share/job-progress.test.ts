@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { asNodeId } from '#foundation/base/brand.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { furthestProgress, type JobProgressOptions, JobProgressReader } from './job-progress.ts'
+import { furthestProgress, JobProgressReader } from './job-progress.ts'
 
 test('the first group to finish a job ends it, but not one that has skipped it', () => {
   assert.equal(furthestProgress([]), 'waiting')
@@ -13,13 +14,16 @@ test('the first group to finish a job ends it, but not one that has skipped it',
 
 test('a finish is reported only by a confirmed leader, once it is durable', async () => {
   const ask = (isDurable: boolean, leadership: ErrorCode) => {
-    const source = { logStartOffset: 1, endOffset: () => 2, confirmLeadership: async () => leadership }
-    const loaded = { isLoaded: true, progressAt: () => 'finished', verify: async () => isDurable }
+    const unused = () => assert.fail('a loaded partition needs no read or listing')
+    const nodeId = asNodeId(1)
+    const source = { logStartOffset: 1, endOffset: () => 2, confirmLeadership: async () => leadership, read: unused }
+    const loaded = { isLoaded: true, progressAt: () => 'finished' as const, verify: async () => isDurable }
     const reader = new JobProgressReader({
       env: { timers: new FakeClock() },
-      cluster: { nodeId: 1, leaderOf: () => 1, source: () => source },
-      partitions: { get: () => loaded, withState: (_id: unknown, use: (one: unknown) => unknown) => use(loaded) },
-    } as unknown as JobProgressOptions)
+      cluster: { nodeId, calls: undefined, leaderOf: () => nodeId, source: () => source },
+      partitions: { get: () => loaded, withState: (_id, use) => use(loaded) },
+      state: { list: unused, listReaders: unused },
+    })
     const jobs = [0, 1, 2].map((offset) => ({ offset, id: new Uint8Array(0), dueMs: -1 }))
     return reader.ask({ topicId: 't', partition: 0, groupId: 'g', orAnyGroup: true, jobs })
   }

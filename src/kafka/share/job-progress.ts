@@ -12,8 +12,16 @@ import { defineRpc, type RpcRequestOf } from '#log/peers/define-rpc.ts'
 import { structBody } from '#log/peers/rpc-bodies.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { array, bool, bytes, field, int32, int64, nullable, string, struct, uuid } from '#foundation/protocol/schema.ts'
-import type { SharePartitions } from './delivery/share-partitions.ts'
-import { SHARE_NOT_LEADER, SHARE_SUCCESS, type ShareCluster, type SharePartitionId } from './ports.ts'
+import type { ShareTopicPartition } from '#foundation/protocol/share-state-port.ts'
+import type { SharePartition } from './delivery/share-partition.ts'
+import {
+  SHARE_NOT_LEADER,
+  SHARE_SUCCESS,
+  type ShareCluster,
+  type ShareErrorStatus,
+  type SharePartitionId,
+  type ShareSourceReplica,
+} from './ports.ts'
 import type { ShareStateAdmin } from './state/state-admin.ts'
 import { storedAmong } from './waiting-copies.ts'
 
@@ -39,10 +47,21 @@ export const JOB_PROGRESS_RPC = defineRpc({
 
 type Request = RpcRequestOf<typeof JOB_PROGRESS_RPC>
 
-export interface JobProgressOptions {
+type Source = Pick<ShareSourceReplica, 'logStartOffset' | 'endOffset' | 'confirmLeadership' | 'read'>
+type LoadedPartition = Pick<SharePartition, 'isLoaded' | 'progressAt' | 'verify'>
+
+interface JobProgressOptions {
   readonly env: Pick<Env, 'timers'>
-  readonly cluster: Pick<ShareCluster, 'calls' | 'nodeId' | 'leaderOf' | 'source'>
-  readonly partitions: Pick<SharePartitions, 'get' | 'withState'>
+  readonly cluster: Pick<ShareCluster, 'calls' | 'nodeId' | 'leaderOf'> & {
+    source(partition: ShareTopicPartition): Source | undefined
+  }
+  readonly partitions: {
+    get(id: SharePartitionId): LoadedPartition | undefined
+    withState(
+      id: SharePartitionId,
+      use: (loaded: LoadedPartition) => Promise<ShareErrorStatus>,
+    ): Promise<ShareErrorStatus>
+  }
   readonly state: Pick<ShareStateAdmin, 'list' | 'listReaders'>
 }
 

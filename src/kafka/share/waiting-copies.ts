@@ -104,7 +104,10 @@ export class WaitingCopies {
  * Returns the copies that the log still holds, or undefined if a read fails. After a restore, a failover or the
  * re-creation of the topic, another record may have a copy's offset.
  */
-export async function storedAmong(source: ShareSourceReplica, copies: readonly Copy[]): Promise<Set<Copy> | undefined> {
+export async function storedAmong(
+  source: Pick<ShareSourceReplica, 'read'>,
+  copies: readonly Copy[],
+): Promise<Set<Copy> | undefined> {
   const stored = new Set<Copy>()
   const byOffset = Map.groupBy(copies, ({ offset }) => offset)
   let readTo = 0

@@ -1,8 +1,11 @@
-// Tests that producer sequences and committed offsets survive a leader change.
+// Tests that producer sequences and committed offsets survive a leader change, and that a returning node is reached.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, produce } from '#kafka/broker/testing/requests.ts'
+import { type Connection, type ConnectOptions, type NetAddress, NetError } from '#foundation/env/network.ts'
+import { sleepFor } from '#foundation/env/retry.ts'
+import { SimNetworkPort } from '#foundation/env/sim/sim-network.ts'
 import { deleteRecords } from '#foundation/protocol/messages/delete-records.ts'
 import { deleteTopics } from '#foundation/protocol/messages/delete-topics.ts'
 import { findCoordinator } from '#foundation/protocol/messages/find-coordinator.ts'
@@ -109,23 +112,41 @@ test('committed offsets follow their coordinator, and are deleted with their top
   )
 })
 
-test('a node that lost power while peers were connecting to it is reached soon after it returns', async () => {
-  // With these seeds, the power cut drops the first packet of a peer's connection attempt.
-  for (const [seed, afterMs] of [
-    [1, 5.5],
-    [8, 5],
-    [32, 5],
-  ] as const) {
-    const cluster = await SimCluster.start({ seed })
+type Dial = (connect: () => Promise<Connection>, giveUp: () => Promise<unknown>) => Promise<Connection>
+
+/** Connection attempts that lose a packet for good. The simulated network would retransmit it. */
+const LOSSES: Record<string, Dial> = {
+  SYN: async (_connect, giveUp) => {
+    await giveUp()
+    throw new NetError('ETIMEDOUT', 'no response')
+  },
+  'handshake request': async (connect) => Object.assign(await connect(), { write: () => true }),
+}
+
+for (const [packet, dial] of Object.entries(LOSSES)) {
+  test(`a node is reached soon after it returns, although its peers have lost a ${packet} to it`, async (t) => {
+    const cluster = await SimCluster.start()
+    const { timers } = cluster.simulation.host('network').boot()
+    const connect = Reflect.get(SimNetworkPort.prototype, 'connect')
+    const losing = t.mock.method(
+      SimNetworkPort.prototype,
+      'connect',
+      function (this: SimNetworkPort, to: NetAddress, options?: ConnectOptions) {
+        const intact = () => connect.call(this, to, options)
+        const giveUp = () => sleepFor(timers, options?.timeoutMs ?? 30_000)
+        return to.host === cluster.raftAddress(3).host ? dial(intact, giveUp) : intact()
+      },
+    )
     cluster.kill(3)
-    cluster.begin(3).catch(() => undefined)
-    await cluster.pass(afterMs)
-    cluster.host(3).powerCut()
-    await cluster.boot(3)
+    const started = cluster.begin(3)
+    await cluster.pass(200)
+    losing.mock.restore()
     const seesAll = (id: number): boolean => {
       const { nodes } = cluster.node(id).admin.view()
       return nodes.every(({ up }) => up)
     }
-    await cluster.until('all see all', () => cluster.ids.every(seesAll), 2_500)
-  }
-})
+    assert.ok(![1, 2].some(seesAll), 'no packet was lost')
+    await cluster.until('the peers see node 3', () => [1, 2].every(seesAll), 2_500)
+    await cluster.settle(started)
+  })
+}

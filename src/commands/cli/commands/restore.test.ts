@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { hostPort } from '#foundation/base/hosts.ts'
 import { temporaryDirectory } from '#foundation/env/node/files/temporary-directory.ts'
 import { Chronik } from '#node/server/chronik.ts'
@@ -11,21 +11,23 @@ import { createCommandRunner, type CommandRunResult } from '../testing/run-comma
 
 const TOKEN = 'the-token-of-the-nodes'
 
-let nodes: readonly [Chronik, Chronik]
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>
-let atOld: (args: string) => Promise<CommandRunResult>
-let atNew: (args: string) => Promise<CommandRunResult>
-
-before(async () => {
-  directory = await temporaryDirectory()
+/** Starts two empty clusters with a store and key files, which last until the test ends. */
+async function startClusters(t: TestContext) {
+  const directory = await temporaryDirectory()
+  const nodes: Chronik[] = []
+  t.after(async () => {
+    for (const node of nodes) await node.stop()
+    await directory.remove()
+  })
   const path = (name: string): string => join(directory.path, name)
   writeFileSync(path('token'), `${TOKEN}\n`, { mode: 0o600 })
   writeFileSync(path('key'), 'the key of the backup\n', { mode: 0o600 })
   writeFileSync(path('other'), 'another key\n', { mode: 0o600 })
+  writeFileSync(path('password'), 'a password\n', { mode: 0o600 })
   mkdirSync(path('store'))
-  const start = () => Chronik.start({ http: { host: '127.0.0.1', port: 0 }, httpToken: TOKEN })
-  nodes = [await start(), await start()]
-  const [old, fresh] = nodes.map((node) => {
+  const start = async () => {
+    const node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 }, httpToken: TOKEN })
+    nodes.push(node)
     const environment = {
       CHRONIK_BOOTSTRAP: node.bootstrap,
       CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
@@ -37,19 +39,14 @@ before(async () => {
         environment,
         input: ['1\n2\n3\n'],
       })
-  })
-  atOld = old!
-  atNew = fresh!
-})
-after(async () => {
-  for (const node of nodes) await node.stop()
-  await directory.remove()
-})
+  }
+  return { atOld: await start(), atNew: await start(), newBootstrap: nodes[1]!.bootstrap, directory }
+}
 
-test('a second cluster gets the data of the first, and existing data is not overwritten', async () => {
+test('a second cluster gets the data of the first, and existing data is not overwritten', async (t) => {
+  const { atOld, atNew, directory } = await startClusters(t)
   await atOld('topic create orders --partitions 2')
   assert.equal((await atOld('produce orders')).code, 0)
-  writeFileSync(join(directory.path, 'password'), 'a password\n', { mode: 0o600 })
   assert.equal((await atOld(`user add alice --password-file ${directory.path}/password`)).code, 0)
   const none = await atNew('restore --store STORE')
   assert.deepEqual([none.code, /no complete backup cluster/.test(none.said)], [1, true])
@@ -105,7 +102,8 @@ function suggestedAt({ said }: CommandRunResult): string {
   return `--at ${day}T${time}`
 }
 
-test('a deleted topic is restored with the --at that the refusal names', async () => {
+test('a deleted topic is restored with the --at that the refusal names', async (t) => {
+  const { atOld } = await startClusters(t)
   const backup = 'backup --store STORE --name deleted --once'
   await atOld('topic create payments')
   for (const step of ['produce payments', backup, 'produce payments', backup]) await atOld(step)
@@ -119,7 +117,8 @@ test('a deleted topic is restored with the --at that the refusal names', async (
   assert.doesNotMatch((await atOld(`${restore} never`)).said, /--at "/)
 })
 
-test('a copy that lacks an object is restored with the --at that the error names', async () => {
+test('a copy that lacks an object is restored with the --at that the error names', async (t) => {
+  const { atOld, atNew, directory } = await startClusters(t)
   const folder = join(directory.path, 'store/backups/gap')
   const chunks = (): string[] => {
     const path = join(folder, readdirSync(folder)[0]!, 'chunks')
@@ -146,13 +145,15 @@ test('a copy that lacks an object is restored with the --at that the error names
   assert.equal((await atNew('consume refunds --until-end')).out, '1\n2\n3\n')
 })
 
-test('a repeated restore brings back a removed user and quota only when asked to', async () => {
+test('a repeated restore brings back a removed user and quota only when asked to', async (t) => {
+  const { atOld, atNew, directory } = await startClusters(t)
   const password = `--password-file ${directory.path}/password`
   for (const step of [`user add bob ${password}`, 'quota set --user bob --produce 1000', 'topic create clicks']) {
     assert.equal((await atOld(step)).code, 0, step)
   }
   const backup = '--store STORE --name repeated --key-file KEY'
   await atOld(`backup ${backup} --once`)
+  await atNew('topic create in-use')
   assert.match((await atNew(`restore ${backup}`)).out, /the restore adds to it:\n  user bob\n  quotas of user bob\n/)
   for (const at of [atNew, atOld]) {
     for (const step of ['user delete bob --yes', 'quota remove --user bob --yes', 'topic delete clicks --yes']) {
@@ -170,7 +171,8 @@ test('a repeated restore brings back a removed user and quota only when asked to
   assert.equal((await atNew(`restore ${backup} --restore-removed --topic clicks`)).code, 2)
 })
 
-test('the command that resumes restored schedules names the new cluster', async () => {
+test('the command that resumes restored schedules names the new cluster', async (t) => {
+  const { atOld, atNew, newBootstrap } = await startClusters(t)
   for (const line of [
     'topic create mails',
     'topic create mails-later -c chronik.schedule.target.topic=mails -c cleanup.policy=compact',
@@ -180,5 +182,5 @@ test('the command that resumes restored schedules names the new cluster', async 
     assert.equal(code, 0, said)
   }
   const { said, out } = await atNew('restore --store STORE --name mails --topic mails --topic mails-later')
-  assert.ok(`${said}${out}`.includes(`chronik.schedule.paused --bootstrap ${nodes[1].bootstrap}"`), said)
+  assert.ok(`${said}${out}`.includes(`chronik.schedule.paused --bootstrap ${newBootstrap}"`), said)
 })
