@@ -14,7 +14,9 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { BucketFindings } from '#foundation/base/features/bucket-findings.ts'
+import { describeReplicaFault, hasAbility, type ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 import type { NodeDamage } from '#foundation/base/features/scrub-terms.ts'
+import { majorityOf } from '#foundation/base/voter-set.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import type { ClusterNode } from '#log/peers/cluster-node.ts'
@@ -30,7 +32,14 @@ import { PeerOutages } from './peer-outages.ts'
 import { PeerStalls } from './peer-stalls.ts'
 import { ReadProbe } from './read-probe.ts'
 import { SignalMeter } from './signal-meter.ts'
-import { describeCauses, type HealthVerdict, isSick, keepsUp, type NodeHealthView, type Staleness } from './verdict.ts'
+import {
+  describeCauses,
+  faultsOfVerdict,
+  type HealthVerdict,
+  isSick,
+  type NodeHealthView,
+  type Staleness,
+} from './verdict.ts'
 import type { DiskWatch } from './watched-disk.ts'
 import { WriteProbe } from './write-probe.ts'
 import type { NodeRollback } from '#foundation/base/features/rollback-terms.ts'
@@ -59,6 +68,7 @@ export interface HealthMonitorOptions {
   readonly metadata: Pick<MetadataFreshnessOptions, 'appliedOffset' | 'couldCommitWithout'> & {
     readonly progress: () => MetadataProgress
   }
+  readonly measureSpace: () => Promise<void>
   readonly enforcesAcls: boolean
   /** `chronik.health.demotion.enable`. */
   readonly mayDemote: boolean
@@ -94,6 +104,7 @@ export class HealthMonitor implements NodeHealthView {
   #damage: NodeDamage | undefined
   #bucket: BucketFindings | undefined
   #wasStale = false
+  #wasAskedAsVoter = false
   /** For how many checks this node has been demoted or stale. */
   #evacuatingChecks = 0
   /** For how many checks it has been sick or stale. Infinity once it has shed its clients. */
@@ -175,12 +186,32 @@ export class HealthMonitor implements NodeHealthView {
   }
 
   /**
+   * The faults that apply to all replicas of this node, the most specific first. Without the result of `takesWrites`, a
+   * hung disk shows only once a write has waited for it.
+   */
+  ownFaults({ takesWrites = this.#options.cluster.stalls.currentMs === 0 } = {}): ReplicaFault[] {
+    const { store, stopOrder } = this.#options.cluster
+    const faults = faultsOfVerdict(this.#demotion.verdict)
+    if (!takesWrites) faults.unshift('hung')
+    if (store.full) faults.unshift('full')
+    if (this.staleness() !== undefined) faults.push('stale')
+    if (stopOrder.isOwnStopRequested) faults.push('stopping')
+    return faults
+  }
+
+  /**
    * Why clients should not use this node, or undefined if they may. With `asVoter`: why a majority should not count on
    * it.
    */
   whyNotReady({ asVoter = false }: { readonly asVoter?: boolean } = {}): string | undefined {
     const { verdict } = this.#demotion
-    if (isSick(verdict) && !(asVoter && keepsUp(verdict))) return `it is demoted (${describeCauses(verdict.causes)})`
+    this.#wasAskedAsVoter ||= asVoter
+    const faults = asVoter ? this.ownFaults().filter((fault) => hasAbility([fault], 'acknowledges') !== true) : []
+    if (asVoter ? faults.includes('slow') : isSick(verdict)) return `it is demoted (${describeCauses(verdict.causes)})`
+    // As with demotions, only a minority steps back. If all disks filled up, no node would otherwise be ready for the
+    // consumers and commands that still work, and that can free the space.
+    const [fault] = faults
+    if (fault !== undefined && this.#arePeersAFitMajority()) return describeReplicaFault(fault)
     return this.staleness()?.reason
   }
 
@@ -203,6 +234,11 @@ export class HealthMonitor implements NodeHealthView {
 
   get #nowMs(): number {
     return this.#options.env.clock.monotonicMs()
+  }
+
+  #arePeersAFitMajority(): boolean {
+    const { cluster } = this.#options
+    return cluster.peers.filter((peer) => cluster.isLeaderEligible(peer)).length >= majorityOf(cluster.peers.length + 1)
   }
 
   #reportOf(peer: NodeId): HealthReport | undefined {
@@ -272,6 +308,9 @@ export class HealthMonitor implements NodeHealthView {
     this.#options.onDistances(this.distancesMs)
     const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)
+    // Otherwise an idle node notices a full disk only at its next write.
+    if (nodes > 1 && this.#wasAskedAsVoter) this.#options.measureSpace().catch(failed)
+    this.#wasAskedAsVoter = false
     this.#damage = this.#options.damage()
     this.#bucket = this.#options.bucket()
     const isSlow = LINK_CAUSES.some(

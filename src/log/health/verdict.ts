@@ -3,6 +3,7 @@
 // the process gets no CPU, `link-backlog` that replication data queues up, and `flapping` that it fails repeatedly.
 
 import type { NodeId } from '#foundation/base/brand.ts'
+import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 
 export const HEALTH_CAUSES = [
   'disk-writes',
@@ -39,9 +40,14 @@ export const isSick = ({ isDemoted, isBackingOff }: HealthVerdict): boolean => i
 
 const LAGGING_CAUSES: readonly string[] = ['disk-writes', 'metadata-lag', 'link-backlog'] satisfies HealthCause[]
 
-/** Whether a majority can count on the node, although it may be a bad leader. */
-export const keepsUp = ({ causes }: HealthVerdict): boolean =>
-  !causes.some(({ cause }) => LAGGING_CAUSES.includes(cause))
+/** A sick node may be a bad leader, and still keep up as a follower. One that is backing off has recovered. */
+export function faultsOfVerdict(verdict: HealthVerdict | undefined): ReplicaFault[] {
+  if (verdict === undefined || verdict.isBackingOff) return []
+  const faults: ReplicaFault[] = []
+  if (isSick(verdict) && verdict.causes.some(({ cause }) => LAGGING_CAUSES.includes(cause))) faults.push('slow')
+  if (verdict.causes.some(({ cause }) => cause === 'disk-reads')) faults.push('unreadable')
+  return faults
+}
 
 export const describeCauses = (causes: readonly HealthFinding[]): string =>
   causes.map(({ cause, detail }) => `${cause}: ${detail}`).join('; ')

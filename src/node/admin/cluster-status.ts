@@ -14,8 +14,7 @@ import {
   votingReplicas,
 } from './cluster-admin.ts'
 import { selectSortedNamePage } from './names.ts'
-import { LossModel } from './survival/loss-model.ts'
-import { SurvivalTally } from './survival/survival-tally.ts'
+import { tallySurvival } from './survival/survival-tally.ts'
 
 export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
   readonly nodes: readonly NodeStatus[]
@@ -73,33 +72,25 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
   const replicas = new Map<number, number>()
   const behind = new Map<number, number>()
   const counts = { topics: 0, total: 0, underReplicated: 0, underMinInSync: 0, offline: 0 }
-  // Asks every live node for the state of its replicas, in order to work out which failures the cluster survives.
-  const tally = new SurvivalTally(await LossModel.survey(admin))
-  const view = admin.view()
-  // Spreads the pass over all partitions over several turns of the event loop.
-  const turns = new Turns(timers)
   let reassigning = 0
   let twoReplicas = 0
   const add = (to: Map<number, number>, nodeId: number): void => {
     to.set(nodeId, (to.get(nodeId) ?? 0) + 1)
   }
-  for (const topic of admin.topics()) {
-    counts.topics++
-    for await (const partition of turns.each(admin.eachPartition(topic))) {
-      counts.total++
-      if (isUnderReplicated(partition)) counts.underReplicated++
-      if (partition.reassignment !== undefined) reassigning++
-      if (votingReplicas(partition).length === 2) twoReplicas++
-      if (partition.isr.length < partition.minInSync) counts.underMinInSync++
-      if (isOffline(partition)) counts.offline++
-      if (partition.leader !== null) add(leaders, partition.leader)
-      for (const nodeId of partition.replicas) add(replicas, nodeId)
-      for (const nodeId of votingReplicas(partition)) {
-        if (!partition.isr.includes(nodeId)) add(behind, nodeId)
-      }
-      tally.add(topic, partition)
+  const { view, verdict } = await tallySurvival(admin, timers, (partition) => {
+    if (partition.partition === 0) counts.topics++
+    counts.total++
+    if (isUnderReplicated(partition)) counts.underReplicated++
+    if (partition.reassignment !== undefined) reassigning++
+    if (votingReplicas(partition).length === 2) twoReplicas++
+    if (partition.isr.length < partition.minInSync) counts.underMinInSync++
+    if (isOffline(partition)) counts.offline++
+    if (partition.leader !== null) add(leaders, partition.leader)
+    for (const nodeId of partition.replicas) add(replicas, nodeId)
+    for (const nodeId of votingReplicas(partition)) {
+      if (!partition.isr.includes(nodeId)) add(behind, nodeId)
     }
-  }
+  })
   const nodes = view.nodes
     .toSorted((a, b) => a.nodeId - b.nodeId)
     .map((node) => ({
@@ -109,7 +100,7 @@ export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers):
       behind: behind.get(node.nodeId) ?? 0,
     }))
   const partitions = { ...counts, ...(reassigning > 0 && { reassigning }), ...(twoReplicas > 0 && { twoReplicas }) }
-  return { ...view, nodes, partitions, ...tally.result() }
+  return { ...view, nodes, partitions, ...verdict }
 }
 
 /** Returns one page of partitions, sorted by topic name (by code unit) and then by index. */

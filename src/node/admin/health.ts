@@ -10,8 +10,8 @@ export interface ReadinessCriteria {
   /** If true, the node is not ready until all its replicas have been in sync once. */
   readonly inSync: boolean
   /**
-   * If true, a node that has given up its leaderships because it is unhealthy is ready while it keeps up with
-   * replication. A node that was removed from the cluster says so (decision 0122).
+   * If true, the question is whether a majority can count on the node. A demoted node that keeps up is then ready, and
+   * one with a full disk is not. A node that was removed from the cluster says so (decision 0122).
    */
   readonly asVoter?: boolean
 }

@@ -18,13 +18,17 @@ import { testAuthenticator } from './testing/test-authenticator.ts'
 let cluster: FakeCluster
 let admin: ClusterAdmin | undefined
 let listener: NetListener
+let isClosing = false
 const logged: string[] = []
 
 before(async () => {
   const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => (admin === undefined ? { ready: false, reason: 'waiting for node 2' } : { ready: true }),
-    context: () => (admin === undefined ? undefined : testApiContext(admin)),
+    context: () =>
+      admin === undefined
+        ? undefined
+        : testApiContext(admin).then((context) => Object.assign(context, { isClosing: () => isClosing })),
     guard: { access: 'loopback', names: new Set() },
     callers: testAuthenticator(),
     metrics: () => assert.fail('not asked for'),
@@ -328,4 +332,18 @@ describe('callers', () => {
     assert.deepEqual(cluster.asked, [])
     assert.equal((await ask('GET', '/readyz', undefined, elsewhere)).status, 200)
   })
+})
+
+test('a node that closes during a report sends the caller on, instead of reporting an outage', async (t) => {
+  t.after(() => (isClosing = false))
+  const closing = fresh()
+  const survey = await closing.surveyReplicas()
+  t.mock.method(closing, 'surveyReplicas', async () => {
+    isClosing = true
+    return survey
+  })
+  for (const path of ['/api/v1/cluster', '/api/v1/cluster/what-if?nodes=2']) {
+    const { status, body } = await ask('GET', path)
+    assert.deepEqual([status, /the node is stopping/.test(JSON.stringify(body))], [503, true], path)
+  }
 })

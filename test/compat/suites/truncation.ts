@@ -81,7 +81,9 @@ async function resumesAtLosses(topic: ModelledTopic, nodes: ClusterProcesses): P
       cpSync(`${nodes.dataOf(id)}.${round}`, nodes.dataOf(id), { recursive: true })
       writeFileSync(path.join(nodes.dataOf(id), ROLLED_BACK_FILE), '')
     }
-    const accepted = waitFor('the loss to be accepted', WAIT_MS, () => topic.succeeds('cluster accept-loss --all --yes'))
+    const accepted = waitFor('the loss to be accepted', WAIT_MS, () =>
+      topic.succeeds('cluster accept-loss --all --yes'),
+    )
     await Promise.all([onAll((id) => nodes.start(id)), accepted])
     topic.records.length = kept
     expected.push(...(await topic.writeEpochs(`new-${round}`, 3)))

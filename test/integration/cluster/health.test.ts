@@ -448,3 +448,43 @@ test('a stale node sends its clients elsewhere, and gives them no error that the
   const byId = { topics: [{ name: null, topicId: 'AAAAAAAAAAAAAAAAAAAAAg' }] }
   await assert.rejects(cluster.settle((await cluster.connect(1)).send(metadata, 12, byId)), /closed/)
 })
+
+const asVoter = (cluster: SimCluster, id: number) => cluster.node(id).readiness({ inSync: true, asVoter: true })
+const readyVoters = (cluster: SimCluster) => cluster.up.filter((id) => asVoter(cluster, id).ready).join()
+
+test('a node with a full disk is not ready as a voter, unless most nodes are full', async () => {
+  const cluster = await start()
+  const setFull = (id: number, isFull: boolean): void => {
+    const { files } = cluster.host(id)
+    files.capacityBytes = isFull ? files.usedBytes + 8e6 : Number.MAX_SAFE_INTEGER
+  }
+  const areReady = (ids: string) => cluster.until(`${ids} are ready`, () => readyVoters(cluster) === ids, 60_000)
+  await areReady('1,2,3')
+  setFull(3, true)
+  await areReady('1,2')
+  assert.deepEqual(asVoter(cluster, 3), { ready: false, reason: 'the disk is full' })
+  assert.deepEqual(cluster.node(3).readiness({ inSync: true }), { ready: true })
+
+  for (const id of [1, 2]) setFull(id, true)
+  await areReady('1,2,3')
+  await cluster.pass(3_000)
+  assert.deepEqual(
+    cluster.ids.map((id) => cluster.node(id).metrics.sum('chronik_storage_full')),
+    [1, 1, 1],
+  )
+  assert.equal(readyVoters(cluster), '1,2,3')
+  for (const id of [1, 3]) setFull(id, false)
+  await areReady('1,3')
+  setFull(2, false)
+  await areReady('1,2,3')
+})
+
+test('a node whose disk hangs is not ready as a voter, even if demotion is off', async () => {
+  const cluster = await start({ config: { 'chronik.health.demotion.enable': 'false' } })
+  await cluster.until('all are ready', () => readyVoters(cluster) === '1,2,3')
+  const heal = cluster.sicken(3, 'hung-writes')
+  await load(cluster, { ms: 3_000 })
+  assert.deepEqual(asVoter(cluster, 3), { ready: false, reason: 'the disk does not complete writes' })
+  heal()
+  await cluster.until('all are ready again', () => readyVoters(cluster) === '1,2,3')
+})

@@ -361,7 +361,7 @@ describe('wait', () => {
   })
 
   test('reports what is missing on timeout', async () => {
-    one.addTopic('a', { isr: [1] }, { leader: null, isr: [] })
+    one.addTopic('a', { isr: [1] }, { leader: null, isr: [], replicas: [1, 2] })
     one.nodes[1] = { ...one.nodes[1]!, up: false }
     const late = await run('wait --wait-seconds 0.01')
     assert.deepEqual(

@@ -1,6 +1,7 @@
 // Decides which replicas count towards a quorum. A *fault* is a state of a replica, or of its node, in which the
 // replica can't do all of its job. The table says what a replica can still do with each fault. The cluster status,
-// `chronik cluster what-if`, a stopping node and a leader that checks its followers' disks all use it (decision 0152).
+// `chronik cluster what-if`, `/readyz?voter`, a stopping node and a leader that checks its followers' disks all use it
+// (decision 0152).
 //
 // Two states are not faults. A *demoted* node has given up its leaderships because of bad health, but still votes and
 // acknowledges while it keeps up (law R8 in docs/laws.md). A learner is not a voter at all.

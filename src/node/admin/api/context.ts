@@ -35,6 +35,8 @@ export interface ApiContext {
    */
   readonly losses: DataLossAdmin
   readonly timers: Timers
+  /** Whether the node has begun to close since the request arrived. Absent only in tests. */
+  readonly isClosing?: () => boolean
   /** Starts and reports on scrubs, which reread the nodes' files to find corruption. */
   readonly scrub: Pick<ClusterScrub, 'ask'>
   /**
@@ -89,6 +91,11 @@ export function withScanConcurrencyLimit<T>({ scans }: ApiContext, scan: () => P
 export async function catchUpMetadata({ controller }: ApiContext): Promise<void> {
   if ((await controller.catchUp()).errorCode === 0) return
   throw new ApiError('NOT_READY', "this node's metadata may be stale; ask another node")
+}
+
+/** Call it after a report on the cluster, because a node that has closed meanwhile sees every leader as missing. */
+export function refuseIfClosing({ isClosing }: ApiContext): void {
+  if (isClosing?.() === true) throw new ApiError('NOT_READY', 'the node is stopping; ask another node')
 }
 
 /**

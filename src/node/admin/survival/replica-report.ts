@@ -13,7 +13,6 @@ import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { forEachInTurns } from '#foundation/env/turns.ts'
 import type { HealthMonitor } from '#log/health/health-monitor.ts'
-import { type HealthVerdict, isSick, keepsUp } from '#log/health/verdict.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { emptyBody, jsonBody } from '#log/peers/rpc-bodies.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -61,29 +60,12 @@ export async function reportReplicas(parts: ReportingNode): Promise<ReplicaRepor
   const [takesWrites] = await Promise.all([health.takesWrites(), measured])
   const builder = new ReportBuilder(parts)
   await new Promise<void>((resolve) => forEachInTurns(env, node.groups(), (group) => builder.add(group), resolve))
-  const faults: ReplicaFault[] = faultsOfVerdict(health.verdictOf(nodeId))
-  if (!takesWrites) faults.unshift('hung')
-  if (node.store.full) faults.unshift('full')
-  if (health.staleness() !== undefined) faults.push('stale')
-  if (cluster.stopOrder.isOwnStopRequested) faults.push('stopping')
   return {
-    faults,
+    faults: health.ownFaults({ takesWrites }),
     unreachable: cluster.peers.filter((peer) => !cluster.isUp(peer)),
     ...builder.finish(),
     metadataOffset: controller.controllerId === nodeId ? controller.image.offset : null,
   }
-}
-
-/**
- * The verdict is the health monitor's. A sick node has given up its leaderships for bad health, but may still keep up
- * as a follower. One that is backing off has recovered, and only waits before it leads again.
- */
-export function faultsOfVerdict(verdict: HealthVerdict | undefined): ReplicaFault[] {
-  if (verdict === undefined || verdict.isBackingOff) return []
-  const faults: ReplicaFault[] = []
-  if (isSick(verdict) && !keepsUp(verdict)) faults.push('slow')
-  if (verdict.causes.some(({ cause }) => cause === 'disk-reads')) faults.push('unreadable')
-  return faults
 }
 
 /**

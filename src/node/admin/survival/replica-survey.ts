@@ -8,13 +8,14 @@ import { asNodeId, type LogId, type NodeId } from '#foundation/base/brand.ts'
 import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import { Deadline, poll, sleepFor } from '#foundation/env/retry.ts'
-import { faultsOfVerdict, REPLICA_REPORT_RPC, type ReportingNode, reportReplicas } from './replica-report.ts'
+import { faultsOfVerdict } from '#log/health/verdict.ts'
+import { REPLICA_REPORT_RPC, type ReportingNode, reportReplicas } from './replica-report.ts'
 import { REPORT_WITHOUT_FAULTS, type ReplicaReport, type ReplicaSurvey } from './survey-types.ts'
 
 type Reports = ReplicaSurvey['reports']
 
 /** A leader move leaves a partition without a leader, or the leader without responses, for less than this. */
-export const LEADER_MOVE_MS = 300
+const LEADER_MOVE_MS = 300
 /**
  * Longer than a node's test of its disk, and shorter than the 2 s for which the command line waits for each node's
  * status.
@@ -41,6 +42,7 @@ export class ReplicaSurveyor {
   async #survey(): Promise<ReplicaSurvey> {
     const { env, node, controller } = this.#parts
     const { cluster, nodeId } = node
+    const startMs = env.clock.monotonicMs()
     const deadline = new Deadline(env.clock, SURVEY_MS_MAX)
     const lastLagging: ReplicaSurvey['lastLagging'] = (log, leader) => node.isr.lastLagging(log, asNodeId(leader))
     const nodes = [nodeId, ...cluster.peers.filter((peer) => cluster.isUp(peer))]
@@ -64,6 +66,7 @@ export class ReplicaSurveyor {
       reports,
       earlierVersions: nodes.filter((id) => this.#isEarlierVersion(id)),
       isMetadataCurrent: await poll(env, metadataWait, () => controller.image.offset >= offset),
+      elapsedMs: env.clock.monotonicMs() - startMs,
       leadsAsReported: (id) => claimVersions.get(id) === this.#claimsVersionOf(asNodeId(id)),
       lastLagging,
     }

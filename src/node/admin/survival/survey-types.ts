@@ -51,6 +51,7 @@ export interface ReplicaSurvey {
    * followers.
    */
   readonly earlierVersions: readonly number[]
+  readonly elapsedMs: number
   /** False if this node lacks metadata that the controller had, and so may not know all partitions and their voters. */
   readonly isMetadataCurrent: boolean
   /**

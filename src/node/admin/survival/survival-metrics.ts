@@ -4,8 +4,7 @@
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { LossModel, visitPartitions } from './loss-model.ts'
-import { SurvivalTally } from './survival-tally.ts'
+import { type SurvivalVerdict, tallySurvival } from './survival-tally.ts'
 
 /** How long a result is reused, which keeps the passes below about 1% of a core however often the node is scraped. */
 const REUSE_MS_PER_PARTITION = 1
@@ -15,20 +14,16 @@ export function declareSurvivalMetrics(
   admin: ClusterAdmin,
   { clock, timers }: Pick<Env, 'clock' | 'timers'>,
 ): void {
-  let latest: ReturnType<SurvivalTally['result']> | undefined
+  let latest: SurvivalVerdict | undefined
   let reuseUntilMs = 0
   const compute = async (): Promise<typeof latest> => {
     const { nodeId, controller } = admin.view()
     if (controller.leader !== nodeId) return undefined
     if (latest !== undefined && clock.monotonicMs() < reuseUntilMs) return latest
-    const tally = new SurvivalTally(await LossModel.survey(admin))
     let count = 0
-    await visitPartitions(admin, timers, (topic, partition) => {
-      tally.add(topic, partition)
-      count++
-    })
+    const { verdict } = await tallySurvival(admin, timers, () => count++)
     reuseUntilMs = clock.monotonicMs() + count * REUSE_MS_PER_PARTITION
-    return tally.result()
+    return verdict
   }
   metrics.beforeReading(async () => void (latest = await compute()))
   metrics.readEach(

@@ -14,8 +14,10 @@ import {
   racksFavorThree,
 } from '#foundation/base/rack-rule.ts'
 import { internalTopicSpec } from '#kafka/controller/internal-topics.ts'
-import type { PartitionView } from '../cluster-admin.ts'
-import type { LossModel } from './loss-model.ts'
+import type { Timers } from '#foundation/env/env.ts'
+import type { ClusterAdmin, ClusterOverview, PartitionView } from '../cluster-admin.ts'
+import { ElectionGrace } from './election-grace.ts'
+import { LossModel, visitPartitions } from './loss-model.ts'
 
 interface RackTally {
   readonly rack: string
@@ -25,7 +27,36 @@ interface RackTally {
   underMinInSync: number
 }
 
-export class SurvivalTally {
+export interface SurvivalVerdict {
+  readonly spareNodes: number
+  readonly survival: Survival
+}
+
+/**
+ * Surveys the nodes and judges every partition, after any election in progress. `visit` sees each partition, and `view`
+ * is the cluster, as they were judged.
+ */
+export async function tallySurvival(
+  admin: ClusterAdmin,
+  timers: Timers,
+  visit: (partition: PartitionView) => void,
+): Promise<{ readonly view: ClusterOverview; readonly verdict: SurvivalVerdict }> {
+  const survey = await admin.surveyReplicas()
+  const grace = new ElectionGrace(admin, timers, survey.elapsedMs)
+  await grace.awaitController()
+  const [tally, view] = [new SurvivalTally(new LossModel(admin, survey)), admin.view()]
+  const add = (topic: string, partition: PartitionView): void => {
+    tally.add(topic, partition)
+    visit(partition)
+  }
+  await visitPartitions(admin, timers, (topic, partition) => {
+    if (!grace.defer(topic, partition)) add(topic, partition)
+  })
+  for await (const settled of grace.settled()) add(settled.topic, settled.view)
+  return { view, verdict: tally.result() }
+}
+
+class SurvivalTally {
   readonly #model: LossModel
   readonly #racks: readonly RackTally[]
   /** Whether the loss of one rack takes the voters' majority, although the racks allow better. */
@@ -86,7 +117,7 @@ export class SurvivalTally {
     }
   }
 
-  result(): { readonly spareNodes: number; readonly survival: Survival } {
+  result(): SurvivalVerdict {
     const model = this.#model
     const racks = this.#racks.map(({ rack, nodes, topics, offline, underMinInSync }) => {
       const losesController = model.effect(model.metadata, nodes) !== 'writable'

@@ -15,7 +15,7 @@ import { visibleStatus } from '../api/visible.ts'
 import type { PartitionView } from '../cluster-admin.ts'
 import { computeClusterStatus } from '../cluster-status.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
-import { LEADER_MOVE_MS } from './replica-survey.ts'
+import { ELECTION_GRACE_MS } from './election-grace.ts'
 import type { ReplicaReport } from './survey-types.ts'
 import { computeWhatIf } from './what-if.ts'
 
@@ -211,6 +211,6 @@ test('a leader move is no outage, but a lasting lack of a leader is', async () =
   const report = computeWhatIf({ admin, timers: time }, new Set([1]), () => true)
   await time.settle()
   admin.addTopic('t', {}, { leader: null }, { leader: null })
-  await time.advance(LEADER_MOVE_MS)
+  await time.advance(ELECTION_GRACE_MS)
   assert.deepEqual((await report).topics[0]!.alreadyOffline, [1])
 })

@@ -3,10 +3,9 @@
 import { NO_NODES } from '#foundation/base/availability.ts'
 import type { UncountedReplicas } from '#foundation/base/features/survival-text.ts'
 import type { Timers } from '#foundation/env/env.ts'
-import { sleepFor } from '#foundation/env/retry.ts'
-import type { ClusterAdmin } from '../cluster-admin.ts'
+import type { ClusterAdmin, PartitionView } from '../cluster-admin.ts'
+import { ElectionGrace } from './election-grace.ts'
 import { LossModel, visitPartitions } from './loss-model.ts'
-import { LEADER_MOVE_MS } from './replica-survey.ts'
 
 /**
  * A partition whose fate is not known is listed under the worse outcome, `offline` or `mayLoseRecords`, so that no
@@ -53,31 +52,35 @@ interface WhatIfParts {
 
 /**
  * The totals count all topics. The list has only the affected topics that `shows` selects. A partition with a live
- * majority is already offline only if two passes find it without a leader, so that routine leader moves do not change
- * the answer.
+ * majority is already offline only if it stays without a leader, so that routine leader moves do not change the
+ * answer.
  */
 export async function computeWhatIf(
   parts: WhatIfParts,
   lost: ReadonlySet<number>,
   shows: (topic: string) => boolean,
 ): Promise<WhatIfReport> {
+  const grace = new ElectionGrace(parts.admin, parts.timers)
+  const nameOf = (topic: string, { partition }: PartitionView): string => `${topic}-${partition}`
   const leaderless = new Set<string>()
-  const hadController = parts.admin.view().controller.leader !== null
-  const first = await predict(parts, lost, shows, (name) => {
-    leaderless.add(name)
+  const first = await predict(parts, lost, shows, (topic, view) => {
+    leaderless.add(nameOf(topic, view))
+    grace.defer(topic, view)
     return true
   })
-  if (leaderless.size === 0 && hadController) return first
-  await sleepFor(parts.timers, LEADER_MOVE_MS)
-  return predict(parts, lost, shows, (name) => leaderless.has(name))
+  if (leaderless.size === 0 && first.hasController) return first.report
+  await grace.awaitController()
+  for await (const { topic, view } of grace.settled()) if (view.leader !== null) leaderless.delete(nameOf(topic, view))
+  // The nodes are surveyed again, because only a leader knows which replicas have every committed record.
+  return (await predict(parts, lost, shows, (topic, view) => leaderless.has(nameOf(topic, view)))).report
 }
 
 async function predict(
   { admin, timers }: WhatIfParts,
   lost: ReadonlySet<number>,
   shows: (topic: string) => boolean,
-  staysLeaderless: (partitionName: string) => boolean,
-): Promise<WhatIfReport> {
+  staysLeaderless: (topic: string, view: PartitionView) => boolean,
+): Promise<{ readonly report: WhatIfReport; readonly hasController: boolean }> {
   const model = await LossModel.survey(admin)
   const partitions = { total: 0, reassigning: 0, ...forEachConsequence(() => 0) }
   const topics: TopicConsequences[] = []
@@ -95,7 +98,7 @@ async function predict(
     if (view.reassignment !== undefined) partitions.reassigning++
     const group = model.stateOf(topic, view)
     const mayBeElecting = view.leader === null && model.availability(group, NO_NODES) !== 'offline'
-    const isElecting = mayBeElecting && !staysLeaderless(`${topic}-${view.partition}`)
+    const isElecting = mayBeElecting && !staysLeaderless(topic, view)
     const effect = isElecting ? model.availability(group, lost) : model.effect(group, lost)
     if (effect !== 'writable') note(topic, view.partition, effect === 'unknown' ? 'offline' : effect)
     if (effect === 'unknown') note(topic, view.partition, 'unknownAvailability')
@@ -105,7 +108,7 @@ async function predict(
   })
   const [effect, risk] = [model.effect(model.metadata, lost), model.dataRisk(model.metadata, lost)]
   const down = model.nodes.filter(({ up, nodeId }) => !up && !lost.has(nodeId)).map(({ nodeId }) => nodeId)
-  return {
+  const report = {
     nodeId: admin.view().nodeId,
     nodes: [...lost].sort((a, b) => a - b),
     down: down.sort((a, b) => a - b),
@@ -125,4 +128,5 @@ async function predict(
         (nodeId) => `Node ${nodeId} runs an earlier version, which notices a full or hung disk only when it writes.`,
       ),
   }
+  return { report, hasController: !model.metadata.isOffline }
 }

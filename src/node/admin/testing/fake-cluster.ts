@@ -84,6 +84,7 @@ export class FakeCluster implements ClusterAdmin {
       reports: new Map(reports),
       earlierVersions: [],
       isMetadataCurrent: true,
+      elapsedMs: 0,
       leadsAsReported: () => true,
       lastLagging: () => [],
       ...this.survey,

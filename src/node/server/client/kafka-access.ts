@@ -79,6 +79,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
       scrub,
       cleaner,
       timers,
+      isClosing: () => this.#isClosed,
       kafka: this,
       watch,
       feed,

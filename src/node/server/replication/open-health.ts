@@ -49,6 +49,7 @@ export function openHealth(parts: {
       couldCommitWithout: (peers) => couldCommitWithout(log, node.cluster, (peer) => peers.has(peer)),
       progress: () => metadataProgress(controller, log, node.cluster),
     },
+    measureSpace: () => node.store.measureSpace(),
     enforcesAcls: parts.authorizer !== ALLOWS_ALL,
     mayDemote: config['chronik.health.demotion.enable'],
     linkLatencyMs: config['chronik.health.link.latency.ms'],

@@ -10,13 +10,15 @@ import type { AdminResult } from '../../cluster-admin.ts'
 import { type PageRequest, partitionPageOf, computeClusterStatus } from '../../cluster-status.ts'
 import { stopWarnings } from '../../survival/stop-warnings.ts'
 import { authorizationError } from '../access.ts'
-import type { Handlers } from '../context.ts'
+import { type Handlers, refuseIfClosing } from '../context.ts'
 import type { clusterOperations } from '../operations/cluster.ts'
 import { mayDescribeTopic, visibleStatus } from '../visible.ts'
 
 export const clusterHandlers: Handlers<typeof clusterOperations> = {
-  cluster: async ({ query }, { admin, timers }, may) => {
+  cluster: async ({ query }, context, may) => {
+    const { admin, timers } = context
     const status = visibleStatus(await computeClusterStatus(admin, timers), may)
+    refuseIfClosing(context)
     if (!query.partitions) return status
     const { topic, limit } = query
     const shows = (name: string): boolean => mayDescribeTopic(may, name)

@@ -4,7 +4,7 @@ import { rackSettingWarnings } from '#foundation/base/features/survival-text.ts'
 import type { NodeView } from '../../cluster-admin.ts'
 import { ApiError } from '../../errors.ts'
 import { computeWhatIf } from '../../survival/what-if.ts'
-import type { Handlers } from '../context.ts'
+import { type Handlers, refuseIfClosing } from '../context.ts'
 import type { survivalOperations } from '../operations/survival.ts'
 import { mayDescribeTopic } from '../visible.ts'
 
@@ -19,6 +19,7 @@ export const survivalHandlers: Handlers<typeof survivalOperations> = {
     const report = await computeWhatIf(context, new Set(lost.map(({ nodeId }) => nodeId)), (topic) =>
       mayDescribeTopic(may, topic),
     )
+    refuseIfClosing(context)
     const rackWarnings = query.racks === undefined ? [] : rackSettingWarnings(nodes)
     return { ...report, warnings: [...report.warnings, ...rackWarnings] }
   },

@@ -24,6 +24,7 @@ import {
 } from '../../cluster-admin.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
+import { ElectionGrace } from '../../survival/election-grace.ts'
 import { requireAclsForConfigs, requireCreateOnTopic } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import {
@@ -54,9 +55,10 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
     const turns = new Turns(timers)
     const { items, next, total } = await pageOfNames(turns, names, query)
     const told = await queryLeaders(context, items)
+    const grace = new ElectionGrace(admin, timers)
     const rows: TopicRow[] = []
     for (const name of items) {
-      const described = await describe(context, turns, name, told)
+      const described = await describe(context, name, { turns, grace, told })
       if (described !== undefined) rows.push(described.row)
     }
     return { topics: rows, next, total }
@@ -208,8 +210,10 @@ async function queryLeaders(context: ApiContext, topics: readonly string[]): Pro
 }
 
 async function detailOf(context: ApiContext, name: string, may: IsAuthorized): Promise<TopicDetail> {
-  const described = await describe(context, new Turns(context.timers), name, await queryLeaders(context, [name]))
-  const topic = context.admin.topic(name)
+  const { admin, timers } = context
+  const pass = { turns: new Turns(timers), grace: new ElectionGrace(admin, timers) }
+  const described = await describe(context, name, { ...pass, told: await queryLeaders(context, [name]) })
+  const topic = admin.topic(name)
   if (described === undefined || topic === undefined) {
     throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`)
   }
@@ -275,10 +279,14 @@ interface Described {
 /** Returns undefined if the topic has been deleted in the meantime. */
 async function describe(
   { admin }: ApiContext,
-  turns: Turns,
   name: string,
-  told: LeaderReports,
+  { turns, grace, told }: { readonly turns: Turns; readonly grace: ElectionGrace; readonly told: LeaderReports },
 ): Promise<Described | undefined> {
+  const views: PartitionView[] = []
+  for await (const view of turns.each(admin.eachPartition(name))) {
+    if (!grace.defer(name, view)) views[view.partition] = view
+  }
+  for await (const { view } of grace.settled()) views[view.partition] = view
   const topic = admin.topic(name)
   if (topic === undefined) return undefined
   const partitions: PartitionDetail[] = []
@@ -287,7 +295,8 @@ async function describe(
   let records: number | null = 0
   let hasTwoVoters = false
   let tieredBytes = 0
-  for await (const view of turns.each(admin.eachPartition(name))) {
+  // The list has holes if the topic was replaced by a smaller one meanwhile.
+  for await (const view of turns.each(views.filter(Boolean))) {
     const partition = detailed(name, view, { told, tier: admin.tierOf(name, view.partition) })
     tieredBytes += partition.tier?.bytes ?? 0
     partitions.push(partition)
