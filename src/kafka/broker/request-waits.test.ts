@@ -190,6 +190,7 @@ test('a partition that loads its transactions does not keep ListOffsets from rep
 
 test('lookups share one attempt to create a topic and one wait for it, and the attempts are limited', async (t) => {
   const { time, rig, client } = await start(t)
+  t.mock.method(rig.controller, 'onBehalfOf', () => rig.controller)
   const create = t.mock.method(
     rig.controller,
     'autoCreateTopics',
