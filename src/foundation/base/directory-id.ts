@@ -19,6 +19,13 @@ export function successorDirectoryId(lost: string, own: string): string {
   return `${originalDirectoryId(lost)}+${directoryGeneration(lost) + 1}.${own}`
 }
 
+/** The random id that the directory was created with, which no other directory has. */
+export const ownDirectoryId = (directoryId: string): string => directoryId.slice(directoryId.indexOf('.') + 1)
+
+/** Whether an operator's `name` means this directory: it is the whole id, or the directory's own part. */
+export const namesDirectory = (name: string, directoryId: string): boolean =>
+  name === directoryId || name === ownDirectoryId(directoryId)
+
 export function isSuccessorDirectoryId(directoryId: string, own: string): boolean {
   return /^[^+]+\+[1-9]\d{0,8}\.[^+.]+$/.test(directoryId) && directoryId.endsWith(`.${own}`)
 }

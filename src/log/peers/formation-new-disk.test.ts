@@ -198,7 +198,7 @@ test('R6: even with accepted loss every peer must acknowledge, or a silent one w
 
 test('a rejected replacement disk does not wait', async () => {
   const node = new Node({ directory: 'new' })
-  const outcome = assert.rejects(node.formation.run(), /--lost-directory d1\+1\.other/)
+  const outcome = assert.rejects(node.formation.run(), /\(d1\+1\.other.*--lost-directory other:/)
   const replaced = ['d1+1.other']
   for (const from of [2, 3]) await node.hear(from, { replaced })
   await outcome

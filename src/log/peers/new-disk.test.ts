@@ -39,8 +39,14 @@ test("a new disk is rejected, with the lost directory's id, unless the operator 
   }
   const [some, all] = [knowing('old+1.x'), knowing('old+2.y', 'third+3.z')]
   for (const again of [step('old', some, all), step('old', all, some)]) {
-    assert.match(JSON.stringify(again), /--lost-directory old\+2\.y:/)
+    assert.match(JSON.stringify(again), /--lost-directory y:/)
   }
+})
+
+test("a replacement that is lost too is named by its whole id or by its own part, and not by an earlier one's", () => {
+  const peer = knowing('old+2.y')
+  const kinds = ['old+2.y', 'y', 'x', 'old+1.x', 'old', ''].map((lost) => step(lost, peer, peer).kind)
+  assert.deepEqual(kinds, ['ask', 'ask', 'refused', 'refused', 'refused', 'refused'])
 })
 
 test('the lost directory may be one of several that the operator names', () => {

@@ -9,7 +9,9 @@ import {
   directoryGeneration,
   isSuccessorDirectoryId,
   successorDirectoryId,
+  namesDirectory,
   originalDirectoryId,
+  ownDirectoryId,
 } from '#foundation/base/directory-id.ts'
 import type { FormationStatus } from './formation-status.ts'
 
@@ -59,7 +61,7 @@ export function nextDiskReplacementStep({
     const why = `every other node must know of the replacement disk; missing: ${silent.join(', ')}`
     return { kind: 'wait', why }
   }
-  const isNamed = lost?.split(',').some((name) => name.trim() === present) ?? false
+  const isNamed = lost?.split(',').some((name) => namesDirectory(name.trim(), present)) ?? false
   if (!isNamed && !isOwn) {
     const mismatch = lost === undefined ? '' : `, not ${lost}`
     return {
@@ -68,7 +70,7 @@ export function nextDiskReplacementStep({
         `node ${nodeId} has another data directory (${present}${mismatch}); this one is empty and must not ` +
         'vote in its place, which could lose acknowledged records. Start the node with its own ' +
         'directory. Only if that is permanently lost, start ' +
-        `it once with --lost-directory ${present}: it then replicates its data from the other nodes`,
+        `it once with --lost-directory ${ownDirectoryId(present)}: it then replicates its data from the other nodes`,
     }
   }
   // A node is `whole` if it belongs to the cluster and none of its replicas is still recovering lost data.

@@ -70,7 +70,8 @@ test("the same --lost-directory value does not replace the next disk, but that d
   for (const generation of [0, 1]) {
     lose(cluster, 3)
     const lost = await nameOfLost(cluster, 3)
-    assert.equal(lost.includes('+1.'), generation === 1, lost)
+    assert.equal(cluster.lostDirectories.has(3), generation === 1)
+    assert.notEqual(lost, cluster.lostDirectories.get(3))
     cluster.lostDirectories.set(3, lost)
     await cluster.boot(3)
     await healed(cluster)

@@ -5,6 +5,7 @@
 // `replacedDirectories` records these replacements, and maps a member's original directory id to its current one.
 
 import type { NodeId } from '#foundation/base/brand.ts'
+import { namesDirectory } from '#foundation/base/directory-id.ts'
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
 import { isSameAddress, type Member, type MemberList } from '#log/peers/membership/member-list.ts'
 import type { JoinRequest, MemberResponse } from '#log/peers/membership/member-messages.ts'
@@ -91,7 +92,10 @@ export class JoinRequestHandler {
     const replaced = resident ?? members.find((member) => member.nodeId === nodeId)
     if (replaced === undefined) return undefined
     const lost = this.#directoryOf(replaced)
-    if (!lostDirectories.includes(lost) || (nodeId ?? replaced.nodeId) !== replaced.nodeId) {
+    if (
+      !lostDirectories.some((name) => namesDirectory(name, lost)) ||
+      (nodeId ?? replaced.nodeId) !== replaced.nodeId
+    ) {
       // Refuse, because an empty directory at a member's address usually means that the member's volume failed to
       // mount.
       const taken = resident === undefined ? `The id ${nodeId}` : `The address ${hostPort(address)}`
