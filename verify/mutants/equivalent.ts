@@ -35,8 +35,6 @@ export const EQUIVALENT_REPLICATED_LOG_MUTANTS: Readonly<Record<string, string>>
 
 export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'log-eras.ts /KnownEras/notice never: era === 0': 'only saves a lookup: the next comparison is always true for era 0',
-  'loss-acceptance.ts /LossAcceptance/accept always: reconfigure':
-    'the field is then undefined instead of absent, and it is only read by destructuring',
   'cluster-node.ts /ClusterNode/directoryOf always: original':
     '`current` returns its argument if it knows no replacement for it, so it returns undefined for undefined',
   'elections.ts /Elections/hasPendingVote always: this.#replica.hardState.votedFor === this.#grant.to':

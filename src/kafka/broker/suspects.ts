@@ -6,6 +6,7 @@
 // towards a majority until it has recovered (*healed*).
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
+import { VoterSet } from '#foundation/base/voter-set.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import { raftMembershipOf } from '#kafka/controller/reassignment/groups.ts'
@@ -111,7 +112,11 @@ export class SuspectReplicaMonitor {
       (log) => !hasTooFewVotersToRecover(log) && node.leaderOf(log.id) === undefined,
     )
     const before = this.#lost.size
-    const recorded = (id: LogId) => raftMembershipOf(this.#options.controller.image, id)?.voters
+    const recorded = (id: LogId): VoterSet | undefined => {
+      const group = raftMembershipOf(this.#options.controller.image, id)
+      // A group without a leader in the middle of a step may be in its joint epoch, which needs both sets.
+      return group && new VoterSet(group.voters, group.reassignment?.step?.voters)
+    }
     this.#lost = await this.#groups.among(leaderless, recorded)
     if (this.#lost.size <= before) return
     env.log.error(

@@ -51,6 +51,7 @@ export const RpcMethodId = {
   REPLICA_REPORT: 40,
   LAG_PROBE: 41,
   TRAFFIC: 42,
+  ACCEPT_LOSS_WITH_FLOORS: 43,
 } as const
 
 /** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */
@@ -62,6 +63,7 @@ export const REPLICATION_RPC_IDS: ReadonlySet<number> = new Set([
   RpcMethodId.SUSPECTS,
   RpcMethodId.LOSSES,
   RpcMethodId.ACCEPT_LOSS,
+  RpcMethodId.ACCEPT_LOSS_WITH_FLOORS,
   RpcMethodId.ACCEPT_NEW_DISK,
   RpcMethodId.CATCH_UPS,
   RpcMethodId.CATCH_UP_CREDIT,

@@ -7,14 +7,16 @@ import { asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { firstEpochOfNextEra } from '#foundation/base/era.ts'
 import {
   buildDataLossAcceptEvents,
-  decideDataLoss,
   lossStateOf,
   type ReplicaLossState,
   type LogDurabilityState,
 } from './accepted-loss.ts'
+import { EMPTY_LOG_POSITION } from './durability.ts'
+import { judgeGroupLoss } from './loss-verdicts.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
 import { crashAndNotifyPeers, electFirstNode } from './testing/scripts.ts'
+import type { PlantedRaftBug } from './testing/test-node.ts'
 import { at, SingleReplicaHarness, term } from './testing/single.ts'
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? (process.env['EXHAUSTIVE_TESTS'] === undefined ? 60 : 200))
@@ -35,11 +37,16 @@ const stored = (
   tombstonesRemovedBelow = 0,
 ): LogDurabilityState => ({ durable: end, tombstonesRemovedBelow: asOffset(tombstonesRemovedBelow) })
 
-/** Runs `decideDataLoss` on the states of nodes 1, 2, 3 and so on. */
-const judge = (...states: (ReplicaLossState | undefined)[]) =>
-  decideDataLoss(new Map(states.map((state, i) => [asNodeId(i + 1), state])))
+const HERE = { directoryId: 'd1', nowMs: 0 }
 
-/** Returns the ids of the replicas that `decideDataLoss` trusts again despite their possible data loss. */
+/** Judges the states of the voters 1, 2, 3 and so on, which have never changed. */
+function judge(...states: (ReplicaLossState | undefined)[]) {
+  const reports = new Map(states.map((state, i) => [asNodeId(i + 1), state]))
+  const initial = [...reports.keys()]
+  return judgeGroupLoss(reports, { initial, recorded: undefined, holders: initial }).verdict
+}
+
+/** Returns the ids of the replicas that are trusted again despite their possible data loss. */
 function cleared(...states: (ReplicaLossState | undefined)[]): readonly number[] {
   const verdict = judge(...states)
   return verdict.kind === 'lost' ? verdict.clear : []
@@ -80,7 +87,7 @@ test('no loss is accepted while there is a leader, a healthy majority or an unre
 
 test('no events go to a healthy replica, or to a suspect that has a leader or has reached the term', () => {
   const say = (core: SingleReplicaHarness['raft'], above: number) =>
-    buildDataLossAcceptEvents(core, stored(core), { term: term(above), nowMs: 0 }).length
+    buildDataLossAcceptEvents(core, stored(core), { term: term(above), ...HERE }).length
   const suspect = new SingleReplicaHarness({ suspect: true })
   assert.deepEqual([say(suspect.raft, 2), say(suspect.raft, 1)], [1, 0])
   assert.equal(say(new SingleReplicaHarness().raft, 2), 0)
@@ -91,14 +98,14 @@ test('no events go to a healthy replica, or to a suspect that has a leader or ha
 test('no events go to a suspect whose log is not yet durable, because a crash could shorten it', () => {
   const { raft } = new SingleReplicaHarness({ suspect: true, end: 6 })
   const shape = { ...stored(raft, 6), durable: at(1, 5) }
-  assert.deepEqual(buildDataLossAcceptEvents(raft, shape, { term: term(2), nowMs: 0 }), [])
+  assert.deepEqual(buildDataLossAcceptEvents(raft, shape, { term: term(2), ...HERE }), [])
 })
 
 test('R10: a suspect first discards a log that ends below its removed tombstones', () => {
   const torso = new SingleReplicaHarness({ suspect: true, end: 6 })
   const shape = stored(torso.raft, 7)
   assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
-  for (const event of buildDataLossAcceptEvents(torso.raft, shape, { term: term(2), nowMs: 0 })) torso.step(event)
+  for (const event of buildDataLossAcceptEvents(torso.raft, shape, { term: term(2), ...HERE })) torso.step(event)
   assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
 })
 
@@ -120,7 +127,7 @@ test('the healthy replica becomes leader, keeps its whole log and heals the othe
   }
   turns()
   assert.equal(cluster.leaders().length, 0)
-  const accepted = { term: term(1_000_000), nowMs: 0 }
+  const accepted = { term: term(1_000_000), ...HERE }
   for (const event of buildDataLossAcceptEvents(cluster.core(2), stored(cluster.core(2)), accepted)) {
     cluster.step(cluster.node(2), event as Parameters<Cluster['step']>[1])
   }
@@ -140,4 +147,36 @@ test(`${SEEDS} random schedules with majority loss: no epoch has two histories, 
       throw new Error(`seed ${seed}, again with: ${again}`, { cause: error })
     }
   }
+})
+
+/** Many changes of voters, and enough damage that majorities are lost in the middle of them. */
+const MOVING: PlantedRaftBug = {
+  name: 'moving',
+  focus: { crash: 0.2, cut: 0.2, partition: 0.2, fill: 0.1, fitness: 0.1, transfer: 0.2, time: 0.4, damage: 1.5 },
+}
+
+const runMoving = (seed: number, variant = MOVING): Cluster =>
+  runSchedule({ seed, steps: 1500, losses: true, changes: true, variant })
+
+test(`${SEEDS} random schedules with majority loss while the voters change: each has a way out that keeps the longest log`, () => {
+  let jointLosses = 0
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+    try {
+      jointLosses += runMoving(seed).invariants.jointLosses
+    } catch (error) {
+      const again = `RAFT_FIRST_SEED=${seed} RAFT_SEEDS=1 node --test src/log/raft/accepted-loss.test.ts`
+      throw new Error(`seed ${seed}, again with: ${again}`, { cause: error })
+    }
+  }
+  assert.ok(jointLosses >= SEEDS >> 3, `only ${jointLosses} losses were accepted in a joint epoch`)
+})
+
+test('the schedules detect a replica that votes again without a floor', () => {
+  const forgetsFloor: PlantedRaftBug = {
+    ...MOVING,
+    event: (event) => (event.kind === 'accept-loss' && event.floor ? { ...event, floor: EMPTY_LOG_POSITION } : event),
+  }
+  assert.throws(() => {
+    for (let seed = 0; seed < 100; seed++) runMoving(seed, forgetsFloor)
+  }, /leads without the committed/)
 })

@@ -63,9 +63,15 @@ export type RaftEvent<B extends BatchOffsetRange> =
    *
    * `voters` restores a voter configuration that no surviving log contains. It is set for at most one replica of the
    * group, damaged or not. That replica begins epoch `term` with these voters, as if it had been elected and crashed
-   * immediately.
+   * immediately. `floor` replaces the floor of a replica, damaged or not; without it, the floor is cleared.
    */
-  | { readonly kind: 'accept-loss'; readonly term: LeaderEpoch; readonly voters?: VoterSet; readonly nowMs: number }
+  | {
+      readonly kind: 'accept-loss'
+      readonly term: LeaderEpoch
+      readonly voters?: VoterSet
+      readonly floor?: Position
+      readonly nowMs: number
+    }
   /**
    * Sets the learners: non-voters that are sent committed entries whenever this replica leads. Voters in the list are
    * ignored.

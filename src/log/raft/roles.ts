@@ -322,8 +322,8 @@ export class RaftRoleTransitions<B extends BatchOffsetRange> implements Electing
    * Lets a damaged replica vote again after an operator has accepted data loss (law R5). The new `term` is above any
    * term in which the replica may have voted or acknowledged. The change takes effect once it is durable.
    */
-  acceptLoss({ term, voters, nowMs }: Extract<RaftEvent<B>, { kind: 'accept-loss' }>): void {
-    const hasLoss = this.#suspect || voters !== undefined
+  acceptLoss({ term, voters, floor, nowMs }: Extract<RaftEvent<B>, { kind: 'accept-loss' }>): void {
+    const hasLoss = this.#suspect || voters !== undefined || floor !== undefined
     assert(hasLoss && this.#leader === undefined, 'loss accepted where there is none')
     this.#becomeFollower(term, undefined, nowMs)
     const { hardState } = this.#replica
@@ -331,9 +331,9 @@ export class RaftRoleTransitions<B extends BatchOffsetRange> implements Electing
       hardState.term === term && hardState.votedFor === undefined,
       () => `loss accepted in term ${term}, in which it may have voted`,
     )
-    // The new hard state omits `floor`, because the floor may refer to lost entries.
+    // The old floor is not kept, because it may refer to lost entries.
     const votedFor = voters === undefined ? undefined : this.#replica.self
-    this.#replica.saveHardState({ term, votedFor, suspect: false })
+    this.#replica.saveHardState({ term, votedFor, suspect: false, ...(floor && { floor }) })
     if (voters !== undefined) this.#replica.log.startEpoch(term, voters)
   }
 

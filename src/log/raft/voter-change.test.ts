@@ -266,9 +266,14 @@ test('accepting loss drops the floor, and can restore the voters', () => {
   const single = new SingleReplicaHarness({ suspect: true })
   single.receive(2, { ...INSTALL, keep: at(1, 20) })
   single.step({ kind: 'leader-unsupported', nowMs: NOW })
-  const voters = voterSetOf([1, 4, 5])
+  const voters = votersOf([1, 4, 5])
   const stored = { durable: single.raft.end, tombstonesRemovedBelow: asOffset(0) }
-  const events = buildDataLossAcceptEvents(single.raft, stored, { term: term(9), voters, nowMs: NOW })
+  const events = buildDataLossAcceptEvents(single.raft, stored, {
+    term: term(9),
+    voters,
+    directoryId: 'd1',
+    nowMs: NOW,
+  })
   assert.ok(events.map((event) => single.step(event)).at(-1)?.votersChanged)
   assert.deepEqual(single.hardState, { term: 9, votedFor: 1, suspect: false })
   assert.deepEqual(sentMessageKinds(single.tick()), ['pre-vote to 4', 'pre-vote to 5'])

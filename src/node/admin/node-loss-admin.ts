@@ -30,12 +30,12 @@ import type { Voter } from '#foundation/base/voter.ts'
 import {
   type LossAcceptanceOutcome,
   type GroupsToCheckForDataLoss,
-  lossJudgementOf,
+  type ClusterLossJudgement,
   type LossAcceptance,
 } from '#log/replication/loss/loss-acceptance.ts'
 import type { MultiRaft } from '#log/replication/multiraft.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import type { LossJudgement, VotersKnownToMetadata } from '#log/replication/loss/loss-verdicts.ts'
+import type { VotersKnownToMetadata } from '#log/raft/loss-verdicts.ts'
 import { partitionName } from '#foundation/base/text/partition-name.ts'
 
 export interface DataLossAdminOptions {
@@ -105,7 +105,7 @@ class NodeLossAdmin implements NodeDataLossAdmin {
     const asked = votersOf(leaderless)
     const { newDisks, groups } = await this.#options.losses.look(asked)
     const partitions = [...groups].flatMap(([id, states]) => {
-      const judgement = lossJudgementOf(asked, id, states)
+      const judgement = this.#options.losses.judge(asked, id, states)
       const row = rowOf(leaderless.get(id)!, judgement)
       // A node whose history has diverged after a rollback responds, and may know a leader, but this node can't
       // replicate with it.
@@ -215,7 +215,10 @@ function knownOf(membership: RaftGroupMembership): VotersKnownToMetadata {
 const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): GroupsToCheckForDataLoss =>
   new Map([...groups].map(([id, { voters }]) => [id, voters]))
 
-function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: LossJudgement): LeaderlessPartition {
+function rowOf(
+  { topic, partition }: Leaderless,
+  { replicas: voters, verdict }: ClusterLossJudgement,
+): LeaderlessPartition {
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
     node,
@@ -238,11 +241,10 @@ function whyNot(verdict: Exclude<LossAcceptanceOutcome, { kind: 'lost' }>): stri
         : 'these nodes must be started first, because they may hold more data than the others'
       return `${first}: ${verdict.nodes.join(', ')}. Only if a disk is permanently lost, start its node with a new one`
     }
-    case 'joint':
+    case 'older-build':
       return (
-        `the partition was moving from nodes ${verdict.sets.map((set) => set.join(', ')).join(' to nodes ')}, ` +
-        'and loss cannot be accepted in the middle of a move. ' +
-        'Restore the data directories of a majority of both sets from copies, or restore the topic from a backup'
+        `upgrade these nodes first: ${verdict.nodes.join(', ')}. The partition's replicas have been reassigned, ` +
+        'and the version on those nodes could elect a replica that lacks the surviving records'
       )
   }
 }

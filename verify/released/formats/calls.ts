@@ -244,14 +244,15 @@ function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => voi
     nodeId,
     calls,
     nodes: [one, two, three],
+    buildOf: () => undefined,
     flush: () => Promise.resolve(),
     random: { float: () => 0.25, below: () => 0, bytes: (count) => new Uint8Array(count) },
     formation: { lacksMajority: !isWhole, acceptLoss: () => hear('new disk') },
     groupOf: (id) =>
       replica({
         lossState: stateOf(nodeId),
-        acceptLoss: (accepted: number) => {
-          hear([id, accepted])
+        acceptLoss: (order: { readonly term: number }) => {
+          hear([id, order.term])
           return true
         },
       }),

@@ -10,7 +10,6 @@ import { TRAFFIC_RPC } from '#node/admin/traffic/traffic-report.ts'
 import { NodeClusterProbe } from '#node/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import type { RpcDefinition } from '#log/peers/define-rpc.ts'
 import { RpcMethodId } from '#log/peers/methods.ts'
 import type { RawRpcHandler, RpcTransport } from '#log/peers/rpc.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
@@ -54,10 +53,11 @@ import {
   ORPHAN_CHECK_RPC,
 } from '#kafka/transactions/rpc/messages.ts'
 import { LAG_PROBE_RPC } from '#kafka/lag/probe-rpc.ts'
+import { LOSS_EXCHANGES } from './losses.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
 import { runRpcConversation } from '../talk.ts'
-import { encodeAndCheckRoundTrip, type WireMessageSample } from './sample.ts'
+import { exchange, type WireMessageSample } from './sample.ts'
 import { HISTORY_RPC } from '#log/peers/history/history-messages.ts'
 import { replicaReportOf, TRAFFIC_QUERY, TRAFFIC_REPORT } from './node-reports.ts'
 
@@ -180,26 +180,6 @@ function framesOf(which: number, name: MethodName): WireMessageSample {
     const ids = new Set(frames.filter(isCall).map(callIdOf))
     return frames.filter((frame) => ids.has(callIdOf(frame)))
   }
-}
-
-function exchange<Request, Response>(
-  rpc: RpcDefinition<Request, Response>,
-  request: NoInfer<Request>,
-  response: NoInfer<Response>,
-): readonly [string, WireMessageSample] {
-  const sample: WireMessageSample = () => [
-    encodeAndCheckRoundTrip(
-      request,
-      (value) => rpc.request.encode(value),
-      (bytes) => rpc.request.decode(bytes),
-    ),
-    encodeAndCheckRoundTrip(
-      response,
-      (value) => rpc.response.encode(value),
-      (bytes) => rpc.response.decode(bytes, request),
-    ),
-  ]
-  return [`rpc ${rpc.name}`, sample]
 }
 
 const build = { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24, hasCoveredCopies: false }
@@ -450,6 +430,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     [log, log],
     [null, { eraStarts: [{ era: 1, isTracked: true, startOffset: 2 ** 40 }], logStart: 7, logEnd: 2 ** 41 }],
   ),
+  ...LOSS_EXCHANGES,
   exchange(
     LAG_PROBE_RPC,
     [{ topicId: 't', partition: 1, offset: 5, previous: 2, isRecord: true, wantsReaders: true }],

@@ -284,8 +284,9 @@ export class Cluster {
     const { core } = node
     assert(core !== undefined, `node ${node.id} is down`)
     if (event.kind === 'advance-log-start') this.invariants.deleted(event.offset)
+    if (event.kind === 'accept-loss' && event.voters) this.invariants.epochRestored(node, event.term, event.voters)
     const before = { role: core.role, end: core.end, commit: core.commit }
-    const effects = core.step(event)
+    const effects = core.step(this.#variant.event?.(event) ?? event)
     if (core.role === 'leader' && before.role !== 'leader') {
       this.note(`${node.id} leads ${core.term}`)
       this.invariants.leaderElected(node, asLeaderEpoch(core.term), before.end)

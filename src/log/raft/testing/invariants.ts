@@ -48,6 +48,8 @@ export class Invariants {
   #deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
   /** The number of completed changes of voters. */
   voterChanges = 0
+  /** The number of losses that were accepted while a log ended in a joint epoch. */
+  jointLosses = 0
 
   constructor(voters: () => readonly ObservedReplica[], initialVoters: VoterSet) {
     this.#voters = voters
@@ -63,6 +65,15 @@ export class Invariants {
     this.#configurations.set(term, voters)
     const { offset, epoch } = this.#deletionAnswered
     check(term < epoch || logStart >= offset, () => `${id} serves deleted records, from ${logStart} to ${offset}`)
+  }
+
+  /** Records an epoch that an accepted loss begins without an election (law R5.14). */
+  epochRestored({ id, accepted }: ObservedReplica, epoch: LeaderEpoch, voters: VoterSet): void {
+    // An earlier attempt may have used the term, if a crash has left no trace of it.
+    const other = this.#voters().find((replica) => replica.accepted.end.epoch >= epoch)
+    check(other === undefined, () => `${id} begins epoch ${epoch}, which ${other!.id} has reached`)
+    this.#leaders.set(epoch, { node: id, after: accepted.end })
+    this.#configurations.set(epoch, voters)
   }
 
   deletionAnswered(offset: Offset, epoch: LeaderEpoch): void {
@@ -281,7 +292,10 @@ export class Invariants {
     if (isJoint(this.#commit) && !isJoint(commit)) this.voterChanges++
     this.#commit = commit
     this.#committedEnd = commit.offset
-    this.#committedEpochs = new EpochTable(node.accepted.epochs.entries.filter(({ epoch }) => epoch <= commit.epoch))
+    // Keep the epochs that the leader has deleted, because the longest log after a loss may end in one of them.
+    const held = node.accepted.epochs.entries.filter(({ epoch }) => epoch <= commit.epoch)
+    const deleted = this.#committedEpochs.entries.filter(({ epoch }) => epoch < held[0]!.epoch)
+    this.#committedEpochs = new EpochTable([...deleted, ...held])
     const { batches } = node.accepted
     for (let i = batches.length - 1; i >= 0; i--) {
       const batch = batches[i]!

@@ -3,6 +3,7 @@
 
 import type { LeaderEpoch, NodeId } from '#foundation/base/brand.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
+import type { VotersKnownToMetadata } from '../loss-verdicts.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from '../removal.ts'
 import type { Cluster } from './cluster.ts'
 import { votersOf } from './voters.ts'
@@ -21,6 +22,12 @@ export class RandomVoterChanges {
     this.#cluster = cluster
     this.#random = random
     this.allowsDamage = cluster.initialVoters.nodes.length === 3 && random() < 0.5
+  }
+
+  /** The recorded configuration with the highest epoch. */
+  get recorded(): VotersKnownToMetadata['recorded'] {
+    const last = this.#records.toSorted((a, b) => a.epoch - b.epoch).at(-1)
+    return last && { epoch: last.epoch, voters: last.voters.current }
   }
 
   /** Asks a leader to change to a random voter set. Returns false if no leader can begin a change. */

@@ -101,8 +101,8 @@ class Schedule {
       traced,
       ...(variant === undefined ? {} : { variant }),
     })
-    this.#losses = losses ? new RandomDataLossOperator(this.cluster, this.#random) : undefined
     this.#changes = changes ? new RandomVoterChanges(this.cluster, this.#random) : undefined
+    this.#losses = losses ? new RandomDataLossOperator(this.cluster, this.#random, this.#changes) : undefined
     this.#actions = this.#chosenActions(variant?.focus ?? {})
     this.#total = this.#actions.reduce((sum, { weight }) => sum + weight, 0)
     if (this.#chance(0.8)) this.cluster.connectAll()

@@ -31,6 +31,7 @@ export interface PlantedRaftBug {
   /** Weights that make random schedules more likely to trigger the bug. */
   readonly focus?: ScheduleActionWeights
   readonly voters?: number
+  readonly event?: (event: RaftEvent<TestBatch>) => RaftEvent<TestBatch>
   readonly incoming?: (node: TestNode, message: Message<TestBatch>) => Message<TestBatch>
   readonly outgoing?: (node: TestNode, to: NodeId, message: Message<TestBatch>) => Message<TestBatch>
   /** Called before a hard state is saved. */

@@ -8,7 +8,7 @@ import { VoterSet } from '#foundation/base/voter-set.ts'
 import { FakeClock, flushPromises } from '#foundation/env/testing/fake-clock.ts'
 import { CatchUpThrottle, type CatchUpPermit, UNTHROTTLED } from './catch-up-throttle.ts'
 import { inSyncCountOf } from '../leader/in-sync.ts'
-import { judgeGroupLoss, type ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
+import { judgeGroupLoss, type ReplicaDataLossReport } from '#log/raft/loss-verdicts.ts'
 import { tombstoneRetentionOffset } from '../loss/spare.ts'
 import { at } from '../testing/fake-log.ts'
 import { APPEND, RaftGroupHarness } from '../testing/group-harness.ts'
@@ -360,5 +360,5 @@ test('accepted loss takes the voters from the longest log', () => {
   ])
   assert.equal(judged([4, 5, 6, 7], { 4: lost, 5: lost, 6: learner })[0], 'unheard')
   const joint = state(7, 3, { sets: [nodes(4, 5, 6), nodes(4, 5, 7)] })
-  assert.equal(judged([4, 5, 6, 7], { 4: lost, 5: lost, 6: joint, 7: joint })[0], 'joint')
+  assert.equal(judged([4, 5, 6, 7], { 4: lost, 5: lost, 6: joint, 7: joint })[0], 'lost')
 })

@@ -9,6 +9,8 @@ import type { LeaderEpoch, LogId, NodeId, Offset } from '#foundation/base/brand.
 import { comparePositions } from '#foundation/base/position.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
+import type { LossOrder } from '#log/raft/accepted-loss.ts'
+import type { ReplicaDataLossReport } from '#log/raft/loss-verdicts.ts'
 import type { Raft } from '#log/raft/raft.ts'
 import type { RaftEffects, RaftEvent } from '#log/raft/events.ts'
 import type { AppendRequest, InstallRequest } from '#log/raft/messages.ts'
@@ -31,7 +33,6 @@ import { lastIntactPosition } from '../loss/healing.ts'
 import { assertDurableBeforeSend, assertMayLead, assertStorageMatchesRaft } from './storage-consistency.ts'
 import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
-import type { ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
 import type { Replicator } from '../leader/replicator.ts'
 import { hasQuorumWithout } from '../loss/spare.ts'
 import { canStoreFromLeader } from './storage-admission.ts'
@@ -206,12 +207,9 @@ export class RaftGroup {
     return lossReportOf(this)
   }
 
-  /**
-   * Accepts that this replica has lost data, so that it may vote again (law R5). For `voters`, see
-   * `LossJudgement.reconfigure`. Returns false if that is not possible, or if the call must be repeated.
-   */
-  acceptLoss(term: LeaderEpoch, voters?: readonly Voter[]): boolean {
-    const events = lossAcceptanceEvents(this, this.#node, term, voters)
+  /** Lets this replica vote again (law R5). Returns false if that is not possible, or if the call must be repeated. */
+  acceptLoss(order: LossOrder): boolean {
+    const events = lossAcceptanceEvents(this, this.#node, order)
     for (const event of events) this.#step(event)
     return events.length > 0 && !this.#raft.suspect
   }

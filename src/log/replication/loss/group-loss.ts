@@ -2,15 +2,13 @@
 // Raft events that apply the decision. A replica that may have lost acknowledged data does not vote, so a group with
 // too many of them has no leader until an operator accepts the loss.
 
-import type { LeaderEpoch } from '#foundation/base/brand.ts'
-import type { Voter } from '#foundation/base/voter.ts'
-import { VoterSet } from '#foundation/base/voter-set.ts'
-import { buildDataLossAcceptEvents, lossStateOf } from '#log/raft/accepted-loss.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { buildDataLossAcceptEvents, type LossOrder, lossStateOf } from '#log/raft/accepted-loss.ts'
 import type { RaftEvent } from '#log/raft/events.ts'
+import type { ReplicaDataLossReport } from '#log/raft/loss-verdicts.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
-import type { ReplicaDataLossReport } from './loss-verdicts.ts'
 
 type Replica = Pick<RaftGroup, 'raft' | 'stored'>
 
@@ -21,15 +19,20 @@ export function lossReportOf({ raft, stored }: Replica): ReplicaDataLossReport {
   return sets === undefined ? state : { ...state, sets }
 }
 
-/** Returns the Raft events that accept the loss. An empty `voters` makes this replica the sole voter. */
+/** Returns the Raft events that carry out the order, or none if that is not possible now. */
 export function lossAcceptanceEvents(
   { raft, stored }: Replica,
-  { nodeId, store, clock }: RaftGroupServices,
-  term: LeaderEpoch,
-  voters: readonly Voter[] | undefined,
+  node: RaftGroupServices,
+  order: LossOrder,
 ): readonly RaftEvent<WireBatch>[] {
-  const alone = [{ nodeId, directoryId: store.directoryId }]
-  const configured = voters && { voters: new VoterSet(voters.length > 0 ? voters : alone) }
-  const events = buildDataLossAcceptEvents(raft, stored, { term, nowMs: clock.monotonicMs(), ...configured })
-  return events as readonly RaftEvent<WireBatch>[]
+  const { store, clock } = node
+  // Only a group that may change its voters sends these orders, so the cluster has reached the level. A new directory
+  // may lag behind, and would store neither the voters nor the floor.
+  const needsLevel = order.voters !== undefined || (order.floor !== undefined && raft.suspect)
+  if (needsLevel && store.level < FeatureLevel.MEMBERSHIP) {
+    node.raiseLevel(FeatureLevel.MEMBERSHIP)
+    return []
+  }
+  const here = { directoryId: store.directoryId, nowMs: clock.monotonicMs() }
+  return buildDataLossAcceptEvents(raft, stored, { ...order, ...here }) as readonly RaftEvent<WireBatch>[]
 }

@@ -4,9 +4,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type NodeId, type Offset } from '#foundation/base/brand.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import type { Position } from '#foundation/base/position.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
+import type { PeerBuild } from '#log/peers/define-rpc.ts'
 import { CallError, type RawRpcHandler } from '#log/peers/rpc.ts'
+import type { LossOrder } from '#log/raft/accepted-loss.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { LossAcceptance } from './loss-acceptance.ts'
 import { RpcMethodId } from '#log/peers/methods.ts'
@@ -36,6 +40,8 @@ class Nodes {
   readonly ordered: NodeId[] = []
   /** The voters with which a node was told to begin an epoch. */
   readonly reconfigured = new Map<NodeId, readonly Voter[]>()
+  readonly floors = new Map<NodeId, Position>()
+  readonly builds = new Map<NodeId, PeerBuild>()
   /** Nothing becomes durable until this promise resolves. */
   disks = Promise.resolve()
   /** The longest wait for an unresponsive node. */
@@ -60,7 +66,8 @@ class Nodes {
         torso: this.incomplete.has(id),
         end: { epoch: asLeaderEpoch(3), offset: this.#endOf(id) },
       }),
-      acceptLoss: (_term: number, voters?: readonly Voter[]) => {
+      acceptLoss: ({ voters, floor }: LossOrder) => {
+        if (floor !== undefined) this.floors.set(id, floor)
         this.ordered.push(id)
         if (this.busy.has(id)) return false
         if (voters !== undefined) this.reconfigured.set(id, voters)
@@ -82,6 +89,7 @@ class Nodes {
         handle: (method, handler) => this.#handlers.set(`${id} ${method}`, handler),
         call: (to, method, body, withinMs) => this.#call({ from: id, to, method, withinMs }, body),
       },
+      buildOf: (peer) => this.builds.get(peer),
       groupOf: () =>
         ({
           get lossState() {
@@ -228,6 +236,22 @@ test('R5: every node is asked about a group whose voters may have changed, and a
   const verdicts = await moved.acceptances.get(IDS[1]!)!.accept(new Map([[GROUP, known]]))
   assert.deepEqual(verdicts.get(GROUP), { kind: 'lost', clear: [1], term: 1_000_000 })
   assert.deepEqual([...moved.reconfigured], [[1, []]])
+})
+
+test('R5.12: an order with a floor goes only to a build that is known to take it', async () => {
+  const nodes = new Nodes()
+  const pair = IDS.slice(0, 2)
+  const recorded = { epoch: asLeaderEpoch(3), voters: pair.map((nodeId) => ({ nodeId, directoryId: 'd' })) }
+  const moved = new Map([[GROUP, { initial: pair, recorded, holders: pair }]])
+  const acceptWith = async (lastCall?: number) => {
+    if (lastCall !== undefined) nodes.builds.set(IDS[1]!, { levels: SUPPORTED_FEATURE_LEVELS, lastCall })
+    return (await nodes.acceptances.get(IDS[0]!)!.accept(moved)).get(GROUP)
+  }
+  assert.deepEqual(await acceptWith(), { kind: 'unsure' })
+  assert.deepEqual(await acceptWith(RpcMethodId.ACCEPT_LOSS_WITH_FLOORS - 1), { kind: 'older-build', nodes: [2] })
+  assert.deepEqual(nodes.ordered, [])
+  assert.equal((await acceptWith(RpcMethodId.ACCEPT_LOSS_WITH_FLOORS))?.kind, 'lost')
+  assert.deepEqual([...nodes.floors], [[2, { epoch: 3, offset: 10 }]])
 })
 
 test("a failure of the node's own disk is not treated as an unresponsive node", async () => {

@@ -1,15 +1,10 @@
 // Lets an operator accept data loss in Raft groups where most replicas have lost data (law R5 in docs/laws.md, decision
-// 0023). Any node can run this: it queries all voters, reaches a verdict (`loss-verdicts.ts`), and orders the chosen
+// 0023). Any node can run this: it queries all voters, reaches a verdict (`raft/loss-verdicts.ts`), and orders the chosen
 // replicas to clear their suspect flag, so that they may vote again.
 //
 // Concurrent or retried runs must not together clear more replicas than a single run would. So each run first queries
 // the nodes under a new, highest fencing number, and a node obeys only orders with the latest number. Orders that a
 // node has already carried out show in its response, and older orders still in flight are ignored.
-//
-// A replica is *suspect* while it may have lost acknowledged data. A *torso* is a log that was reset and has not been
-// refilled far enough to be of use to other replicas. A replica is `led` if it knows a current leader. A group's
-// `holders` are the nodes that may be its voters. `reconfigure` gives new voters to a replica that could not campaign
-// under those in its log.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Random } from '#foundation/env/env.ts'
@@ -17,6 +12,7 @@ import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   defineRpc,
   MalformedRpcError,
+  type PeerBuild,
   type RpcRequestOf,
   type RpcResponseOf,
   type RpcDefinition,
@@ -25,14 +21,16 @@ import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import { CallError, type RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { ClusterFormation } from '#log/peers/formation.ts'
-import type { RaftGroup } from '../group/group.ts'
+import type { LossOrder } from '#log/raft/accepted-loss.ts'
 import {
   type GroupLossVerdict,
   judgeGroupLoss,
   type LossJudgement,
+  lossOrderFor,
   type VotersKnownToMetadata,
   type ReplicaDataLossReport,
-} from './loss-verdicts.ts'
+} from '#log/raft/loss-verdicts.ts'
+import type { RaftGroup } from '../group/group.ts'
 
 /** The timeout of `DESCRIBE_DATA_LOSS_RPC`, which is served from memory. */
 const QUERY_TIMEOUT_MS = 1_000
@@ -45,6 +43,7 @@ export interface LossAcceptanceOptions {
   readonly nodes: readonly NodeId[] | (() => readonly NodeId[])
   readonly random: Random
   readonly calls: RpcTransport
+  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Resolves when all accepted writes on this node are durable. */
   readonly flush: () => Promise<void>
@@ -66,10 +65,15 @@ export interface ReplicaLossReports {
   readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>>
 }
 
+export interface ClusterLossJudgement extends Omit<LossJudgement, 'verdict'> {
+  /** `older-build`: the loss could be accepted, but these nodes need a floor and their builds can't be sent one. */
+  readonly verdict: GroupLossVerdict | { readonly kind: 'older-build'; readonly nodes: readonly NodeId[] }
+}
+
 /**
  * The result of accepting loss for one group. `unsure` means that some replica did not confirm; it is safe to retry.
  */
-export type LossAcceptanceOutcome = GroupLossVerdict | { readonly kind: 'unsure' }
+export type LossAcceptanceOutcome = ClusterLossJudgement['verdict'] | { readonly kind: 'unsure' }
 
 export interface AcceptOptions {
   /** Leaves a group alone if another node has lost data too (law R16.7). */
@@ -80,12 +84,16 @@ export interface AcceptOptions {
   ) => Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined>
 }
 
+const position = json.object({ epoch: json.leaderEpoch, offset: json.offset })
+const voterList = json.array(json.object({ nodeId: json.nodeId, directoryId: json.string }))
+
 const replicaReport: json.Type<ReplicaDataLossReport> = json.object({
   term: json.leaderEpoch,
   suspect: json.boolean,
   led: json.boolean,
-  end: json.object({ epoch: json.leaderEpoch, offset: json.offset }),
+  end: position,
   torso: json.boolean,
+  floor: json.optional(position),
   // The voter sets of the latest configuration in the replica's log. Absent if the voters have never changed.
   sets: json.optional(json.array(json.array(json.nodeId))),
 })
@@ -107,11 +115,7 @@ export const DESCRIBE_DATA_LOSS_RPC = defineRpc({
  * One replica whose data loss is accepted: its group, its new term and, from the feature level at which a group's
  * voters can change (`MEMBERSHIP`), the voters from `LossJudgement.reconfigure`.
  */
-const clearance = json.tuple(
-  json.logId,
-  json.leaderEpoch,
-  json.optional(json.array(json.object({ nodeId: json.nodeId, directoryId: json.string }))),
-)
+const clearance = json.tuple(json.logId, json.leaderEpoch, json.optional(voterList))
 
 /**
  * Tells a node to accept the data loss of these replicas, so that they may vote again. The response lists the replicas
@@ -124,6 +128,21 @@ export const ACCEPT_LOSS_RPC = defineRpc({
   response: jsonBody(json.array(json.logId)),
 })
 
+const groupOrder = json.object({
+  group: json.logId,
+  term: json.leaderEpoch,
+  voters: json.optional(voterList),
+  floor: json.optional(position),
+})
+
+/** As `ACCEPT_LOSS_RPC`, for orders with a floor. It is an RPC of its own because no build may ignore a floor. */
+export const ACCEPT_LOSS_WITH_FLOORS_RPC = defineRpc({
+  name: 'ACCEPT_LOSS_WITH_FLOORS',
+  since: FeatureLevel.MEMBERSHIP,
+  request: jsonBody(json.object({ number: json.number, orders: json.array(groupOrder) })),
+  response: jsonBody(json.array(json.logId)),
+})
+
 export const ACCEPT_NEW_DISK_RPC = defineRpc({
   name: 'ACCEPT_NEW_DISK',
   since: FeatureLevel.FIRST,
@@ -133,8 +152,9 @@ export const ACCEPT_NEW_DISK_RPC = defineRpc({
 
 type Question = RpcRequestOf<typeof DESCRIBE_DATA_LOSS_RPC>
 type Answer = RpcResponseOf<typeof DESCRIBE_DATA_LOSS_RPC>
-type Order = RpcRequestOf<typeof ACCEPT_LOSS_RPC>
-type Clearance = json.Infer<typeof clearance>
+type PlainOrders = RpcRequestOf<typeof ACCEPT_LOSS_RPC>
+type Orders = RpcRequestOf<typeof ACCEPT_LOSS_WITH_FLOORS_RPC>
+type GroupOrder = LossOrder & { readonly group: LogId }
 
 /** Calls a node, which may be this one. Resolves with undefined if there is no response. */
 type Send<Request, Response> = (node: NodeId, request: Request) => Promise<Response | undefined>
@@ -142,7 +162,8 @@ type Send<Request, Response> = (node: NodeId, request: Request) => Promise<Respo
 export class LossAcceptance {
   readonly #options: LossAcceptanceOptions
   readonly #askNode: Send<Question, Answer>
-  readonly #orderNode: Send<Order, readonly LogId[]>
+  readonly #sendPlainOrders: Send<PlainOrders, readonly LogId[]>
+  readonly #sendOrders: Send<Orders, readonly LogId[]>
   readonly #acceptNewDisk: Send<object, boolean>
   /** The highest fencing number that this node has seen. */
   #fencingNumber = 0
@@ -150,7 +171,10 @@ export class LossAcceptance {
   constructor(options: LossAcceptanceOptions) {
     this.#options = options
     this.#askNode = this.#open(DESCRIBE_DATA_LOSS_RPC, QUERY_TIMEOUT_MS, (question) => this.#answer(question))
-    this.#orderNode = this.#open(ACCEPT_LOSS_RPC, ORDER_MS_MAX, (order) => this.#applyOrder(order))
+    this.#sendPlainOrders = this.#open(ACCEPT_LOSS_RPC, ORDER_MS_MAX, ({ number, clear }) =>
+      this.#obey({ number, orders: clear.map(([group, term, voters]) => ({ group, term, voters })) }),
+    )
+    this.#sendOrders = this.#open(ACCEPT_LOSS_WITH_FLOORS_RPC, ORDER_MS_MAX, (orders) => this.#obey(orders))
     this.#acceptNewDisk = this.#open(ACCEPT_NEW_DISK_RPC, ORDER_MS_MAX, () => {
       options.formation.acceptLoss()
       return true
@@ -185,6 +209,24 @@ export class LossAcceptance {
     return lossSurveyOf(groups, await this.#ask(groups))
   }
 
+  /** `states` are the group's reports from `look`. */
+  judge(
+    groups: GroupsToCheckForDataLoss,
+    id: LogId,
+    states: ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>,
+  ): ClusterLossJudgement {
+    const judgement = judgeGroupLoss(states, knownOf(groups.get(id)!))
+    const nodes = judgement.floored?.nodes.filter((node) => this.#takesFloors(node) === false) ?? []
+    return nodes.length > 0 ? { ...judgement, verdict: { kind: 'older-build', nodes } } : judgement
+  }
+
+  /** Undefined if the node has not reported its build yet. */
+  #takesFloors(node: NodeId): boolean | undefined {
+    if (node === this.#options.nodeId) return true
+    const build = this.#options.buildOf(node)
+    return build && ACCEPT_LOSS_WITH_FLOORS_RPC.isSupportedBy(build)
+  }
+
   /**
    * Lets the node's replacement disk take over without an intact majority. Returns false if the node did not respond.
    */
@@ -207,9 +249,10 @@ export class LossAcceptance {
       if (answer?.number !== number) answers.set(node, undefined)
     }
     const verdicts = new Map<LogId, LossAcceptanceOutcome>()
-    const lost = new Map<LogId, Extract<GroupLossVerdict, { kind: 'lost' }> & Pick<LossJudgement, 'reconfigure'>>()
+    const lost = new Map<LogId, LossJudgement & { readonly verdict: { readonly kind: 'lost' } }>()
     for (const [id, states] of lossSurveyOf(groups, answers).groups) {
-      const { verdict, reconfigure, replicas } = lossJudgementOf(groups, id, states)
+      const judgement = this.judge(groups, id, states)
+      const { verdict, replicas } = judgement
       verdicts.set(id, verdict)
       if (verdict.kind !== 'lost') continue
       const others = [...replicas].filter(([node]) => node !== this.#options.nodeId)
@@ -217,27 +260,38 @@ export class LossAcceptance {
         verdicts.set(id, { kind: 'unsure' })
         continue
       }
-      lost.set(id, { ...verdict, ...(reconfigure && { reconfigure }) })
+      lost.set(id, { ...judgement, verdict })
     }
-    const lowest = new Map(Array.from(lost, ([id, { term }]) => [id, term]))
+    const lowest = new Map(Array.from(lost, ([id, { verdict }]) => [id, verdict.term]))
     const terms = chooseTerms === undefined ? lowest : await chooseTerms(lowest)
-    const orders = new Map<NodeId, Clearance[]>()
-    for (const [id, { clear, reconfigure }] of lost) {
+    const ordersByNode = new Map<NodeId, GroupOrder[]>()
+    for (const [id, judgement] of lost) {
       const term = terms?.get(id)
-      verdicts.set(id, term === undefined ? { kind: 'unsure' } : { kind: 'lost', clear, term })
+      verdicts.set(id, term === undefined ? { kind: 'unsure' } : { ...judgement.verdict, term })
       if (term === undefined) continue
-      for (const node of clear) {
-        const order = orders.get(node) ?? []
-        order.push(node === reconfigure?.node ? [id, term, reconfigure.voters] : [id, term])
-        orders.set(node, order)
+      for (const node of judgement.verdict.clear) {
+        const orders = ordersByNode.get(node) ?? []
+        orders.push({ group: id, ...lossOrderFor(node, judgement, term) })
+        ordersByNode.set(node, orders)
       }
     }
-    const obeyed = [...orders].map(async ([node, clear]) => {
-      const done = new Set(await this.#orderNode(node, { number, clear }))
-      for (const [id] of clear) if (!done.has(id)) verdicts.set(id, { kind: 'unsure' })
+    const obeyed = [...ordersByNode].map(async ([node, orders]) => {
+      const done = new Set(await this.#order(node, { number, orders }))
+      for (const { group } of orders) if (!done.has(group)) verdicts.set(group, { kind: 'unsure' })
     })
     await Promise.all(obeyed)
     return verdicts
+  }
+
+  /** Resolves with the groups whose orders the node has carried out. */
+  async #order(node: NodeId, { number, orders }: Orders): Promise<readonly LogId[] | undefined> {
+    if (orders.some(({ floor }) => floor !== undefined)) {
+      return this.#takesFloors(node) === true ? this.#sendOrders(node, { number, orders }) : undefined
+    }
+    const clear = orders.map(({ group, term, voters }): json.Infer<typeof clearance> =>
+      voters === undefined ? [group, term] : [group, term, voters],
+    )
+    return this.#sendPlainOrders(node, { number, clear })
   }
 
   /** Queries each node about its replicas of the groups. A response lists them in request order. */
@@ -258,19 +312,13 @@ export class LossAcceptance {
     }
   }
 
-  async #applyOrder({ number, clear }: Order): Promise<readonly LogId[]> {
+  async #obey({ number, orders }: Orders): Promise<readonly LogId[]> {
     if (number !== this.#fencingNumber) return []
-    const done = clear.filter(([id, term, voters]) => this.#options.groupOf(id)?.acceptLoss(term, voters) === true)
+    const done = orders.filter(({ group, ...order }) => this.#options.groupOf(group)?.acceptLoss(order) === true)
     await this.#options.flush()
-    return done.map(([id]) => id)
+    return done.map(({ group }) => group)
   }
 }
-
-export const lossJudgementOf = (
-  groups: GroupsToCheckForDataLoss,
-  id: LogId,
-  states: ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>,
-): LossJudgement => judgeGroupLoss(states, knownOf(groups.get(id)!))
 
 const knownOf = (voters: readonly NodeId[] | VotersKnownToMetadata): VotersKnownToMetadata =>
   'holders' in voters ? voters : { initial: voters, recorded: undefined, holders: voters }

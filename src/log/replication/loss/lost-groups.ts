@@ -5,7 +5,6 @@
 // A replica's stored `descriptor` lists the group's initial voters.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import type { Voter } from '#foundation/base/voter.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
@@ -46,17 +45,17 @@ export class QuorumLossDetector {
 
   /**
    * Returns those groups among `suspects` that have no intact majority. A node that does not respond counts as intact.
-   * `recorded` returns a group's voters if the metadata has recorded a change, because the local log may have lost that
-   * change.
+   * `recorded` returns a group's voters as the metadata knows them, because the local log may have lost a change.
    */
   async among(
     suspects: readonly Pick<StoredLog, 'id' | 'descriptor'>[],
-    recorded: (id: LogId) => readonly Voter[] | undefined = () => undefined,
+    recorded: (id: LogId) => VoterSet | undefined = () => undefined,
   ): Promise<ReadonlySet<LogId>> {
     const { nodeId, calls } = this.#options
     const groups = suspects.flatMap(({ id, descriptor }) => {
-      const voters = recorded(id) ?? decodeRaftConfiguration(descriptor)?.voters
-      return voters === undefined ? [] : [{ id, voters: new VoterSet(voters) }]
+      const initial = decodeRaftConfiguration(descriptor)?.voters
+      const voters = recorded(id) ?? (initial && new VoterSet(initial))
+      return voters === undefined ? [] : [{ id, voters }]
     })
     const others = new Set(groups.flatMap(({ voters }) => voters.nodes))
     others.delete(nodeId)

@@ -7,6 +7,7 @@
 // rollback was detected `late`, after the node had served again, only that report is made.
 
 import type { NodeDataLossAdmin } from '#node/admin/node-loss-admin.ts'
+import type { PartitionName } from '#node/admin/loss-admin.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
 import {
   formatShortened,
@@ -15,6 +16,7 @@ import {
 } from '#foundation/base/features/rollback-terms.ts'
 import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
+import { areSameVoters } from '#kafka/controller/reassignment/membership.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { StoredRollback } from '#log/peers/history/history-file.ts'
 import type { HistoryStore } from '#log/peers/history/history-store.ts'
@@ -131,9 +133,27 @@ export class RollbackRecovery {
   async #resume(): Promise<void> {
     const { losses, nodeId } = this.#options
     const partitions = ((await losses.losses())?.partitions ?? []).filter(
-      ({ why, replicas }) =>
-        why === null && replicas.length < 3 && replicas.every(({ node, lost }) => lost === (node === nodeId)),
+      ({ why, replicas, ...name }) =>
+        why === null &&
+        replicas.length < 3 &&
+        replicas.every(({ node, lost }) => lost === (node === nodeId)) &&
+        !this.#mayHaveCommittedAlone(name),
     )
     if (partitions.length > 0 && !this.#closed) await losses.acceptLoss({ newDisks: [], partitions }, 'rollback')
+  }
+
+  /**
+   * Whether a moving partition has another replica, and yet this node may have been its sole voter. Records may then be
+   * lost that no report names, so an operator must decide.
+   */
+  #mayHaveCommittedAlone({ topic, partition: index }: PartitionName): boolean {
+    const { controller, nodeId } = this.#options
+    const partition = controller.image.topics.get(topic)?.partitions[index]
+    if (partition?.membership?.reassignment === undefined || partition.replicas.length === 1) return false
+    const { voters, reassignment } = partition.membership
+    // A withdrawn step may have completed. It may have made any replica the sole voter, and its voters are not stored.
+    const { step } = reassignment
+    if (step !== undefined && areSameVoters(step.voters, voters)) return true
+    return [voters, step?.voters ?? []].some((set) => set.length === 1 && set[0]!.nodeId === nodeId)
   }
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import type { LogId } from '#foundation/base/brand.ts'
-import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { ObservedGroup } from '#log/replication/observer.ts'
 import type { SimCluster } from './sim-cluster.ts'
@@ -17,7 +17,13 @@ export class SimReassignments {
     this.sim = sim
     for (const id of hosts) {
       const observer = {
-        follows: (metadata: unknown) => void this.#metadata.set(id, metadata as MetadataView),
+        follows: (metadata: unknown) => {
+          this.#metadata.set(id, metadata as MetadataView)
+          // A killed process closes nothing. The new one has opened only the metadata log so far.
+          for (const [key, group] of this.#groups) {
+            if (key === `${id} ${group.id}` && group.id !== METADATA_LOG_ID) this.#groups.delete(key)
+          }
+        },
         stepped: (group: ObservedGroup) => void this.#groups.set(`${id} ${group.id}`, group),
         closed: (group: ObservedGroup) => void this.#groups.delete(`${id} ${group.id}`),
       }
