@@ -76,6 +76,7 @@ test("an invalid change gets Kafka's error and changes nothing", async (t) => {
 
 test('loggers need AlterConfigs and DescribeConfigs on the cluster, and no controller', async (t) => {
   const { rig, authorizer, alter, describe } = await start(t)
+  t.mock.method(rig.controller, 'onBehalfOf', () => rig.controller)
   const forwarded = t.mock.method(rig.controller, 'incrementalAlterConfigs')
   const allowOnly = (allowed: AclOperation): void => {
     authorizer.may = (operation, resource) => operation === allowed && resource === AclResource.cluster
@@ -88,6 +89,7 @@ test('loggers need AlterConfigs and DescribeConfigs on the cluster, and no contr
   assert.equal(forwarded.mock.callCount(), 0)
   const broker = { ...loggers(set('5', 'max.connections.per.ip')), resourceType: 4 }
   assert.equal(await alter([broker, loggers(set('INFO'))]), 'NONE,NONE')
+  assert.equal(forwarded.mock.callCount(), 1)
 })
 
 test('a broker lists its loggers, and reports its id by both names', async (t) => {
