@@ -7,6 +7,7 @@ import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
+import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 
 const OPTED_IN = { 'errors.deadletterqueue.group.enable': 'true' }
@@ -259,6 +260,30 @@ test('version 1 of the stored progress skips the dead letters that it lists', as
     (await redriven()).map((row) => (JSON.parse(row.value) as { n: number }).n),
     [1, 3],
   )
+})
+
+// As above, for the record with the history of the log.
+test('stored progress with eras counts only below the loss that it has not seen', async () => {
+  const { cluster, cli, client, fail } = await start()
+  await fail(2)
+  snapshotDisk(cluster, 1)()
+  declareRollback(cluster, 1)
+  await cluster.boot(1)
+  await cluster.create('dlq.jobs-redriven', { configs: { 'cleanup.policy': 'compact' } })
+  const input = [2, 3].map((offset) => JSON.stringify(letter(offset, 'copy'))).join('\n')
+  await cli.out('produce dlq.jobs --json', { input })
+  const { topicId } = client.topic('dlq.jobs')!
+  const store = async (progress: string): Promise<string> => {
+    const record = { key: '["g",0,0]', value: `{"version":1,"topicId":"${topicId}","done":[0,4],"end":4,${progress}}` }
+    await cli.out('produce dlq.jobs-redriven --json', { input: JSON.stringify(record) })
+    return (await cli.run('group redrive g')).said
+  }
+  const last = JSON.parse(await cli.out('consume dlq.jobs --json --from 3 --until-end')) as { timestamp: number }
+  const firstEra = '"eras":[{"firstEpoch":0,"lastEpoch":999999,"startOffset":0}]'
+  assert.match(await store(`"lastTimestampMs":${last.timestamp},${firstEra}`), /would send 2 records/)
+  // Without eras, only the last record tells whether the progress is from before the loss.
+  assert.match(await store('"lastTimestampMs":0'), /would send 2 records/)
+  assert.doesNotMatch(await store(`"lastTimestampMs":${last.timestamp}`), /would send [1-9]/)
 })
 
 test('the dead letters of a queue that was restored under a new name do not go to the old name unasked', async () => {

@@ -9,23 +9,17 @@ import { json } from '#foundation/protocol/json.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster, TopicInfo } from '../cluster.ts'
+import type { LogHistory } from '../consumer/log-history.ts'
 import { findOffsets } from '../partition-offsets.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
 import { readCommittedPage } from './committed-records.ts'
+import { DeadLetterLogs, type LogEvidence } from './dead-letter-logs.ts'
 
 /** The offsets that one record of the progress topic covers. It bounds that record's size. */
 const CHUNK_OFFSETS = 2_000
 
-interface Chunk {
+interface Chunk extends LogEvidence {
   readonly version: number
-  /** The id of the dead-letter topic. */
-  readonly topicId: string
-  /** Ascending pairs of a first offset and the offset after the last. */
-  readonly done: readonly number[]
-  /**
-   * The timestamp of the last done record, which identifies the log if the topic's id has changed, as after a restore.
-   */
-  readonly lastTimestampMs: number
   /** Where the redrive that wrote this stopped reading the partition. */
   readonly end: number
 }
@@ -37,6 +31,11 @@ const CHUNK_TYPE = json.object({
   done: json.array(json.number),
   lastTimestampMs: json.number,
   end: json.number,
+  eras: json.optional(
+    json.array(
+      json.object({ firstEpoch: json.integer, lastEpoch: json.integer, startOffset: json.optional(json.integer) }),
+    ),
+  ),
 })
 
 /** A record of the dead-letter topic, with the offsets without records before it. */
@@ -58,6 +57,8 @@ export class RedriveProgress {
   readonly #location: ProgressLocation
   /** By record key. */
   readonly #chunks = new Map<string, Chunk>()
+  /** By partition, from before any of its dead letters is read. */
+  #histories: readonly LogHistory[] = []
 
   constructor(location: ProgressLocation) {
     this.#location = location
@@ -81,9 +82,13 @@ export class RedriveProgress {
       }
       at = next
     }
+    const logs = new DeadLetterLogs(cluster, deadLetterTopic)
+    this.#histories = await logs.histories()
     for (const [key, chunk] of this.#chunks) {
       const partition = Number(json.check(KEY_TYPE, tryParseJson(key), 'key')[1])
-      if (!(await isOfSameLog(cluster, deadLetterTopic, partition, chunk))) this.#chunks.delete(key)
+      const kept = await logs.keepShared(partition, chunk)
+      if (kept === undefined) this.#chunks.delete(key)
+      else this.#chunks.set(key, kept)
     }
   }
 
@@ -123,7 +128,8 @@ export class RedriveProgress {
         const done = [...isDone.keys()].filter((i) => isDone[i] !== (isDone[i - 1] ?? 0)).map((i) => first + i)
         const last = added.find(({ offset }) => offset + 1 === done.at(-1))
         const lastTimestampMs = last?.timestampMs ?? before!.lastTimestampMs
-        return [key, { version: 1, topicId: deadLetterTopic.topicId, done, lastTimestampMs, end }]
+        const eras = this.#histories[partition]?.eras
+        return [key, { version: 1, topicId: deadLetterTopic.topicId, done, lastTimestampMs, end, eras }]
       },
     )
     return {
@@ -157,20 +163,4 @@ function parseChunk(topic: string, { offset, value }: LogRecord): Chunk {
     )
   }
   throw new ClientError('invalid', `${topic} was written by a newer version of Chronik; use that version`)
-}
-
-/**
- * A topic that was deleted and created again reuses offsets, whereas a restored or linked one has the same records
- * under a new id.
- */
-async function isOfSameLog(cluster: Cluster, topic: TopicInfo, partition: number, chunk: Chunk): Promise<boolean> {
-  if (chunk.topicId === topic.topicId) return true
-  if (partition >= topic.partitions.length) return false
-  const place = { topic: topic.name, partition }
-  const last = chunk.done.at(-1)! - 1
-  const [start] = await findOffsets(cluster, [{ ...place, at: 'beginning' }])
-  const [end] = await findOffsets(cluster, [{ ...place, at: 'end' }], undefined, 'read_committed')
-  if (last < start!.offset || last >= end!.offset) return false
-  const { records } = await readCommittedPage(cluster, place, last, last + 1)
-  return records[0]?.timestampMs === chunk.lastTimestampMs
 }
