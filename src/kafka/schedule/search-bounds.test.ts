@@ -23,6 +23,17 @@ function open() {
   return { env, state, bounds, startOf }
 }
 
+test('after the target has lost records, a retry searches where its copy was appended', () => {
+  const { bounds, startOf } = open()
+  const retry = scheduleAt(1, 1)
+  bounds.noteCommitted(from(0), 50)
+  bounds.noteFailed([retry], from(50))
+  bounds.noteCommitted(from(50), 20)
+  // The copy was appended at offset 20, and the response was lost.
+  bounds.noteFailed([retry], from(20))
+  assert.deepEqual([startOf([retry]), startOf([scheduleAt(2)])], [20, 20])
+})
+
 test('a retry resumes its own search, in the same partition of the same topic', () => {
   const { bounds, startOf } = open()
   const retry = scheduleAt(1, 1)

@@ -63,8 +63,13 @@ export class SearchBounds {
     this.#inheritedUntilMs = sources.env.clock.nowMs() + LEADER_SKEW_MS_MAX
   }
 
-  noteCommitted({ topicId, partition }: Omit<SearchedPartition, 'search'>, end: number): void {
+  /**
+   * An end below the start of the search means that the target has lost records (law R17). Its leader reports that
+   * before it appends, so no copy gets an offset below a bound that is still remembered.
+   */
+  noteCommitted({ topicId, partition, search }: SearchedPartition, end: number): void {
     this.#follow(topicId)
+    if (end < (search?.fromOffset ?? 0)) this.#forget(partition)
     const offset = Math.max(end, this.#committedEnds.get(partition)?.offset ?? 0)
     this.#committedEnds.set(partition, { offset, notedAtMs: this.#sources.env.clock.monotonicMs() })
   }
@@ -139,6 +144,11 @@ export class SearchBounds {
   #searchedBelow({ ref }: DueSchedule, topicId: string, partition: number): number {
     const searched = topicId === this.#topicId ? this.#searched.get(ref.offset) : undefined
     return searched?.partition === partition ? searched.below : 0
+  }
+
+  #forget(partition: number): void {
+    this.#committedEnds.delete(partition)
+    for (const [offset, searched] of this.#searched) if (searched.partition === partition) this.#searched.delete(offset)
   }
 
   #follow(topicId: string): void {
