@@ -52,6 +52,8 @@ interface BackupFollowerOptions extends Pick<
 > {
   readonly log: Logger
   readonly cleanupOf: ContinuityHost['cleanupOf']
+  /** Whether all of the topic's records that the backup lacks were written while it was responsible for them. */
+  expectsEveryRecord(topicId: string): boolean
   /** `readUpToMs` is the partition's `upToMs` before this piece. */
   take(piece: FetchedRecordRange, of: FollowedPartitionId, readUpToMs: number): void
 }
@@ -89,6 +91,7 @@ export class BackupFollower {
         if (piece !== undefined) options.take(piece, partition, upToMs)
       },
       outOfRange: (partition, { logStart }) => {
+        if (logStart > 0 && options.expectsEveryRecord(partition.topicId)) partition.expectEveryRecord()
         partition.outOfRange(logStart)
         return true
       },

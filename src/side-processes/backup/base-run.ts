@@ -110,6 +110,8 @@ export class BackupBaseRun {
   #topicsUpToMs: number
   /** Topic ids by topic name. */
   #topicIds: ReadonlyMap<string, string> = new Map()
+  /** The topics that a restore or a cluster link has filled, whose logs may begin at any offset. */
+  #importedTopicIds: ReadonlySet<string> = new Set()
   readonly #cleanups = new TopicCleanups()
   /**
    * True once offsets that this run read are in the store. Those of an earlier run may lack groups that it was not
@@ -149,6 +151,7 @@ export class BackupBaseRun {
     const storedDefaults = tail && new PointInTimeBackupView(options.store, tail).topicDefaults
     this.#follower = new BackupFollower({
       cleanupOf: (id) => this.#cleanups.of(id, this.#defaults.ofEarliestCleaner ?? storedDefaults),
+      expectsEveryRecord: (id) => writer.upToMs >= 0 && !this.#importedTopicIds.has(id),
       cluster,
       log: env.log,
       fetchTimeoutMs: options.fetchTimeoutMs ?? Infinity,
@@ -432,6 +435,8 @@ export class BackupBaseRun {
       .filter(isTopicIncludedInBackup)
       .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.length }))
     this.#topicIds = new Map(followed.map(({ name, id }) => [name, id]))
+    const imported = topics.filter(({ id, configs }) => metadata.links.has(id) || configs.has('chronik.restored.from'))
+    this.#importedTopicIds = new Set(imported.map(({ id }) => id))
     this.#cleanups.takeMetadata(metadata, this.#options.env.clock.monotonicMs())
     this.#writer.positions.keepOnly(new Set(followed.map(({ id }) => id)))
     this.#follower.follow(followed, this.#writer.positions, sinceMs, staleSinceMs)

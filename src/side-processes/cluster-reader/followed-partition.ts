@@ -116,6 +116,11 @@ export class FollowedPartition implements FollowedPartitionId {
     return this.#upToMs
   }
 
+  /** From now on, deleted records count as missed even if the reader has nothing of this partition yet. */
+  expectEveryRecord(): void {
+    this.#isNew = false
+  }
+
   /** Records a failed fetch. Returns how long all fetches have been failing. */
   failed(nowMs: number): number {
     this.failingMs = nowMs - (this.#failingSinceMs ??= nowMs)

@@ -79,6 +79,22 @@ test('a partition whose log start moves faster than a fetch waits does not hold 
   assert.ok((await cluster.settle(world.open())) !== undefined)
 })
 
+test('deleted records count as missed in a topic that is newer than the backup, but not in an older one', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  const world = await BackedUpCluster.of(cluster)
+  const missed: number[] = []
+  for (const topic of ['older', 'newer']) {
+    await cluster.create(topic)
+    await cluster.writeEach(topic, ['a', 'b', 'c'])
+    await cluster.settle(deleteRecordsBefore(world.client(), [{ topic, partition: 0, offset: 2 }]))
+    await cluster.settle(world.backup().once(), 60_000)
+    const verified = await cluster.settle(verifyBackup(world.store, (await cluster.settle(world.open()))!, {}))
+    assert.deepEqual(verified.problems, [])
+    missed.push(verified.missed)
+  }
+  assert.deepEqual(missed, [0, 2])
+})
+
 test('records deleted while no backup ran are reported, and user credentials are sealed', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')

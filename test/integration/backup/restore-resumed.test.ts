@@ -129,6 +129,7 @@ test('a backup compares its last batch if the connection was replaced while it w
     log: env.log,
     fetchTimeoutMs: Infinity,
     cleanupOf: () => ({ isCompacted: false, isTiered: false, deleteRetentionMs: undefined }),
+    expectsEveryRecord: () => false,
     room: () => (isFull ? uploaded.promise : Promise.resolve()),
     take: () => void (isFull = true),
     failed: assert.ifError,

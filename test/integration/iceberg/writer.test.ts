@@ -7,6 +7,7 @@ import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import { IcebergCluster } from '#node/server/testing/iceberg-writers.ts'
 import { writeBatch } from '#node/server/testing/linked.ts'
+import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { initTransactionalProducer, runScriptedTransaction } from '#node/server/testing/transaction-script.ts'
 
 const A = { topic: 'a', partition: 0 }
@@ -54,4 +55,24 @@ test('a table begins late inside a batch, and records what was deleted while the
   await nodes.pass(3_000)
   assert.deepEqual(await lake.valuesOf('a'), ['1', '2', '5'])
   assert.deepEqual((await lake.stateOf('a')).report.gaps, [lateStart, { partition: 0, from: 3, to: 5 }])
+})
+
+test('a stopped table is reported again after a second rollback has taken its report from the metadata', async () => {
+  const lake = await IcebergCluster.start()
+  const { client, settle, nodes } = lake
+  await lake.create('a')
+  const { stop } = lake.startWriter()
+  await nodes.pass(1_500)
+  let revert = snapshotDisk(nodes, 1)
+  await settle(writeBatch(client, A, ['lost']))
+  await nodes.pass(2_000)
+  for (const rollback of ['first', 'second']) {
+    revert()
+    revert = snapshotDisk(nodes, 1)
+    declareRollback(nodes, 1)
+    await nodes.boot(1)
+    await nodes.pass(8_000)
+    assert.equal((await lake.stateOf('a')).report.problem?.isStopped, true, `after the ${rollback} rollback`)
+  }
+  await stop()
 })

@@ -112,6 +112,7 @@ export class HeldTables {
       record?.tableId === claim.tableId && record.generation === claim.generation && record.writerId === this.#writerId
     if (topic !== undefined) table.topic = topic
     table.noteMetadata(record?.metadata)
+    if (isClaimed) table.noteStoredReport(record.report)
     table.limitCache(limits.cachedSnapshotsMax / this.#tables.size)
     if (!isClaimed || topic === undefined || lostTo !== undefined) table.retire()
     if (!table.isRetiring || table.isBusy) return

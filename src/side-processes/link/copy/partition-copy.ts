@@ -169,6 +169,7 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     const nowMs = owner.clock.monotonicMs()
     assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
     cursor.isOverdue = this.behindMs > owner.deleteRetentionMs
+    cursor.expectsEveryRecord = owner.hasCaughtUp
     const { next, bytes } = queue
     const { isVerifying } = cursor
     const isConfirmed = cursor.take(fetched, nowMs)

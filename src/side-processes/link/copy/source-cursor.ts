@@ -38,6 +38,8 @@ export class SourceCursor {
   mayLackTombstones = false
   /** True if unread records may have waited longer than `delete.retention.ms`. */
   isOverdue = false
+  /** True once the topic's initial copy is complete. Deleted offsets then count as missed even in an empty copy. */
+  expectsEveryRecord = false
   /**
    * The first anchor that could not be compared. Set only if the destination had records then, because those could be
    * mixed with the records of a re-created topic.
@@ -209,7 +211,8 @@ export class SourceCursor {
       queue.push({ epoch: -1, to: highWatermark, bytes: NO_BYTES, records: 0, anchor: null })
     }
     if (queue.next === next) return skipTo === undefined
-    if (next > 0 && skipTo !== undefined) this.missed += Math.min(queue.next - present, skipTo) - next
+    if ((next > 0 || this.expectsEveryRecord) && skipTo !== undefined)
+      this.missed += Math.min(queue.next - present, skipTo) - next
     this.#skipTo = undefined
     return true
   }

@@ -20,6 +20,7 @@ export interface SourceTopics {
 const ELECTION_MS = 10_000
 
 export const SOURCE_TOPIC_MISSING_MESSAGE = 'the topic was deleted in the source, or is hidden by its ACLs'
+export const SOURCE_PARTITION_MISSING_MESSAGE = 'the source no longer has this partition, as after a rollback'
 export const SOURCE_TOPIC_RECREATED_MESSAGE = 'the topic was deleted and created again in the source'
 
 /** Throws LinkError if the source is not the cluster with `expectedId`; KafkaError, RequestError. */

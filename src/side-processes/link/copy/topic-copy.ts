@@ -63,6 +63,11 @@ export class TopicCopyState {
     return this.#copiedUpToMs === -Infinity ? -1 : Math.ceil(this.clock.monotonicMs() - this.#copiedUpToMs)
   }
 
+  /** Whether this process or an earlier one has completed the initial copy. */
+  get hasCaughtUp(): boolean {
+    return this.link.caughtUpAtMs >= 0 || this.#copiedUpToMs > -Infinity
+  }
+
   /** The topic's current link state, as the next progress report would store it. */
   get state(): LinkedTopic {
     const { link, lagMs, partitions } = this

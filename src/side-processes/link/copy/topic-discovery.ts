@@ -23,6 +23,7 @@ import {
   isSameTopic,
   readSourceTopics,
   type SourceTopics,
+  SOURCE_PARTITION_MISSING_MESSAGE,
   SOURCE_TOPIC_MISSING_MESSAGE,
   SOURCE_TOPIC_RECREATED_MESSAGE,
 } from './source-topics.ts'
@@ -166,6 +167,9 @@ export class TopicDiscovery {
     const rounds = isSame ? 0 : 1 + (this.#goneRounds.get(topic) ?? 0)
     this.#goneRounds.set(topic, rounds)
     topic.lacksPartitions = isSame && info.partitions.length > topic.partitions.length
+    // It only waits, because the metadata may be stale. If the partition is added again, its records are compared.
+    for (const partition of isSame ? topic.partitions.slice(info.partitions.length) : [])
+      partition.waitingFor = SOURCE_PARTITION_MISSING_MESSAGE
     if (rounds < GONE_ROUNDS) return
     const hasId = topic.sourceTopicId !== ZERO_UUID
     if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, SOURCE_TOPIC_MISSING_MESSAGE)

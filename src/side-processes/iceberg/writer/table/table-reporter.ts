@@ -84,6 +84,16 @@ export class TableReporter {
   }
 
   /**
+   * Compares the report that the cluster has now, which goes back if its metadata is rolled back. Returns true if the
+   * next `flush` must send this one again.
+   */
+  noteStored({ problem, missedOffsets }: IcebergReport): boolean {
+    if (problem?.kind === this.problem?.kind && missedOffsets === this.#report.missedOffsets) return false
+    this.#sent = undefined
+    return true
+  }
+
+  /**
    * Sends the report if it has changed. Resolves to false if this writer no longer holds the table. Throws the client's
    * errors.
    */

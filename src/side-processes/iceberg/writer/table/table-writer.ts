@@ -9,7 +9,7 @@
 // offsets that were deleted unread. A *standstill* is a partition that stays at one offset although its log goes on.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
-import type { IcebergProblem, IcebergTableState } from '#foundation/base/features/iceberg-table.ts'
+import type { IcebergProblem, IcebergReport, IcebergTableState } from '#foundation/base/features/iceberg-table.ts'
 import { type IcebergTopic, recordIcebergOffsets, reportIcebergTable } from '#clients/client/admin/iceberg.ts'
 import { MAINTENANCE_LIMITS } from '../../maintenance/limits.ts'
 import type { WarehouseFence } from '../../maintenance/warehouse-fence.ts'
@@ -128,6 +128,11 @@ export class TableWriter {
   noteMetadata(metadata: string | null | undefined): void {
     this.#announcedCommit = commitOfMetadataName(metadata ?? '') ?? 0
     this.#reloadIfBehind()
+  }
+
+  /** Takes the cluster's copy of the report. Even a stopped table gets another turn if that is outdated. */
+  noteStoredReport(report: IcebergReport): void {
+    if (!this.isBusy && this.#reporter.noteStored(report)) this.#isReported = false
   }
 
   /** Also runs after each turn, because every discovery may happen to find the table busy. */
