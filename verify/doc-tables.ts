@@ -13,6 +13,7 @@ import { rollbackVariants } from './model/rollback/variants.ts'
 import { transactionVariants } from './model/transactions/variants.ts'
 import { LISTED_DIFFERENCES } from './parity/answers/listed.ts'
 import { INVARIANTS } from './parity/faults/invariants.ts'
+import { readersTable } from './sim/features/readers/manual-table.ts'
 import { problemMeanings } from './sim/world/problems.ts'
 import { markdownTable, withTables } from '../harness/docs/markdown.ts'
 
@@ -46,6 +47,7 @@ const tables: Readonly<Record<string, () => string>> = {
   invariants: () => meanings(INVARIANTS),
   membership: () => violations(membershipVariants),
   problems: () => meanings(problemMeanings),
+  readers: readersTable,
   rollback: () => violations(rollbackVariants),
   scenarios: () =>
     markdownTable(
@@ -62,6 +64,7 @@ const tables: Readonly<Record<string, () => string>> = {
 
 export const PAGES = [
   'docs/reference/kafka-differences.md',
+  'docs/reference/readers.md',
   'src/commands/chaos/README.md',
   'verify/cluster/README.md',
   'verify/model/README.md',

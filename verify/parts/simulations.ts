@@ -183,6 +183,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(20, sim('--mode positions --bugs'))],
   },
   {
+    name: 'readers',
+    what: "everything that holds a position in a topic, through any two events of the topic's life, in the simulation",
+    // 81 consecutive seeds run every pair of events.
+    seeds: { gate: 81, soak: 1000 },
+    budgetSeconds: 60,
+    fixed: [slot(25, sim('--mode readers --bugs --recorded'))],
+  },
+  {
     name: 'compaction',
     what: 'compaction with little memory, expiring producers, repairs and power cuts in the simulation',
     seeds: { gate: 6, soak: 300 },

@@ -16,6 +16,7 @@ import { operators } from './features/operators/feature.ts'
 import { positions } from './features/positions/feature.ts'
 import { queues } from './features/queues/feature.ts'
 import { racks } from './features/racks/feature.ts'
+import { readers } from './features/readers/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
 import { responses } from './features/responses/feature.ts'
@@ -63,6 +64,7 @@ export const FEATURES: readonly Feature[] = [
   scrub,
   rollback,
   positions,
+  readers,
   compaction,
   expiry,
   sick,
@@ -179,6 +181,7 @@ export const PROFILES = {
     needs: () => ({ rollback: { reverts: false } }),
   },
   positions: { faults: 'own', features: [positions] },
+  readers: { faults: 'own', features: [readers] },
   compaction: { faults: 'own', features: [compaction] },
   expiry: { faults: 'own', features: [expiry] },
   iceberg: { faults: 'own', features: [iceberg] },

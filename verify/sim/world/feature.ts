@@ -12,6 +12,7 @@ import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
 import type { ForcedPositionChoices } from '../features/positions/plan.ts'
+import type { ForcedReaderChoices } from '../features/readers/plan.ts'
 import type { ForcedProducerChoices } from '../features/replication/clients/short-lived-producers.ts'
 import type { ForcedScheduleChoices } from '../features/schedules/clients.ts'
 import type { ForcedScrubChoices } from '../features/scrub/feature.ts'
@@ -31,6 +32,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedOperatorChoices &
   ForcedPositionChoices &
   ForcedProducerChoices &
+  ForcedReaderChoices &
   ForcedRollbackChoices &
   ForcedScheduleChoices &
   ForcedScrubChoices &

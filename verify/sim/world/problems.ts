@@ -28,6 +28,11 @@ export const problemMeanings = {
   'rollback-unreported': 'A peer had seen a rolled-back node in a later state, yet the status did not report it.',
   'record-skipped': 'After a log was cut, a group did not receive a record that was acknowledged afterwards.',
   'wrong-position': 'After a log was cut, the position or the lag of a stopped group was not that of the cut.',
+  'record-repeated': 'A reader got a record again that it had finished, and no loss explains it.',
+  'gap-unreported':
+    'A reader went on without reporting records that were trimmed unread, or lost after it had read them.',
+  'reader-stopped': 'A reader or writer stopped, or reported a loss, although no event gave it cause.',
+  'layout-stale': 'A writer placed a key by an old partition count for longer than it may.',
   'epoch-reused': 'A partition used one leader epoch for different records.',
   'needless-divergence': 'Nodes diverged although a reachable peer knew of the rollback.',
   'decay-remains': 'A corrupt segment was still in place after two scrub intervals.',

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { Failure } from '#foundation/base/failure.ts'
+import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import type { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { command as acl } from '../commands/acl.ts'
 import { command as quota } from '../commands/quota.ts'
@@ -23,6 +24,7 @@ export interface SimCommandSetup {
   readonly brokenPipe?: boolean
   /** Called after each write to the output, which blocks until the promise resolves. */
   readonly onWrite?: () => Promise<void> | void
+  readonly onSay?: (text: string) => void
   readonly startJob?: CliContext['startJob']
   /** If set, every program fails to run with this reason. */
   readonly programProblem?: string
@@ -38,6 +40,9 @@ export interface SimResult {
 }
 
 export interface SimProcess {
+  readonly host: SimHost
+  /** Resolves with the exit code, if the caller advances the time. */
+  readonly exited: Promise<number>
   /** Advances simulated time until the command has ended. */
   result(): Promise<SimResult>
   /** The output so far, one entry per write. */
@@ -105,7 +110,10 @@ export class SimulatedCliRunner {
       inputIsTerminal: false,
       isInputPiped: () => setting.input !== undefined,
       output,
-      say: (text) => said.push(text),
+      say: (text) => {
+        said.push(text)
+        setting.onSay?.(text)
+      },
       progress: undefined,
       ask:
         answer === undefined
@@ -133,6 +141,8 @@ export class SimulatedCliRunner {
       },
     )
     return {
+      host,
+      exited: exit,
       result: async () => {
         const code = await this.#cluster.settle(exit, 200_000)
         return { code, out: out.join(''), said: said.join('\n') }
