@@ -65,20 +65,23 @@ async function resumesAtLosses(topic: ModelledTopic, nodes: ClusterProcesses): P
   const expected: string[] = []
   const onAll = (step: (id: number) => Promise<unknown>) => Promise.all(nodes.ids.map(step))
   expected.push(...(await topic.writeEpochs('first', 2)))
+  // The consumer's position is in an epoch that the snapshot holds, and then in one that it lacks.
   for (const round of [1, 2]) {
-    await onAll((id) => nodes.stop(id))
-    for (const id of nodes.ids) cpSync(nodes.dataOf(id), `${nodes.dataOf(id)}.${round}`, { recursive: true })
-    const kept = topic.records.length
-    await onAll((id) => nodes.start(id))
-    expected.push(...(await topic.writeEpochs(`lost-${round}`, 2)))
+    const kept = await waitFor('a snapshot that causes no election', WAIT_MS, async () => {
+      const epoch = await topic.leaderEpoch()
+      for (const id of nodes.ids) nodes.pause(id)
+      for (const id of nodes.ids) copyDirectory(nodes.dataOf(id), `${nodes.dataOf(id)}.snapshot`)
+      for (const id of nodes.ids) nodes.resume(id)
+      return (await topic.leaderEpoch()) === epoch && topic.records.length
+    })
+    expected.push(...(await topic.writeEpochs(`lost-${round}`, round)))
     await receives(consumer, expected)
 
     // The consumer sleeps until the log has grown past its position, so that only the epochs show the loss.
     consumer.signal('SIGSTOP')
     await onAll((id) => nodes.kill(id))
     for (const id of nodes.ids) {
-      rmSync(nodes.dataOf(id), { recursive: true })
-      cpSync(`${nodes.dataOf(id)}.${round}`, nodes.dataOf(id), { recursive: true })
+      copyDirectory(`${nodes.dataOf(id)}.snapshot`, nodes.dataOf(id))
       writeFileSync(path.join(nodes.dataOf(id), ROLLED_BACK_FILE), '')
     }
     const accepted = waitFor('the loss to be accepted', WAIT_MS, () =>
@@ -90,6 +93,11 @@ async function resumesAtLosses(topic: ModelledTopic, nodes: ClusterProcesses): P
     consumer.signal('SIGCONT')
     await receives(consumer, expected)
   }
+}
+
+function copyDirectory(from: string, to: string): void {
+  rmSync(to, { recursive: true, force: true })
+  cpSync(from, to, { recursive: true })
 }
 
 async function receives(consumer: Program, expected: readonly string[]): Promise<void> {
@@ -122,6 +130,7 @@ class ModelledTopic {
   }
 
   async leaderEpoch(): Promise<number> {
+    await this.#awaitSync()
     const [described] = await this.#connected((cluster) => describeTopics(cluster, [this.#name]))
     return described!.partitions[0]!.leaderEpoch
   }
