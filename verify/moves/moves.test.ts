@@ -30,6 +30,10 @@ test('a move of three replicas needs no acceptance when one node is gone', async
   assert.deepEqual(await run('partition 123>124 joint-committed gone:4 none'), { wasAccepted: false })
 })
 
+test('a step that keeps only a node that is gone is withdrawn, so that the node can be removed', async () => {
+  assert.deepEqual(await run('partition 123>3 joint-on-some gone:3 second-move'), { wasAccepted: false })
+})
+
 const dropsFloors = () =>
   replaceMethod(RaftGroup.prototype, 'acceptLoss', (_, original, [{ term, voters }]) => original({ term, voters }))
 

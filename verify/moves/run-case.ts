@@ -24,6 +24,7 @@ const TOPIC = 't'
 /** The records before the move. They are large enough for a learner to get them in several appends. */
 const FIRST = { count: 6, bytes: 2_000 }
 const FOUNDERS_MAX = 7
+const POLL_MS = 100
 const WAIT_MS = 90_000
 
 export interface MoveOutcome {
@@ -237,7 +238,7 @@ class MoveRun {
     const sim = this.#sim
     const { image } = this.#moves.metadataOf(this.#operator)
     assert.ok(image.topics.has(TOPIC), 'the topic is lost')
-    await sim.until('a leader', () => sim.partition(this.#operator, TOPIC).leader !== null, WAIT_MS)
+    await this.#await('a leader', () => sim.partition(this.#operator, TOPIC).leader !== null)
     sim.simulation.host('program').kill()
     return sim.settle(consumeAllValues(sim.client(), TOPIC), WAIT_MS)
   }
@@ -248,15 +249,25 @@ class MoveRun {
     const image = () => this.#moves.metadataOf(this.#operator).image
     const isMoving = (): boolean => image().reassignments.size > 0 || image().metadataGroup?.reassignment !== undefined
     const areRemoved = (): boolean => this.#removed.every((node) => image().removedMembers.has(asNodeId(node)))
-    await sim.until('the moves and the removals end', () => !isMoving() && areRemoved(), WAIT_MS)
+    await this.#await('the moves and the removals end', () => !isMoving() && areRemoved())
     for (const node of this.#removed) sim.kill(node)
     await sim.pass(1_000)
     for (const node of sim.up) {
-      await sim.until(`node ${node} is healed`, () => sim.node(node).admin.view().suspects === undefined, WAIT_MS)
+      await this.#await(`node ${node} is healed`, () => sim.node(node).admin.view().suspects === undefined)
     }
     if (group === 'metadata') return
     const { isr } = sim.partition(this.#operator, TOPIC)
     assert.equal(isr.length, this.#target.length, 'the replication factor is not the requested one')
-    if (this.#removed.length === 0) await this.#moves.onlyOn(TOPIC, this.#target)
+    if (this.#removed.length > 0) return
+    const wanted = this.#target.toSorted().join()
+    await this.#await(`the replicas are on ${wanted} only`, () => this.#moves.disksWith(TOPIC).join() === wanted)
+  }
+
+  /** As `SimCluster.until`, but cheaper, because it does not test after every event. */
+  async #await(what: string, holds: () => boolean): Promise<void> {
+    for (let waitedMs = 0; !holds(); waitedMs += POLL_MS) {
+      assert.ok(waitedMs < WAIT_MS, `not within ${WAIT_MS} ms: ${what}`)
+      await this.#sim.pass(POLL_MS)
+    }
   }
 }

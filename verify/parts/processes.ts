@@ -63,7 +63,7 @@ function growingPart(seed: number): Part {
         whatIf,
       ),
       slot(150, zoneBugs),
-      ...[1, 2].map((part) => slot(300, node(`verify/moves/main.ts --seed ${seed} --part ${part}/2`))),
+      slot(150, ...[1, 2, 3, 4, 5].map((part) => node(`verify/moves/main.ts --seed ${seed} --part ${part}/5`))),
     ],
     // Only seed 1 replaces all of the first nodes.
     soak: [
@@ -78,7 +78,7 @@ function growingPart(seed: number): Part {
       zones('--assurances --seeds 500'),
       whatIf,
       zoneBugs,
-      node(`verify/moves/main.ts --seed ${seed + 1}`),
+      node(`verify/moves/main.ts --seed ${seed}`),
     ],
     sample: [simulated],
   }

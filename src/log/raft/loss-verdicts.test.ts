@@ -112,3 +112,8 @@ test('R5.13: a learner below its floor keeps its records, and becomes the sole v
   const learner = { torso: true, floor: at(9, 0) }
   assert.deepEqual(ordersFor({ initial: [1] }, EMPTY, learner), { 2: { term: ERA, voters: [] } })
 })
+
+test('R16: logs that name different voters at one position get no order that would change nothing', () => {
+  const [one, other] = [{ sets: setsOf([2]) }, { sets: setsOf([1]) }]
+  assert.equal(ordersFor({ initial: [1, 2] }, one, other), 'electable')
+})

@@ -7,7 +7,6 @@
 // configuration, whose majorities need not include the longest log. So if the voters have ever changed, a replica with
 // a shorter log gets the longest one's end as its floor.
 
-import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type NodeId } from '#foundation/base/brand.ts'
 import { firstEpochOfNextEra } from '#foundation/base/era.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
@@ -82,7 +81,8 @@ export function judgeGroupLoss(
   const hasChanged = recorded !== undefined || heard.some((replica) => replica.sets !== undefined)
   const voters = [...new Set(sets.flat())].map((node) => ({ node, ...states.get(node)! })).toSorted(longestFirst)
   const { clear, ...plan } = planAcceptance({ longest, voters, sets, restored, hasChanged })
-  assert(clear.length > 0, 'no replica can win an election, and none needs an order')
+  // Only logs that have diverged after a rollback can name different voters at one position (law R16).
+  if (clear.length === 0) return { replicas, verdict: { kind: 'electable' } }
   return { replicas, verdict: { kind: 'lost', clear, term }, ...plan }
 }
 

@@ -6,7 +6,14 @@ import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import { locateVoters, machineNameOf, type PlacementNode } from '../placement.ts'
-import { type RaftGroupMembership, movingPartitions, nodeIdsOf, unionOfVoters, votersWithout } from './membership.ts'
+import {
+  areSameVoters,
+  type RaftGroupMembership,
+  movingPartitions,
+  nodeIdsOf,
+  unionOfVoters,
+  votersWithout,
+} from './membership.ts'
 import { reducesSurvival } from './survival-rule.ts'
 import { withReassignmentStep } from './transitions.ts'
 
@@ -52,7 +59,7 @@ export function planReassignmentSteps(
     if (step === undefined) {
       const isWhole = voters.every(({ nodeId }) => health.isReachable(nodeId))
       ;(isWhole ? waiting : urgent).push(moving)
-    } else if (nodeIdsOf(votersWithout(step.voters, voters)).some(health.isGone)) {
+    } else if (isHopeless(step.voters, voters, health)) {
       planned.set(moving.id, withReassignmentStep(moving.membership, voters, stepId))
     } else if (hasMajority(voters, health.isReachable)) {
       // Only steps that have a majority count against the per-node limit, so that stuck groups do not block the others.
@@ -70,6 +77,12 @@ export function planReassignmentSteps(
     planned.set(id, withReassignmentStep(membership, next, stepId))
   }
   return planned
+}
+
+/** Whether a step must be withdrawn, because a node that it adds is gone, or too many of those that it keeps. */
+function isHopeless(next: readonly Voter[], voters: readonly Voter[], health: NodeHealth): boolean {
+  if (nodeIdsOf(votersWithout(next, voters)).some(health.isGone)) return true
+  return !areSameVoters(next, voters) && !hasMajority(next, (node) => health.isReachable(node) || !health.isGone(node))
 }
 
 interface Moving {
