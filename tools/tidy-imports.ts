@@ -67,6 +67,7 @@ export const foldersRule: Rule = {
 /** Pure modules that the console shares, so that it parses input and writes output exactly as the CLI does. */
 const sharedWithBrowsers: readonly string[] = [
   'src/foundation/base/text/csv-cell.ts',
+  'src/foundation/base/text/escaped-bytes.ts',
   'src/foundation/base/text/repeat-text.ts',
   'src/foundation/base/text/json-field-path.ts',
   'src/foundation/base/text/moved-keys.ts',

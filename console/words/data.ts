@@ -1,5 +1,6 @@
 // Formats a record's bytes as text, JSON or hex.
 
+import { textWithEscapedBytes } from '#foundation/base/text/escaped-bytes.ts'
 import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { indentedJson } from './pretty-json.ts'
 
@@ -21,7 +22,7 @@ export function formatKeyOrValue(data: KeyOrValueData, form: DisplayFormat, hexB
   if (data === null) return ''
   if (form === 'hex') return hexadecimal(bytesOf(data).subarray(0, hexBytesMax))
   if (form === 'json') return prettyJson(data) ?? formatKeyOrValue(data, 'text')
-  return 'text' in data ? data.text : new TextDecoder().decode(bytesOf(data))
+  return 'text' in data ? data.text : textWithEscapedBytes(bytesOf(data))
 }
 
 /** Returns undefined if the data is not a JSON object or array. */

@@ -5,6 +5,7 @@
 import { Command } from 'commander'
 import { asOffset } from '#foundation/base/brand.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
+import { textWithEscapedBytes } from '#foundation/base/text/escaped-bytes.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { type ConfigEntry, describeConfig } from '#clients/client/admin/configs.ts'
 import { redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
@@ -251,7 +252,7 @@ function explained(error: unknown, deadLetterTopic: string): unknown {
 }
 
 function rowOf({ partition, letter: { offset, origin }, outcome, message, record }: RedriveResult): string[] {
-  const value = Buffer.from(record?.value?.subarray(0, SHOWN_VALUE_BYTES) ?? []).toString()
+  const value = textWithEscapedBytes(record?.value?.subarray(0, SHOWN_VALUE_BYTES) ?? new Uint8Array(0))
   return [
     `${partition}@${offset}`,
     origin === undefined ? '' : `${origin.topic}-${origin.partition}@${origin.offset}`,

@@ -15,7 +15,7 @@ const record: ConsumedRecord = {
   key: null,
   value: Uint8Array.of(0xff, 0x41),
   headers: [
-    { key: Buffer.from('a'), value: Buffer.from('1') },
+    { key: Buffer.from('a'), value: Uint8Array.of(0x04, 0xd2) },
     { key: Buffer.from('b'), value: null },
   ],
 }
@@ -23,7 +23,7 @@ const print = (format: string): string =>
   Buffer.from(renderRecordTemplate(parseTemplate(format), record)).toString('latin1')
 
 test('every part of a record has a placeholder', () => {
-  assert.equal(print('%t %p %o %T [%k] %K %V %h'), 'orders 3 17 1769860800000 [] -1 2 a=1,b=NULL')
+  assert.equal(print('%t %p %o %T [%k] %K %V %h'), 'orders 3 17 1769860800000 [] -1 2 a=\x04\xd2,b=NULL')
   assert.equal(print(String.raw`%v|%s\\n\n\t\x00%%`), '\xffA|\xffA\\n\n\t\0%')
   assert.match(print('%d'), /^2026-01-31 \d\d:\d\d:00 [+-]\d\d:\d\d$/)
   assert.equal((JSON.parse(print('%j')) as { offset: number }).offset, 17)

@@ -24,8 +24,7 @@ const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | st
   o: ({ offset }) => String(offset),
   T: ({ timestampMs, exactTimestamp }) => String(exactTimestamp ?? timestampMs),
   d: dateOf,
-  h: ({ headers }) =>
-    headers.map(({ key, value }) => `${textOf(key)}=${value === null ? 'NULL' : textOf(value)}`).join(','),
+  h: headersOf,
   j: jsonFromRecord,
   '%': () => '%',
 }
@@ -42,8 +41,10 @@ function dateOf({ timestampMs, exactTimestamp }: ConsumedRecord): string {
   return formatLocalTime(timestampMs).replace(/[+-]\d\d:\d\d$/, ' $&')
 }
 
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString()
+/** Like keys and values, headers are printed byte for byte. */
+function headersOf({ headers }: ConsumedRecord): Uint8Array {
+  const parts = headers.flatMap(({ key, value }, index) => [index === 0 ? '' : ',', key, '=', value ?? 'NULL'])
+  return Buffer.concat(parts.map((part) => Buffer.from(part)))
 }
 
 /** Parses a --format template. Throws a usage error if it is invalid. */
