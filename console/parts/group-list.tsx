@@ -21,11 +21,7 @@ const columns: readonly Column<GroupRow>[] = [
     ),
   },
   { title: 'Type', value: ({ type }) => (type === 'share' ? 'share (queue)' : type) },
-  {
-    title: 'State',
-    value: ({ state }) => state,
-    show: ({ state, status }) => <GroupState state={state} status={status} />,
-  },
+  { title: 'State', value: ({ state }) => state, show: (group) => <GroupState group={group} /> },
   { title: 'Members', value: ({ members }) => members, show: ({ members }) => count(members), number: true },
   {
     title: 'Lag',

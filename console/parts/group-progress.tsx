@@ -2,9 +2,12 @@
 
 import {
   explainVerdict,
+  firstSuspectOffset,
   type GroupVerdict,
+  hasSkippedByAccident,
   isAlarm,
   lagTimeText,
+  needsAttention,
   needsExplanation,
   type ProgressStatus,
   secondsText,
@@ -17,7 +20,7 @@ import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { Panel } from './page.tsx'
 import type { Column } from './sorting.tsx'
 
-const MOODS: Readonly<Record<ProgressStatus, string>> = {
+export const MOODS: Readonly<Record<ProgressStatus, string>> = {
   ok: 'good',
   unknown: '',
   behind: 'warn',
@@ -26,24 +29,33 @@ const MOODS: Readonly<Record<ProgressStatus, string>> = {
   missed: 'bad',
 }
 const PROBLEMS_MAX = 5
+/** No single message is at fault, so skipping one would not help. */
+const BLAMELESS_CAUSES: ReadonlySet<string> = new Set([
+  'not-ready',
+  'quota',
+  'offline',
+  'failing',
+  'periodic',
+  'no-consumer',
+])
 
 export function ProgressMark({ verdict }: { readonly verdict: GroupVerdict }) {
-  const { status, cause, retentionRisk } = verdict
+  const { status, cause, skipped, retentionRisk } = verdict
   return (
     <span title={escapeInvisibleCharacters(explainVerdict(verdict))}>
       <span class={`mark ${MOODS[status]}`}>{status}</span> {cause !== null && <span class="badge">{cause.kind}</span>}{' '}
+      {skipped !== null && <span class={`badge ${skipped.by === 'reset' ? '' : 'behind'}`}>skipped records</span>}{' '}
       {retentionRisk !== null && (
-        <span class="badge behind">retention in {secondsText(retentionRisk.secondsLeft)}</span>
+        <span class="badge behind">retention in ≥ {secondsText(retentionRisk.secondsLeft)}</span>
       )}
     </span>
   )
 }
 
-export const needsAttention = ({ status, retentionRisk }: GroupVerdict): boolean =>
-  isAlarm(status) || retentionRisk !== null
-
-/** The status, unless only retention is the problem. */
-export function ProblemMark({ verdict: { status, retentionRisk } }: { readonly verdict: GroupVerdict }) {
+/** The status, unless only retention or skipped records are the problem. */
+export function ProblemMark({ verdict }: { readonly verdict: GroupVerdict }) {
+  const { status, retentionRisk } = verdict
+  if (!isAlarm(status) && hasSkippedByAccident(verdict)) return <span class="mark bad">skipped</span>
   if (!isAlarm(status) && retentionRisk !== null) return <span class="mark warn">at risk</span>
   return <span class={`mark ${MOODS[status]}`}>{status}</span>
 }
@@ -128,22 +140,24 @@ function UnknownOffsetRemedy({ row, onSkip }: Pick<ProblemProps, 'onSkip'> & { r
 }
 
 function Remedy({ group, row, onSkip }: ProblemProps & { readonly row: GroupOffset }) {
-  const { topic, partition, status, cause, oldestUnreadOffset } = row
+  const { topic, partition, status, cause, oldestUnreadOffset: next } = row
   if (cause?.kind === 'transaction') return <a href={href(['transactions'])}>Show the open transactions</a>
-  // No message is at fault, so skipping one would not help.
-  if (cause?.kind === 'not-ready') return null
   const mayBeBlocked = status === 'stuck' || status === 'stopped' || cause?.kind === 'no-first-commit'
-  if (oldestUnreadOffset === null || !mayBeBlocked) return null
-  const query = { partition: String(partition), from: 'offset', at: String(oldestUnreadOffset) }
+  if (next === null || !mayBeBlocked || BLAMELESS_CAUSES.has(cause?.kind ?? '')) return null
+  const from = (at: number): string =>
+    href(['messages', topic], { partition: String(partition), from: 'offset', at: String(at) })
   // Resetting a share group would deliver its finished records again, and it gives up on a failing record by itself.
+  if (group.type === 'share') return <a href={from(next)}>Show the message at offset {next}</a>
+  const first = firstSuspectOffset({ committed: row.committed, oldestUnreadOffset: next })
   return (
     <>
-      <a href={href(['messages', topic], query)}>Show the message at offset {oldestUnreadOffset}</a>{' '}
-      {group.type !== 'share' && (
-        <button type="button" onClick={() => onSkip(row)}>
-          Skip it…
-        </button>
-      )}
+      If a message blocks it, only the consumer's log says which. It can be the one at offset {next}, a later one, or
+      one of another partition.{' '}
+      {first < next && `With auto-commit, librdkafka may already have committed it: then it is offset ${first}. `}
+      <a href={from(first)}>Show these messages</a>{' '}
+      <button type="button" onClick={() => onSkip(row)}>
+        Skip to an offset…
+      </button>
     </>
   )
 }

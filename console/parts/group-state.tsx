@@ -1,7 +1,9 @@
-// The state of a consumer group, as Kafka names it.
+// The state of a consumer group, as Kafka names it. Its colour is that of the group's status, because a stable group
+// may be stuck.
 
-import { isAlarm } from '#foundation/base/features/group-progress.ts'
+import { type GroupVerdict, isAlarm, needsAttention } from '#foundation/base/features/group-progress.ts'
 import type { GroupRow } from '../api/types.ts'
+import { MOODS } from './group-progress.tsx'
 
 const moods: Readonly<Record<GroupRow['state'], string>> = {
   Stable: 'good',
@@ -14,8 +16,9 @@ const moods: Readonly<Record<GroupRow['state'], string>> = {
   Dead: 'bad',
 }
 
-export function GroupState({ state, status }: Pick<GroupRow, 'state' | 'status'>) {
-  // A stable group may still be stuck, and must not look healthy then.
-  const mood = state === 'Stable' && isAlarm(status) ? '' : moods[state]
+export function GroupState({ group }: { readonly group: GroupVerdict & Pick<GroupRow, 'state'> }) {
+  const { state, status } = group
+  let mood = state === 'Stable' ? MOODS[status] : moods[state]
+  if (needsAttention(group)) mood = isAlarm(status) ? MOODS[status] : 'warn'
   return <span class={`mark ${mood}`}>{state}</span>
 }

@@ -25,20 +25,14 @@ interface Goal {
 const REFRESH_MS = 2000
 const ALL_PARTITIONS: OffsetResetSelection = { excluded: new Set(), offsets: new Map() }
 
-function onlyPartition(
-  { offsets }: GroupDetail,
-  { topic, partition, oldestUnreadOffset }: GroupOffset,
-): OffsetResetSelection {
+function onlyPartition({ offsets }: GroupDetail, { topic, partition }: GroupOffset): OffsetResetSelection {
   const others = offsets.filter((row) => row.topic === topic && row.partition !== partition)
-  return {
-    offsets: new Map([[partition, oldestUnreadOffset === null ? '' : String(oldestUnreadOffset + 1)]]),
-    excluded: new Set(others.map((row) => row.partition)),
-  }
+  return { offsets: new Map([[partition, '']]), excluded: new Set(others.map((row) => row.partition)) }
 }
 
 export function ResetOffsets(props: {
   readonly group: GroupDetail
-  /** Fills in the reset that skips this partition's oldest unread record. */
+  /** Limits the reset to this partition. The offset stays empty, because no broker knows which record blocks a consumer. */
   readonly skipped?: GroupOffset
   readonly onDone: () => void
   readonly onClose: () => void
@@ -140,7 +134,7 @@ function GroupWarnings({ group, skipped }: { readonly group: GroupDetail; readon
   )
 }
 
-/** A consumer may commit as it stops. The offset that was filled in would then move the group back. */
+/** A consumer may commit as it stops. An offset that was chosen before may then move the group back. */
 function MovedWarning({ group, skipped }: { readonly group: GroupDetail; readonly skipped: GroupOffset }) {
   const current = group.offsets.find((row) => row.topic === skipped.topic && row.partition === skipped.partition)
   if (current?.committed === skipped.committed) return null

@@ -66,13 +66,13 @@ const TYPE_NAMES: Readonly<Record<GroupDetail['type'], string>> = {
 }
 
 function About({ group, onSkip }: { readonly group: GroupDetail; readonly onSkip: (row: GroupOffset) => void }) {
-  const { id, type, members, memberList, offsets, state, protocol, queue } = group
+  const { id, type, members, memberList, offsets, protocol, queue } = group
   const clients = new Map(memberList.map((member) => [member.id, member.clientId]))
   const offsetsName = queue === null ? 'committed offsets' : 'start offsets'
   return (
     <>
       <p class="lead">
-        <GroupState state={state} status={group.status} />
+        <GroupState group={group} />
         {members > 0
           ? `: ${pluralize(members, 'member')}. Offsets can be reset only while the group has no members.`
           : `: no members. A consumer that joins resumes from the ${offsetsName}.`}{' '}

@@ -35,8 +35,8 @@ export function Overview() {
   }
   return (
     <Page title="Overview">
-      {connection !== 'lost' && <State cluster={cluster} />}
       {connection !== 'lost' && <TroubledGroups />}
+      {connection !== 'lost' && <State cluster={cluster} />}
       <NodeCards cluster={cluster} isStale={connection === 'lost'} />
       {connection !== 'lost' && isChanging(cluster) && <Reassignments />}
       <TrafficCharts nodes={cluster.nodes.map(({ nodeId }) => nodeId)} />

@@ -412,12 +412,14 @@ tests:
     interval: 1m
     input_series:
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stuck"}', values: 1x30 }
-      - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stopped"}', values: 1x30 }
+      - { series: 'chronik_group_status{job="chronik", group="down", topic="t", status="stopped"}', values: 1x30 }
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="behind"}', values: 1x30 }
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", cause="rebalancing"}', values: 1x30 }
       - { series: 'chronik_group_retention_left_seconds{job="chronik", group="ill", topic="t"}', values: 1x30 }
       - { series: 'chronik_group_missed_records{job="chronik", group="ill", topic="t"}', values: 1x30 }
-      - { series: 'chronik_group_members{job="chronik", group="ill"}', values: 1 0x30 }
+      - { series: 'chronik_group_skipped_records{job="chronik", group="ill", topic="t", by="auto.offset.reset"}', values: 1x30 }
+      - { series: 'chronik_group_skipped_records{job="chronik", group="reset", topic="t", by="reset"}', values: 1x30 }
+      - { series: 'chronik_group_members{job="chronik", group="down"}', values: 1 0x30 }
       - { series: 'chronik_group_status{job="chronik", group="abandoned", topic="t", status="stopped"}', values: 1x30 }
       - { series: 'chronik_group_status{job="chronik", group="moved", topic="t", status="unknown", cause="failover"}', values: 1x30 }
     promql_expr_test:
@@ -425,11 +427,24 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="ChronikConsumerStuck", group="ill"}', value: 1 }
-          - { labels: '{alertname="ChronikConsumerStopped", group="ill"}', value: 1 }
+          - { labels: '{alertname="ChronikConsumerStopped", group="down"}', value: 1 }
           - { labels: '{alertname="ChronikConsumerBehind", group="ill"}', value: 1 }
           - { labels: '{alertname="ChronikConsumerRebalancing", group="ill"}', value: 1 }
           - { labels: '{alertname="ChronikConsumerNearRetention", group="ill"}', value: 1 }
           - { labels: '{alertname="ChronikConsumerMissedRecords", group="ill"}', value: 1 }
+          - { labels: '{alertname="ChronikConsumerSkippedRecords", group="ill"}', value: 1 }
+
+  - name: a stuck consumer leaves its group, its coordinator restarts, and it recovers
+    interval: 1m
+    input_series:
+      - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stuck"}', values: 1x3 stale }
+      - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stopped"}', values: _x4 1x3 stale _x2 1x8 stale }
+      - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="ok"}', values: _x20 1x5 }
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[30m]) == 15)
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="ChronikConsumerStuck"}', value: 1 }
 
   - name: open transactions
     interval: 1m

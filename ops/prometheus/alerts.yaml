@@ -410,6 +410,7 @@ groups:
         expr: >-
           min_over_time(sum by (job, group, topic) (chronik_group_lag_records)[10m:1m])
           > max_over_time(sum by (job, group, topic) (chronik_group_lag_records)[10m:1m] offset 15m) + 1000
+          unless on (job, group, topic) last_over_time(chronik_group_status{cause=~"unsubscribed|periodic"}[5m])
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -419,29 +420,59 @@ groups:
             is now {{ $value | humanize }} records.
           runbook: docs/operations/alerts.md#chronikconsumerlaggrowing
 
+      # An alert about a group's progress ends only on evidence. The second half of each rule keeps it, pending or firing,
+      # while the group's coordinator restarts, its status is unknown, or one kind of trouble turns into another.
       - alert: ChronikConsumerStuck
-        expr: max by (job, group, topic) (chronik_group_status{status="stuck"})
+        expr: >-
+          max by (job, group, topic) (chronik_group_status{status="stuck"})
+          or (
+            max by (job, group, topic) (ALERTS{alertname="ChronikConsumerStuck"})
+            and on (job, group, topic) last_over_time(chronik_group_status[5m])
+            unless on (job, group, topic) chronik_group_status{status=~"ok|behind"}
+            unless on (job, group, topic) chronik_group_status{cause=~"no-(first-)?commit|maybe-missed|unsubscribed|periodic"}
+          )
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }}: the group is stuck on {{ $labels.topic }}"
-          description: The group has members and records to read, but does not advance.
+          description: The group has records to read, but does not advance, or all its jobs fail.
           runbook: docs/operations/alerts.md#chronikconsumerstuck
 
+      # A group that was abandoned before Prometheus saw it run raises no alert.
       - alert: ChronikConsumerStopped
         expr: >-
-          max by (job, group, topic) (chronik_group_status{status="stopped"})
-          and on (job, group) (max_over_time(chronik_group_members[1h]) > 0)
-        for: 15m
+          (
+            max by (job, group, topic) (chronik_group_status{status="stopped", cause!~"periodic|no-consumer"})
+            and on (job, group) (
+              max_over_time(chronik_group_members[1h]) > 0
+              or last_over_time(chronik_group_status{cause="periodic"}[1h])
+              or last_over_time(chronik_group_status{status=~"ok|behind"}[1h])
+            )
+            unless on (job, group, topic) ALERTS{alertname="ChronikConsumerStuck"}
+          )
+          or (
+            max by (job, group, topic) (ALERTS{alertname="ChronikConsumerStopped"})
+            and on (job, group, topic) last_over_time(chronik_group_status[5m])
+            unless on (job, group, topic) chronik_group_status{status=~"ok|behind"}
+            unless on (job, group, topic) chronik_group_status{cause=~"no-(first-)?commit|maybe-missed|unsubscribed|periodic"}
+          )
+        for: 7m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }}: the group has stopped reading {{ $labels.topic }}"
-          description: The group had members within the last hour. Now it has none, and records to read.
+          description: The group has records to read, and none of its consumers runs any more.
           runbook: docs/operations/alerts.md#chronikconsumerstopped
 
       - alert: ChronikConsumerBehind
-        expr: max by (job, group, topic) (chronik_group_status{status="behind"})
-        for: 15m
+        expr: >-
+          max by (job, group, topic) (chronik_group_status{status="behind"})
+          or (
+            max by (job, group, topic) (ALERTS{alertname="ChronikConsumerBehind"})
+            and on (job, group, topic) last_over_time(chronik_group_status[5m])
+            unless on (job, group, topic) chronik_group_status{status=~"ok"}
+            unless on (job, group, topic) chronik_group_status{cause=~"no-(first-)?commit|maybe-missed|unsubscribed|periodic"}
+          )
+        for: 6m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }}: the group is slower than the producers of {{ $labels.topic }}"
@@ -449,7 +480,12 @@ groups:
           runbook: docs/operations/alerts.md#chronikconsumerbehind
 
       - alert: ChronikConsumerRebalancing
-        expr: max by (job, group, topic) (chronik_group_status{cause="rebalancing"})
+        expr: >-
+          max by (job, group, topic) (chronik_group_status{cause="rebalancing"})
+          or (
+            max by (job, group, topic) (last_over_time(chronik_group_status{cause="rebalancing"}[5m]))
+            and on (job, group, topic) ALERTS{alertname="ChronikConsumerRebalancing", alertstate="firing"}
+          )
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -458,22 +494,49 @@ groups:
           runbook: docs/operations/alerts.md#chronikconsumerrebalancing
 
       - alert: ChronikConsumerNearRetention
-        expr: max by (job, group, topic) (chronik_group_retention_left_seconds)
+        expr: >-
+          max by (job, group, topic) (chronik_group_retention_left_seconds)
+          or (
+            max by (job, group, topic) (last_over_time(chronik_group_retention_left_seconds[5m]))
+            and on (job, group, topic) ALERTS{alertname="ChronikConsumerNearRetention"}
+            unless on (job, group, topic) chronik_group_status{cause!~"failover|no-response|offline"}
+          )
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }}: the group is about to lose unread records of {{ $labels.topic }}"
-          description: Retention may delete them in {{ $value | humanizeDuration }}.
+          description: Retention may delete them in {{ $value | humanizeDuration }} at the earliest.
           runbook: docs/operations/alerts.md#chronikconsumernearretention
 
       - alert: ChronikConsumerMissedRecords
-        expr: max by (job, group, topic) (chronik_group_missed_records)
+        expr: >-
+          max by (job, group, topic) (chronik_group_missed_records)
+          or (
+            max by (job, group, topic) (last_over_time(chronik_group_missed_records[5m]))
+            and on (job, group, topic) ALERTS{alertname="ChronikConsumerMissedRecords"}
+            unless on (job, group, topic) chronik_group_status{cause!~"failover|no-response|offline"}
+          )
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }}: the group has missed records of {{ $labels.topic }}"
-          description: "{{ $value | humanize }} records were deleted before the group read them."
+          description: Up to {{ $value | humanize }} records were deleted before the group read them.
           runbook: docs/operations/alerts.md#chronikconsumermissedrecords
+
+      - alert: ChronikConsumerSkippedRecords
+        expr: >-
+          max by (job, group, topic) (chronik_group_skipped_records{by="auto.offset.reset"})
+          or (
+            max by (job, group, topic) (last_over_time(chronik_group_skipped_records{by="auto.offset.reset"}[5m]))
+            and on (job, group, topic) ALERTS{alertname="ChronikConsumerSkippedRecords"}
+            unless on (job, group, topic) chronik_group_status{cause!~"failover|no-response|offline"}
+          )
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }}: a consumer has jumped over records of {{ $labels.topic }}"
+          description: auto.offset.reset made it skip up to {{ $value | humanize }} records that are still stored.
+          runbook: docs/operations/alerts.md#chronikconsumerskippedrecords
 
       - alert: ChronikQueueLagGrowing
         expr: >-

@@ -6,7 +6,7 @@ import type { JsonSchema } from '#node/admin/api/accepted-values.ts'
 import { toOpenApiSchema } from '#node/admin/api/openapi.ts'
 import type { Operation } from '#node/admin/api/operation.ts'
 
-const GROUP_PROGRESS = 'status lagSeconds isLagSecondsLowerBound missedRecords cause retentionRisk'
+const GROUP_PROGRESS = 'status lagSeconds isLagSecondsLowerBound missedRecords skipped cause retentionRisk'
 
 /** The fields of each set. Their definitions come from the first object that has them all. */
 export const REPEATED_SHAPES: Readonly<Record<string, string>> = {

@@ -17,9 +17,9 @@ import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { openBrowser, openPage } from '../../harness/browser.ts'
 import { install } from '../../harness/install/provide.ts'
-import { clients } from '../../harness/load/clients.ts'
-import { Program } from '../../harness/program.ts'
+import type { Program } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
+import { GROUP_PREFIXES, startTroubledConsumers } from './troubled-consumers.ts'
 
 type Row = PartitionVerdict & { readonly committed: number | null }
 
@@ -34,9 +34,7 @@ const IS_NAMED: Readonly<Record<string, (row: Row, groupId: string) => boolean>>
   overtaken: (row) => row.status === 'missed' && row.missedRecords === row.oldestUnreadOffset! - 1,
 }
 const SITUATIONS = Object.keys(IS_NAMED)
-const GROUPS = ['java', 'java848', 'librdkafka'].flatMap((prefix) =>
-  SITUATIONS.map((topic) => ({ id: `${prefix}-${topic}`, topic })),
-)
+const GROUPS = GROUP_PREFIXES.flatMap((prefix) => SITUATIONS.map((topic) => ({ id: `${prefix}-${topic}`, topic })))
 const SEGMENT_BYTES = String(1024 * 1024)
 
 for (const need of ['java', 'confluent', 'chromium'] as const) await install(need)
@@ -55,12 +53,6 @@ try {
   await Promise.all(programs.map((program) => program.kill()))
   await nodes.close()
   await rm(directory, { recursive: true })
-}
-
-function startConsumers(client: 'java' | 'librdkafka', file: string, ...args: string[]): void {
-  const [runtime, ...flags] = clients[client].command()
-  const program = path.join(import.meta.dirname, file)
-  programs.push(new Program(runtime, [...flags.slice(0, -1), program, nodes.bootstrap(), ...args, ...SITUATIONS]))
 }
 
 async function rowOf(groupId: string, partition = 0): Promise<Row | undefined> {
@@ -83,9 +75,7 @@ async function checkVerdicts(cluster: Cluster): Promise<void> {
     await send(name)
   }
   await send('poison', producer, 1)
-  startConsumers('java', 'Troubled.java', 'java', 'classic')
-  startConsumers('java', 'Troubled.java', 'java848', 'consumer')
-  startConsumers('librdkafka', 'troubled.py', 'librdkafka')
+  programs.push(...startTroubledConsumers(nodes.bootstrap(), SITUATIONS))
   for (const { id } of GROUPS)
     await waitFor(`a commit of ${id}`, 120_000, async () => (await rowOf(id))?.committed === 1, 500)
   const transaction = new TransactionalProducer(cluster, { transactionalId: 'open', transactionTimeoutMs: 600_000 })
@@ -142,15 +132,16 @@ async function checkConsole(screenshots: string | undefined): Promise<void> {
     await shows('list', 'missed')
     await page.getByRole('link', { name: 'java-stuck' }).click()
     await shows('stuck', 'does not advance')
-    await page.getByRole('button', { name: 'Skip it' }).click()
+    await page.getByRole('button', { name: 'Skip to an offset' }).click()
     await shows('skip', "Stop the group's consumers first")
     await page.keyboard.press('Escape')
-    await page.getByRole('link', { name: 'Show the message at offset 1' }).click()
-    await page.waitForURL(/messages\/stuck.*at=1/)
+    await page.getByRole('link', { name: 'Show these messages' }).click()
+    await page.waitForURL(/messages\/stuck.*at=0/)
     await page.goto(`${origin}/#/groups/java-stopped`)
-    await page.getByRole('button', { name: 'Skip it' }).click()
+    await page.getByRole('button', { name: 'Skip to an offset' }).click()
+    await page.getByRole('dialog').getByLabel('Offset of partition 0').fill('2')
     await page.getByRole('button', { name: 'Reset', exact: true }).click()
-    await shows('skipped', 'Show the message at offset 2')
+    await shows('skipped', 'a reset of its offsets skipped 1 stored record')
     assert.deepEqual(complaints, [])
   } finally {
     await browser.close()

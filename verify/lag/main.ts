@@ -2,9 +2,9 @@
 // process of its own, and fails unless the hour finds it.
 
 import assert from 'node:assert/strict'
-import { registerHooks } from 'node:module'
 import { parseArgs } from 'node:util'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
+import { plant } from './planting.ts'
 
 const BUGS: Readonly<Record<string, { file: string; from: string; to: string; symptom: RegExp }>> = {
   'markers-are-records': {
@@ -13,33 +13,28 @@ const BUGS: Readonly<Record<string, { file: string; from: string; to: string; sy
     to: 'this.#backlogOf(partition, probe, probe.offset < 0 ? found : { next: probe.offset })',
     symptom: /transactional is stuck/,
   },
-  'ignores-commit-interval': {
-    file: 'partition-tracker.ts',
-    from: 'timesUsual: 3',
-    to: 'timesUsual: 0',
-    symptom: /rare is stuck/,
-  },
+  'ignores-commit-interval': { file: 'habits.ts', from: '3 * usualMs', to: '0', symptom: /rare is stuck/ },
   'guesses-after-failover': {
     file: 'group-tracker.ts',
-    from: 'COMMITS_TO_LEARN = 3',
-    to: 'COMMITS_TO_LEARN = 0',
+    from: 'group.rebalances.isInherited',
+    to: 'false',
     symptom: /rare is stuck|restarting is stopped/,
   },
   'restart-is-a-stop': {
-    file: 'group-tracker.ts',
+    file: 'topic-tracker.ts',
     from: 'RESTART_MS = 30_000',
     to: 'RESTART_MS = 0',
     symptom: /restarting is stopped/,
   },
   'burst-is-growth': {
     file: 'partition-tracker.ts',
-    from: 'this.#trend?.isGrowing',
+    from: 'isGrowing(state.trend)',
     to: 'true',
     symptom: /(bursty|share) is behind/,
   },
   'old-timestamps-warn': {
     file: 'partition-tracker.ts',
-    from: 'if (isInTrouble)',
+    from: 'if (isStill)',
     to: 'if (true)',
     symptom: /backfill is at risk/,
   },
@@ -69,15 +64,7 @@ if (values.bugs === true) {
   }
 } else {
   const { file, from, to, symptom } = BUGS[values.plant] ?? assert.fail(`the bugs are ${Object.keys(BUGS).join(', ')}`)
-  registerHooks({
-    load: (url, context, next) => {
-      const loaded = next(url, context)
-      if (!url.endsWith(`/src/kafka/lag/${file}`)) return loaded
-      const source = Buffer.from(loaded.source as Uint8Array).toString()
-      assert.ok(source.includes(from), `${file} no longer contains ${from}`)
-      return { ...loaded, source: source.replace(from, to) }
-    },
-  })
+  plant([{ file: `lag/${file}`, from, to }])
   const { runHealthyHour } = await import('./healthy-hour.ts')
   await assert.rejects(runHealthyHour(1), symptom)
 }

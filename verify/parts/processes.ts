@@ -278,11 +278,13 @@ const KAFKA_TESTS: Part = {
 function lagPart(seed: number): Part {
   const hours = (count: number): Command => node(`verify/lag/main.ts --from ${seed} --seeds ${count}`)
   const [bugs, clients] = [node('verify/lag/main.ts --bugs'), node('verify/lag/clients.suite.ts')]
+  const days = (seeds: number): Command => node(`verify/lag/days/main.ts --from ${seed} --seeds ${seeds}`)
+  const [dayBugs, restart] = [node('verify/lag/days/main.ts --bugs'), node('verify/lag/restart.suite.ts')]
   return {
     name: 'lag',
-    what: 'healthy groups raise no alarm, and real consumers in trouble are named',
-    gate: [slot(35, hours(1)), slot(60, bugs), slot(130, clients)],
-    soak: [hours(20), bugs, clients],
+    what: 'every incident of a group raises an alert that stays, and healthy groups raise none',
+    gate: [slot(35, hours(1)), slot(60, bugs), slot(130, clients), slot(60, days(10)), slot(180, dayBugs)],
+    soak: [hours(20), bugs, clients, days(100), dayBugs, restart],
     sample: [],
   }
 }

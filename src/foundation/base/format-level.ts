@@ -193,9 +193,11 @@ export const FeatureLevel = {
    * an acceptance that loses nothing begins a lossless era (decision 0210).
    */
   ANCESTRIES: 31,
+  /** `__consumer_offsets` holds the groups' saved progress, and lag probes tell where consumers jumped (decision 0216). */
+  SAVED_PROGRESS: 32,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.ANCESTRIES }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SAVED_PROGRESS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

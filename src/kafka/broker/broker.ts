@@ -327,7 +327,7 @@ export class Broker {
    */
   async close(): Promise<void> {
     this.lag.close()
-    await this.share.handOver()
+    await Promise.all([this.lag.handOver(), this.share.handOver()])
     const closing = [...this.#listeners, this.#internalListener].map((listener) => listener.close())
     // Long polls return the data they have.
     this.#services.longPolls.expire()

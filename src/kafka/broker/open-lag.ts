@@ -1,8 +1,7 @@
-// Assembles the parts that measure the progress of groups (`src/kafka/lag`). The monitor sends each partition's leader
-// a *probe*, and the leader answers with the group's *backlog*: its oldest unread record and that record's age.
-// `activity` remembers when records were appended to this node's replicas.
+// Assembles the parts that measure the progress of groups (`src/kafka/lag`).
 
 import { lagBytesMaxOf, type MemoryBudget } from '#foundation/base/memory-budget.ts'
+import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { BacklogReader } from '#kafka/lag/backlog-reader.ts'
 import { LagMonitor, type LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
 import { LeaderProbes, type LeaderProbesOptions } from '#kafka/lag/leader-probes.ts'
@@ -18,7 +17,9 @@ export function openLagMonitor(
   { partitions, share }: Services,
   { activity, throttledClients }: Pick<LeaderProbesOptions, 'activity' | 'throttledClients'>,
 ): LagMonitor {
-  const reader = new BacklogReader(options.env, partitions, activity)
+  const reader = new BacklogReader(options.env, partitions, activity, () =>
+    activeFeatureLevelOf(options.controller.image),
+  )
   const probes = new LeaderProbes({ ...options, reader, activity, throttledClients })
   const monitor = new LagMonitor({ ...options, share, probes, bytesMax: lagBytesMaxOf(options.memory.bytes).groups })
   options.metrics?.read(

@@ -75,7 +75,7 @@ export class Partitions {
   readonly #remoteLogOf: RemoteLogFactory | undefined
   readonly #rebuilds = new Limiter(REBUILDS_MAX)
   readonly #producerMemory: ProducerMemory
-  readonly #activity: PartitionOptions['activity']
+  readonly activity: PartitionOptions['activity']
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()
   readonly #byName = new Map<string, LocalTopic>()
@@ -103,7 +103,7 @@ export class Partitions {
     this.#host = options.host
     this.#metadata = options.metadata
     this.#groups = options.groups
-    this.#activity = options.activity
+    this.activity = options.activity
     this.#producerMemory = options.producerMemory
     this.#remoteLogOf = options.olderRecordsOf
     this.host(OFFSETS_TOPIC, options.groups)
@@ -411,7 +411,7 @@ export class Partitions {
       index,
       log,
       config: topic.config,
-      activity: this.#activity,
+      activity: this.activity,
       traffic: topic.traffic,
       env: this.#env,
       rebuilds: this.#rebuilds,

@@ -1,5 +1,6 @@
 // The committed offsets of one partition of `__consumer_offsets`: the last committed record of every key.
 
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { OffsetEntry, OffsetRecord } from './group-records.ts'
 
 export interface CommittedOffsetEntry {
@@ -7,6 +8,16 @@ export interface CommittedOffsetEntry {
   readonly partition: number
   readonly entry: OffsetEntry
 }
+
+/** A tool has moved a committed offset. */
+export interface ObservedReset {
+  readonly topic: string
+  readonly partition: number
+  readonly from: number
+  readonly to: number
+}
+
+const keyOf = (topic: string, partition: number): string => `${partition} ${topic}`
 
 /** Whether an offset's topic has been deleted. `id` is the topic id at commit time, or undefined if unknown. */
 export type IsTopicDeleted = (topic: string, id: string | undefined) => boolean
@@ -31,6 +42,13 @@ interface CommitTimes {
   /** The longest commit intervals of the current and the previous period. */
   longestMs: number
   previousLongestMs: number
+  /** The last two intervals after which an offset was committed again. */
+  repeatMs?: number
+  previousRepeatMs?: number | undefined
+  /** By topic and partition: when an offset that was committed again was first committed. */
+  firstMs?: Map<string, Map<number, number>>
+  /** The resets that the lag monitor has not seen yet. Only the coordinator has them. */
+  resets?: Map<string, ObservedReset>
 }
 
 export class CommittedOffsets {
@@ -51,11 +69,14 @@ export class CommittedOffsets {
       (topics.size > 0 ? BYTES.group + group.length : 0) + (partitions.size > 0 ? BYTES.topic + topic.length : 0)
     const before = overhead() + bytesOfOffset(partitions.get(partition))
     if (entry !== null) {
+      this.#noteRepeat({ group, topic, partition, entry }, partitions.get(partition))
       this.#noteCommit(group, entry.commitTimestampMs, partitions.get(partition)?.commitTimestampMs)
       partitions.set(partition, entry)
       topics.set(topic, partitions)
       this.#groups.set(group, topics)
     } else {
+      this.#noteRepeat({ group, topic, partition, entry }, undefined)
+      this.#commitTimes.get(group)?.resets?.delete(keyOf(topic, partition))
       partitions.delete(partition)
       if (partitions.size === 0) topics.delete(topic)
       if (topics.size === 0 && this.#groups.delete(group)) this.#commitTimes.delete(group)
@@ -77,6 +98,67 @@ export class CommittedOffsets {
     if (atMs > previousMs && atMs !== times.lastMs) times.intervalCount++
     times.longestMs = Math.max(times.longestMs, atMs - previousMs)
     times.lastMs = atMs
+  }
+
+  /** The Java consumer commits on a timer, whether or not it has moved. */
+  #noteRepeat({ group, topic, partition, entry }: Omit<OffsetRecord, 'type'>, previous: OffsetEntry | undefined): void {
+    const times = this.#commitTimes.get(group)
+    if (times === undefined) return
+    if (previous !== undefined && previous.offset === entry?.offset) {
+      // `#noteCommit` has not seen this commit yet, so only its first partition counts.
+      if (entry.commitTimestampMs !== times.lastMs) {
+        times.previousRepeatMs = times.repeatMs
+        times.repeatMs = entry.commitTimestampMs - previous.commitTimestampMs
+      }
+      const firstMs = getOrInsert((times.firstMs ??= new Map()), topic, () => new Map<number, number>())
+      if (!firstMs.has(partition)) firstMs.set(partition, previous.commitTimestampMs)
+      return
+    }
+    const firstMs = times.firstMs?.get(topic)
+    if (firstMs?.delete(partition) && firstMs.size === 0) times.firstMs!.delete(topic)
+  }
+
+  /** The period of the timer on which the group commits although it has not moved. 0 if it has shown none. */
+  repeatIntervalMsOf(group: string): number {
+    const times = this.#commitTimes.get(group)
+    return Math.max(0, Math.min(times?.repeatMs ?? 0, times?.previousRepeatMs ?? 0))
+  }
+
+  /** When the offset was first committed, as far as the compacted log shows. */
+  movedAtMsOf(group: string, topic: string, partition: number): number | undefined {
+    const firstMs = this.#commitTimes.get(group)?.firstMs?.get(topic)?.get(partition)
+    return firstMs ?? this.get(group, topic, partition)?.commitTimestampMs
+  }
+
+  /** What these offsets would skip. A consumer's commit has a leader epoch, and a link's has a mark in its place. */
+  resetsBy(group: string, offsets: readonly CommittedOffsetEntry[]): ObservedReset[] {
+    return offsets.flatMap(({ topic, partition, entry }) => {
+      const from = this.get(group, topic, partition)?.offset ?? -1
+      return entry.leaderEpoch === -1 && from >= 0 && from !== entry.offset
+        ? [{ topic, partition, from, to: entry.offset }]
+        : []
+    })
+  }
+
+  /** Call when the write has ended. A reset that follows an unseen one continues it. */
+  noteResets(group: string, resets: readonly ObservedReset[]): void {
+    const times = this.#commitTimes.get(group)
+    for (const reset of resets) {
+      if (times === undefined || this.get(group, reset.topic, reset.partition)?.offset !== reset.to) continue
+      const key = keyOf(reset.topic, reset.partition)
+      const unseen = times.resets?.get(key)
+      times.resets ??= new Map()
+      times.resets.set(key, unseen?.to === reset.from ? { ...reset, from: unseen.from } : reset)
+    }
+  }
+
+  resetOf(group: string, topic: string, partition: number): ObservedReset | undefined {
+    return this.#commitTimes.get(group)?.resets?.get(keyOf(topic, partition))
+  }
+
+  forgetReset(group: string, reset: ObservedReset): void {
+    if (this.resetOf(group, reset.topic, reset.partition) === reset)
+      this.#commitTimes.get(group)!.resets!.delete(keyOf(reset.topic, reset.partition))
   }
 
   clear(): void {

@@ -13,12 +13,14 @@ import type { GroupLimits } from './group-limits.ts'
 import { GroupWriteBatch, GroupError } from './group-write-batch.ts'
 import type { GroupOffsetStore } from './group-offset-store.ts'
 import { InheritedTimeouts } from './inherited-timeouts.ts'
+import type { SavedProgress } from './progress-records.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
 export interface CoordinatedGroupsOptions extends GroupCoordinatorOptions {
   readonly coordinatorPartition: CoordinatorPartition<OffsetsTopicRecord>
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
+  readonly progress: SavedProgress
   readonly limits: GroupLimits
 }
 
@@ -37,6 +39,7 @@ export class CoordinatedGroups {
   readonly coordinatorPartition: CoordinatedGroupsOptions['coordinatorPartition']
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
+  readonly progress: SavedProgress
   readonly limits: GroupLimits
   readonly classic: ClassicGroups
   /** A clock and timers that stand still while this process is frozen, so that a pause expires no member. */
@@ -57,6 +60,7 @@ export class CoordinatedGroups {
     this.coordinatorPartition = options.coordinatorPartition
     this.stored = options.stored
     this.offsets = options.offsets
+    this.progress = options.progress
     this.limits = options.limits
     this.#losses = options.losses
     this.awake = awakeTime(options.env, options.frozenMs ?? (() => 0))

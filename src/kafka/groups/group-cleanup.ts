@@ -1,5 +1,5 @@
 // The coordinator's automatic cleanup of one partition. It deletes offsets of deleted topics, expired offsets
-// (KIP-211), and groups that have neither members nor offsets.
+// (KIP-211), groups that have neither members nor offsets, and the saved progress of groups that are gone.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CommittedOffsetEntry, IsTopicDeleted } from './committed-offsets.ts'
@@ -7,6 +7,7 @@ import type { Group } from './group.ts'
 import type { CoordinatedGroups } from './coordinated-groups.ts'
 import { topicIdOf } from './group-records.ts'
 import { offsetTombstone } from './group-offset-store.ts'
+import { RESTART_BACKOFF_MS_MAX } from './rebalance-log.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 const CATCH_UP_RETRY_MS = 1_000
@@ -95,6 +96,9 @@ export class GroupCleanup {
       for (const group of deleted.splice(0)) this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
       return true
     }
+    // A group whose members keep crashing is empty most of the time. Deleting it would hide that from the lag monitor.
+    const keptMs = Math.min(RESTART_BACKOFF_MS_MAX, this.#host.configs()['offsets.retention.check.interval.ms'])
+    const crashLoopSinceMs = this.#host.env.clock.monotonicMs() - keptMs
     for (const group of groups.values()) {
       const { groupId } = group
       let hasOffsets = offsets.hasPending(groupId)
@@ -103,13 +107,15 @@ export class GroupCleanup {
         if (isPending || !this.#isExpired(group, offset)) hasOffsets = true
         else records.push(offsetTombstone(groupId, offset))
       }
-      if (!hasOffsets && group.isExpirable) {
+      if (!hasOffsets && group.isExpirable && !group.rebalances.hasRepeatedSince(crashLoopSinceMs)) {
         records.push(...group.tombstones())
         deleted.push(group)
       }
       if (records.length >= FLUSH_RECORDS && !flush()) return
     }
-    flush()
+    if (!flush()) return
+    const orphans = [...this.#host.progress.groups()].filter((groupId) => !groups.has(groupId))
+    coordinatorPartition.appendInBatches(orphans.map((group) => ({ type: 'progress', group, saved: null })))
   }
 
   #isExpired(group: Group, offset: CommittedOffsetEntry): boolean {

@@ -44,6 +44,7 @@ import { GroupLimits } from './group-limits.ts'
 import { GroupError } from './group-write-batch.ts'
 import { offsetsPartitionForGroup } from './group-partition.ts'
 import { OffsetsPartition } from './offsets-partition.ts'
+import type { SavedProgress } from './progress-records.ts'
 import { describeStreamsGroup, streamsGroupDescribeError, type StreamsGroupDescription } from './streams/describe.ts'
 import { commitGroupOffsets } from './offset-commit.ts'
 import { deleteOffsets } from './offset-delete.ts'
@@ -59,10 +60,8 @@ const GROUP_NOT_FOUND_SINCE = 6
 export interface CoordinatedGroup {
   readonly group: Group
   /** The offsets of all groups of the group's partition. */
-  readonly offsets: Pick<
-    CommittedOffsets,
-    'of' | 'summaryOf' | 'get' | 'topicsOf' | 'lastCommitMsOf' | 'commitIntervalMsOf'
-  >
+  readonly offsets: Omit<CommittedOffsets, 'apply' | 'clear' | 'noteResets'>
+  readonly progress: Pick<SavedProgress, 'get' | 'save'>
 }
 
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
@@ -117,7 +116,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     for (const offsetsPartition of this.#router.all()) {
       if (offsetsPartition.unavailable !== ErrorCode.NONE) continue
       for (const group of offsetsPartition.host.groups.values()) {
-        yield { group, offsets: offsetsPartition.offsets.committed }
+        yield { group, offsets: offsetsPartition.offsets.committed, progress: offsetsPartition.host.progress }
       }
     }
   }

@@ -20,6 +20,7 @@ import { GroupCleanup } from './group-cleanup.ts'
 import type { GroupLimits } from './group-limits.ts'
 import { offsetTombstone, GroupOffsetStore } from './group-offset-store.ts'
 import { OffsetMender } from './offset-mender.ts'
+import { SavedProgress } from './progress-records.ts'
 import {
   decodeOffsetsTopicRecord,
   encodeOffsetsTopicRecord,
@@ -77,6 +78,7 @@ export class OffsetsPartition {
   constructor(options: OffsetsPartitionOptions) {
     const { env, log } = options
     this.#stored.memory.setParent(options.limits.members)
+    const progress = new SavedProgress({ partition: () => this.#partition, level: () => options.metadata.level() })
     this.#partition = new CoordinatorPartition<OffsetsTopicRecord>({
       env,
       log,
@@ -86,6 +88,7 @@ export class OffsetsPartition {
         decode: decodeOffsetsTopicRecord,
         apply: (record, { producerId }) => {
           if (record.type === 'offset') this.offsets.apply(record, producerId)
+          else if (record.type === 'progress') progress.apply(record)
           else if (record.type === 'group' || record.type === 'keyed') this.#stored.apply(record)
           else this.#earlierMembers.apply(record)
         },
@@ -94,12 +97,13 @@ export class OffsetsPartition {
           this.offsets.clear()
           this.#stored.clear()
           this.#earlierMembers.clear()
+          progress.clear()
         },
         serve: () => this.#serve(),
         resign: () => this.#resign(),
       },
     })
-    const parts = { coordinatorPartition: this.#partition, stored: this.#stored, offsets: this.offsets }
+    const parts = { coordinatorPartition: this.#partition, stored: this.#stored, offsets: this.offsets, progress }
     this.host = new CoordinatedGroups({ ...options, ...parts })
     this.#cleanUp = new GroupCleanup(this.host)
     this.mender = options.losses && new OffsetMender(this.host, options.losses)
@@ -162,6 +166,9 @@ export class OffsetsPartition {
     }
     if (!commit.isOfRestore) this.mender?.warnIfUnproven(commit, offsets)
     if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
+    // A commit from outside a group that has had members is a reset.
+    const isReset = commit.generationIdOrMemberEpoch < 0 && !commit.isTransactional && !commit.isOfRestore
+    const resets = isReset && this.group(groupId)?.protocolType ? this.offsets.committed.resetsBy(groupId, offsets) : []
     const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
     const { settled, ended } = this.#partition.append(records, {
       tooLargeError: ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
@@ -171,6 +178,7 @@ export class OffsetsPartition {
     // so its group must exist and deletions must see its offsets.
     void ended.then(() => {
       remove()
+      this.offsets.committed.noteResets(groupId, resets)
       classic.releaseIfUnused(groupId)
     })
     return settled

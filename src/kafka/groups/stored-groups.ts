@@ -19,9 +19,10 @@ import type { GroupKind } from './heartbeat/heartbeat-group.ts'
 import { type GroupStateRecord, GroupStateRecordTable, type GroupStateRecordType } from './heartbeat/record-table.ts'
 import { GROUP_KINDS } from './kinds.ts'
 import { ByteTally, estimateBytes } from './member-memory.ts'
+import { decodeProgressRecord, encodeProgressRecord, type ProgressRecord } from './progress-records.ts'
 
 /** Everything in `__consumer_offsets` that this build understands. */
-export type OffsetsTopicRecord = GroupRecord | GroupStateRecord | EarlierMembersRecord
+export type OffsetsTopicRecord = GroupRecord | GroupStateRecord | EarlierMembersRecord | ProgressRecord
 
 export type StoredGroup =
   | { readonly kind: 'classic'; readonly metadata: GroupMetadata }
@@ -38,6 +39,7 @@ const RECORD_TYPES: ReadonlyMap<number, KnownType> = new Map(
 
 export function encodeOffsetsTopicRecord(record: OffsetsTopicRecord): KeyValue {
   if (record.type === 'cohorts' || record.type === 'noted-eras') return encodeEarlierMembersRecord(record)
+  if (record.type === 'progress') return encodeProgressRecord(record)
   // Non-classic groups are stored as `keyed` records. `subject` is the rest of the key, such as a member id.
   if (record.type !== 'keyed') return encodeGroupRecord(record)
   const { recordType, group, subject, value } = record
@@ -51,7 +53,7 @@ export function decodeOffsetsTopicRecord(record: Pick<LogRecord, 'key' | 'value'
   const { key, value } = record
   if (key === null || key.length < 2) return undefined
   const recordType = RECORD_TYPES.get((key[0]! << 8) | key[1]!)?.type
-  if (recordType === undefined) return decodeEarlierMembersRecord({ key, value })
+  if (recordType === undefined) return decodeProgressRecord(key, value) ?? decodeEarlierMembersRecord({ key, value })
   return {
     type: 'keyed',
     recordType,

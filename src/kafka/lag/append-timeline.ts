@@ -8,6 +8,7 @@ const SPAN_WIDTH = { seconds: 12, fractionOfAge: 0.08 }
 const SECONDS_MAX = 94_000_000
 /** How many spans are added between two merges. */
 const MERGE_EVERY = 8
+const ZEROS = Array.from({ length: 2 * MERGE_EVERY }, () => 0)
 export const SPAN_BYTES = 16
 
 const pack = (first: number, last: number): number => first * SECONDS_MAX + (last - first)
@@ -40,7 +41,7 @@ export class AppendTimeline {
     // `push` would reserve half as much again.
     const length = this.#length + 2 * room
     const missing = length - this.#spans.length
-    if (missing > 0) this.#spans = this.#spans.concat(Array.from({ length: missing }, () => 0))
+    if (missing > 0) this.#spans = this.#spans.concat(ZEROS.slice(0, missing))
     else if (this.#spans.length > 2 * spansMax) this.#spans = this.#spans.slice(0, length)
   }
 
@@ -70,13 +71,5 @@ export class AppendTimeline {
     const newest = Math.max(0, now - lastOf(this.#spans[at + 1]!))
     const isExact = oldest - newest <= Math.max(SPAN_WIDTH.seconds, newest * SPAN_WIDTH.fractionOfAge) + 1
     return { seconds: isExact ? (oldest + newest) / 2 : newest, isExact }
-  }
-
-  /** Offsets per second, over about the last `seconds`. */
-  rate(endOffset: number, now: number, seconds: number): number {
-    let at = this.#length
-    while (at > 0 && lastOf(this.#spans[at - 1]!) >= now - seconds) at -= 2
-    if (at === this.#length) return 0
-    return (endOffset - this.#spans[at]!) / Math.max(SPAN_WIDTH.seconds, now - firstOf(this.#spans[at + 1]!))
   }
 }

@@ -1,14 +1,11 @@
 // Answers probes (`probe-rpc.ts`) for the partitions that this node leads. Consumers are assumed to use
 // `read_committed`, as they are for the lag in records.
 //
-// A *probe* is a group coordinator's question about what lies ahead of the group's offset. The answer, a *backlog*,
-// names the oldest unread record, its age, and what retention has deleted or will delete.
-//
 // A partition's *ledger* is its index of transactions. From `ledger.recordsEnd` on, the log has only markers and the
-// records of aborted or open transactions. A *skip* is a consumer's fetch of deleted offsets, and the *readers* are the
-// clients that have fetched the first record. The leader remembers the last few of both.
+// records of aborted or open transactions.
 
 import { asOffset } from '#foundation/base/brand.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { nextTurn } from '#foundation/env/turns.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
@@ -34,8 +31,15 @@ export class BacklogReader {
   readonly #partitions: LocalPartitions
   readonly #activity: PartitionActivity
   readonly #forecast: RetentionForecast
+  readonly #level: () => number
 
-  constructor(env: Pick<Env, 'clock' | 'timers' | 'log'>, partitions: LocalPartitions, activity: PartitionActivity) {
+  constructor(
+    env: Pick<Env, 'clock' | 'timers' | 'log'>,
+    partitions: LocalPartitions,
+    activity: PartitionActivity,
+    level: () => number,
+  ) {
+    this.#level = level
     this.#env = env
     this.#partitions = partitions
     this.#activity = activity
@@ -80,6 +84,10 @@ export class BacklogReader {
     const wait = next < end ? activity.waitOf(partition, next) : undefined
     const waitMs = wait?.waitMs ?? 0
     const mayHaveSkipped = previous !== undefined && deletedFrom(partition, previous) > 0
+    const skips = mayHaveSkipped ? activity.skipsOf(partition) : undefined
+    const isDetailed = this.#level() >= FeatureLevel.SAVED_PROGRESS
+    const hasGaps = partition.isCompacted || !partition.producers.state.ledger.isUnused
+    this.#forecast.observe(partition)
     // Fields are undefined in the usual case, which keeps them out of the JSON.
     return {
       start,
@@ -89,11 +97,14 @@ export class BacklogReader {
       isRecord: isRecord || undefined,
       isLowerBound: wait?.isExact === false || undefined,
       deleted: deletedFrom(partition, offset) || undefined,
-      skipped: mayHaveSkipped ? activity.skippedBetween(partition, previous, offset) : undefined,
-      hasDroppedSkips: (mayHaveSkipped && activity.hasDroppedSkips(partition, previous)) || undefined,
+      skipped: mayHaveSkipped ? (skips?.skippedBetween(previous, offset) ?? 0) : undefined,
+      hasDroppedSkips: (mayHaveSkipped && skips?.hasDroppedSkips(previous)) || undefined,
       readers: wantsReaders && end > start ? activity.readersFromStart(partition) : undefined,
+      lowestFetched: isDetailed && wantsReaders ? activity.lowestFetchedOf(partition) : undefined,
+      resumes: isDetailed && mayHaveSkipped ? skips?.resumesBetween(previous, offset) : undefined,
+      hasGaps: (isDetailed && hasGaps) || undefined,
       isHeld: (next < end && next === partition.lastStableOffset) || undefined,
-      retention: wait && this.#forecast.of(partition, { offset: next, waitMs }, activity.offsetsPerSecond(partition)),
+      retention: wait && this.#forecast.of(partition, { offset: next, waitMs }),
     }
   }
 }

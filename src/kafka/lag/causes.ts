@@ -1,9 +1,4 @@
 // The causes of lag that a cluster can name, and the reasons why a status may be unknown.
-//
-// A group's coordinator gives the group a *status* in each partition, and shows one of these causes beside it. A group
-// that has long left records unread without advancing is *stuck* if it has a member, and *stopped* if it has none. The
-// status is `unknown` while the coordinator lacks the evidence for another. The *lag in time* is how long the oldest
-// unread record has waited, which the coordinator asks the partition's leader.
 
 import { type LagCause, NOT_READY_CAUSE, secondsText } from '#foundation/base/features/group-progress.ts'
 import type { Group } from '#kafka/groups/group.ts'
@@ -25,7 +20,18 @@ export const CAUSES = {
       'the member has committed nothing: it may be stuck, have started at the end, or keep its offsets elsewhere',
   },
   firstRecords: { kind: 'no-first-commit', message: 'a member started at the first record, and has committed nothing' },
-  noAdvance: { kind: 'no-advance', message: 'the group has not advanced since it was stopped or stuck' },
+  noAdvance: { kind: 'no-advance', message: 'the group was stopped or stuck, and does not advance steadily yet' },
+  leftStuck: {
+    kind: 'left-stuck',
+    message: 'it was stuck before its last member left, as a consumer does after max.poll.interval.ms',
+  },
+  periodic: { kind: 'periodic', message: 'it runs periodically, and its next run is not overdue' },
+  noConsumer: { kind: 'no-consumer', message: 'only a tool or a cluster link has set its offsets' },
+  unsubscribed: {
+    kind: 'unsubscribed',
+    message: "the group's members no longer subscribe to this topic: delete its offsets there if that is intended",
+  },
+  failing: { kind: 'failing', message: 'every job that it has finished lately was rejected or ran out of attempts' },
   crashLoop: { kind: 'rebalancing', message: 'members keep joining and leaving without a commit, as in a crash loop' },
   notReady: NOT_READY_CAUSE,
   beyondEnd: {

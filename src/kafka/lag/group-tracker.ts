@@ -1,19 +1,14 @@
-// Follows one group on its coordinator: its members, how often it commits, its partitions and its lag history.
+// Follows one group on its coordinator: how it commits, and the trackers of its topics.
 //
-// A *sample* reads the group's *positions*, which are its committed offsets or a share group's start offsets. It sends
-// each partition's leader a *probe*, and gets the *backlog*: the oldest unread record and its age. Each partition then
-// gets a *verdict*: that age, a status and its cause.
-//
-// A *stall* is the time for which the group has had a record to read without advancing. The *usual stall* is about its
-// commit interval. After a much longer one, the status is `stuck` if the group has a member, and otherwise `stopped`. A
-// group is *inherited* if this coordinator has loaded it from the log, and so must first *learn* its usual stall.
+// A *sample* reads the group's positions, probes the partitions' leaders, and gives each partition a verdict. A group
+// is *inherited* if this coordinator has loaded it from the log. Its tracker then continues from what the last
+// coordinator has saved, or else from the commit times in the log.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {
   type GroupProgress,
   type GroupVerdict,
   type LagCause,
-  type ProgressStatus,
   summarizeProgress,
 } from '#foundation/base/features/group-progress.ts'
 import type { Clock } from '#foundation/env/env.ts'
@@ -21,34 +16,30 @@ import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { shortenClientText } from '#kafka/groups/rebalance-log.ts'
 import type { CoordinatedGroup } from '#kafka/groups/group-coordinator.ts'
 import { CAUSES, quotaCause, rebalanceCause } from './causes.ts'
-import { LagHistory } from './lag-history.ts'
+import { CrashLoopWatch } from './crash-loop.ts'
+import { nextUsualMs, UNKNOWN_HABIT_MS } from './habits.ts'
 import type { PendingProbe } from './leader-probes.ts'
-import { type GroupFacts, INHERITED_STALL_MS, PartitionTracker, USUAL_STALL_DECAY } from './partition-tracker.ts'
+import type { GroupFacts } from './partition-tracker.ts'
 import type { TopicPositions } from './positions.ts'
+import { decodeSavedGroup, encodeSavedGroup, signatureOf } from './saved-progress.ts'
+import { type CauseFinder, TopicTracker } from './topic-tracker.ts'
+import type { GroupTrackerState } from './tracker-state.ts'
 
-/** A topic counts as having a member for this long after its last one has left, so that a restart is no alarm. */
-const RESTART_MS = 30_000
-/** How many commits show a new coordinator how often a group commits. */
-const COMMITS_TO_LEARN = 3
-/** The time that consumers get to find a new coordinator, and to commit there. */
-const RECONNECT_MS = 30_000
+/** How many advances show a new coordinator how often a group commits. */
+const ADVANCES_TO_LEARN = 3
+/** A tool commits once or twice. More commits without a member are those of a consumer that assigns partitions itself. */
+const STANDALONE_COMMITS_MIN = 3
 /** Rebalances explain a stuck or slow group for longer, because the default max.poll.interval.ms is five minutes. */
 const REBALANCE_WINDOW_MS = { healthy: 120_000, troubled: 1_200_000 }
 /** The longest time between two samples of a group whose topics get no records. */
 const QUIET_SAMPLE_MS = { stopped: 25_000, committing: 55_000, idle: 600_000 }
+/** A group is saved once it is `firstMs` old, and then regularly while it changes. A stopping node saves it sooner. */
+const SAVE = { firstMs: 120_000, everyMs: 300_000, atStopMs: 20_000 }
 /** Estimates of the heap. A topic includes its history. */
-const BYTES = { group: 600, topic: 1_500, partition: 560 }
+const BYTES = { group: 800, topic: 1_700, partition: 720 }
 
 export const trackerBytesOf = (topics: readonly TopicImage[]): number =>
   topics.reduce((sum, { partitions }) => sum + BYTES.topic + partitions.length * BYTES.partition, BYTES.group)
-
-interface TrackedTopic {
-  readonly name: string
-  readonly partitions: PartitionTracker[]
-  readonly history: LagHistory
-  memberSinceMs: number | undefined
-  memberlessSinceMs: number | undefined
-}
 
 export interface Sample {
   readonly probes: readonly PendingProbe[]
@@ -61,30 +52,53 @@ export class GroupTracker {
   bytes = 0
   readonly #source: CoordinatedGroup
   readonly #clock: Clock
+  /** The group's clock minus the monotonic one. */
+  readonly #clockOffsetMs: number
   readonly #createdAtMs: number
-  /** The commit interval that the offsets topic showed when this tracker was created. */
-  readonly #loggedIntervalMs: number
+  readonly #state: GroupTrackerState
   /** By topic id. */
-  #topics = new Map<string, TrackedTopic>()
+  #topics = new Map<string, TopicTracker>()
   #sampleCount = 0
   #sampledAtMs = -Infinity
   #epoch = -1
   #lastCommitMs: number
-  #commitsToLearn: number
-  #usualStallMs = 0
+  #advancesToLearn = 0
+  #assumedStallMs = 0
   #notReadySinceMs: number | undefined
-  /** Whether every partition was `ok`, with no lag and nothing to report. */
+  #crashLoop: CrashLoopWatch | undefined
+  /** Whether no verdict can change by the mere passing of time. */
   #isSettled = false
+  /** The group's clock begins at 0, so a young group counts as just saved. */
+  #savedAtMs = 0
+  #saveDueMs: number
+  #savedSignature = ''
+  #hasChangedSinceSave = true
 
   constructor(source: CoordinatedGroup, clock: Clock) {
     const { group, offsets } = source
     this.#source = source
     this.#clock = clock
-    this.#createdAtMs = clock.monotonicMs()
-    this.#loggedIntervalMs = offsets.commitIntervalMsOf(group.groupId) ?? Infinity
     this.#lastCommitMs = offsets.lastCommitMsOf(group.groupId)
-    const isInUse = group.memberCount > 0 || clock.nowMs() - this.#lastCommitMs < INHERITED_STALL_MS
-    this.#commitsToLearn = group.rebalances.isInherited && isInUse ? COMMITS_TO_LEARN : 0
+    const saved = group.rebalances.isInherited ? decodeSavedGroup(source.progress.get(group.groupId)) : undefined
+    const nowMs = saved === undefined ? 0 : Math.round(saved.atMs + Math.max(0, clock.nowMs() - saved.unixMs))
+    this.#createdAtMs = nowMs
+    this.#clockOffsetMs = nowMs - clock.monotonicMs()
+    this.#saveDueMs = nowMs + SAVE.firstMs
+    this.#state = saved?.group ?? { usualStallMs: 0, memberlessCommits: 0, hasCommitter: false, crashLoop: undefined }
+    if (saved !== undefined) {
+      for (const topic of saved.topics) this.#topics.set(topic.id, TopicTracker.restore(topic, saved.atMs, nowMs))
+      if (saved.group.crashLoop?.departures) group.rebalances.noteTopics(saved.topics.map(({ name }) => name))
+      this.#savedSignature = signatureOf(this.#state, this.#topics.values())
+      return
+    }
+    const isInUse = group.memberCount > 0 || clock.nowMs() - this.#lastCommitMs < UNKNOWN_HABIT_MS
+    if (!group.rebalances.isInherited || !isInUse) return
+    this.#advancesToLearn = ADVANCES_TO_LEARN
+    this.#assumedStallMs = Math.min(UNKNOWN_HABIT_MS, offsets.commitIntervalMsOf(group.groupId) ?? Infinity)
+  }
+
+  get #nowMs(): number {
+    return Math.round(this.#clock.monotonicMs() + this.#clockOffsetMs)
   }
 
   /** Whether the group needs a new sample. A topic is active if it may have had appends lately. */
@@ -92,23 +106,25 @@ export class GroupTracker {
     const { group, offsets } = this.#source
     if (group.epoch !== this.#epoch) return true
     for (const topicId of this.#topics.keys()) if (activeTopicIds.has(topicId)) return true
-    const ageMs = this.#clock.monotonicMs() - this.#sampledAtMs
+    const ageMs = this.#nowMs - this.#sampledAtMs
     const hasCommitted = offsets.lastCommitMsOf(group.groupId) !== this.#lastCommitMs
     if (!this.#isSettled) return group.memberCount > 0 || hasCommitted || ageMs >= QUIET_SAMPLE_MS.stopped
     return ageMs >= (hasCommitted ? QUIET_SAMPLE_MS.committing : QUIET_SAMPLE_MS.idle)
   }
 
   begin(topics: readonly TopicPositions[]): Sample {
-    const tracked = new Map<string, TrackedTopic>()
-    const probes: PendingProbe[] = []
-    for (const { topic, positions } of topics) {
-      const state = this.#topics.get(topic.id) ?? this.#newTopic(topic.name)
-      tracked.set(topic.id, state)
-      positions.forEach((position, index) => {
-        const probe = (state.partitions[index] ??= new PartitionTracker()).probeFor(topic.id, index, position)
-        probes.push({ topic, probe, result: 'no-response', leaderEpoch: -1, throttled: undefined })
+    const { group } = this.#source
+    const wasRead = this.#sampleCount === 0 && this.#advancesToLearn > 0 && group.protocolType !== null
+    const tracked = new Map<string, TopicTracker>()
+    const probes = topics.map(({ topic, positions }) => {
+      const tracker = this.#topics.get(topic.id) ?? TopicTracker.create(topic.name, wasRead)
+      tracked.set(topic.id, tracker)
+      tracker.grow(positions.length, this.#nowMs)
+      return positions.map((position, index): PendingProbe => {
+        const probe = tracker.partitions[index]!.probeFor(topic.id, index, position)
+        return { topic, probe, result: 'no-response', leaderEpoch: -1, throttled: undefined }
       })
-    }
+    })
     const sampleCount = this.#sampleCount
     const finish = (): void => {
       // Of two overlapping samples, only the first to finish counts. The probes of the other are out of date.
@@ -117,7 +133,7 @@ export class GroupTracker {
       this.#topics = tracked
       this.#update(topics, probes)
     }
-    return { probes, finish }
+    return { probes: probes.length === 1 ? probes[0]! : probes.flat(), finish }
   }
 
   progress(includeHistory: boolean): GroupProgress {
@@ -131,112 +147,120 @@ export class GroupTracker {
   }
 
   *verdictsByTopic(): Iterable<readonly [string, GroupVerdict]> {
+    if (this.#sampleCount === 0) return
     for (const { name, partitions } of this.#topics.values())
       yield [name, summarizeProgress(partitions.map(({ verdict }) => verdict))]
   }
 
-  #newTopic(name: string): TrackedTopic {
-    // An inherited group is assumed to have had a member all along, which may be restarting just now.
-    const wasRead = this.#sampleCount === 0 && this.#commitsToLearn > 0 && this.#source.group.protocolType !== null
-    return {
-      name,
-      partitions: [],
-      history: new LagHistory(),
-      memberSinceMs: wasRead ? -Infinity : undefined,
-      memberlessSinceMs: undefined,
-    }
+  /** Saves the progress if it has changed in kind, or if a save is due. Resolves when the write has ended. */
+  saveIfDue(isStopping = false): Promise<unknown> | undefined {
+    if (this.#sampleCount === 0 || this.#topics.size === 0) return undefined
+    const nowMs = this.#nowMs
+    const signature = signatureOf(this.#state, this.#topics.values())
+    const { group, progress } = this.#source
+    // The history of a quiet group would otherwise end at its last change.
+    const isDue = isStopping
+      ? nowMs - this.#savedAtMs >= SAVE.atStopMs
+      : this.#hasChangedSinceSave && nowMs >= this.#saveDueMs
+    if (signature === this.#savedSignature && !(isDue && this.#isHabitKnown)) return undefined
+    const encode = () => encodeSavedGroup(this.#state, this.#topics, { nowMs, unixMs: this.#clock.nowMs() })
+    const written = progress.save(group.groupId, encode)
+    if (written === undefined) return undefined
+    this.#savedSignature = signature
+    this.#savedAtMs = nowMs
+    this.#saveDueMs = nowMs + SAVE.everyMs
+    this.#hasChangedSinceSave = false
+    return written
   }
 
-  #update(topics: readonly TopicPositions[], probes: readonly PendingProbe[]): void {
-    const nowMs = Math.round(this.#clock.monotonicMs())
-    this.#notReadySinceMs = this.#source.group.state === 'NotReady' ? (this.#notReadySinceMs ?? nowMs) : undefined
-    const causeOf = this.#causeFinder(nowMs)
-    let endedStallMs = -1
-    let probeIndex = 0
-    this.#isSettled = true
-    for (const { topic, positions } of topics) {
-      const state = this.#topics.get(topic.id)!
-      this.#noteMembers(state, nowMs)
-      const facts = this.#factsOf(state, topic, nowMs)
-      let lag: number | null = 0
-      for (const [index, position] of positions.entries()) {
-        const tracker = state.partitions[index]!
-        const { result, leaderEpoch, throttled } = probes[probeIndex++]!
-        if (typeof result === 'string') tracker.fail(position, result, facts)
-        else if (position.isUnavailable) tracker.fail(position, 'no-response', facts)
-        else
-          endedStallMs = Math.max(
-            endedStallMs,
-            tracker.update(position, { backlog: result, leaderEpoch }, facts, (status) => causeOf(status, throttled)) ??
-              -1,
-          )
-        lag = lag === null || tracker.lag === null ? null : lag + tracker.lag
-        this.#isSettled &&= tracker.isSettled
-      }
-      state.history.add(nowMs, lag)
-    }
-    this.#learn(endedStallMs)
-    this.#epoch = this.#source.group.epoch
-    this.#sampledAtMs = nowMs
+  /** A successor takes the saved habit for the group's real one. */
+  get #isHabitKnown(): boolean {
+    return this.#advancesToLearn === 0
   }
 
-  #factsOf({ memberSinceMs }: TrackedTopic, topic: TopicPositions['topic'], nowMs: number): GroupFacts {
+  #update(topics: readonly TopicPositions[], probes: readonly (readonly PendingProbe[])[]): void {
+    const { group, offsets } = this.#source
+    const facts = this.#factsOf(topics)
+    const context = { group, facts, causeOf: this.#causeFinder() }
+    let usualMs = -1
+    this.#isSettled = !facts.isInCrashLoop
+    for (const [index, positions] of topics.entries()) {
+      const tracker = this.#topics.get(positions.topic.id)!
+      const lagBefore = tracker.history.last
+      usualMs = Math.max(usualMs, tracker.update(positions, probes[index]!, context))
+      this.#isSettled &&= tracker.partitions.every(({ isSettled }) => isSettled)
+      this.#hasChangedSinceSave ||= usualMs >= 0 || tracker.history.last !== lagBefore
+      for (const [partition, { reset }] of positions.positions.entries())
+        if (reset && tracker.partitions[partition]!.lag !== null) offsets.forgetReset(group.groupId, reset)
+    }
+    if (usualMs >= 0) {
+      this.#state.usualStallMs = nextUsualMs(this.#state.usualStallMs, usualMs)
+      if (this.#advancesToLearn > 0) this.#advancesToLearn--
+    }
+    this.#epoch = group.epoch
+    this.#sampledAtMs = facts.nowMs
+  }
+
+  #factsOf(topics: readonly TopicPositions[]): GroupFacts {
     const { group } = this.#source
+    const state = this.#state
+    const nowMs = this.#nowMs
+    const wasEmpty = group.memberCount === 0 && group.epoch === this.#epoch
+    this.#noteCommits(topics, wasEmpty)
+    this.#notReadySinceMs = group.state === 'NotReady' ? (this.#notReadySinceMs ?? nowMs) : undefined
+    const hasOffsets = this.#lastCommitMs > 0
+    if (hasOffsets || group.type === 'share') this.#crashLoop = state.crashLoop = undefined
+    else this.#crashLoop ??= new CrashLoopWatch()
     let clientIds: ReadonlySet<string> | undefined
     return {
       nowMs,
       unixMs: this.#clock.nowMs(),
-      memberSinceMs,
+      id: shortenClientText(group.groupId),
       hasClient: (clientId) =>
         (clientIds ??= new Set(Array.from(group.clients(), (member) => shortenClientText(member.clientId)))).has(
           clientId,
         ),
-      wasEmpty: group.memberCount === 0 && group.epoch === this.#epoch,
-      // Such a group has never had members: its consumers assign partitions themselves, or a tool has set its offsets.
-      isStandalone: group.protocolType === null,
-      hasOffsets: this.#lastCommitMs > 0,
+      wasEmpty,
+      isStandalone: group.protocolType === null || state.memberlessCommits >= STANDALONE_COMMITS_MIN,
+      hasCommitter: state.hasCommitter,
+      hasOffsets,
+      isInCrashLoop: this.#crashLoop?.update(state, group, nowMs, this.#clockOffsetMs) ?? false,
       notReadyMs: nowMs - (this.#notReadySinceMs ?? nowMs),
-      isInherited: group.rebalances.isInherited,
-      isLearning: this.#commitsToLearn > 0,
-      loggedIntervalMs: nowMs - this.#createdAtMs < RECONNECT_MS ? Infinity : this.#loggedIntervalMs,
-      usualStallMs: this.#usualStallMs,
-      // A queue is a topic that keeps its records until all share groups have finished them.
-      holdsRetention: group.type === 'share' && topic.configs.get('chronik.queue.enable')?.toLowerCase() === 'true',
+      inheritedMs: group.rebalances.isInherited ? nowMs - this.#createdAtMs : Infinity,
+      assumedStallMs: this.#advancesToLearn > 0 ? Math.max(1, this.#assumedStallMs) : 0,
+      usualStallMs: state.usualStallMs,
     }
   }
 
-  #noteMembers(topic: TrackedTopic, nowMs: number): void {
-    const { group } = this.#source
-    if (nowMs - (topic.memberlessSinceMs ?? nowMs) >= RESTART_MS) topic.memberSinceMs = undefined
-    // The subscription is not known before the first generation, nor for other protocols than the consumer's.
-    const [anyTopic] = group.subscribedTopics()
-    if (group.memberCount > 0 && (anyTopic === undefined || group.isSubscribedTo(topic.name))) {
-      topic.memberSinceMs ??= nowMs
-      topic.memberlessSinceMs = undefined
-    } else topic.memberlessSinceMs ??= nowMs
-  }
-
-  /** `endedStallMs` is the longest stall that has ended in this sample, or -1 if no partition has advanced. */
-  #learn(endedStallMs: number): void {
+  /** Commits show that a consumer lives, whether or not it is a member. */
+  #noteCommits(topics: readonly TopicPositions[], wasEmpty: boolean): void {
     const { group, offsets } = this.#source
+    const state = this.#state
     const lastCommitMs = offsets.lastCommitMsOf(group.groupId)
-    const intervalMs = Math.min(INHERITED_STALL_MS, lastCommitMs - this.#lastCommitMs)
+    if (group.memberCount > 0) state.memberlessCommits = 0
+    else if (wasEmpty && lastCommitMs !== this.#lastCommitMs) state.memberlessCommits++
     this.#lastCommitMs = lastCommitMs
-    if (endedStallMs >= 0) this.#usualStallMs = Math.max(endedStallMs, this.#usualStallMs * USUAL_STALL_DECAY)
-    if (this.#commitsToLearn === 0 || (intervalMs === 0 && endedStallMs < 0)) return
-    this.#commitsToLearn--
-    this.#usualStallMs = Math.max(this.#usualStallMs, intervalMs)
+    // An idle consumer shows its commit interval before it has ever stalled.
+    const repeatMs = this.#isSettled ? offsets.repeatIntervalMsOf(group.groupId) : 0
+    if (repeatMs <= UNKNOWN_HABIT_MS) state.usualStallMs = Math.max(state.usualStallMs, repeatMs)
+    state.hasCommitter ||=
+      group.protocolType !== null ||
+      (offsets.commitIntervalMsOf(group.groupId) !== undefined &&
+        topics.some(({ positions }) => positions.some(({ offset, isLinked }) => offset >= 0 && !isLinked)))
   }
 
-  #causeFinder(nowMs: number): (status: ProgressStatus, throttled: PendingProbe['throttled']) => LagCause | null {
+  #causeFinder(): CauseFinder {
     const { group } = this.#source
     if (group.state === 'NotReady') return () => CAUSES.notReady
+    const nowMs = this.#clock.monotonicMs()
     const constant = rebalanceCause(group.rebalances.events, nowMs, REBALANCE_WINDOW_MS.healthy)
     const repeated = rebalanceCause(group.rebalances.events, nowMs, REBALANCE_WINDOW_MS.troubled)
-    const quotas = new Map<PendingProbe['throttled'], LagCause | null>()
+    let quotas: Map<PendingProbe['throttled'], LagCause | null> | undefined
     return (status, throttled) => {
       if (constant !== null || status === 'ok' || status === 'unknown' || status === 'stopped') return constant
-      return (throttled && getOrInsert(quotas, throttled, () => quotaCause(group, throttled))) ?? repeated
+      return (
+        (throttled && getOrInsert((quotas ??= new Map()), throttled, () => quotaCause(group, throttled))) ?? repeated
+      )
     }
   }
 }

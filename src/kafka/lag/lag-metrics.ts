@@ -1,7 +1,4 @@
 // The progress of groups as metrics. A series covers a group's worst partition in one topic, as of the last sample.
-//
-// The coordinator samples its groups periodically. A sample yields a *verdict*: the lag in time, a status such as `ok`
-// or `stuck`, its cause, and the time until retention deletes unread records.
 
 import type { GroupVerdict } from '#foundation/base/features/group-progress.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
@@ -31,6 +28,13 @@ export function declareLagMetrics(metrics: Metrics, monitor: LagMonitor, reporte
   )
   declare(
     {
+      name: 'chronik_group_lag_is_lower_bound',
+      help: 'Always 1: the oldest unread record may have waited longer than chronik_group_lag_seconds; otherwise absent',
+    },
+    ({ isLagSecondsLowerBound }) => (isLagSecondsLowerBound ? [1] : null),
+  )
+  declare(
+    {
       name: 'chronik_group_status',
       help: "Always 1, with the status and cause of the group's worst partition",
       labels: ['status', 'cause'],
@@ -43,8 +47,16 @@ export function declareLagMetrics(metrics: Metrics, monitor: LagMonitor, reporte
   )
   declare(
     {
+      name: 'chronik_group_skipped_records',
+      help: 'Stored records that the group has jumped over in the last hour, by reset or auto.offset.reset; absent if 0',
+      labels: ['by', 'bound'],
+    },
+    ({ skipped }) => skipped && [skipped.records, skipped.by, skipped.isUpperBound ? 'upper' : 'exact'],
+  )
+  declare(
+    {
       name: 'chronik_group_retention_left_seconds',
-      help: 'Time until retention may delete unread records; absent unless they are at risk',
+      help: 'Shortest time until retention may delete unread records; absent unless they are at risk',
     },
     ({ retentionRisk }) => retentionRisk && [retentionRisk.secondsLeft],
   )

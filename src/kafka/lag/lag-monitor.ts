@@ -1,15 +1,12 @@
 // The one place where the progress of groups is computed (decision 0199). It samples the groups that this node
 // coordinates: in a periodic *round* those that may have changed, and at once those that a caller asks for.
-//
-// A *sample* reads a group's offsets, and sends the partitions' leaders *probes*, which ask what lies ahead of them.
-// The group's *tracker* compares the answers with earlier ones, and gives each partition a *verdict*: its lag in time,
-// a status such as `ok` or `stuck`, and the cause.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { type GroupProgress, UNKNOWN_VERDICT } from '#foundation/base/features/group-progress.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
+import { raceTimeout } from '#foundation/env/retry.ts'
 import { filterInTurns, nextTurn } from '#foundation/env/turns.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
@@ -22,6 +19,8 @@ import type { LeaderProbes, ProbeFailure } from './leader-probes.ts'
 import { positionsOf, topicsReadBy } from './positions.ts'
 
 const ROUND_MS = 10_000
+/** How long a stopping node waits for the saved progress to commit. */
+const SAVE_MS_MAX = 500
 /** A batch of groups is sampled in one turn of the event loop. */
 const BATCH = { groupsMax: 100, partitionsMax: 1_000 }
 /** Limits the calls of `describe`. The memory limit bounds the rows of the groups that have a tracker. */
@@ -72,6 +71,12 @@ export class LagMonitor {
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
+  }
+
+  /** Saves what the next coordinators should know. Call it before this node gives up its leaderships. */
+  async handOver(): Promise<void> {
+    const writes = [...this.#trackers.values()].flatMap((tracker) => tracker.saveIfDue(true) ?? [])
+    if (writes.length > 0) await raceTimeout(this.#options.env.timers, Promise.all(writes), SAVE_MS_MAX)
   }
 
   /** Has the verdicts of the last sample. Undefined after a failed round, because they may be out of date. */
@@ -159,7 +164,10 @@ export class LagMonitor {
         failed,
       )
       for (const sample of samples) sample?.finish()
-      for (const sampled of batch) onSampled?.(sampled)
+      for (const sampled of batch) {
+        void this.#trackers.get(sampled.source.group)?.saveIfDue()
+        onSampled?.(sampled)
+      }
       await nextTurn(env.timers)
     }
   }

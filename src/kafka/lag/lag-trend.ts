@@ -1,58 +1,69 @@
 // Decides whether a partition's lag keeps growing. It is given the lag only just after the group has advanced, so the
-// rise between two commits does not count. One burst raises the lag once, and does not count either.
+// rise between two commits does not count. Under a steady producer, the lag of a slow group rises in every step. Under
+// a batch producer it falls most of the time, and only its peaks rise. One burst does neither for long.
 
-/** Finds steady growth within about a minute. A step is a rise if the group has read less than 95% of its records. */
-const SHORT = { stepMs: 14_000, rises: 3, unreadFractionMin: 0.05 }
-/** Finds slow or uneven growth, by comparing the lowest lag of each step. */
-const LONG = { stepMs: 300_000, rises: 3 }
+import type { TrendState } from './tracker-state.ts'
 
-export class LagTrend {
-  #shortAtMs: number
-  #shortLag: number
-  #shortEnd: number
-  #shortRises = 0
-  #longAtMs: number
-  #lowest: number
-  #previousLowest = 0
-  #longRises = 0
-  #firstLag: number | undefined
-  #lastLag = Infinity
-  #longSteps = 0
+const STEP_MS = 14_000
+const RISES_MIN = 3
+/** The lag has grown if the group has left this fraction of the new records unread. */
+const UNREAD_FRACTION_MIN = 0.03
+/** Two higher peaks show a trend. One does if the peaks are this far apart, because the next may be a day away. */
+const PEAKS = { min: 2, farApartMs: 3_000_000, heldMsMin: 120_000 }
 
-  constructor(nowMs: number, lag: number, end: number) {
-    this.#shortAtMs = this.#longAtMs = nowMs
-    this.#shortLag = this.#lowest = lag
-    this.#shortEnd = end
+export function newTrend(nowMs: number, lag: number, end: number): TrendState {
+  return {
+    atMs: nowMs,
+    lag,
+    end,
+    rises: 0,
+    peakAtMs: nowMs,
+    peakLag: lag,
+    peakEnd: end,
+    valleyLag: lag,
+    higherPeaks: 0,
+    untilMs: 0,
+    floorLag: 0,
   }
+}
 
-  get isGrowing(): boolean {
-    return this.#shortRises >= SHORT.rises || (this.#longRises >= LONG.rises && this.#lowest > this.#previousLowest)
-  }
+export const isGrowing = ({ rises, higherPeaks }: TrendState): boolean => rises >= RISES_MIN || higherPeaks >= PEAKS.min
 
-  /** The lag has not fallen, and was not watched for long enough to rule out slow growth. */
-  get isUndecided(): boolean {
-    return this.#longSteps < LONG.rises && this.#lastLag >= (this.#firstLag ?? 0)
-  }
+export const hasFallen = ({ valleyLag, peakLag }: TrendState): boolean => valleyLag < peakLag
 
-  add(nowMs: number, lag: number, end: number): void {
-    this.#firstLag ??= lag
-    this.#lastLag = lag
-    if (nowMs - this.#shortAtMs >= SHORT.stepMs) {
-      const produced = end - this.#shortEnd
-      if (lag - this.#shortLag > produced * SHORT.unreadFractionMin) this.#shortRises++
-      // A long rise survives one step without growth, which the timing of a commit can cause.
-      else this.#shortRises = this.#shortRises > SHORT.rises && produced > 0 ? SHORT.rises : 0
-      this.#shortAtMs = nowMs
-      this.#shortLag = lag
-      this.#shortEnd = end
+export function addToTrend(trend: TrendState, nowMs: number, lag: number, end: number): void {
+  if (nowMs - trend.atMs < STEP_MS) return
+  const produced = end - trend.end
+  if (produced > 0 && lag - trend.lag > produced * UNREAD_FRACTION_MIN) trend.rises++
+  // A long rise survives one step without growth, which the timing of a commit can cause.
+  else trend.rises = trend.rises > RISES_MIN && produced > 0 ? RISES_MIN : 0
+  notePeak(trend, nowMs, lag, end)
+  trend.atMs = nowMs
+  trend.lag = lag
+  trend.end = end
+}
+
+function notePeak(trend: TrendState, nowMs: number, lag: number, end: number): void {
+  const { peakLag, valleyLag } = trend
+  const isHigher = lag - peakLag > Math.max(2, (end - trend.peakEnd) * UNREAD_FRACTION_MIN)
+  // A group that has all but emptied its backlog starts afresh. So does one whose last large rise ended lower.
+  const hasEmptied = valleyLag < 0.05 * peakLag
+  const wasLower = lag < trend.lag && trend.lag < 0.9 * peakLag && trend.lag - valleyLag > 0.1 * peakLag
+  const isOver = trend.higherPeaks > 0 && (nowMs > trend.untilMs || lag < 0.9 * trend.floorLag)
+  if (hasEmptied || wasLower || isOver) trend.higherPeaks = 0
+  else if (hasFallen(trend) && isHigher) {
+    const apartMs = nowMs - trend.peakAtMs
+    // A ripple on top of a batch must not shorten what the batches have established.
+    if (trend.higherPeaks === 0 || nowMs + 2 * apartMs >= trend.untilMs) {
+      trend.untilMs = nowMs + Math.max(PEAKS.heldMsMin, 2 * apartMs)
+      trend.floorLag = valleyLag
     }
-    if (nowMs - this.#longAtMs >= LONG.stepMs) {
-      this.#longRises = this.#lowest > this.#previousLowest ? this.#longRises + 1 : 0
-      this.#longSteps++
-      this.#longAtMs = nowMs
-      this.#previousLowest = this.#lowest
-      this.#lowest = lag
-    }
-    this.#lowest = Math.min(this.#lowest, lag)
+    trend.higherPeaks += apartMs >= PEAKS.farApartMs ? PEAKS.min : 1
+  } else if (hasFallen(trend) || lag < peakLag) {
+    trend.valleyLag = Math.min(valleyLag, lag)
+    return
   }
+  trend.peakAtMs = nowMs
+  trend.peakLag = trend.valleyLag = lag
+  trend.peakEnd = end
 }

@@ -9,9 +9,11 @@ import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import { forEachInTurns } from '#foundation/env/turns.ts'
 import { shortenClientText } from '#kafka/groups/rebalance-log.ts'
-import type { Partition, PartitionActivityObserver } from '#kafka/partition/partition.ts'
+import type { Fetcher, PartitionActivityObserver } from '#kafka/partition/activity-observer.ts'
+import type { Partition } from '#kafka/partition/partition.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import { AppendTimeline, SPAN_BYTES } from './append-timeline.ts'
+import { FetcherRegistry, SkipLog } from './skip-log.ts'
 
 const WINDOW_MS = 5_000
 /** For this long after it opens, a follower is assumed to copy old records. */
@@ -21,8 +23,6 @@ const CATCH_UP_MS = 10_000
  * to sample, and this time covers several of their polls.
  */
 const ACTIVE_MS = 35_000
-const RATE_SECONDS = 300
-const SKIPS_MAX = 8
 /** Limits the remembered fetches of first records to about 1 MB. */
 const READERS = { partitionsMax: 1_000, clientsMax: 4 }
 /** The memory of a replica's state without its spans. */
@@ -33,10 +33,8 @@ interface ReplicaActivity {
   readonly timeline: AppendTimeline
   /** Records below this offset may have reached the leader long before this replica. */
   exactFrom: number
-  /** Ranges of deleted offsets that consumers had to skip, oldest first. */
-  skips: readonly (readonly [from: number, to: number])[] | undefined
-  /** The end of the last range that was dropped from `skips`. */
-  droppedSkipsEnd: number
+  skips: SkipLog | undefined
+  lowestFetched: number
 }
 
 type Host = Pick<ReplicatedLogHost, 'nodeId' | 'inSync'>
@@ -51,6 +49,7 @@ export class PartitionActivity implements PartitionActivityObserver {
   readonly #activeTopics = new Map<string, number>()
   /** Who has fetched a replica's first record, oldest first. */
   readonly #readers = new Map<Partition, readonly (readonly [clientId: string, atMs: number])[]>()
+  readonly #fetchers = new FetcherRegistry()
   /** The replicas that have reported in the current window. */
   #grown: Partition[] = []
   #windowEndMs = 0
@@ -85,11 +84,21 @@ export class PartitionActivity implements PartitionActivityObserver {
   }
 
   onSkipped(partition: Partition, from: number, to: number): void {
-    if (from < 0) return
-    const replica = this.#stateOf(partition)
-    const others = replica.skips?.filter(([start]) => start !== from) ?? []
-    if (others.length === SKIPS_MAX) replica.droppedSkipsEnd = others[0]![1]
-    replica.skips = [...others.slice(1 - SKIPS_MAX), [from, to]]
+    if (from >= 0) (this.#stateOf(partition).skips ??= new SkipLog()).add(from, to)
+  }
+
+  onFetch(partition: Partition, offset: number, fetcher: Fetcher): void {
+    if (offset < 0 || partition.isClosed) return
+    const { logStart } = partition.log
+    const replica = offset < logStart ? this.#stateOf(partition) : this.#replicas.get(partition)
+    if (replica === undefined) return
+    if (offset < logStart) replica.skips ??= new SkipLog()
+    else if (offset < replica.lowestFetched) replica.lowestFetched = offset
+    replica.skips?.noteFetch(offset, logStart, fetcher, this.#fetchers)
+  }
+
+  onGroupLookup(connection: Fetcher['connection'], groupId: string): void {
+    this.#fetchers.noteLookup(connection, groupId)
   }
 
   onReadFromStart(partition: Partition, clientId: string): void {
@@ -115,26 +124,13 @@ export class PartitionActivity implements PartitionActivityObserver {
     return { waitMs: Math.round(age.seconds * 1000), isExact: age.isExact && offset >= replica.exactFrom }
   }
 
-  offsetsPerSecond(partition: Partition): number {
-    const now = this.#secondsAt(this.#env.clock.monotonicMs())
-    return this.#replicas.get(partition)?.timeline.rate(partition.log.highWatermark, now, RATE_SECONDS) ?? 0
+  skipsOf(partition: Partition): SkipLog | undefined {
+    return this.#replicas.get(partition)?.skips
   }
 
-  /** How many deleted offsets a consumer has skipped on its way between two offsets. */
-  skippedBetween(partition: Partition, previous: number, current: number): number {
-    let skipped = 0
-    let position = previous
-    for (const [from, to] of this.#replicas.get(partition)?.skips ?? []) {
-      // `previous` is a record's offset, and the consumer may have asked for the marker before it.
-      if (from < position - 1 || to <= position || to > current) continue
-      skipped += to - Math.max(from, position)
-      position = to
-    }
-    return skipped
-  }
-
-  hasDroppedSkips(partition: Partition, from: number): boolean {
-    return from < (this.#replicas.get(partition)?.droppedSkipsEnd ?? 0)
+  lowestFetchedOf(partition: Partition): number | undefined {
+    const offset = this.#replicas.get(partition)?.lowestFetched
+    return offset === Infinity ? undefined : offset
   }
 
   readersFromStart(partition: Partition): [clientId: string, agoMs: number][] | undefined {
@@ -186,7 +182,7 @@ export class PartitionActivity implements PartitionActivityObserver {
       timeline: new AppendTimeline(),
       exactFrom: 0,
       skips: undefined,
-      droppedSkipsEnd: 0,
+      lowestFetched: Infinity,
     }))
   }
 

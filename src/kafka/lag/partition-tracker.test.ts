@@ -3,10 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { explainVerdict, type PartitionVerdict } from '#foundation/base/features/group-progress.ts'
-import { type GroupFacts, PartitionTracker } from './partition-tracker.ts'
+import { type GroupFacts, PartitionTracker, type TopicFacts } from './partition-tracker.ts'
 import type { ProbedBacklog } from './probe-rpc.ts'
 
-type Changes = Partial<GroupFacts & ProbedBacklog & { offset: number; leaderEpoch: number; fails: boolean }>
+type Changes = Partial<
+  GroupFacts & TopicFacts & ProbedBacklog & { offset: number; leaderEpoch: number; fails: boolean }
+>
 
 /** By default, the group has a member and is at offset 1 of ten records, all since second 0. */
 function sampler(lasting: Changes = {}): (second: number, changes?: Changes) => PartitionVerdict {
@@ -14,22 +16,24 @@ function sampler(lasting: Changes = {}): (second: number, changes?: Changes) => 
   return (second, changes) => {
     const { offset = 1, leaderEpoch = 1, fails, ...rest } = { ...lasting, ...changes }
     const nowMs = second * 1000
-    const facts: GroupFacts = {
+    const group: GroupFacts = {
       nowMs,
       unixMs: nowMs,
-      memberSinceMs: 0,
+      id: 'group',
       hasClient: (clientId) => clientId === 'member',
       wasEmpty: false,
       isStandalone: false,
+      hasCommitter: true,
       hasOffsets: true,
+      isInCrashLoop: false,
       notReadyMs: 0,
-      isInherited: false,
-      isLearning: false,
-      loggedIntervalMs: Infinity,
+      inheritedMs: Infinity,
+      assumedStallMs: 0,
       usualStallMs: 0,
-      holdsRetention: false,
       ...rest,
     }
+    const topic = { memberSinceMs: 0, isUnsubscribed: false, pauseLeftMs: 0, isFailing: false, holdsRetention: false }
+    const facts: TopicFacts = { group, ...topic, ...rest }
     const probed = tracker.probeFor('id', 0, { offset }).offset
     const backlog = { start: 0, end: 10, next: probed < 0 ? 10 : probed, waitMs: nowMs, ...rest }
     if (fails) tracker.fail({ offset }, 'no-response', facts)
@@ -68,7 +72,7 @@ test('failed probes keep an alarm for a while and its warnings for longer, but n
 })
 
 test('a new coordinator warns of retention, and allows for the logged commit interval', () => {
-  const sample = sampler({ retention, isLearning: true, loggedIntervalMs: 40_000 })
+  const sample = sampler({ retention, assumedStallMs: 40_000 })
   sample(0)
   assert.partialDeepStrictEqual(sample(110), { status: 'unknown', retentionRisk: retention })
   assert.equal(sample(120).status, 'stuck')
@@ -105,13 +109,41 @@ test('without an offset, only the first fetch of a member in a group that commit
 
 test('after a failover a late group is ok only once its lag falls', () => {
   const statusesAt = (readPerStep: number): string[] => {
-    const sample = sampler({ isInherited: true, waitMs: 200_000 })
+    const sample = sampler({ assumedStallMs: 1, waitMs: 200_000 })
     return [0, 1, 2, 3].map((step) => sample(step * 15, { offset: step * readPerStep, end: 500 + step * 30 }).status)
   }
   assert.deepEqual(statusesAt(15), ['unknown', 'unknown', 'unknown', 'behind'])
-  assert.deepEqual(statusesAt(60), ['unknown', 'unknown', 'ok', 'ok'])
+  assert.deepEqual(statusesAt(60), ['unknown', 'ok', 'ok', 'ok'])
 })
 
 test('a long wait is explained although the group advances', () => {
   assert.match(explainVerdict(sampler()(0, { waitMs: 480_000 })), /has waited 8 min/)
+})
+
+test('one record that gets through neither ends an alarm nor makes the stall usual', () => {
+  const sample = sampler()
+  const statuses = [
+    [0, 1],
+    [100, 1],
+    [110, 2],
+    [170, 2],
+    [180, 3],
+    [190, 4],
+  ].map(([second, offset]) => sample(second!, { offset: offset! }).status)
+  assert.deepEqual(statuses, ['ok', 'stuck', 'stuck', 'stuck', 'stuck', 'ok'])
+})
+
+test('a jump is certain only if no other consumer may have made it', () => {
+  const resume = (offset: number, clientId: string, groupId?: string) => ({ start: 5, offset, clientId, groupId })
+  const cases: [NonNullable<ProbedBacklog['resumes']>, isUpperBound: boolean | undefined][] = [
+    [[resume(9, 'member'), resume(5, 'other')], false],
+    [[resume(9, 'member'), resume(5, 'member')], true],
+    [[resume(9, 'member'), resume(5, 'member', 'another group')], false],
+    [[resume(9, 'member'), resume(5, 'member', 'group')], undefined],
+  ]
+  for (const [resumes, isUpperBound] of cases) {
+    const sample = sampler()
+    sample(0, { deleted: 4 })
+    assert.equal(sample(10, { offset: 10, start: 5, skipped: 4, resumes }).skipped?.isUpperBound, isUpperBound)
+  }
 })

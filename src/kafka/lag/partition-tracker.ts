@@ -1,12 +1,8 @@
-// Follows one group in one partition, and decides its status (decision 0199).
+// Follows one group in one partition, and decides its status (decisions 0199 and 0216).
 //
-// A *stall* is the time for which the group has had a record to read without advancing. The *usual stall* is the
-// longest recent one that ended in an advance. For a healthy consumer, that is about its commit interval.
-//
-// In each *sample*, the coordinator sends the partition's leader a *probe*, and gets the *backlog*: the oldest unread
-// record and its age. The resulting *verdict* has a status. After too long a stall, the group is `stuck` if it has a
-// member, and otherwise `stopped`. Either raises an *alarm*, which a joining member alone does not end. The group is
-// `behind` if its lag keeps growing, and `missed` if records were deleted before it read them.
+// A *stall* is the time for which the group has had a record to read without advancing. After an overdue one
+// (`habits.ts`), the group is `stuck` if it has a member, and otherwise `stopped`. Either raises an *alarm*, which only
+// evidence of progress ends: not a joining member, not a new coordinator, and not one record that gets through.
 
 import {
   isAlarm,
@@ -15,305 +11,488 @@ import {
   type ProgressStatus,
   UNKNOWN_VERDICT,
 } from '#foundation/base/features/group-progress.ts'
+import { RESTART_BACKOFF_MS_MAX } from '#kafka/groups/rebalance-log.ts'
 import { CAUSES, transactionCause } from './causes.ts'
-import { LagTrend } from './lag-trend.ts'
+import { learnStall, overdueMsOf, STALL_MS_MIN, UNKNOWN_HABIT_MS } from './habits.ts'
+import { addToTrend, hasFallen, isGrowing, newTrend } from './lag-trend.ts'
 import type { ProbeFailure } from './leader-probes.ts'
-import { MissedRecords } from './missed-records.ts'
+import {
+  autoResetJumpOf,
+  type Jump,
+  MISSED_SHOWN_MS,
+  missedCountOf,
+  nextMissed,
+  nextSkipped,
+  resetJumpOf,
+} from './missed-records.ts'
 import type { PartitionPosition } from './positions.ts'
 import type { ProbedBacklog, Probe } from './probe-rpc.ts'
-import { StandingAlarm, type StatusAndCause } from './standing-alarm.ts'
+import type { PartitionState } from './tracker-state.ts'
+import { noteWait } from './waiting-time.ts'
 
-const STUCK = { stallMsMin: 60_000, timesUsual: 3 }
-/** Each advance shrinks the usual stall by this factor, so that one incident is soon forgotten. */
-export const USUAL_STALL_DECAY = 0.8
-/** The longest commit interval that a new coordinator allows for, until it has seen the real one. */
-export const INHERITED_STALL_MS = 600_000
 const BEHIND_WAIT_MS_MIN = 10_000
-/** How long an alarm outlasts failed probes, so that an overloaded leader does not reset alerts. */
+/** How long an alarm outlasts failed probes, so that an overloaded leader does not hide it. */
 const ALARM_KEPT_MS = 120_000
+/** The time that consumers get to find a new coordinator. */
+const RECONNECT_MS = 30_000
 /** Groups may share a client id, so a fetch counts as a member's only this close to the first member's arrival. */
 const FIRST_FETCH_MS = 20_000
+/** Clients look for new partitions every five minutes by default. */
+const DISCOVERY_MS = 330_000
+const PRODUCTIVE_RECORDS_MIN = 10
+const CRASH_LOOP_RETURNS_MIN = 2
 const TRANSACTION_SHOWN_AFTER_MS = 30_000
 const RETENTION_WARNING_SECONDS = { min: 3_600, max: 86_400 }
+/** Growth that has lasted for this long is more than a burst. */
+const LASTING_GROWTH_MS = 300_000
 
-/** What the group's tracker knows about the whole group, and about the partition's topic. */
+type StatusAndCause = [ProgressStatus, LagCause | null]
+
+/** What is known about the whole group. */
 export interface GroupFacts {
-  /** On the monotonic clock, like all times of a tracker. */
+  /** On the group's clock (`tracker-state.ts`). */
   readonly nowMs: number
   readonly unixMs: number
-  /** Since when a member has read the topic, apart from short restarts. Undefined if none does. */
-  readonly memberSinceMs: number | undefined
+  readonly id: string
   readonly hasClient: (clientId: string) => boolean
   /** The group has had no member since the last sample. */
   readonly wasEmpty: boolean
-  /** The group has never had members: its consumers assign partitions themselves, or a tool has set its offsets. */
+  /** The group's offsets are committed without membership: by consumers that assign partitions themselves, or a tool. */
   readonly isStandalone: boolean
+  readonly hasCommitter: boolean
   readonly hasOffsets: boolean
+  readonly isInCrashLoop: boolean
   /** How long a streams group has been NotReady, and so has given its members no tasks. Otherwise 0. */
   readonly notReadyMs: number
-  /** This coordinator loaded the group from the log, and so has not seen its past. */
-  readonly isInherited: boolean
-  /** The group is inherited, and its usual stall is not known yet. */
-  readonly isLearning: boolean
-  /** The commit interval under the previous coordinator. Infinity if it is not known, or does not apply yet. */
-  readonly loggedIntervalMs: number
+  /** How long ago this coordinator took the group over. Infinity if the group began here. */
+  readonly inheritedMs: number
+  /** The commit interval to allow for, if the last coordinator saved nothing and this one has seen little. Otherwise 0. */
+  readonly assumedStallMs: number
   readonly usualStallMs: number
+}
+
+/** What is known about the group in the partition's topic. */
+export interface TopicFacts {
+  readonly group: GroupFacts
+  /** Undefined if no member reads the topic. */
+  readonly memberSinceMs: number | undefined
+  readonly isUnsubscribed: boolean
+  /** Positive while a periodic group is between two runs. */
+  readonly pauseLeftMs: number
+  /** Every job that the share group has finished lately has failed. */
+  readonly isFailing: boolean
   /** Retention waits for this group. */
   readonly holdsRetention: boolean
 }
 
+export interface ProbeResult {
+  readonly backlog: ProbedBacklog
+  readonly leaderEpoch: number
+}
+
+export interface Advance {
+  /** The part of the ended stall that counts as usual. */
+  readonly usualMs: number
+  readonly hasCaughtUp: boolean
+  /** In a share group: a job has succeeded. */
+  readonly hasSucceeded: boolean
+}
+
+/** `offset` before the first sample. */
+const UNSEEN = -2
+
+const newState = (addedAtMs: number | undefined): PartitionState => ({
+  status: 'unknown',
+  statusSinceMs: 0,
+  leaderEpoch: -1,
+  offset: UNSEEN,
+  finished: -1,
+  probeFrom: -1,
+  waitingSinceMs: undefined,
+  isWaitExact: false,
+  marks: undefined,
+  stallSinceMs: 0,
+  stallMs: 0,
+  lastAdvancedMs: undefined,
+  firstFetch: 'unseen',
+  addedAtMs,
+  habit: { usualMs: 0, overdueMs: 0 },
+  trend: undefined,
+  alarm: undefined,
+  missed: undefined,
+  skipped: undefined,
+})
+
 export class PartitionTracker {
+  readonly state: PartitionState
   verdict: PartitionVerdict = UNKNOWN_VERDICT
   /** In offsets. Null if the last probe failed. */
   lag: number | null = null
-  /** Undefined before the first sample. */
-  #offset: number | undefined
-  /** The offset, or in a share group the number of finished offsets. */
-  #finished = -1
-  /** Where the next probe starts if the group does not move. Without an offset, the log end at the first sample. */
-  #probeFrom = -1
+  /** True until the first probe of a saved state has succeeded. */
+  #isRestored: boolean
   #isRecord = false
   #deletedShareFrom: number | undefined
-  #waitingSinceMs: number | undefined
-  #isWaitExact = false
-  #stallSinceMs = 0
-  #stallMs = 0
-  #usualStallMs = 0
-  #hasAdvanced = false
-  /** Whether this coordinator has seen the group close to the log end. */
+  /** Whether the group was close to the log end at some time that this tracker knows of. */
   #hasKeptUp = false
-  #lastAdvancedMs: number | null = null
-  #trend: LagTrend | undefined
-  #missed: MissedRecords | undefined
-  #alarm: StandingAlarm | undefined
-  /** Whether a member has started at the first record. Matters only while the group has no offset. */
-  #firstFetch: 'unseen' | 'awaited' | 'seen' = 'unseen'
-  #leaderEpoch = -1
-  /** The first of the probes that have failed in a row, and the verdict before it. */
+  /** When the probes began to fail, and the verdict before that. */
   #failed: { readonly atMs: number; readonly verdict: PartitionVerdict } | undefined
   #offlineSinceMs: number | undefined
 
+  constructor({ saved, addedAtMs }: { saved?: PartitionState | undefined; addedAtMs?: number | undefined } = {}) {
+    this.state = saved ?? newState(addedAtMs)
+    this.#isRestored = saved !== undefined
+    if (saved) this.verdict = { ...UNKNOWN_VERDICT, status: saved.status, missedRecords: missedCountOf(saved) }
+  }
+
   /** Whether the verdict stays as it is until a record is appended or the group changes. */
   get isSettled(): boolean {
-    const { missedRecords, cause } = this.verdict
-    const isLasting = cause === CAUSES.noCommit || (cause === CAUSES.noFirstCommit && this.#firstFetch === 'unseen')
-    return this.#waitingSinceMs === undefined && missedRecords === 0 && (cause === null || isLasting)
+    const { waitingSinceMs, missed, skipped, firstFetch } = this.state
+    const { cause } = this.verdict
+    const isLasting =
+      cause === CAUSES.noCommit ||
+      cause === CAUSES.unsubscribed ||
+      (cause === CAUSES.noFirstCommit && firstFetch === 'unseen')
+    return waitingSinceMs === undefined && !missed && !skipped && (cause === null || isLasting)
   }
 
   probeFor(topicId: string, partition: number, { offset, share }: PartitionPosition): Probe {
-    const hasMoved = offset !== this.#offset
+    const { probeFrom, firstFetch, addedAtMs } = this.state
+    const hasMoved = offset !== this.state.offset
     return {
       topicId,
       partition,
-      offset: hasMoved ? offset : this.#probeFrom,
+      offset: hasMoved ? offset : probeFrom,
       // A share group's offset follows the log start offset before its consumers skip the deleted records.
       previous: share?.deleted
         ? undefined
-        : (this.#deletedShareFrom ?? (hasMoved && this.#probeFrom >= 0 ? this.#probeFrom : undefined)),
-      // `isRecord` spares the leader a read, because an earlier probe has found a record at this offset. `wantsReaders`
-      // asks for the ids of the clients that have fetched from the log start, and how long ago they did.
+        : (this.#deletedShareFrom ?? (hasMoved && probeFrom >= 0 ? probeFrom : undefined)),
       isRecord: (!hasMoved && this.#isRecord) || undefined,
-      wantsReaders: (offset < 0 && this.#firstFetch !== 'seen') || undefined,
+      wantsReaders: (offset < 0 && firstFetch !== 'seen') || addedAtMs !== undefined || undefined,
     }
   }
 
-  fail(
-    { offset, isUnavailable }: PartitionPosition,
-    failure: ProbeFailure,
-    { nowMs, memberSinceMs }: GroupFacts,
-  ): void {
+  fail({ offset, isUnavailable }: PartitionPosition, failure: ProbeFailure, facts: TopicFacts): void {
+    const { nowMs } = facts.group
+    const { state } = this
     this.#offlineSinceMs = failure === 'offline' ? (this.#offlineSinceMs ?? nowMs) : undefined
-    const isLongOffline = nowMs - (this.#offlineSinceMs ?? nowMs) >= STUCK.stallMsMin
+    const isLongOffline = nowMs - (this.#offlineSinceMs ?? nowMs) >= STALL_MS_MIN
     const { atMs, verdict } = (this.#failed ??= { atMs: nowMs, verdict: this.verdict })
     const recent = nowMs - atMs < ALARM_KEPT_MS ? verdict : UNKNOWN_VERDICT
     // What the group has lost or is about to lose stays true for as long as it does not move.
-    const { missedRecords, retentionRisk: risk } = offset === this.#offset && !isUnavailable ? verdict : recent
+    const { missedRecords, skipped, retentionRisk: risk } = offset === state.offset && !isUnavailable ? verdict : recent
     let status: ProgressStatus = isAlarm(recent.status) ? recent.status : 'unknown'
-    if (isLongOffline && this.#waitingSinceMs !== undefined) status = memberSinceMs === undefined ? 'stopped' : 'stuck'
+    if (isLongOffline && state.waitingSinceMs !== undefined)
+      status = facts.memberSinceMs === undefined ? 'stopped' : 'stuck'
     this.lag = null
     this.verdict = {
       ...UNKNOWN_VERDICT,
       status,
-      lastAdvancedMs: this.#lastAdvancedMs,
+      lastAdvancedMs: state.lastAdvancedMs ?? null,
       missedRecords,
+      skipped,
       cause: failure === 'no-response' && recent.cause?.kind === 'rebalancing' ? recent.cause : CAUSES[failure],
       retentionRisk: risk && {
         ...risk,
         secondsLeft: Math.max(0, risk.secondsLeft - Math.round((nowMs - atMs) / 1000)),
       },
     }
+    if (facts.isUnsubscribed) this.verdict = { ...UNKNOWN_VERDICT, cause: CAUSES.unsubscribed }
   }
 
-  /** `groupCause` finds a cause outside the partition. Returns the stall that has ended, if the group has advanced. */
+  /** `groupCause` finds a cause outside the partition. */
   update(
     position: PartitionPosition,
-    { backlog, leaderEpoch }: { readonly backlog: ProbedBacklog; readonly leaderEpoch: number },
-    facts: GroupFacts,
+    result: ProbeResult,
+    facts: TopicFacts,
     groupCause: (status: ProgressStatus) => LagCause | null,
-  ): number | undefined {
-    const { nowMs } = facts
+  ): Advance | undefined {
+    const { state } = this
+    const { backlog } = result
+    const { nowMs } = facts.group
     const { offset, share } = position
     const unread = Math.min(share?.lag ?? Infinity, Math.max(0, backlog.end - backlog.next))
-    const waitMs = this.#noteWait(offset, backlog, unread, nowMs)
-    const endedStallMs = this.#noteAdvance(position, facts)
+    const isRewound = offset < state.offset
+    // After a loss of committed records, their offsets belong to newer ones.
+    if (backlog.end < (state.marks?.at(-1)?.[0] ?? 0)) state.marks = undefined
+    const waitMs = noteWait(state, backlog, unread, nowMs)
+    // Deleted records must be counted again by the next probe.
+    if (!backlog.deleted) state.probeFrom = Math.max(offset, Math.min(backlog.next, backlog.end))
+    else if (offset !== state.offset) state.probeFrom = offset
+    this.#isRecord = backlog.isRecord === true
+    const advance = this.#noteMove(position, backlog, waitMs, facts)
     // Jobs that are being worked on, or that are in a back-off, are not there to be read.
     const readable =
       share === undefined ? unread : Math.min(unread, share.waiting - (share.hasDueRetries ? 0 : share.retrying))
-    if (readable <= 0) this.#stallSinceMs = nowMs
-    this.#stallMs = Math.round(Math.min(waitMs, nowMs - Math.max(this.#stallSinceMs, facts.memberSinceMs ?? -Infinity)))
-    if (facts.memberSinceMs === undefined && !facts.isStandalone) this.#stallMs = 0
-    this.#hasKeptUp ||= readable <= 0 || (this.#isWaitExact && waitMs < BEHIND_WAIT_MS_MIN)
-    if (readable <= 0) this.#trend = undefined
-    else if (this.#trend === undefined) this.#trend = new LagTrend(nowMs, readable, backlog.end)
-    else if (endedStallMs !== undefined) this.#trend.add(nowMs, readable, backlog.end)
+    this.#noteStall(readable, waitMs, facts)
+    if (readable <= 0 || isRewound) state.trend = undefined
+    else if (state.trend === undefined) state.trend = newTrend(nowMs, readable, backlog.end)
+    else if (advance !== undefined) addToTrend(state.trend, nowMs, readable, backlog.end)
+    const deleted = this.#noteLosses(position, result, isRewound, facts)
 
-    const deleted = offset < 0 ? 0 : (share?.deleted ?? backlog.deleted ?? 0)
-    this.#deletedShareFrom = share?.deleted ? offset - share.deleted : undefined
-    const missedRecords = this.#noteMissed(backlog, deleted, leaderEpoch, facts)
-    let [status, cause] = this.#withPast(this.#decide(position, backlog, facts, { unread, waitMs }), unread, facts)
-    if (deleted > 0 || (missedRecords > 0 && status !== 'stuck')) [status, cause] = ['missed', null]
-    // An open transaction holds the next record back. `isLimited` means that a rate or concurrency limit does.
+    let [status, cause] = this.#withAlarm(this.#decide(position, backlog, facts, { unread, waitMs }), unread, facts)
+    if (status === 'ok' && state.missed?.isInDoubt) [status, cause] = ['unknown', CAUSES.maybeMissed]
+    if (status !== state.status) state.statusSinceMs = nowMs
+    state.status = status
+    if (deleted > 0 || (this.#hasLostLately(nowMs) && status !== 'stuck')) [status, cause] = ['missed', null]
     const isHeld = backlog.isHeld === true && status !== 'stopped' && waitMs >= TRANSACTION_SHOWN_AFTER_MS
     if (isHeld) cause = transactionCause(backlog.next)
-    else cause = share?.isLimited ? CAUSES.queueLimit : (groupCause(status) ?? cause)
+    else if (cause !== CAUSES.failing) cause = share?.isLimited ? CAUSES.queueLimit : (groupCause(status) ?? cause)
 
-    // Without an offset, it may be unknown where the group reads, and so how long it lags.
-    const isPlaced = offset >= 0 || (status !== 'unknown' && (status !== 'stuck' || unread > 0))
-    const hasUnread = (offset >= 0 || this.#firstFetch === 'seen') && unread > 0
     this.lag = offset < 0 ? 0 : (share?.lag ?? unread + deleted)
     this.#offlineSinceMs = this.#failed = undefined
-    this.verdict = {
+    this.#isRestored = false
+    this.verdict = this.#verdictOf([status, cause], backlog, facts, { unread, waitMs })
+    this.#noteFirstFetch(offset, backlog, facts)
+    return advance
+  }
+
+  #verdictOf(
+    [status, cause]: StatusAndCause,
+    backlog: ProbedBacklog,
+    facts: TopicFacts,
+    { unread, waitMs }: { readonly unread: number; readonly waitMs: number },
+  ): PartitionVerdict {
+    const { state } = this
+    const { skipped, offset } = state
+    const lastAdvancedMs = state.lastAdvancedMs ?? null
+    if (facts.isUnsubscribed) return { ...UNKNOWN_VERDICT, lastAdvancedMs, cause: CAUSES.unsubscribed }
+    // Without an offset, it may be unknown where the group reads, and so how long it lags.
+    const isPlaced = offset >= 0 || (status !== 'unknown' && (status !== 'stuck' || unread > 0))
+    const hasStart = offset >= 0 || state.firstFetch === 'seen'
+    const hasUnread = hasStart && unread > 0
+    return {
       status,
       lagSeconds: isPlaced ? Math.round(waitMs / 1000) : null,
-      isLagSecondsLowerBound:
-        isPlaced && unread > 0 && (!this.#isWaitExact || (offset < 0 && this.#firstFetch !== 'seen')),
-      lastAdvancedMs: this.#lastAdvancedMs,
+      isLagSecondsLowerBound: isPlaced && unread > 0 && (!state.isWaitExact || !hasStart),
+      lastAdvancedMs,
       oldestUnreadOffset: hasUnread ? backlog.next : null,
-      missedRecords,
+      missedRecords: missedCountOf(state),
+      skipped: skipped
+        ? {
+            records: skipped.records,
+            isUpperBound: skipped.isUpperBound,
+            by: skipped.by,
+            fromOffset: skipped.fromOffset,
+          }
+        : null,
       cause,
-      retentionRisk:
-        hasUnread && isPlaced && this.#isAtRisk(backlog, status, waitMs, facts) ? backlog.retention! : null,
+      retentionRisk: hasUnread && isPlaced && this.#isAtRisk(backlog, waitMs, facts) ? backlog.retention! : null,
     }
-    this.#noteFirstFetch(offset, backlog, facts)
-    return endedStallMs
   }
 
-  /** Returns how long the oldest unread record has waited. A restarted leader may know less than was known before. */
-  #noteWait(offset: number, backlog: ProbedBacklog, unread: number, nowMs: number): number {
-    const knownSinceMs = backlog.next === this.#probeFrom ? this.#waitingSinceMs : undefined
-    if (unread === 0) this.#waitingSinceMs = undefined
-    else if (!backlog.isLowerBound || knownSinceMs === undefined) {
-      this.#waitingSinceMs = nowMs - backlog.waitMs
-      this.#isWaitExact = !backlog.isLowerBound
-    }
-    // Deleted records must be counted again by the next probe.
-    if (!backlog.deleted) this.#probeFrom = Math.max(offset, Math.min(backlog.next, backlog.end))
-    else if (offset !== this.#offset) this.#probeFrom = offset
-    this.#isRecord = backlog.isRecord === true
-    return nowMs - (this.#waitingSinceMs ?? nowMs)
-  }
-
-  #noteAdvance({ offset, share, committedAtMs }: PartitionPosition, facts: GroupFacts): number | undefined {
+  #noteMove(
+    position: PartitionPosition,
+    backlog: ProbedBacklog,
+    waitMs: number,
+    facts: TopicFacts,
+  ): Advance | undefined {
+    const { state } = this
+    const { offset, share, movedAtMs } = position
+    const { nowMs, unixMs, inheritedMs } = facts.group
     const finished = share === undefined ? offset : share.endOffset - share.lag
-    const isFirst = this.#offset === undefined
-    const isRewound = offset < (this.#offset ?? -1)
-    const hasAdvanced = !isFirst && !isRewound && !share?.deleted && finished > this.#finished
-    this.#offset = offset
+    const isFirst = state.offset === UNSEEN
+    const isRewound = offset < state.offset
+    const hasAdvanced = !isFirst && !isRewound && !share?.deleted && finished > state.finished
+    const isFirstCommit = state.offset < 0
+    state.offset = offset
     if (!isFirst && !isRewound && !hasAdvanced) return undefined
-    this.#finished = finished
-    this.#alarm = undefined
-    const atMs = Math.min(facts.unixMs, committedAtMs ?? Infinity)
-    const sinceMs = facts.nowMs - (facts.unixMs - atMs)
+    const finishedCount = hasAdvanced ? finished - state.finished : 0
+    const hasSucceeded = share !== undefined && this.#noteFailures(share.archived, finishedCount, backlog)
+    state.finished = finished
+    const atMs = Math.min(unixMs, movedAtMs ?? Infinity)
+    const sinceMs = nowMs - (unixMs - atMs)
     // The bound keeps a jump of the wall clock from making a stall longer than the one before it.
-    this.#stallSinceMs = isFirst ? sinceMs : Math.max(sinceMs, this.#stallSinceMs + this.#stallMs)
-    if (hasAdvanced || (isFirst && !facts.isInherited && committedAtMs !== undefined)) this.#lastAdvancedMs = atMs
-    if (isRewound) this.#trend = undefined
+    state.stallSinceMs = isFirst ? sinceMs : Math.max(sinceMs, state.stallSinceMs + state.stallMs)
+    // Compaction may have removed the commit that moved the offset, and left a later one that repeats it.
+    if (hasAdvanced || (isFirst && inheritedMs === Infinity && movedAtMs !== undefined)) state.lastAdvancedMs = atMs
     if (!hasAdvanced) return undefined
-    this.#hasAdvanced = true
-    // An outage of days must not pass for a commit interval.
-    const stallMs = Math.min(this.#stallMs, Math.max(INHERITED_STALL_MS, STUCK.timesUsual * this.#usualStallMs))
-    this.#usualStallMs = Math.max(stallMs, Math.floor(this.#usualStallMs * USUAL_STALL_DECAY))
-    return stallMs
+    // Until a group has shown how often it commits, a long stall proves nothing.
+    const { assumedStallMs, hasCommitter } = facts.group
+    const isGuess = (isFirstCommit && state.alarm === undefined) || !hasCommitter
+    const allowedMs = Math.max(this.#overdueMs(facts), overdueMsOf(isGuess ? UNKNOWN_HABIT_MS : assumedStallMs))
+    // The stall that was saved may have gone on for long afterwards.
+    const isOverdue = state.stallMs >= allowedMs || (this.#isRestored && state.alarm?.wasStuck === true)
+    const hasCaughtUp = waitMs < STALL_MS_MIN && (waitMs === 0 || state.isWaitExact)
+    const isProductive = hasCaughtUp || finishedCount >= PRODUCTIVE_RECORDS_MIN
+    const usualMs = learnStall(state.habit, { stallMs: state.stallMs, isOverdue, isProductive })
+    if (!isOverdue || hasCaughtUp || usualMs > 0) state.alarm = undefined
+    else state.alarm &&= { ...state.alarm, isCrawling: true }
+    return { usualMs, hasCaughtUp, hasSucceeded }
+  }
+
+  /** Returns whether one of the finished jobs has succeeded. A transaction's marker counts as finished too. */
+  #noteFailures(archived: number, finished: number, { hasGaps }: ProbedBacklog): boolean {
+    const { state } = this
+    const failed = Math.max(0, archived - (state.archived ?? archived))
+    const hasSucceeded = hasGaps ? finished > 2 * failed + 1 : finished > failed
+    state.failures = hasSucceeded || finished === 0 ? 0 : (state.failures ?? 0) + failed
+    state.archived = archived
+    return hasSucceeded
+  }
+
+  #noteStall(readable: number, waitMs: number, { group, memberSinceMs }: TopicFacts): void {
+    const { state } = this
+    if (readable <= 0) state.stallSinceMs = group.nowMs
+    const sinceMs = Math.max(state.stallSinceMs, memberSinceMs ?? -Infinity)
+    const hasConsumer = memberSinceMs !== undefined || group.isStandalone
+    state.stallMs = hasConsumer ? Math.round(Math.min(waitMs, group.nowMs - sinceMs)) : 0
+    this.#hasKeptUp ||= readable <= 0 || (state.isWaitExact && waitMs < BEHIND_WAIT_MS_MIN)
+  }
+
+  /** Returns the number of deleted records ahead of the group. */
+  #noteLosses(position: PartitionPosition, result: ProbeResult, isRewound: boolean, facts: TopicFacts): number {
+    const { state } = this
+    const { offset, share } = position
+    const { backlog, leaderEpoch } = result
+    const { nowMs, wasEmpty, isStandalone } = facts.group
+    const deleted = offset < 0 ? 0 : (share?.deleted ?? backlog.deleted ?? 0)
+    this.#deletedShareFrom = share?.deleted ? offset - share.deleted : undefined
+    const isNewLeader = leaderEpoch !== state.leaderEpoch
+    const reset = isStandalone ? undefined : resetJumpOf(position, backlog)
+    const isIntended = facts.holdsRetention || reset !== undefined || (wasEmpty && !(isStandalone && isNewLeader))
+    // Another group may have asked for the same deleted offsets.
+    state.missed = nextMissed(state.missed, reset ? { ...backlog, skipped: 0 } : backlog, {
+      nowMs,
+      deleted,
+      isNewLeader,
+      isIntended,
+    })
+    const lateStart = this.#lateStartOf(offset, result)
+    const jump = reset ?? (share ? undefined : (lateStart ?? autoResetJumpOf(backlog, facts.group)))
+    state.skipped = nextSkipped(state.skipped, jump, { nowMs, offset, isRewound, hasGaps: backlog.hasGaps === true })
+    state.leaderEpoch = leaderEpoch
+    return deleted
+  }
+
+  /** The group commits in an added partition, whose only leader has sent its first records to nobody. */
+  #lateStartOf(offset: number, { backlog, leaderEpoch }: ProbeResult): Jump | undefined {
+    const { state } = this
+    if (state.addedAtMs === undefined) return undefined
+    const isOnlyLeader = state.leaderEpoch === -1 || state.leaderEpoch === leaderEpoch
+    if (offset >= 0 || !isOnlyLeader) state.addedAtMs = undefined
+    const { start, lowestFetched = start } = backlog
+    if (offset < 0 || !isOnlyLeader) return undefined
+    return { from: start, to: Math.min(offset, lowestFetched), by: 'auto.offset.reset', isCertain: true }
+  }
+
+  #hasLostLately(nowMs: number): boolean {
+    const { skipped } = this.state
+    const hasJumped = skipped?.by === 'auto.offset.reset' && nowMs - skipped.atMs <= MISSED_SHOWN_MS
+    return hasJumped || missedCountOf(this.state) > 0
   }
 
   /** Without an offset, a member's fetch shows that the group starts at the first record. So does an empty log. */
-  #noteFirstFetch(offset: number, { start, end, readers }: ProbedBacklog, facts: GroupFacts): void {
-    if (offset >= 0) this.#firstFetch = 'unseen'
-    if (offset >= 0 || this.#firstFetch === 'seen') return
-    const memberMs = facts.nowMs - (facts.memberSinceMs ?? -Infinity)
+  #noteFirstFetch(offset: number, { start, end, readers, lowestFetched }: ProbedBacklog, facts: TopicFacts): void {
+    const { state } = this
+    if (offset >= 0) state.firstFetch = 'unseen'
+    if (offset >= 0 || state.firstFetch === 'seen') return
+    const isAdded = state.addedAtMs !== undefined
+    // The members were there before an added partition, and begin to read it whenever they discover it.
+    if (isAdded) state.probeFrom = Math.max(state.probeFrom, lowestFetched ?? 0)
+    const memberMs = facts.group.nowMs - (facts.memberSinceMs ?? -Infinity)
     const isOfMember = ([clientId, agoMs]: readonly [string, number]): boolean =>
-      Math.abs(agoMs - memberMs) <= FIRST_FETCH_MS && facts.hasClient(clientId)
-    this.#firstFetch = memberMs <= FIRST_FETCH_MS ? 'awaited' : 'unseen'
-    if (!readers?.some(isOfMember) && !(start === end && facts.memberSinceMs !== undefined)) return
-    this.#firstFetch = 'seen'
-    this.#probeFrom = start
+      Math.abs(agoMs - memberMs) <= FIRST_FETCH_MS && facts.group.hasClient(clientId)
+    state.firstFetch = memberMs <= FIRST_FETCH_MS ? 'awaited' : 'unseen'
+    if (!readers?.some(isOfMember) && (isAdded || start !== end || facts.memberSinceMs === undefined)) return
+    state.firstFetch = 'seen'
+    state.probeFrom = start
     this.#isRecord = false
   }
 
-  #noteMissed(backlog: ProbedBacklog, deleted: number, leaderEpoch: number, facts: GroupFacts): number {
-    const isNewLeader = leaderEpoch !== this.#leaderEpoch
-    this.#leaderEpoch = leaderEpoch
-    if (deleted > 0 || backlog.skipped !== undefined) this.#missed ??= new MissedRecords()
-    const isIntended = facts.holdsRetention || (facts.wasEmpty && !(facts.isStandalone && isNewLeader))
-    this.#missed?.update(backlog, { nowMs: facts.nowMs, deleted, isNewLeader, isIntended })
-    return this.#missed?.count ?? 0
-  }
-
-  /** Earlier samples may forbid the `ok` that this one suggests. */
-  #withPast(decided: StatusAndCause, unread: number, facts: GroupFacts): StatusAndCause {
-    if (unread === 0) this.#alarm = undefined
-    else if (decided[0] === 'stopped' || decided[0] === 'stuck') this.#alarm ??= new StandingAlarm()
-    const corrected = this.#alarm?.apply(decided, facts.memberSinceMs !== undefined, facts.nowMs) ?? decided
-    return corrected[0] === 'ok' && this.#missed?.isInDoubt ? ['unknown', CAUSES.maybeMissed] : corrected
+  /** Raises or keeps the alarm, which forbids the `ok` that one sample may suggest. */
+  #withAlarm([status, cause]: StatusAndCause, unread: number, facts: TopicFacts): StatusAndCause {
+    const { state } = this
+    const { nowMs } = facts.group
+    const hasMember = facts.memberSinceMs !== undefined
+    const isRaised = (status === 'stopped' || status === 'stuck') && cause !== CAUSES.failing
+    if (unread === 0 || facts.isUnsubscribed) state.alarm = undefined
+    if (unread === 0 || facts.isUnsubscribed || (!isRaised && state.alarm === undefined)) return [status, cause]
+    const known = state.alarm ?? {
+      wasStuck: false,
+      isCrawling: false,
+      returns: 0,
+      isAway: false,
+      memberSeenAtMs: nowMs,
+    }
+    const { wasStuck, isCrawling, returns, memberSeenAtMs } = (state.alarm = {
+      wasStuck: known.wasStuck || status === 'stuck',
+      isCrawling: known.isCrawling,
+      returns: known.returns + Number(hasMember && known.isAway),
+      isAway: !hasMember,
+      memberSeenAtMs: hasMember ? nowMs : known.memberSeenAtMs,
+    })
+    if (returns >= CRASH_LOOP_RETURNS_MIN && nowMs - memberSeenAtMs < RESTART_BACKOFF_MS_MAX)
+      return ['stuck', CAUSES.crashLoop]
+    if (status === 'stopped' && wasStuck) return [status, CAUSES.leftStuck]
+    if (isCrawling && (status === 'ok' || status === 'behind'))
+      return [hasMember ? 'stuck' : 'stopped', CAUSES.noAdvance]
+    return status === 'ok' ? ['unknown', CAUSES.noAdvance] : [status, cause]
   }
 
   #decide(
     { offset }: PartitionPosition,
     backlog: ProbedBacklog,
-    facts: GroupFacts,
+    facts: TopicFacts,
     { unread, waitMs }: { readonly unread: number; readonly waitMs: number },
   ): StatusAndCause {
+    const { state } = this
+    const { group } = facts
+    if (facts.isUnsubscribed) return ['unknown', CAUSES.unsubscribed]
     const hasMember = facts.memberSinceMs !== undefined
-    const isOverdue = this.#stallMs >= this.#stallMsMax(facts)
-    const uncommitted = this.#firstFetch === 'seen' ? CAUSES.firstRecords : CAUSES.noFirstCommit
+    const hasRecords = offset < 0 ? backlog.end > backlog.start : unread > 0
+    const isOverdue = state.stallMs >= this.#overdueMs(facts)
+    const hasStart = state.firstFetch === 'seen'
     // Members without tasks read nothing, wherever they would start. Creating the internal topics takes far less time.
-    if (hasMember && facts.notReadyMs >= STUCK.stallMsMin) {
-      const hasRecords = offset < 0 ? backlog.end > backlog.start : unread > 0
-      return [hasRecords ? 'stuck' : 'unknown', CAUSES.notReady]
-    }
+    if (hasMember && group.notReadyMs >= STALL_MS_MIN) return [hasRecords ? 'stuck' : 'unknown', CAUSES.notReady]
+    if (hasRecords && group.isInCrashLoop) return ['stuck', CAUSES.crashLoop]
+    if (facts.isFailing && (state.failures ?? 0) > 0) return ['stuck', CAUSES.failing]
     // A consumer without an offset may have started at the log end, or may keep its offsets elsewhere.
-    if (offset < 0 && backlog.end > backlog.start && !(hasMember && facts.hasOffsets && isOverdue))
-      return ['unknown', hasMember || this.#firstFetch === 'seen' ? uncommitted : CAUSES.noCommit]
+    if (offset < 0 && hasRecords && !(hasMember && group.hasOffsets && isOverdue))
+      return ['unknown', hasStart ? CAUSES.firstRecords : hasMember ? CAUSES.noFirstCommit : CAUSES.noCommit]
     if (offset > backlog.end) return ['unknown', CAUSES.beyondEnd]
     if (unread === 0) return ['ok', null]
-    if (!hasMember && !facts.isStandalone) return ['stopped', null]
-    const inheritedStallMs = Math.min(INHERITED_STALL_MS, STUCK.timesUsual * facts.loggedIntervalMs)
-    if (isOverdue && facts.isLearning && this.#stallMs < inheritedStallMs) return ['unknown', CAUSES.failover]
-    if (isOverdue)
-      return [hasMember ? 'stuck' : 'stopped', offset < 0 && this.#firstFetch === 'seen' ? uncommitted : null]
-    if (!hasMember && !this.#hasAdvanced) return ['unknown', CAUSES.noSecondCommit]
-    const isLate = waitMs - this.#stallMs >= BEHIND_WAIT_MS_MIN + this.#usualStallMs
-    // An outage lengthens the usual stall, and a restarted leader shortens the wait. Neither ends the growth.
-    const wasBehind = (this.#failed ?? this).verdict.status === 'behind'
-    if ((isLate || wasBehind) && this.#trend?.isGrowing) return ['behind', null]
-    const mayBeStuck = !this.#hasAdvanced && (waitMs >= STUCK.stallMsMin || !this.#isWaitExact)
-    const mayBeBehind = !this.#hasKeptUp && this.#trend?.isUndecided === true
-    const isUnproven = (facts.isLearning && mayBeStuck) || (facts.isInherited && mayBeBehind)
+    if (!hasMember && !group.isStandalone) return ['stopped', facts.pauseLeftMs > 0 ? CAUSES.periodic : null]
+    if (isOverdue && state.alarm === undefined && this.#mayBeFailover(facts)) return ['unknown', CAUSES.failover]
+    if (isOverdue && hasMember) return ['stuck', offset < 0 && hasStart ? CAUSES.firstRecords : null]
+    if (isOverdue && !group.hasCommitter) return ['stopped', CAUSES.noConsumer]
+    if (isOverdue) return ['stopped', facts.pauseLeftMs > 0 ? CAUSES.periodic : null]
+    if (!hasMember && !group.hasCommitter) return ['unknown', CAUSES.noSecondCommit]
+    const isLate = waitMs - state.stallMs >= BEHIND_WAIT_MS_MIN + state.habit.usualMs
+    // A restarted leader may shorten the wait, which does not end the growth.
+    if ((isLate || state.status === 'behind') && state.trend && isGrowing(state.trend)) return ['behind', null]
+    const isUnproven = group.assumedStallMs > 0 && !this.#hasKeptUp && !(state.trend && hasFallen(state.trend))
     return isUnproven ? ['unknown', CAUSES.failover] : ['ok', null]
   }
 
-  #stallMsMax(facts: GroupFacts): number {
-    return Math.max(STUCK.stallMsMin, STUCK.timesUsual * Math.max(this.#usualStallMs, facts.usualStallMs))
+  /** A consumer may have missed a commit while the group had no coordinator, or may commit more rarely than known. */
+  #mayBeFailover({ group }: TopicFacts): boolean {
+    const { stallMs, habit } = this.state
+    const usualMs = Math.max(habit.usualMs, group.usualStallMs)
+    return group.inheritedMs < RECONNECT_MS + usualMs || stallMs < overdueMsOf(group.assumedStallMs)
   }
 
-  /** A group in trouble is warned at half of a record's life. One that catches up is warned in the last fifth. */
-  #isAtRisk({ retention }: ProbedBacklog, status: ProgressStatus, waitMs: number, facts: GroupFacts): boolean {
+  #overdueMs({ group }: TopicFacts): number {
+    const { habit, addedAtMs } = this.state
+    return overdueMsOf(Math.max(habit.usualMs, group.usualStallMs)) + (addedAtMs === undefined ? 0 : DISCOVERY_MS)
+  }
+
+  /**
+   * A group in trouble is warned at half of a record's life. One that catches up is warned in the last fifth. A warning
+   * stays while the forecast merely wavers.
+   */
+  #isAtRisk({ retention }: ProbedBacklog, waitMs: number, facts: TopicFacts): boolean {
     if (retention === undefined || facts.holdsRetention) return false
+    const { status, statusSinceMs, alarm, stallMs, isWaitExact } = this.state
     const { min, max } = RETENTION_WARNING_SECONDS
+    const secondsLeft = retention.secondsLeft / (this.verdict.retentionRisk === null ? 1 : 2)
+    if (facts.pauseLeftMs > 0) return secondsLeft <= facts.pauseLeftMs / 1000
+    const halfLife = Math.min(max, waitMs / 1000)
+    const overdueMs = this.#overdueMs(facts)
+    const isStill = alarm !== undefined || stallMs >= overdueMs || status === 'stuck'
     // A record of unknown age may be at the end of a long life.
-    const waitSeconds = this.#isWaitExact ? waitMs / 1000 : max
-    const isInTrouble = isAlarm(status) || this.#alarm !== undefined || this.#stallMs >= this.#stallMsMax(facts)
-    if (isInTrouble) return retention.secondsLeft <= Math.max(min, Math.min(max, waitSeconds))
-    return waitMs - this.#stallMs >= this.#stallMsMax(facts) && retention.secondsLeft <= Math.min(max, waitMs / 4_000)
+    if (isStill) return secondsLeft <= (isWaitExact ? Math.max(min, halfLife) : max)
+    if (status === 'behind')
+      return secondsLeft <= Math.max(halfLife, facts.group.nowMs - statusSinceMs >= LASTING_GROWTH_MS ? min : 0)
+    return waitMs - stallMs >= overdueMs && secondsLeft <= Math.min(max, waitMs / 4_000)
   }
 }

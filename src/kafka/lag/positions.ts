@@ -3,6 +3,8 @@
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { MetadataImage, TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { ObservedReset } from '#kafka/groups/committed-offsets.ts'
+import { LINKED_OFFSET_EPOCH } from '#kafka/groups/group-records.ts'
 import type { CoordinatedGroup } from '#kafka/groups/group-coordinator.ts'
 import { ShareGroup } from '#kafka/groups/share/share-group.ts'
 import type { SharePartitionStats } from '#kafka/share/share-stats.ts'
@@ -11,8 +13,12 @@ import type { ShareManager } from '#kafka/share/share.ts'
 export interface PartitionPosition {
   /** -1 if the group has none. */
   readonly offset: number
-  /** Unix time. A consumer may commit the same offset again. */
-  readonly committedAtMs?: number | undefined
+  /** When this offset was first committed, in Unix time. A consumer may commit it again and again. */
+  readonly movedAtMs?: number | undefined
+  /** A cluster link has copied the offset. */
+  readonly isLinked?: boolean
+  /** A reset that no sample has seen yet. */
+  readonly reset?: ObservedReset | undefined
   /**
    * Counts of a share group's records. `waiting` ones await a delivery, `retrying` ones among them have failed before,
    * and `deleted` ones were removed unfinished. `isLimited` means that a rate or concurrency limit holds records back.
@@ -20,7 +26,7 @@ export interface PartitionPosition {
   readonly share?:
     | Pick<
         SharePartitionStats,
-        'lag' | 'endOffset' | 'waiting' | 'retrying' | 'hasDueRetries' | 'isLimited' | 'deleted'
+        'lag' | 'endOffset' | 'waiting' | 'retrying' | 'hasDueRetries' | 'isLimited' | 'deleted' | 'archived'
       >
     | undefined
   /** The share coordinator or the leader did not respond. */
@@ -42,6 +48,8 @@ export function topicsReadBy({ group, offsets }: CoordinatedGroup, { topics }: M
     })
   }
   const names = new Set([...offsets.topicsOf(group.groupId), ...group.subscribedTopics()])
+  // A group whose members die before their first commit has neither offsets nor, most of the time, subscriptions.
+  if (names.size === 0) for (const name of group.rebalances.topics) names.add(name)
   return [...names].toSorted().flatMap((name) => topics.get(name) ?? [])
 }
 
@@ -55,7 +63,12 @@ export async function positionsOf(
     topic,
     positions: topic.partitions.map(({ index }) => {
       const entry = offsets.get(group.groupId, topic.name, index)
-      return { offset: Math.max(-1, entry?.offset ?? -1), committedAtMs: entry?.commitTimestampMs }
+      return {
+        offset: Math.max(-1, entry?.offset ?? -1),
+        movedAtMs: offsets.movedAtMsOf(group.groupId, topic.name, index),
+        isLinked: entry?.leaderEpoch === LINKED_OFFSET_EPOCH,
+        reset: offsets.resetOf(group.groupId, topic.name, index),
+      }
     }),
   }))
 }

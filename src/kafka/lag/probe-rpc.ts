@@ -15,7 +15,7 @@ const probe = json.object({
   previous: json.optional(json.number),
   /** An earlier probe has found a record at `offset`, so the log need not be read again. */
   isRecord: json.optional(json.boolean),
-  /** Asks for `readers` in the answer. */
+  /** Asks for `readers` and `lowestFetched` in the answer. */
   wantsReaders: json.optional(json.boolean),
 })
 
@@ -37,6 +37,21 @@ const backlog = json.object({
   hasDroppedSkips: json.optional(json.boolean),
   /** The last client ids that have fetched the partition's first record, each with the milliseconds since. */
   readers: json.optional(json.array(json.tuple(json.string, json.number))),
+  /** From feature level SAVED_PROGRESS on, as are the next two: the lowest offset that this leader was asked for. */
+  lowestFetched: json.optional(json.number),
+  /** For each consumer behind `skipped`: the log start offset at the time, and the offset at which it went on. */
+  resumes: json.optional(
+    json.array(
+      json.object({
+        start: json.number,
+        offset: json.number,
+        clientId: json.string,
+        groupId: json.optional(json.string),
+      }),
+    ),
+  ),
+  /** Some offsets hold no record to read, because the log is compacted or has transactions. */
+  hasGaps: json.optional(json.boolean),
   /** Whether `next` is the first offset of an open transaction. */
   isHeld: json.optional(json.boolean),
   /** How soon retention may delete `next`, and which of its limits would do so. */

@@ -24,33 +24,50 @@ test('a tiered record gets the forecast of its segment, from one listing in the 
   const error = t.mock.fn()
   const forecast = new RetentionForecast({ clock: time, log: { error } as unknown as Env['log'] })
   const record = { offset: 15, waitMs: 60_000 }
-  assert.equal(forecast.of(partition, record, 0), undefined)
+  assert.equal(forecast.of(partition, record), undefined)
   await time.advance(0)
-  assert.deepEqual(forecast.of(partition, record, 0), { secondsLeft: 70, by: 'age' })
-  assert.deepEqual(forecast.of(partition, record, 2), { secondsLeft: 20, by: 'size' })
+  assert.deepEqual(forecast.of(partition, record), { secondsLeft: 70, by: 'age' })
   assert.equal(oldest.mock.callCount(), 1)
 
   oldest.mock.mockImplementation(() => Promise.reject(new TypeError('planted')))
   await time.advance(300_000)
-  forecast.of(partition, record, 0)
+  forecast.of(partition, record)
   await time.advance(0)
   assert.match(error.mock.calls[0]?.arguments[0], /failed unexpectedly/)
 })
 
-test('an active segment that is yet to be split promises no extra time', () => {
-  const clock = new FakeClock()
-  const secondsLeft = (configs: object): number | undefined => {
-    const unlimited = { 'retention.ms': -1, 'retention.bytes': -1, 'segment.ms': 1e9, 'segment.bytes': 1e9 }
-    const active = { baseOffset: 0, endOffset: 100, bytes: 100_000, maxTimestampMs: clock.nowMs() }
-    const partition = {
-      config: { 'cleanup.policy': ['delete'], ...unlimited, ...configs },
-      log: { localStart: 0, segments: () => [active] },
-    } as unknown as Partition
-    return new RetentionForecast({ clock } as unknown as Env).of(partition, { offset: 9, waitMs: 90_000 }, 1)
-      ?.secondsLeft
+/** Appends `bytesAt` to a partition in every step of ten seconds, and returns the forecast for its first record. */
+async function secondsLeftAfter(steps: number, bytesAt: (step: number) => number, configs: object): Promise<number> {
+  const time = new FakeClock({ microtasks: 0 })
+  const unlimited = { 'retention.ms': -1, 'retention.bytes': -1, 'segment.ms': 1e9, 'segment.bytes': 1e9 }
+  const active = { baseOffset: 0, endOffset: 100, bytes: 0, maxTimestampMs: time.nowMs() }
+  const partition = {
+    config: { 'cleanup.policy': ['delete'], ...unlimited, ...configs },
+    log: { localStart: 0, segments: () => [active] },
+  } as unknown as Partition
+  const forecast = new RetentionForecast({ clock: time } as unknown as Env)
+  for (let step = 0; step < steps; step++) {
+    await time.advance(10_000)
+    Object.assign(active, { bytes: active.bytes + bytesAt(step), maxTimestampMs: time.nowMs() })
+    forecast.observe(partition)
   }
-  assert.equal(secondsLeft({ 'segment.bytes': 20_000, 'retention.bytes': 60_000 }), 0)
-  assert.equal(secondsLeft({ 'segment.bytes': 20_000, 'retention.bytes': 120_000 }), 30)
-  assert.equal(secondsLeft({ 'segment.ms': 10_000, 'retention.bytes': 120_000 }), 30)
-  assert.equal(secondsLeft({ 'segment.ms': 10_000, 'retention.ms': 150_000 }), 60)
+  return forecast.of(partition, { offset: 9, waitMs: 90_000 })!.secondsLeft
+}
+
+test('an active segment that is yet to be split promises no extra time', async () => {
+  const secondsLeft = (configs: object): Promise<number> => secondsLeftAfter(10, () => 10_000, configs)
+  assert.equal(await secondsLeft({ 'segment.bytes': 20_000, 'retention.bytes': 60_000 }), 0)
+  assert.equal(await secondsLeft({ 'segment.bytes': 20_000, 'retention.bytes': 120_000 }), 18)
+  assert.equal(await secondsLeft({ 'segment.ms': 10_000, 'retention.bytes': 120_000 }), 18)
+  assert.equal(await secondsLeft({ 'segment.ms': 10_000, 'retention.ms': 150_000 }), 60)
+})
+
+test('the forecast by size follows larger records, and expects the next batch at any time', async () => {
+  const limits = (bytes: number) => ({ 'segment.bytes': 1, 'retention.bytes': bytes })
+  const growing = (step: number): number => (step < 1_000 ? 1 : 1_000)
+  assert.equal(await secondsLeftAfter(1_003, growing, limits(104_000)), 900)
+  const hourly = (step: number): number => (step % 360 === 1 ? 1_000 : 0)
+  assert.equal(await secondsLeftAfter(3 * 360, hourly, limits(3_500)), 4)
+  const withinAnHour = await secondsLeftAfter(3 * 360, hourly, limits(4_500))
+  assert.ok(withinAnHour > 3_000 && withinAnHour < 3_600, String(withinAnHour))
 })

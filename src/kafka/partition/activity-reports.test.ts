@@ -19,6 +19,8 @@ function observedPartition() {
       onGrowth: (_, from) => reports.push(`grew from ${from}`),
       onSkipped: (_, from, to) => reports.push(`skipped ${from} to ${to}`),
       onReadFromStart: () => {},
+      onFetch: () => {},
+      onGroupLookup: () => {},
       onClosed: () => {},
     },
   })

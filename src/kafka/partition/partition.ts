@@ -15,6 +15,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { AbortedRange, RemoteLog } from '#log/replicated-log/remote-log.ts'
 import type { LogObserver, ReplicatedLog, Role } from '#log/replicated-log/replicated-log.ts'
 import type { SegmentRange } from '#log/storage/store.ts'
+import type { PartitionActivityObserver } from './activity-observer.ts'
 import { appendRestoredBatches, type RestoredRecords } from './append-restored.ts'
 import { endOfHistory } from './end-of-history.ts'
 import { readBarrierErrorCode, commitErrorCode } from './errors.ts'
@@ -51,17 +52,6 @@ export interface TopicTraffic {
   producedBytes: number
   producedRecords: number
   fetchedBytes: number
-}
-
-/** Collects what explains consumer lag. No method may throw. */
-export interface PartitionActivityObserver {
-  /** The offsets from `from` on were committed. It is not called again until `reportNextGrowth`. */
-  onGrowth(partition: Partition, from: number): void
-  /** A consumer has asked for these offsets after they were deleted. */
-  onSkipped(partition: Partition, from: number, to: number): void
-  /** A consumer was sent the first record. */
-  onReadFromStart(partition: Partition, clientId: string): void
-  onClosed(partition: Partition): void
 }
 
 export interface PartitionOptions {

@@ -416,7 +416,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   http.serve(served, (when) => unlessLoading(readiness(held, health, once, when), { groups, broker }))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const waitMs = config['chronik.stop.wait.ms']
-  const leaving = isCluster ? new ControlledShutdown({ ...held, admin, waitMs }) : undefined
+  const leaving = isCluster ? new ControlledShutdown({ ...held, admin, waitMs, lag: broker.lag }) : undefined
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logClusterEvents(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })

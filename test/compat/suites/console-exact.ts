@@ -192,6 +192,6 @@ async function troubledGroups({ open, cluster }: ConsoleFixture): Promise<void> 
   await page.reload()
   const panel = page.getByRole('region', { name: '2 groups need attention' })
   await panel.waitFor()
-  equal(await panel.locator('p a').allInnerTexts(), ['missed', 'stuck'], 'the groups, worst first')
+  equal(await panel.locator('p a').allInnerTexts(), ['stuck', 'missed'], 'the groups, stuck ones first')
   await page.close()
 }

@@ -17,7 +17,7 @@ import { TransactionalProducer } from '#clients/client/transactions/transactiona
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { scheduleConfigs } from '#node/server/testing/schedules.ts'
 import { check, equal } from '../clients/host.ts'
-import { Prometheus } from '../prometheus.ts'
+import { Prometheus } from '../../../harness/prometheus.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
 const ops = path.resolve(import.meta.dirname, '../../../ops')
@@ -280,7 +280,7 @@ const NOT_THERE = [
 ]
 
 /** Series that only a group in trouble has. `verify/lag/clients.suite.ts` checks them. */
-const OF_TROUBLED_GROUPS = /^chronik_group_(status\{|missed_records|retention_left_seconds)/
+const OF_TROUBLED_GROUPS = /^chronik_group_(status\{|missed_records|skipped_records|retention_left_seconds)/
 
 async function quietAlerts({ prometheus }: MonitoredCluster): Promise<void> {
   await waitFor('a scrubber', SCRUBBER_START_MS_MAX, async () => {

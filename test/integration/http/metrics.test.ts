@@ -13,6 +13,8 @@ import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 /** Labels with bounded cardinality: their values are entities of the cluster, or come from a fixed table. */
 const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'api',
+  'bound',
+  'by',
   'cause',
   'client_id',
   'direction',

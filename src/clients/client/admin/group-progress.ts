@@ -95,7 +95,7 @@ const nullIfUnknown = (value: number): number | null => (value < 0 ? null : valu
 function decodePartition(
   row: ResponseOf<typeof describeGroupProgressApi>['groups'][number]['partitions'][number],
 ): PartitionProgress {
-  const { cause, retentionRisk } = row
+  const { cause, retentionRisk, skipped } = row
   return {
     ...row,
     status: PROGRESS_STATUSES.find((status) => status === row.status) ?? 'unknown',
@@ -103,6 +103,11 @@ function decodePartition(
     lastAdvancedMs: nullIfUnknown(row.lastAdvancedMs),
     oldestUnreadOffset: nullIfUnknown(row.oldestUnreadOffset),
     cause: cause?.memberId === '' ? { kind: cause.kind, message: cause.message } : cause,
+    skipped: skipped && {
+      ...skipped,
+      by: skipped.by === 'reset' ? 'reset' : 'auto.offset.reset',
+      fromOffset: nullIfUnknown(skipped.fromOffset),
+    },
     retentionRisk: retentionRisk && { ...retentionRisk, by: retentionRisk.by === 'size' ? 'size' : 'age' },
   }
 }

@@ -111,9 +111,18 @@ export function describeGroupCommand(getContext: () => CliContext): Command {
             `there is no group ${escapeControlCharacters(groupId)} (${suggestedCommand(context, options, 'group list')} lists the groups)`,
           )
         }
-        return show(progress, () => [offsets(group, progress)])
+        const rows = progress.length > 0 ? progress : await rowsOfCrashLoop(cluster, groupId)
+        return show(rows, () => [offsets(group, rows)])
       })
     })
+}
+
+/** A group whose members crash before their first commit has neither offsets nor, most of the time, an assignment. */
+async function rowsOfCrashLoop(cluster: Cluster, groupId: string): Promise<GroupPartitionLag[]> {
+  const stuck =
+    (await fetchGroupProgress(cluster, groupId))?.partitions.filter(({ status }) => status === 'stuck') ?? []
+  const partitions = stuck.length === 0 ? [] : await fetchPartitionsWithoutCommit(cluster, [], stuck)
+  return partitions.map((partition) => ({ ...partition, committed: null, lag: null }))
 }
 
 /** Null if the lag of a partition with an offset is not known. */

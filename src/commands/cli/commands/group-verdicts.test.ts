@@ -11,6 +11,7 @@ import type { PartitionVerdict } from '#foundation/base/features/group-progress.
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acl-binding.ts'
 import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { SavedProgress } from '#kafka/groups/progress-records.ts'
 import { BacklogReader } from '#kafka/lag/backlog-reader.ts'
 import { LagMonitor } from '#kafka/lag/lag-monitor.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
@@ -89,7 +90,7 @@ test('the time until retention deletes unread records is told by age and by size
   const [aged, sized, safe] = [await verdictOf('aged'), await verdictOf('sized'), await verdictOf('safe')]
   assert.deepEqual([aged.retentionRisk?.by, sized.retentionRisk?.by, safe.retentionRisk], ['age', 'size', null])
   assertNear(aged.retentionRisk?.secondsLeft, 550)
-  assertNear(sized.retentionRisk?.secondsLeft, 350, 35)
+  assertNear(sized.retentionRisk?.secondsLeft, 315, 35)
   assertNear(cluster.node(1).metrics.sum('chronik_group_retention_left_seconds', { group: 'aged' }), 550, 30)
 })
 
@@ -125,7 +126,7 @@ test('a share group can be stuck, and a quota and rebalances are named', async (
   assert.partialDeepStrictEqual(await verdictOf('limited'), { status: 'stuck', cause: { kind: 'quota' } })
 })
 
-test('after a failover the waiting time is kept, and what is not known is said', async () => {
+test('after a failover the status and the waiting time are kept, and what is not known is said', async () => {
   const { cluster, chronik, produce, verdictOf, hang } = await open(SimCluster.off({ config }))
   await chronik.run('group describe any')
   const coordinator = cluster.leaderOf('__consumer_offsets')!
@@ -140,12 +141,13 @@ test('after a failover the waiting time is kept, and what is not known is said',
     }
   }
   await cluster.pass(75_000)
-  assert.partialDeepStrictEqual(await verdictOf('moved'), { status: 'stuck', isLagSecondsLowerBound: false })
+  const { status, isLagSecondsLowerBound, lastAdvancedMs } = await verdictOf('moved')
+  assert.deepEqual([status, isLagSecondsLowerBound], ['stuck', false])
   cluster.kill(coordinator)
   const killedAtMs = cluster.simulation.nowMs
   await cluster.pass(5_000)
   const moved = await verdictOf('moved')
-  assert.partialDeepStrictEqual(moved, { status: 'unknown', cause: { kind: 'failover' }, lastAdvancedMs: null })
+  assert.partialDeepStrictEqual(moved, { status: 'stuck', lastAdvancedMs })
   assertNear(moved.lagSeconds, 80)
   const bootstrap = `--bootstrap node-${cluster.up[0]}:9092`
   const offline = await chronik.run(`group describe single ${bootstrap}`)
@@ -156,7 +158,7 @@ test('after a failover the waiting time is kept, and what is not known is said',
   assert.equal((await verdictOf('moved')).status, 'stuck')
   await cluster.boot(coordinator)
   await cluster.pass(5_000)
-  assert.match(await chronik.out('group describe single'), /has waited at least \d s/)
+  assert.match(await chronik.out('group describe single'), /has waited 11\d s/)
 })
 
 test('the metrics of an idle group stop saying ok when its partition goes offline', async () => {
@@ -247,4 +249,85 @@ test('ACLs hide topics and groups', async () => {
   assert.deepEqual(new Set([...partitions, ...history].map(({ topic }) => topic)), new Set(['public']))
   await reserve('group', 'readers')
   assert.deepEqual(JSON.parse(await chronik.out('group list --json')).progress, [])
+})
+
+test('a jump to the end is told from a reset, and both say what they skipped', async () => {
+  const { cluster, chronik, client, produce, verdictOf } = await open()
+  await produce('orders', 100)
+  for (const group of ['jumper', 'reset']) await chronik.out(`consume orders --group ${group} --max 2`)
+  await verdictOf('jumper')
+  await chronik.out('group reset-offsets reset --topic orders --to-offset 50 --execute')
+  assert.match(
+    await chronik.out('group describe reset'),
+    /status +stopped.*a reset .* skipped 48 stored records from offset 2/s,
+  )
+  await chronik.out('topic trim orders --before offset:10 --yes')
+  const member = new GroupConsumer(client, {
+    groupId: 'jumper',
+    topics: ['orders'],
+    startAt: 'end',
+    autoCommitMs: undefined,
+  })
+  await cluster.settle(member.poll(8_000))
+  await produce('orders')
+  assert.equal((await cluster.settle(member.poll(2_000)))[0]?.offset, 100)
+  await cluster.settle(member.commit([{ topic: 'orders', partition: 0, offset: 101 }]))
+  assert.partialDeepStrictEqual(await verdictOf('jumper'), {
+    status: 'missed',
+    missedRecords: 8,
+    skipped: { records: 90, by: 'auto.offset.reset', fromOffset: 10 },
+  })
+})
+
+test('a restart keeps the chart and a skip, and the saved progress goes with its group', async (t) => {
+  const quick = { ...config, 'offsets.retention.check.interval.ms': '20000' }
+  const { cluster, chronik, client, produce, verdictOf } = await open(SimCluster.off({ nodes: 1, config: quick }))
+  await produce('orders', 10)
+  await chronik.out('consume orders --group billing --max 2')
+  await chronik.out('group reset-offsets billing --topic orders --to-offset 3 --execute')
+  await cluster.pass(100_000)
+  await produce('orders', 10)
+  await cluster.pass(100_000)
+  await cluster.stop(1)
+  await cluster.boot(1)
+  await cluster.pass(5_000)
+  const verdict = await verdictOf('billing')
+  assert.partialDeepStrictEqual(verdict, { status: 'stopped', isLagSecondsLowerBound: false, skipped: { records: 1 } })
+  assertNear(verdict.lagSeconds, 207)
+  const { history } = (await cluster.settle(fetchGroupProgress(client, 'billing', { includeHistory: true })))!
+  assert.deepEqual(history[0]?.lags.slice(0, 6), [7, 7, 7, 17, 17, 17])
+  const applied = t.mock.method(SavedProgress.prototype, 'apply')
+  await chronik.out('group delete billing --yes')
+  await cluster.pass(25_000)
+  assert.deepEqual(applied.mock.calls.at(-1)?.arguments, [{ type: 'progress', group: 'billing', saved: null }])
+})
+
+test('a crash loop before the first commit is stuck, with the records that its lag leaves out', async () => {
+  const { cluster, chronik, client, produce } = await open()
+  await produce('orders', 5)
+  for (let round = 0; round < 3; round++) {
+    const options = { groupId: 'billing', topics: ['orders'], startAt: 'beginning', autoCommitMs: undefined } as const
+    const consumer = new GroupConsumer(client, options)
+    await cluster.settle(consumer.poll(5_000))
+    await cluster.settle(consumer.close())
+    await cluster.pass(15_000)
+  }
+  assert.match(await chronik.out('group describe billing'), /status +stuck.*rebalances.*up to 5 records/s)
+})
+
+test('a worker that rejects every job is stuck until one succeeds', async () => {
+  const { cluster, chronik, client, produce, verdictOf } = await open()
+  await produce('jobs')
+  await chronik.out('group reset-offsets workers --share --topic jobs --to-latest --execute')
+  const worker = new ShareConsumer(client, { groupId: 'workers', topics: ['jobs'] })
+  const work = async (outcome: 'accept' | 'reject'): Promise<void> => {
+    await produce('jobs --transaction')
+    for (const record of await cluster.settle(worker.poll(9_000)))
+      await cluster.settle(worker.acknowledge(record, outcome))
+    await cluster.pass(10_000)
+  }
+  for (let job = 0; job < 10; job++) await work('reject')
+  assert.partialDeepStrictEqual(await verdictOf('workers'), { status: 'stuck', cause: { kind: 'failing' } })
+  await work('accept')
+  assert.partialDeepStrictEqual(await verdictOf('workers'), { status: 'ok', cause: null })
 })

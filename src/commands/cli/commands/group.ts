@@ -11,7 +11,14 @@ import {
 import { KafkaError } from '#clients/client/client-error.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
-import { explainVerdict, isAlarm, lagTimeText, summarizeProgress } from '#foundation/base/features/group-progress.ts'
+import {
+  explainVerdict,
+  hasSkippedByAccident,
+  isAlarm,
+  needsAttention,
+  lagTimeText,
+  summarizeProgress,
+} from '#foundation/base/features/group-progress.ts'
 import { fetchProgressOfGroups } from '#clients/client/admin/group-progress.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { realCliContext } from '../real-cli-context.ts'
@@ -84,8 +91,14 @@ function list(getContext: () => CliContext): Command {
         } else {
           const rows = groups.map((group) => [group.groupId, group.state, groupTypeText(group)])
           await context.output.write(textTable(['group', 'state', 'type'], rows))
-          const troubled = groups.filter(({ status, retentionRisk }) => isAlarm(status) || retentionRisk !== null)
-          const byStatus = Map.groupBy(troubled, ({ status }) => (isAlarm(status) ? status : 'close to retention'))
+          const troubled = groups.filter(needsAttention)
+          const byStatus = Map.groupBy(troubled, (group) =>
+            isAlarm(group.status)
+              ? group.status
+              : hasSkippedByAccident(group)
+                ? 'with skipped records'
+                : 'close to retention',
+          )
           const counts = Array.from(byStatus, ([status, { length }]) => `${length} ${status}`).join(', ')
           if (counts !== '')
             context.say(`note: ${counts} (${suggestedCommand(context, options, 'group list --lag')} says why)`)

@@ -8,9 +8,10 @@ export type ProgressStatus = (typeof PROGRESS_STATUSES)[number]
 
 export interface LagCause {
   /**
-   * `transaction`, `quota`, `offline`, `not-ready` or `rebalancing`. An unknown status is explained by `failover`,
-   * `no-commit`, `no-first-commit`, `no-advance`, `beyond-end`, `maybe-missed`, `no-response`, `older-node` or `memory`.
-   * Later versions may add kinds.
+   * `transaction`, `quota`, `offline`, `not-ready`, `rebalancing` or `failing`. A stopped group may be `left-stuck`,
+   * `periodic` or have `no-consumer`. An unknown status is explained by `failover`, `no-commit`, `no-first-commit`,
+   * `no-advance`, `unsubscribed`, `beyond-end`, `maybe-missed`, `no-response`, `older-node` or `memory`. Later versions
+   * may add kinds.
    */
   readonly kind: string
   /** May contain text that clients have chosen. */
@@ -20,9 +21,20 @@ export interface LagCause {
 }
 
 export interface RetentionRisk {
-  /** The time until retention may delete the oldest unread record. */
+  /** The shortest time until retention may delete the oldest unread record, judging by the partition's past. */
   readonly secondsLeft: number
   readonly by: 'age' | 'size'
+}
+
+/** Records that a group has jumped over although they were stored. */
+export interface SkippedRecords {
+  readonly records: number
+  /** Some of the offsets may hold no record, or the jump may have been that of another group. */
+  readonly isUpperBound: boolean
+  /** A `reset` is deliberate. */
+  readonly by: 'reset' | 'auto.offset.reset'
+  /** The first of them. Null if they are in several partitions. */
+  readonly fromOffset: number | null
 }
 
 export interface PartitionVerdict {
@@ -34,6 +46,7 @@ export interface PartitionVerdict {
   readonly lastAdvancedMs: number | null
   readonly oldestUnreadOffset: number | null
   readonly missedRecords: number
+  readonly skipped: SkippedRecords | null
   readonly cause: LagCause | null
   readonly retentionRisk: RetentionRisk | null
 }
@@ -60,6 +73,7 @@ export const UNKNOWN_VERDICT: PartitionVerdict = {
   lastAdvancedMs: null,
   oldestUnreadOffset: null,
   missedRecords: 0,
+  skipped: null,
   cause: null,
   retentionRisk: null,
 }
@@ -73,7 +87,25 @@ export const severityOf = (status: ProgressStatus): number => PROGRESS_STATUSES.
 export const isAlarm = (status: ProgressStatus): boolean => severityOf(status) > severityOf('unknown')
 
 const hasNoPosition = ({ cause, lagSeconds }: GroupVerdict): boolean =>
-  cause?.kind === 'no-commit' && lagSeconds === null
+  (cause?.kind === 'no-commit' || cause?.kind === 'unsubscribed') && lagSeconds === null
+
+/** These causes say nothing of trouble, so they must not hide another partition's cause, which alert rules may need. */
+const HARMLESS_CAUSES: ReadonlySet<string> = new Set([
+  'no-commit',
+  'no-first-commit',
+  'maybe-missed',
+  'periodic',
+  'no-consumer',
+])
+const weightOf = (cause: LagCause | null): number => (cause === null ? 0 : HARMLESS_CAUSES.has(cause.kind) ? 1 : 2)
+
+export const hasSkippedByAccident = ({ skipped }: GroupVerdict): boolean => skipped?.by === 'auto.offset.reset'
+
+/** Whether an operator should look at it. */
+export const needsAttention = (verdict: GroupVerdict): boolean =>
+  (isAlarm(verdict.status) && verdict.cause?.kind !== 'periodic') ||
+  verdict.retentionRisk !== null ||
+  hasSkippedByAccident(verdict)
 
 const LONG_WAIT_SECONDS = 300
 
@@ -86,16 +118,19 @@ export const needsExplanation = (verdict: GroupVerdict): boolean =>
   isAlarm(verdict.status) ||
   isOkButLate(verdict) ||
   verdict.retentionRisk !== null ||
+  verdict.skipped !== null ||
   (verdict.cause !== null && verdict.cause.kind !== 'no-commit')
 
-/** The worst of the partitions. Those with neither an offset nor a member count only if there are no others. */
+/** The worst of the partitions. Those that the group does not read count only if there are no others. */
 export function summarizeProgress(partitions: readonly GroupVerdict[], groupState?: string): GroupVerdict {
   const counted = partitions.every(hasNoPosition) ? partitions : partitions.filter((row) => !hasNoPosition(row))
   let { status, cause, lagSeconds, retentionRisk } = counted[0] ?? UNKNOWN_VERDICT
   let missedRecords = 0
+  let skipped: SkippedRecords | null = null
   for (const row of counted) {
     if (severityOf(row.status) > severityOf(status)) ({ status, cause } = row)
-    if (row.status === status) cause ??= row.cause
+    if (row.status === status && weightOf(row.cause) > weightOf(cause)) cause = row.cause
+    skipped = addSkipped(skipped, row.skipped)
     if ((row.lagSeconds ?? -1) > (lagSeconds ?? -1)) lagSeconds = row.lagSeconds
     const secondsLeft = row.retentionRisk?.secondsLeft ?? Infinity
     if (secondsLeft < (retentionRisk?.secondsLeft ?? Infinity)) retentionRisk = row.retentionRisk
@@ -105,7 +140,14 @@ export function summarizeProgress(partitions: readonly GroupVerdict[], groupStat
   if (groupState === 'NotReady') cause ??= NOT_READY_CAUSE
   const isLagSecondsLowerBound =
     lagSeconds !== null && counted.some((row) => row.isLagSecondsLowerBound || row.lagSeconds === null)
-  return { status, lagSeconds, isLagSecondsLowerBound, missedRecords, cause, retentionRisk }
+  return { status, lagSeconds, isLagSecondsLowerBound, missedRecords, skipped, cause, retentionRisk }
+}
+
+/** An accident hides a deliberate reset. */
+function addSkipped(a: SkippedRecords | null, b: SkippedRecords | null): SkippedRecords | null {
+  if (a === null || b === null) return a ?? b
+  if (a.by !== b.by) return a.by === 'reset' ? b : a
+  return { records: a.records + b.records, isUpperBound: a.isUpperBound || b.isUpperBound, by: a.by, fromOffset: null }
 }
 
 /** Adds its verdict to each row. */
@@ -115,6 +157,17 @@ export function withVerdicts<Row extends { readonly topic: string; readonly part
 ): (Row & PartitionVerdict)[] {
   const verdicts = new Map(progress?.partitions.map((row) => [`${row.partition} ${row.topic}`, row]))
   return rows.map((row) => ({ ...row, ...(verdicts.get(`${row.partition} ${row.topic}`) ?? UNKNOWN_VERDICT) }))
+}
+
+/**
+ * The first record that may block a stuck consumer. No broker knows which one does: librdkafka can commit a record's
+ * offset before the record is processed, and other clients commit only after a whole batch.
+ */
+export function firstSuspectOffset(row: {
+  readonly committed: number | null
+  readonly oldestUnreadOffset: number
+}): number {
+  return row.committed ? row.committed - 1 : row.oldestUnreadOffset
 }
 
 export function secondsText(seconds: number): string {
@@ -129,20 +182,28 @@ export function lagTimeText({ lagSeconds, isLagSecondsLowerBound }: GroupVerdict
 
 const MEANINGS: Partial<Record<ProgressStatus, string>> = {
   behind: 'it advances more slowly than the producers',
-  stopped: 'it has records to read, and no member',
+  stopped: 'it has records to read, and no running consumer',
   stuck: 'it has records to read, but does not advance',
+}
+
+function skippedText({ records, isUpperBound, by, fromOffset }: SkippedRecords): string {
+  const count = `${isUpperBound ? 'up to ' : ''}${records} stored ${records === 1 ? 'record' : 'records'}`
+  const from = fromOffset === null ? '' : ` from offset ${fromOffset} on`
+  if (by === 'reset') return `a reset of its offsets skipped ${count}${from}`
+  return `a consumer's auto.offset.reset jumped over ${count}${from}: reset the group's offsets to read them`
 }
 
 export function explainVerdict(verdict: GroupVerdict): string {
   const { status, missedRecords, cause, retentionRisk } = verdict
-  const clauses = [MEANINGS[status], cause?.message]
+  const clauses = [cause?.kind === 'failing' ? undefined : MEANINGS[status], cause?.message]
   if (isOkButLate(verdict)) clauses.push(`its oldest unfinished record has waited ${lagTimeText(verdict)}`)
   if (missedRecords === 1) clauses.push('1 record was deleted unread, unless a consumer had already fetched it')
   if (missedRecords > 1)
     clauses.push(`${missedRecords} records were deleted unread, unless a consumer had already fetched them`)
+  if (verdict.skipped !== null) clauses.push(skippedText(verdict.skipped))
   if (retentionRisk !== null) {
     const { by, secondsLeft } = retentionRisk
-    const when = secondsLeft === 0 ? 'at its next check' : `in ${secondsText(secondsLeft)}`
+    const when = secondsLeft === 0 ? 'at any time now' : `in ${secondsText(secondsLeft)} at the earliest`
     clauses.push(`retention by ${by} may delete unread records ${when}`)
   }
   return clauses.filter((clause) => clause !== undefined).join('; ')

@@ -2,9 +2,14 @@
 
 const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** One well-formed UTF-8 sequence of several bytes, or else one byte that is not ASCII. */
-const SEQUENCE =
-  /([\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf]{2})|[\x80-\xff]/g
+const TAIL = String.raw`[\x80-\xbf]`
+const WELL_FORMED = [
+  String.raw`[\xc2-\xdf]${TAIL}`,
+  String.raw`(?:\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef]${TAIL}|\xed[\x80-\x9f])${TAIL}`,
+  String.raw`(?:\xf0[\x90-\xbf]|[\xf1-\xf3]${TAIL}|\xf4[\x80-\x8f])${TAIL}{2}`,
+].join('|')
+/** One UTF-8 sequence of several bytes, or else one byte that is not ASCII. */
+const SEQUENCE = new RegExp(String.raw`(${WELL_FORMED})|[\x80-\xff]`, 'g')
 
 /** Decodes UTF-8, and writes each byte that is not valid in it as `\xNN`. */
 export function textWithEscapedBytes(bytes: Uint8Array): string {

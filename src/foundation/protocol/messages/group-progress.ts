@@ -29,6 +29,14 @@ const partition = struct([
   field('cause', nullable(cause)),
   /** Set if retention may soon delete the oldest unread record. `by` is `age` or `size`. */
   field('retentionRisk', nullable(struct([field('secondsLeft', int64), field('by', string)]))),
+  /** Stored records that the group has jumped over. `by` is `reset` or `auto.offset.reset`. */
+  field(
+    'skipped',
+    nullable(
+      struct([field('records', int64), field('isUpperBound', bool), field('by', string), field('fromOffset', int64)]),
+    ),
+    { tag: 0, default: null },
+  ),
 ])
 
 const group = struct([

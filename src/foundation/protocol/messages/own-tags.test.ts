@@ -215,3 +215,6 @@ pin(describeGroupProgressApi.response, 0, {
   throttleTimeMs: 0,
   groups: [{ groupId: 'g', errorCode: 0, partitions: [partitionProgress], history: [{ topic: 't', lags: [-1, 7] }] }],
 })
+const skipped = { records: 8, isUpperBound: true, by: 'reset', fromOffset: 9 }
+const skipping = { groupId: 'g', errorCode: 0, partitions: [{ ...partitionProgress, skipped }], history: [] }
+pin(describeGroupProgressApi.response, 0, { throttleTimeMs: 0, groups: [skipping] }, ' with skipped records')

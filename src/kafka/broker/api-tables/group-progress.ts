@@ -50,5 +50,6 @@ const encodePartition = (row: PartitionProgress) => ({
   lagSeconds: row.lagSeconds ?? -1,
   lastAdvancedMs: row.lastAdvancedMs ?? -1,
   oldestUnreadOffset: row.oldestUnreadOffset ?? -1,
+  skipped: row.skipped && { ...row.skipped, fromOffset: row.skipped.fromOffset ?? -1 },
   cause: row.cause && { ...row.cause, memberId: row.cause.memberId ?? '', clientId: row.cause.clientId ?? '' },
 })

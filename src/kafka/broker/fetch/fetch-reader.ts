@@ -3,6 +3,7 @@
 
 import { asOffset } from '#foundation/base/brand.ts'
 import { failedFetch, type PartitionFetchResult, type FetchRequest } from '#kafka/partition/fetch.ts'
+import type { Fetcher } from '#kafka/partition/activity-observer.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseReservation } from '../connection/response-memory.ts'
@@ -28,6 +29,7 @@ export interface FetchSource {
   /** Undefined if only leaders serve this consumer. */
   readonly selector?: ReplicaSelector | undefined
   readonly memory: ResponseReservation
+  readonly fetcher?: Fetcher
   /**
    * For a fetch without a session: returns the position of the entry to read first, below `count`. It is asked when
    * memory limits the response, because the last partitions would starve if the order stayed the same.
@@ -103,7 +105,8 @@ export class FetchReader {
     maxBytes: number,
     minOneBatch: boolean,
   ): PartitionFetchResult | Promise<PartitionFetchResult> {
-    const { selector } = this.#source
+    const { selector, fetcher } = this.#source
+    if (fetcher !== undefined) partition.activity?.onFetch(partition, entry.fetchOffset, fetcher)
     const request: FetchRequest = {
       fetchOffset: asOffset(entry.fetchOffset),
       currentLeaderEpoch: entry.currentLeaderEpoch,

@@ -98,6 +98,7 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
 class FetchCall implements FetchSource {
   readonly selector: ReplicaSelector | undefined
   readonly memory: ResponseReservation
+  readonly fetcher: NonNullable<FetchSource['fetcher']>
   readonly chooseFirst: FetchSource['chooseFirst']
   readonly #services: Services
   readonly #context: RequestContext
@@ -124,6 +125,7 @@ class FetchCall implements FetchSource {
     this.#session = session
     this.selector = ReplicaSelector.of(services, this.#consumer)
     this.memory = new ResponseReservation(context.responses)
+    this.fetcher = { clientId: context.clientId ?? '', connection: context.responses }
     this.chooseFirst = session.state === 'sessionless' ? (count) => services.env.random.below(count) : undefined
     this.#operation = new FetchOperation({ services, set: session.set, limits, source: this })
   }

@@ -41,6 +41,8 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const keys = keysOf(context, request)
+    if (request.keyType === GROUP)
+      for (const key of keys.slice(0, 2)) this.services.partitions.activity?.onGroupLookup(context.responses, key)
     const found = keys.map((key) => this.#find(context, request.keyType, key))
     return answer(context, await Promise.all(found))
   }

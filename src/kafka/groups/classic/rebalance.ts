@@ -213,7 +213,7 @@ export class Rebalancer {
 
   /** Notes that the member causes or prolongs a rebalance. */
   blame(group: ClassicGroup, member: ClassicMember, reason: string): void {
-    group.rebalances.add(this.#context.clock.monotonicMs(), member, reason)
+    group.rebalances.add(this.#context.clock.monotonicMs(), member, reason, group.subscribedTopics())
   }
 
   removeMember(group: ClassicGroup, member: ClassicMember, reason: string): void {

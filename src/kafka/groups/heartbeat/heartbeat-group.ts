@@ -98,7 +98,10 @@ export abstract class HeartbeatGroup<
   /** Notes that the member causes a rebalance. Call it before the member is removed. */
   blame(batch: GroupWriteBatch, memberId: string, reason: string): void {
     const clientId = this.members.get(memberId)?.clientId ?? ''
-    batch.onAppended(() => this.rebalances.add(this.host.env.clock.monotonicMs(), { memberId, clientId }, reason))
+    const topics = [...this.subscribedTopics()]
+    batch.onAppended(() =>
+      this.rebalances.add(this.host.env.clock.monotonicMs(), { memberId, clientId }, reason, topics),
+    )
   }
 
   get memberCount(): number {

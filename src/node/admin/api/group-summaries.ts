@@ -111,7 +111,10 @@ export async function fetchGroupSummaries(
     fetchProgress(
       context,
       Map.groupBy(
-        groupIds.filter((id) => mayDescribeGroup(may, id) && (offsets.get(id)?.length || omitted.get(id)?.length)),
+        groupIds.filter(
+          (id) =>
+            mayDescribeGroup(may, id) && (topic === undefined || offsets.get(id)?.length || omitted.get(id)?.length),
+        ),
         (id) => coordinators.get(id) ?? -1,
       ),
     ),

@@ -48,6 +48,8 @@ export interface ControlledShutdownOptions {
   /** With 0, the node waits only for its handover. */
   readonly waitMs: number
   readonly closing: CleanupStack
+  /** Saves the progress of groups for their next coordinators. */
+  readonly lag: { handOver(): Promise<void> }
   /** Set if the node is a shard, which stops together with the other shards of its machine. */
   readonly machine?: ShardShutdownCoordinator | undefined
 }
@@ -210,6 +212,7 @@ export class ControlledShutdown {
 
   async #handOver(handover: Handover, untilMs: number): Promise<void> {
     const onWaiting = (): void => this.#reportWaiting(WAITING_FOR_SUCCESSORS, 'its peers are late', untilMs)
+    await this.#options.lag.handOver()
     const count = await handover.run(untilMs, onWaiting)
     if (count === 0 || this.#closing.signal.aborted) return
     this.#options.env.log.warn('no other node has taken over some leaderships, so they need an election', {

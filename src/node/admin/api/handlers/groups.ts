@@ -156,7 +156,12 @@ async function detailOf(context: ApiContext, id: string, may: IsAuthorized): Pro
     offsetRowsOf(context, group, coordinator),
     fetchGroupProgress(context.kafka.cluster, id, { lane: 'progress', includeHistory: true }),
   ])
-  const offsets = withVerdicts(visible(rows), progress)
+  // A group whose members crash before their first commit has neither offsets nor, most of the time, an assignment.
+  const isInCrashLoop = rows.length === 0 && progress?.partitions.some(({ status }) => status === 'stuck') === true
+  const unlisted = (isInCrashLoop ? progress.partitions : []).map(({ topic, partition }) => {
+    return { topic, partition, committed: null, metadata: null, member: null, end: null, lag: null, queue: null }
+  })
+  const offsets = withVerdicts(visible([...rows, ...unlisted]), progress)
   const started = offsets.filter((offset) => offset.committed !== null && partitionExists(context, offset))
   const omitted = offsets.filter((offset) => offset.committed === null && partitionExists(context, offset))
   const uncommitted = await fetchUncommittedPartitionTotals(context, omitted)

@@ -60,6 +60,24 @@ const verdict = {
   lagSeconds: figure('How long the oldest unread record has waited.'),
   isLagSecondsLowerBound: z.boolean(),
   missedRecords: integerField(),
+  skipped: withDescription(
+    'The records that the group has jumped over in the last hour although they were stored: on purpose by a `reset`, or by ' +
+      "a consumer's `auto.offset.reset`. Null if there are none.",
+    z.nullable(
+      namedSchema(
+        'SkippedRecords',
+        z.strictObject({
+          records: integerField(),
+          isUpperBound: z.boolean(),
+          by: z.enum(['reset', 'auto.offset.reset']),
+          fromOffset: withDescription(
+            'The first of them; null if they are in several partitions.',
+            z.nullable(integerField()),
+          ),
+        }),
+      ),
+    ),
+  ),
   cause: z.nullable(
     namedSchema(
       'LagCause',

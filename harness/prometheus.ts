@@ -2,7 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { Program } from '../../harness/program.ts'
+import { Program } from './program.ts'
 
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>
