@@ -8,6 +8,7 @@ import { RollbackGuard } from '#log/peers/history/rollback-guard.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import { ROLLBACK_REPORTED_MS } from '#node/server/rollbacks/rollback-report.ts'
 import { acceptAllDataLoss, replaceDisks } from '#node/server/testing/lost-disks.ts'
+import { SimReassignments } from '#node/server/testing/moves.ts'
 import { declareRollback, segmentTextOf, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { consumeAllValues } from '#node/server/testing/transaction-script.ts'
@@ -102,6 +103,27 @@ test('partitions with one or two replicas resume, and the single ones are report
   assert.deepEqual([metric(cluster, 2, 'rolled_back'), metric(cluster, 2, 'rollback_shortened_partitions')], [1, 21])
   cluster.host(2).skewMs = ROLLBACK_REPORTED_MS
   assert.equal(metric(cluster, 2, 'rolled_back'), 0)
+})
+
+test('a single replica whose move has not begun is reported too, because a cancellation lets it resume', async () => {
+  const cluster = SimCluster.off()
+  const moves = new SimReassignments(cluster)
+  await withOrders(cluster)
+  await cluster.create('single', { assignments: [[2]] })
+  await write(cluster, 'single', 'kept')
+  await cluster.join(4)
+  cluster.kill(4)
+  await cluster.pass(5_000)
+  await moves.begin('single', [4])
+  const revert = snapshotDisk(cluster, 2)
+  await write(cluster, 'single', 'later')
+  revert()
+  await cluster.boot(2)
+  await cluster.pass(4_000)
+  await moves.begin('single', null)
+  await recovered(cluster)
+  assert.deepEqual(await read(cluster, 'single'), ['kept'])
+  assert.equal(metric(cluster, 2, 'rollback_shortened_partitions'), 1)
 })
 
 test('the same snapshot is detected twice, and so is the proper disk when it returns', async () => {

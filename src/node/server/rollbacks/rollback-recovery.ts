@@ -14,9 +14,9 @@ import {
   SHORTENED_PARTITIONS_MAX,
   type ShortenedPartition,
 } from '#foundation/base/features/rollback-terms.ts'
-import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf, type PartitionImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import { areSameVoters } from '#kafka/controller/reassignment/membership.ts'
+import { areSameVoters, membershipOf, nodeIdsOf, replicaHoldersOf } from '#kafka/controller/reassignment/membership.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { StoredRollback } from '#log/peers/history/history-file.ts'
 import type { HistoryStore } from '#log/peers/history/history-store.ts'
@@ -39,6 +39,9 @@ interface SmallPartition {
   readonly isSingle: boolean
   readonly log: StoredLog | undefined
 }
+
+/** Unlike `replicas`, this leaves out the target of a move that has not begun, which a cancellation removes at once. */
+const holdersOf = (partition: PartitionImage): NodeId[] => nodeIdsOf(replicaHoldersOf(membershipOf(partition)))
 
 export class RollbackRecovery {
   readonly #options: RollbackRecoveryOptions
@@ -91,11 +94,12 @@ export class RollbackRecovery {
     const topics = [...controller.image.topics.values()].sort((a, b) => isInternal(a) - isInternal(b))
     return topics.flatMap((topic) =>
       topic.partitions
-        .filter(({ replicas }) => replicas.length < 3 && replicas.includes(nodeId))
-        .map(({ index, replicas }) => ({
+        .map((partition) => ({ index: partition.index, holders: holdersOf(partition) }))
+        .filter(({ holders }) => holders.length < 3 && holders.includes(nodeId))
+        .map(({ index, holders }) => ({
           topic: topic.name,
           partition: index,
-          isSingle: replicas.length === 1,
+          isSingle: holders.length === 1,
           log: store.get(logIdOf(topic, index)),
         })),
     )
@@ -149,7 +153,7 @@ export class RollbackRecovery {
   #mayHaveCommittedAlone({ topic, partition: index }: PartitionName): boolean {
     const { controller, nodeId } = this.#options
     const partition = controller.image.topics.get(topic)?.partitions[index]
-    if (partition?.membership?.reassignment === undefined || partition.replicas.length === 1) return false
+    if (partition?.membership?.reassignment === undefined || holdersOf(partition).length === 1) return false
     const { voters, reassignment } = partition.membership
     // A withdrawn step may have completed. It may have made any replica the sole voter, and its voters are not stored.
     const { step } = reassignment
