@@ -2,19 +2,20 @@
 // with a position of a later epoch than the one that it asked about, and then skips its prefetched records. An election
 // never removes a record that a consumer has seen, so it is told only of the epoch ends at which records were lost.
 
-import type { LeaderEpoch, Offset } from '#foundation/base/brand.ts'
+import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
 import type { EpochTable } from '#foundation/base/epoch-table.ts'
-import { epochEraOf } from '#foundation/base/era.ts'
+import { epochEraOf, eraStartsOf } from '#foundation/base/era.ts'
 
 /**
- * Returns the offset up to which the log continues the history of `epoch`: the start of the next era, or else the log
- * end offset. The high watermark would not do, because a new leader's may be below what consumers have read.
+ * Returns the offset up to which the log continues the history of `epoch`: the next cut, or else the log end
+ * offset. The high watermark would not do, because a new leader's may be below what consumers have read.
  *
  * Returns undefined if the epoch may belong to another history, which leaves the log at an unknown offset.
  */
 export function endOfHistory(epochs: EpochTable, epoch: LeaderEpoch, logEnd: Offset): Offset | undefined {
   if (!isInHistory(epochs, epoch)) return undefined
-  return epochs.entries.find((entry) => epochEraOf(entry.epoch) > epochEraOf(epoch))?.start ?? logEnd
+  const cut = eraStartsOf(epochs.entries).find(({ era, isLossless }) => era > epochEraOf(epoch) && isLossless !== true)
+  return cut === undefined ? logEnd : asOffset(cut.startOffset)
 }
 
 function isInHistory({ entries }: EpochTable, epoch: LeaderEpoch): boolean {

@@ -159,16 +159,19 @@ const runMoving = (seed: number, variant = MOVING): Cluster =>
   runSchedule({ seed, steps: 1500, losses: true, changes: true, variant })
 
 test(`${SEEDS} random schedules with majority loss while the voters change: each has a way out that keeps the longest log`, () => {
-  let jointLosses = 0
+  let [jointLosses, lossless] = [0, 0]
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {
-      jointLosses += runMoving(seed).invariants.jointLosses
+      const { invariants } = runMoving(seed)
+      jointLosses += invariants.jointLosses
+      lossless += invariants.losslessAcceptances
     } catch (error) {
       const again = `RAFT_FIRST_SEED=${seed} RAFT_SEEDS=1 node --test src/log/raft/accepted-loss.test.ts`
       throw new Error(`seed ${seed}, again with: ${again}`, { cause: error })
     }
   }
   assert.ok(jointLosses >= SEEDS >> 3, `only ${jointLosses} losses were accepted in a joint epoch`)
+  assert.ok(lossless >= SEEDS >> 3, `only ${lossless} acceptances were judged lossless`)
 })
 
 test('the schedules detect a replica that votes again without a floor', () => {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId } from '#foundation/base/brand.ts'
 import { at } from './testing/single.ts'
-import { judgeGroupLoss, lossOrderFor, type ReplicaDataLossReport } from './loss-verdicts.ts'
+import { judgeGroupLoss, losesNothing, lossOrderFor, type ReplicaDataLossReport } from './loss-verdicts.ts'
 
 const NODES = [1, 2, 3].map(asNodeId)
 const VOTERS = NODES.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
@@ -116,4 +116,14 @@ test('R5.13: a learner below its floor keeps its records, and becomes the sole v
 test('R16: logs that name different voters at one position get no order that would change nothing', () => {
   const [one, other] = [{ sets: setsOf([2]) }, { sets: setsOf([1]) }]
   assert.equal(ordersFor({ initial: [1, 2] }, one, other), 'electable')
+})
+
+test('R17: one intact replica of two loses nothing, unless an earlier acceptance has only declared it intact', () => {
+  const initial = NODES.slice(0, 2)
+  const isLossless = (first: Partial<ReplicaDataLossReport>): boolean => {
+    const healthy = { term: asLeaderEpoch(4), led: false, torso: false, suspect: false, end: at(3, 5) }
+    const states = new Map(initial.map((node, i) => [node, { ...healthy, ...(i === 0 ? first : EMPTY) }]))
+    return losesNothing(judgeGroupLoss(states, { initial, recorded: undefined, holders: initial }), initial)
+  }
+  assert.deepEqual([{}, SUSPECT, { term: ERA }].map(isLossless), [true, false, false])
 })

@@ -8,7 +8,7 @@
 // a shorter log gets the longest one's end as its floor.
 
 import { asOffset, type LeaderEpoch, type NodeId } from '#foundation/base/brand.ts'
-import { firstEpochOfNextEra } from '#foundation/base/era.ts'
+import { epochEraOf, firstEpochOfNextEra } from '#foundation/base/era.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'
@@ -84,6 +84,23 @@ export function judgeGroupLoss(
   // Only logs that have diverged after a rollback can name different voters at one position (law R16).
   if (clear.length === 0) return { replicas, verdict: { kind: 'electable' } }
   return { replicas, verdict: { kind: 'lost', clear, term }, ...plan }
+}
+
+/**
+ * Whether the intact replicas of a `lost` verdict's group hold every committed record, as when one of two replicas is
+ * damaged (law R17.1).
+ */
+export function losesNothing({ replicas, reconfigure }: LossJudgement, initial: readonly NodeId[]): boolean {
+  const heard = [...replicas].flatMap(([node, state]): Heard[] => (state ? [{ node, ...state }] : []))
+  const intact = heard.filter(({ suspect, torso }) => !suspect && !torso)
+  const longest = intact.toSorted(longestFirst)[0]
+  if (longest === undefined || reconfigure !== undefined) return false
+  if (heard.some(({ end }) => comparePositions(end, longest.end) > 0)) return false
+  // A replica only seems intact if an earlier acceptance has cleared it, and no leader has begun that era.
+  if (heard.some(({ term }) => epochEraOf(term) > epochEraOf(longest.end.epoch))) return false
+  // After a joint epoch, the new voters commit alone.
+  const voters = longest.sets?.at(-1) ?? initial
+  return !hasQuorum([voters], (node) => !nodesOf(intact).includes(node))
 }
 
 /** The order for one replica of a `lost` verdict's `clear`. `term` is at least that of the verdict. */

@@ -7,7 +7,7 @@
 // era is called tracked, and the clock picks its first term.
 
 import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
-import { epochEraOf, firstEpochOfTrackedEra } from '#foundation/base/era.ts'
+import { epochEraOf, firstEpochOfLosslessEra, firstEpochOfTrackedEra } from '#foundation/base/era.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
@@ -37,11 +37,13 @@ export class LossTerms {
 
   /**
    * `lowest` has each partition's lowest safe term, judging by its replicas alone. `isOwnRollback` is true if this node
-   * resumes its own replicas after a rollback. Resolves with undefined if the controller is not available.
+   * resumes its own replicas after a rollback. The partitions in `lossless` keep every committed record. Resolves with
+   * undefined if the controller is not available.
    */
   async choose(
     lowest: ReadonlyMap<LogId, LeaderEpoch>,
     isOwnRollback: boolean,
+    lossless: ReadonlySet<LogId> = new Set(),
   ): Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined> {
     const controller = this.#options.metadata()
     if (lowest.size === 0 || controller === undefined || lowest.has(METADATA_LOG_ID)) return lowest
@@ -62,8 +64,11 @@ export class LossTerms {
     }
     for (const id of lowest.keys()) reserved.offeredTo.add(id)
     const nowMs = this.#options.clock.nowMs()
-    const termAbove = (term: LeaderEpoch): LeaderEpoch =>
-      firstEpochOfTrackedEra(Math.max(reserved.era, epochEraOf(term)), nowMs)
-    return new Map(Array.from(lowest, ([id, term]) => [id, termAbove(term)]))
+    const hasLosslessEras = activeFeatureLevelOf(controller.image) >= FeatureLevel.ANCESTRIES
+    const termOf = (id: LogId, lowestTerm: LeaderEpoch): LeaderEpoch => {
+      const era = Math.max(reserved.era, epochEraOf(lowestTerm))
+      return hasLosslessEras && lossless.has(id) ? firstEpochOfLosslessEra(era) : firstEpochOfTrackedEra(era, nowMs)
+    }
+    return new Map(Array.from(lowest, ([id, term]) => [id, termOf(id, term)]))
   }
 }

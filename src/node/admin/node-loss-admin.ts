@@ -16,6 +16,7 @@ import {
   TRANSIENT_REFUSALS,
 } from './loss-admin.ts'
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
+import { epochEraOf } from '#foundation/base/era.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
 import {
@@ -140,7 +141,8 @@ class NodeLossAdmin implements NodeDataLossAdmin {
     const isOwnOnly = cause === 'rollback'
     const verdicts = await losses.accept(votersOf(asked), {
       isOwnOnly,
-      chooseTerms: (lowest) => this.#terms.choose(lowest, isOwnOnly),
+      chooseTerms: (lowest, lossless) =>
+        this.#terms.choose(lowest, isOwnOnly, this.#mayAllBeRolledBack() ? new Set() : lossless),
     })
     const done: (PartitionName & { readonly epoch: number })[] = []
     const refused: (PartitionName & { readonly why: string })[] = []
@@ -167,6 +169,15 @@ class NodeLossAdmin implements NodeDataLossAdmin {
       })
     }
     return { newDisks: taken, partitions: done, refused }
+  }
+
+  /**
+   * After a rollback of all nodes, the one with the newest snapshot may pass for intact. Such a rollback shows only in
+   * the metadata log, which has needed an acceptance too.
+   */
+  #mayAllBeRolledBack(): boolean {
+    const leader = this.#options.node.leaderOf(METADATA_LOG_ID)
+    return leader === undefined || epochEraOf(leader.epoch) > 0
   }
 
   /** Returns undefined if this node does not have the current list of partitions. */

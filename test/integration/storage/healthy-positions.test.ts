@@ -8,6 +8,8 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { consumerGroupHeartbeat } from '#foundation/protocol/messages/consumer-group-heartbeat.ts'
 import { offsetCommit } from '#foundation/protocol/messages/offset-commit.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
+import { acceptAllDataLoss, acceptLossAtStartup } from '#node/server/testing/lost-disks.ts'
+import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { commit, committed, membersOf, restart, WAIT_MS, withDoomedRecords } from './doomed-records.ts'
 
 const NEW = ['new 2', 'new 3', 'new 4']
@@ -114,4 +116,37 @@ test('a member whose group is missing after a rollback is told to join again', a
   await rollBack()
   await committed(cluster, client, 'other')
   assert.deepEqual(await cluster.settle(ask(), WAIT_MS), new Set([ErrorCode.UNKNOWN_MEMBER_ID]))
+})
+
+test('a rollback of one of two replicas moves no position and removes no member, until both are rolled back', async () => {
+  const { cluster, client, rollBack, warned } = await withDoomedRecords(undefined, [1, 2])
+  const { joined, commitAs } = membersOf(cluster, client)
+  const [running, silent] = [await joined('running'), await joined('silent')]
+  await commitAs(running, 'running', 4)
+  const reverts = [1, 2].map((id) => snapshotDisk(cluster, id))
+  await rollBack()
+  await cluster.writeEach('audit', ['new 4', 'new 5'])
+  await cluster.pass(1_000)
+  for (const offset of [5, 6]) {
+    await commitAs(running, 'running', offset)
+    await commitAs(silent, 'silent', offset)
+  }
+  assert.equal(await commit(cluster, client, 'tool', 6, 1), ErrorCode.NONE)
+  const offsets = async () => {
+    const found = []
+    for (const groupId of ['running', 'silent', 'tool']) found.push(await committed(cluster, client, groupId))
+    return found
+  }
+  assert.deepEqual([await offsets(), warned()], [[6, 6, 6], []])
+  for (const member of [running, silent]) member.stop()
+
+  for (const [i, revert] of reverts.entries()) {
+    revert()
+    declareRollback(cluster, i + 1)
+  }
+  void cluster.begin(1, 2)
+  await acceptLossAtStartup(cluster, cluster.node(3).losses)
+  await acceptAllDataLoss(cluster, 3)
+  await cluster.writeEach('audit', ['newer 4', 'newer 5', 'newer 6'])
+  assert.deepEqual(await offsets(), [4, 4, 4])
 })

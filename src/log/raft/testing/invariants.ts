@@ -3,6 +3,7 @@
 
 import type { LeaderEpoch, NodeId, Offset } from '#foundation/base/brand.ts'
 import { EpochTable, NO_EPOCH } from '#foundation/base/epoch-table.ts'
+import { epochEraOf } from '#foundation/base/era.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import { EMPTY_LOG_POSITION } from '../durability.ts'
@@ -50,6 +51,8 @@ export class Invariants {
   voterChanges = 0
   /** The number of losses that were accepted while a log ended in a joint epoch. */
   jointLosses = 0
+  /** The acceptances that were judged to keep every committed record. */
+  losslessAcceptances = 0
 
   constructor(voters: () => readonly ObservedReplica[], initialVoters: VoterSet) {
     this.#voters = voters
@@ -312,9 +315,9 @@ export class Invariants {
   /**
    * Records accepted data loss (decision 0023) by lowering the expected commit to the end of what the longest log in
    * `voting` holds. The original commit is remembered until a leader is elected, because other replicas may still bring
-   * the entries back.
+   * the entries back. Returns whether committed records are lost, and no later era in that log says so yet.
    */
-  lossAccepted(voting: readonly ObservedReplica[]): void {
+  lossAccepted(voting: readonly ObservedReplica[]): boolean {
     this.#deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
     this.#beforeLoss ??= {
       commit: this.#commit,
@@ -323,7 +326,7 @@ export class Invariants {
     }
     const { commit, epochs, batches } = this.#beforeLoss
     const [longest] = voting.map(({ accepted }) => accepted).toSorted((a, b) => comparePositions(b.end, a.end))
-    if (longest === undefined) return
+    if (longest === undefined) return true
     const left = holdsOrOnceHeldPosition(longest, commit) ? commit : heldOf(longest, epochs, commit)
     this.#commit = left
     this.#committedEnd = left.offset
@@ -333,6 +336,7 @@ export class Invariants {
     for (const batch of batches) {
       if (batch.nextOffset <= left.offset) this.#committed.set(batch.baseOffset, batch)
     }
+    return left.offset < commit.offset && epochEraOf(longest.end.epoch) <= epochEraOf(commit.epoch)
   }
 
   /** Records a restart, after which the replica knows no commit beyond its log start offset. */

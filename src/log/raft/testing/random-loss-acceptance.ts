@@ -1,11 +1,12 @@
 // Plays the operator who accepts data loss in random schedules (decision 0023). It queries all replicas at once, and
 // then applies the decision to one replica per step. A new query or a replica's restart cancels the pending steps.
 
+import assert from 'node:assert/strict'
 import { epochEraOf } from '#foundation/base/era.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import { buildDataLossAcceptEvents, type LossOrder, lossStateOf, type LogDurabilityState } from '../accepted-loss.ts'
 import type { RaftEvent } from '../events.ts'
-import { judgeGroupLoss, lossOrderFor, type ReplicaDataLossReport } from '../loss-verdicts.ts'
+import { judgeGroupLoss, losesNothing, lossOrderFor, type ReplicaDataLossReport } from '../loss-verdicts.ts'
 import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
@@ -77,13 +78,17 @@ export class RandomDataLossOperator {
       order: lossOrderFor(node.id, judgement, verdict.term),
     }))
     if (nodes.some(({ raft }) => raft.voters.isJoint)) this.#cluster.invariants.jointLosses++
-    this.#accepted(chosen)
+    const hasLostRecords = this.#accepted(chosen)
+    if (losesNothing(judgement, this.#cluster.initialVoters.nodes)) {
+      assert.ok(!hasLostRecords, 'an acceptance that was judged lossless has lost committed records (law R17.1)')
+      this.#cluster.invariants.losslessAcceptances++
+    }
     return true
   }
 
-  #accepted(chosen: readonly TestNode[]): void {
+  #accepted(chosen: readonly TestNode[]): boolean {
     const counted = this.#cluster.nodes.filter((node) => !node.accepted.hardState.suspect || chosen.includes(node))
-    this.#cluster.invariants.lossAccepted(
+    return this.#cluster.invariants.lossAccepted(
       counted.filter(({ accepted }) => accepted.end.offset >= accepted.tombstonesRemovedBelow),
     )
   }

@@ -26,6 +26,7 @@ import {
   type GroupLossVerdict,
   judgeGroupLoss,
   type LossJudgement,
+  losesNothing,
   lossOrderFor,
   type VotersKnownToMetadata,
   type ReplicaDataLossReport,
@@ -78,9 +79,13 @@ export type LossAcceptanceOutcome = ClusterLossJudgement['verdict'] | { readonly
 export interface AcceptOptions {
   /** Leaves a group alone if another node has lost data too (law R16.7). */
   readonly isOwnOnly?: boolean
-  /** May raise the terms in which the groups resume. If it resolves with undefined, no loss is accepted. */
+  /**
+   * May raise the terms in which the groups resume. The groups in `lossless` keep every committed record. If it
+   * resolves with undefined, no loss is accepted.
+   */
   readonly chooseTerms?: (
     lowest: ReadonlyMap<LogId, LeaderEpoch>,
+    lossless: ReadonlySet<LogId>,
   ) => Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined>
 }
 
@@ -263,7 +268,10 @@ export class LossAcceptance {
       lost.set(id, { ...judgement, verdict })
     }
     const lowest = new Map(Array.from(lost, ([id, { verdict }]) => [id, verdict.term]))
-    const terms = chooseTerms === undefined ? lowest : await chooseTerms(lowest)
+    const lossless = new Set(
+      [...lost.keys()].filter((id) => losesNothing(lost.get(id)!, knownOf(groups.get(id)!).initial)),
+    )
+    const terms = chooseTerms === undefined ? lowest : await chooseTerms(lowest, lossless)
     const ordersByNode = new Map<NodeId, GroupOrder[]>()
     for (const [id, judgement] of lost) {
       const term = terms?.get(id)
