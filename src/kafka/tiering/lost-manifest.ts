@@ -51,7 +51,7 @@ export async function findReplacementManifest(search: LostManifestSearch): Promi
     const { name, list } = candidate
     if (abandoned.has(name)) continue
     for (const page of list.manifest.pages) {
-      if (!there.has(page.name) && (await restorePage(store, log, page))) there.add(page.name)
+      if (!there.has(page.name) && (await restorePage(store, log, list.manifest, page))) there.add(page.name)
     }
     const manifest = await usablePartOf(search, candidate, { there, neededEnd })
     // What an unusable manifest has set aside is of an abandoned history, and must not take its place.
@@ -125,7 +125,8 @@ async function relisted(
 ): Promise<Manifest | undefined> {
   // With records beyond the tier state that only the bucket has, the result would turn their objects into orphans.
   if (view.localStart > state.end.offset || !view.epochs.holds(state.end, view.end)) return undefined
-  const all = await relistSegments(store, log, { ...state, from: state.start, to: state.end.offset })
+  const summary = { ...state, from: state.start, to: state.end.offset, epochs: view.epochs.entries }
+  const all = await relistSegments(store, log, summary)
   const start = asOffset(Math.max(state.start, view.start))
   const segments = all?.filter(({ to }) => to > start) ?? []
   if (segments.length === 0) return undefined

@@ -1,17 +1,19 @@
 // Lists segments again from their objects, after the manifest or page that listed them has vanished from the bucket.
 //
 // The folder may also hold duplicate uploads, and segments of a history that a rollback abandoned. What refers to the
-// lost list sums it up, so a result counts only if it is the one run of segments with that range, count and size.
+// lost list sums it up, so a result counts only if it is the one run of segments with that range, count and size. Two
+// histories can agree in all three, so the leader epochs and a page's highest timestamp must agree too.
 
 import { asOffset, type LogId, type Offset } from '#foundation/base/brand.ts'
+import type { EpochStart } from '#foundation/base/epoch-table.ts'
 import { type ListedObject, type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
-import { BATCH_HEADER_BYTES, lastOffsetAt, maxTimestampAt } from '#foundation/records/batch-header.ts'
+import { BATCH_HEADER_BYTES, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#foundation/records/batch-header.ts'
 import { TIME_ENTRY_BYTES } from '#log/storage/indexes/segment-index.ts'
 import { TXNINDEX_ENTRY_BYTES } from '#log/storage/indexes/txnindex-format.ts'
 import { objectsOfPartition } from './clean/orphans.ts'
 import { inMemoryBody } from './copy/segment-upload.ts'
 import { encodeManifestPage } from './manifest-codec.ts'
-import type { ManifestPage, TieredSegment } from './manifest.ts'
+import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
 import { firstOffsetOfRecordsObject, partitionFolder, tieredPartitionOf } from './object-names.ts'
 import { decodeSegmentExtras } from './segment-extras.ts'
 import { lastBatchPosition } from './shared-history.ts'
@@ -19,7 +21,11 @@ import { lastBatchPosition } from './shared-history.ts'
 type Store = Pick<ObjectStore, 'get' | 'list'>
 
 /** The summary of a list. Its first segment may begin below `from`. */
-export type ListSummary = Pick<ManifestPage, 'from' | 'to' | 'segments' | 'bytes'>
+export type ListSummary = Pick<ManifestPage, 'from' | 'to' | 'segments' | 'bytes'> & {
+  readonly epochs: readonly EpochStart[]
+  /** Absent unless it is known exactly. */
+  readonly maxTimestampMs?: number | undefined
+}
 
 /** Segments up to the end of the summary, as a linked list, so that runs can share their tails. */
 interface Run {
@@ -27,6 +33,7 @@ interface Run {
   readonly rest: Run | undefined
   readonly segments: number
   readonly bytes: number
+  readonly maxTimestampMs: number
 }
 
 /** With more ways to continue from one offset, the folder is too ambiguous to search. */
@@ -45,16 +52,25 @@ export async function relistSegments(
   const distinct = new Map<string, TieredSegment>()
   for (let at = 0; at < objects.length; at += READS_AT_ONCE) {
     const some = objects.slice(at, at + READS_AT_ONCE).map((object) => describeUnlessDamaged(store, object))
-    for (const found of await Promise.all(some)) if (found !== undefined) distinct.set(found.identity, found.segment)
+    for (const found of await Promise.all(some)) {
+      if (found !== undefined && isOfHistory(found, summary.epochs)) distinct.set(found.identity, found.segment)
+    }
   }
   const runsFrom = new Map<number, (Run | undefined)[]>([[summary.to, [undefined]]])
   const matches: Run[] = []
   for (const first of [...distinct.values()].toSorted((a, b) => b.from - a.from)) {
     const runs = (runsFrom.get(first.to) ?? []).map((rest): Run => {
-      return { first, rest, segments: 1 + (rest?.segments ?? 0), bytes: first.bytes + (rest?.bytes ?? 0) }
+      const maxTimestampMs = Math.max(first.maxTimestampMs, rest?.maxTimestampMs ?? -1)
+      return {
+        first,
+        rest,
+        segments: 1 + (rest?.segments ?? 0),
+        bytes: first.bytes + (rest?.bytes ?? 0),
+        maxTimestampMs,
+      }
     })
     if (first.from <= summary.from) {
-      matches.push(...runs.filter(({ segments, bytes }) => segments === summary.segments && bytes === summary.bytes))
+      matches.push(...runs.filter((run) => hasTotalsOf(summary, run)))
     } else if (
       runsFrom.set(first.from, [...(runsFrom.get(first.from) ?? []), ...runs]).get(first.from)!.length > RUNS_MAX
     ) {
@@ -67,13 +83,21 @@ export async function relistSegments(
   return segments
 }
 
+const hasTotalsOf = (summary: ListSummary, { segments, bytes, maxTimestampMs }: Run): boolean =>
+  segments === summary.segments &&
+  bytes === summary.bytes &&
+  maxTimestampMs === (summary.maxTimestampMs ?? maxTimestampMs)
+
 /** Writes a missing page again under its name. Returns false if its segments can't be told. Throws ObjectStoreError. */
 export async function restorePage(
   store: Store & Pick<ObjectStore, 'put'>,
   log: LogId,
+  { epochs, start }: Pick<Manifest, 'epochs' | 'start'>,
   page: ManifestPage,
 ): Promise<boolean> {
-  const segments = await relistSegments(store, log, page)
+  // The first page's highest timestamp may be that of an expired segment.
+  const maxTimestampMs = page.from > start ? page.maxTimestampMs : undefined
+  const segments = await relistSegments(store, log, { ...page, epochs, maxTimestampMs })
   if (segments === undefined) return false
   await store.put(page.name, inMemoryBody(encodeManifestPage(partitionFolder(tieredPartitionOf(log)), segments)))
   return true
@@ -98,11 +122,22 @@ async function candidatesOf(store: Store, log: LogId, { from, to }: ListSummary)
   return found
 }
 
-/** Two uploads of the same records have the same `identity`. */
+interface DescribedSegment {
+  readonly segment: TieredSegment
+  /** The same for two uploads of the same records. */
+  readonly identity: string
+  readonly lastEpoch: number
+}
+
+/** A segment below all known epochs is below the log start offset, and is never served. */
+function isOfHistory({ segment, lastEpoch }: DescribedSegment, epochs: readonly EpochStart[]): boolean {
+  return (epochs.findLast(({ start }) => start < segment.to)?.epoch ?? lastEpoch) === lastEpoch
+}
+
 async function describeUnlessDamaged(
   store: Store,
   { name: records, from, bytes }: RecordsObject,
-): Promise<{ readonly segment: TieredSegment; readonly identity: string } | undefined> {
+): Promise<DescribedSegment | undefined> {
   const extras = records.replace(/\.log$/, '.extras')
   const headerAt = (position: number) => store.get(records, { from: position, to: position + BATCH_HEADER_BYTES })
   try {
@@ -123,7 +158,11 @@ async function describeUnlessDamaged(
       firstTimestampMs: Math.max(-1, maxTimestampAt(first, 0)),
       maxTimestampMs: Math.max(indexedMs, maxTimestampAt(last, 0)),
     }
-    return { segment, identity: `${from} ${bytes} ${Buffer.from(last).toString('hex')}` }
+    return {
+      segment,
+      identity: `${from} ${bytes} ${Buffer.from(last).toString('hex')}`,
+      lastEpoch: leaderEpochAt(last, 0),
+    }
   } catch (error) {
     if (error instanceof ObjectStoreError && (error.code === 'not-found' || error.code === 'corrupt')) return undefined
     throw error

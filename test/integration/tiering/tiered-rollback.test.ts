@@ -2,9 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchOf, fetchValues, produce } from '#kafka/broker/testing/requests.ts'
+import { fetchValues, produce } from '#kafka/broker/testing/requests.ts'
 import { ROLLBACK_MESSAGE } from '#foundation/env/sim/defects.ts'
 import { deleteRecords } from '#foundation/protocol/messages/delete-records.ts'
+import { buildBatch } from '#foundation/records/build.ts'
+import { TIER_LIMITS } from '#kafka/tiering/tier-limits.ts'
 import { TIERING_SETTLE_MS, TieredStorageSimulation } from '#node/server/testing/tiered-cluster.ts'
 
 const TIERED = {
@@ -13,17 +15,18 @@ const TIERED = {
   'retention.ms': '-1',
   'local.retention.bytes': '1',
 }
+const SMALL_PAGES = { ...TIER_LIMITS, listedSegments: 2, pageSegments: 2 }
 const PADDING = ' '.repeat(3000)
 
-/** A cluster in which node 1 has the only replica of `t`. All records have the same size and timestamp. */
+/** A cluster in which node 1 has the only replica of `t`. All records have the same size, and by default timestamp. */
 class Drill {
   readonly world = new TieredStorageSimulation()
   readonly cluster
   readonly sim
   #snapshots = 0
 
-  constructor(nodes: number) {
-    this.cluster = this.world.cluster('node', nodes, { 'chronik.object.check.interval.ms': '2000' })
+  constructor(nodes: number, limits = TIER_LIMITS) {
+    this.cluster = this.world.cluster('node', nodes, { 'chronik.object.check.interval.ms': '2000' }, limits)
     this.sim = this.cluster.sim
     this.world.simulation.defects.expect(ROLLBACK_MESSAGE)
   }
@@ -50,10 +53,11 @@ class Drill {
   }
 
   /** Writes one record for each letter. */
-  async write(letters: string): Promise<void> {
+  async write(letters: string, timestampMs = 1_700_000_000_000): Promise<void> {
     const client = await this.sim.connect(1)
     for (const letter of letters) {
-      assert.equal((await this.sim.settle(produce(client, 't', batchOf([letter + PADDING])))).errorCode, 0)
+      const batch = buildBatch([{ key: null, value: Buffer.from(letter + PADDING), timestampMs }], {})
+      assert.equal((await this.sim.settle(produce(client, 't', batch))).errorCode, 0)
     }
     await this.sim.pass(TIERING_SETTLE_MS)
   }
@@ -223,4 +227,66 @@ test('a trim is advised only for lost records that have no intact ones before th
   }
   drill.lose(/0{19}0-.*\.log$/)
   assert.match(await drill.advice(), /"chronik topic trim t --partition 0 --before offset:2"/)
+})
+
+test('a missing page is written again, also beside the segments of an abandoned history', async () => {
+  const drill = await new Drill(1, SMALL_PAGES).begin()
+  const revert = await drill.snapshot()
+  await drill.restart()
+  await drill.write('bbbbbb')
+  await revert()
+  await drill.write('cccccc')
+  await drill.claim()
+  const { objects } = drill.world.s3.server
+  const pages = drill.world.objects.filter((key) => key.includes('/page-'))
+  assert.ok(pages.length > 2)
+  await drill.restart(() => {
+    for (const key of pages) objects.delete(key)
+  })
+  await drill.sim.pass(TIERING_SETTLE_MS)
+  await drill.assertTiered('aacccccc')
+})
+
+for (const [list, limits, difference] of [
+  ['page', SMALL_PAGES, 'epochs'],
+  ['page', SMALL_PAGES, 'timestamps'],
+  ['manifest', TIER_LIMITS, 'epochs'],
+] as const) {
+  test(`a ${list} that is missing with its segments is not made from twins with other ${difference}`, async () => {
+    const drill = await new Drill(1, limits).begin()
+    const revert = await drill.snapshot()
+    if (difference === 'epochs') await drill.restart()
+    await drill.write('bbbbbb', difference === 'timestamps' ? 1_600_000_000_000 : undefined)
+    await revert()
+    const abandoned = new Set(drill.world.objects)
+    await drill.write('cccccc')
+    await drill.claim()
+    const lost = drill.world.objects.filter((key) => !abandoned.has(key) && new RegExp(`/${list}-|log$`).test(key))
+    await drill.restart(() => {
+      for (const key of lost) drill.world.s3.server.objects.delete(key)
+    })
+    await drill.sim.pass(3 * TIERING_SETTLE_MS)
+    const { damaged } = await drill.sim.settle(drill.sim.node(1).tiers!.check(false))
+    assert.match(damaged[0]?.name ?? 'nothing', new RegExp(`/${list}-`))
+  })
+}
+
+test('a node that has cached a page deletes no duplicate upload that the rewritten page lists', async () => {
+  const drill = await new Drill(1, SMALL_PAGES).begin()
+  await drill.write('aaa')
+  await drill.restart()
+  await drill.write('b')
+  await drill.assertTiered('aaaaab')
+  const { objects } = drill.world.s3.server
+  for (const key of drill.world.objects.filter((name) => /\/0{20}-/.test(name))) {
+    const duplicate = key.replace(/[0-9a-f]+(?=\.\w+$)/, (id) => 'f'.repeat(id.length))
+    objects.set(duplicate, objects.get(key)!)
+  }
+  for (const key of drill.world.objects) if (key.includes('/page-')) objects.delete(key)
+  await drill.sim.pass(TIERING_SETTLE_MS)
+  await drill.sim.settle(drill.sim.node(1).tiers!.check(true))
+  await drill.restart()
+  await drill.sim.pass(TIERING_SETTLE_MS)
+  assert.equal(await drill.advice(), '')
+  await drill.assertTiered('aaaaab')
 })

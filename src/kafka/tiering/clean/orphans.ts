@@ -13,7 +13,7 @@ import type { TierState } from '#foundation/base/features/tier-state.ts'
 import type { ListedObject, ObjectStore } from '#foundation/objects/object-store.ts'
 import { partitionFolder, tieredPartitionOf, TOPICS_FOLDER, topicFolder } from '../object-names.ts'
 import { listKeyAfterTopic, topicIdOfObject, parseTierObjectName } from './orphan-names.ts'
-import type { ManifestCache } from '../tiered-segment-list.ts'
+import { ManifestCache } from '../tiered-segment-list.ts'
 
 /**
  * The most candidate names held in memory, at a few hundred bytes each. The partition's manifest is read once per such
@@ -22,7 +22,7 @@ import type { ManifestCache } from '../tiered-segment-list.ts'
 const NAMES_MAX = 50_000
 
 export interface Bucket {
-  readonly store: Pick<ObjectStore, 'list' | 'delete'>
+  readonly store: Pick<ObjectStore, 'get' | 'list' | 'delete'>
   readonly lists: Pick<ManifestCache, 'open'>
 }
 
@@ -31,30 +31,33 @@ export interface Bucket {
  * was replaced some time ago.
  */
 export async function* findOrphanedObjects(
-  { store, lists }: Bucket,
+  bucket: Bucket,
   log: LogId,
   state: TierState,
 ): AsyncGenerator<readonly ListedObject[], void, undefined> {
   let older = new Map<string, ListedObject>()
-  for await (const objects of objectsOfPartition(store, log)) {
+  for await (const objects of objectsOfPartition(bucket.store, log)) {
     for (const object of objects) {
       const made = parseTierObjectName(object.name)
       if (made !== undefined && made.epoch < state.epoch) older.set(object.name, object)
     }
     if (older.size < NAMES_MAX) continue
-    yield await unreferenced(older, lists, state.manifest)
+    yield await unreferenced(older, bucket, state.manifest)
     older = new Map()
   }
-  if (older.size > 0) yield await unreferenced(older, lists, state.manifest)
+  if (older.size > 0) yield await unreferenced(older, bucket, state.manifest)
 }
 
 /** Returns the objects that the manifest does not reference. */
 async function unreferenced(
   objects: Map<string, ListedObject>,
-  lists: Bucket['lists'],
+  { store, lists }: Bucket,
   manifest: string,
 ): Promise<readonly ListedObject[]> {
   for await (const name of referencedNames(lists, manifest, new Set())) objects.delete(name)
+  if (objects.size === 0) return []
+  // A page that was written again may list another upload of a segment than this node's cached copy does.
+  for await (const name of referencedNames(new ManifestCache(store), manifest, new Set())) objects.delete(name)
   return [...objects.values()]
 }
 

@@ -99,7 +99,7 @@ export class TieredSegmentRepair {
     const list = await lists.open(state.manifest)
     for (const page of list.manifest.pages) {
       if ((await findObjectProblem(store, { name: page.name })) === undefined) continue
-      if (await restorePage(store, log.id, page)) this.#repaired(replica, page.name, 'is missing')
+      if (await restorePage(store, log.id, list.manifest, page)) this.#repaired(replica, page.name, 'is missing')
     }
     for await (const segment of list.from(firstOnDisk(log))) {
       // Stop if another leader has committed a manifest, because it may list different objects for these offsets.

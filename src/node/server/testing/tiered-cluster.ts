@@ -10,6 +10,7 @@ import { buildBatch } from '#foundation/records/build.ts'
 import { COPY_DETECTION_FILE } from '#kafka/tiering/fence/directory-copy-detector.ts'
 import type { TierCheckPage } from '#kafka/tiering/tier-admin.ts'
 import { TIER_INTERVALS } from '#kafka/tiering/tier-intervals.ts'
+import { TIER_LIMITS } from '#kafka/tiering/tier-limits.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 /** Shortened tiering intervals. With these, the bucket lease is renewed every 500 ms. */
@@ -30,10 +31,15 @@ export class TieredStorageSimulation {
   }
 
   /** Creates a cluster without starting any node. */
-  cluster(hostPrefix: string, nodes: number, brokerConfigs: Readonly<Record<string, string>> = {}): TieredCluster {
+  cluster(
+    hostPrefix: string,
+    nodes: number,
+    brokerConfigs: Readonly<Record<string, string>> = {},
+    limits = TIER_LIMITS,
+  ): TieredCluster {
     const config = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '200', ...brokerConfigs }
     const { simulation } = this
-    const bounds = { tiering: { pace: PACE }, storage: { directBytesMin: 1 } }
+    const bounds = { tiering: { pace: PACE, limits }, storage: { directBytesMin: 1 } }
     return new TieredCluster(SimCluster.off({ simulation, hostPrefix, nodes, config, bounds }))
   }
 
