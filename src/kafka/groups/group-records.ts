@@ -39,7 +39,7 @@ export interface OffsetEntry {
   readonly mendedAtMs?: number
   /** Only with `checkedEra`, which is its last era. */
   readonly ancestry?: Ancestry
-  /** The leader epoch from before the loss that the coordinator has removed. Absent in a client's commit. */
+  /** The leader epoch from before the loss that the coordinator has removed. */
   readonly droppedEpoch?: number
 }
 

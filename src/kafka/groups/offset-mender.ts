@@ -203,8 +203,12 @@ export class OffsetMender {
     if (era === undefined || !hasEarlierEpoch(entry, era)) return entry
     // A consumer that is still below the cut commits earlier epochs, and needs no mend.
     const isValid = eraStarts !== undefined && offsetAfterCuts(entry, { eraStarts, logStart: 0 }) === entry.offset
-    const isLost = isOfConsumer(commit) || this.isLostEpoch(entry.leaderEpoch, previous, eraStarts?.at(-1))
-    return isLost && !isValid ? entry : withoutEarlierEpoch(entry, era)
+    if (isOfConsumer(commit)) return isValid ? withoutEarlierEpoch(entry, era) : entry
+    if (!this.isLostEpoch(entry.leaderEpoch, previous, eraStarts?.at(-1))) return withoutEarlierEpoch(entry, era)
+    if (!isValid) return entry
+    // Its next commit may cross the cut in the same epoch.
+    const isKept = this.#losses.storesAncestries && checkedEra > 0
+    return { ...withoutEarlierEpoch(entry, era), ...(isKept && { droppedEpoch: entry.leaderEpoch }) }
   }
 
   /**

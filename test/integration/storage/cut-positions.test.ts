@@ -53,6 +53,18 @@ test('a consumer outside its group cannot commit a position among the lost recor
   assert.equal(await committed(cluster, client, 'assigned'), 4, 'a reset stays')
 })
 
+test('a consumer outside its group that commits its way across the cut in the lost epoch goes back to it', async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  const lostEpoch = epoch()
+  await commit(cluster, client, 'assigned', 1, lostEpoch)
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  for (const offset of [2, 4]) {
+    assert.equal(await commit(cluster, client, 'assigned', offset, lostEpoch), ErrorCode.NONE)
+    assert.equal(await committed(cluster, client, 'assigned'), 2)
+  }
+})
+
 test("a mend waits for an open transaction's offset, and then applies to it", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const producer = new TransactionalProducer(client, { transactionalId: 'pipeline' })
