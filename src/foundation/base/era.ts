@@ -89,6 +89,8 @@ export function eraOf(epoch: LeaderEpoch): Era {
 export interface EraStart extends Era {
   readonly startOffset: number
   readonly isLossless?: boolean | undefined
+  /** For the log's first era, whose first epoch may be deleted, as may the cuts before it. */
+  readonly seemsLossless?: boolean | undefined
   /** The last epoch before this era, in which the cut lies. Absent if the log no longer has it. */
   readonly previousEpoch?: number | undefined
 }
@@ -97,7 +99,8 @@ export interface EraStart extends Era {
 export function eraStartsOf(entries: readonly { readonly epoch: LeaderEpoch; readonly start: number }[]): EraStart[] {
   return entries.flatMap(({ epoch, start }, i) => {
     const previousEpoch = entries[i - 1]?.epoch
-    if (previousEpoch === undefined) return [{ ...eraOf(epoch), startOffset: start }]
+    if (previousEpoch === undefined)
+      return [{ ...eraOf(epoch), startOffset: start, ...(isOfLosslessEra(epoch) && { seemsLossless: true }) }]
     if (epochEraOf(previousEpoch) === epochEraOf(epoch)) return []
     return [{ ...eraOf(epoch), startOffset: start, previousEpoch, ...(isOfLosslessEra(epoch) && { isLossless: true }) }]
   })

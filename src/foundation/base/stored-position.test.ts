@@ -79,3 +79,11 @@ test('without an ancestry, an epoch of an era that the log lacks sends the posit
   const lostFrom = (leaderEpoch: number) => firstLostOffset({ leaderEpoch }, eraStarts)
   assert.deepEqual([lostFrom(3), lostFrom(10_100_001), lostFrom(11_100_001)], [50, 0, undefined])
 })
+
+test('an earlier epoch proves no loss after the start of a lossless era is deleted, if the position is checked', () => {
+  const lostFrom = (firstEpoch: number, checkedEra: number) =>
+    firstLostOffset({ leaderEpoch: 3, checkedEra }, eraStartsOf([{ epoch: asLeaderEpoch(firstEpoch + 1), start: 50 }]))
+  assert.equal(lostFrom(firstEpochOfLosslessEra(10), 10), undefined)
+  assert.equal(lostFrom(firstEpochOfLosslessEra(10), 0), 50, 'a cut may have been deleted too')
+  assert.equal(lostFrom(firstEpochOfTrackedEra(10, 0), 10), 50)
+})

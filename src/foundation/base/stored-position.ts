@@ -41,7 +41,10 @@ export function lacksAncestry({ ancestry }: Pick<StoredPosition, 'ancestry'>, { 
  * log has lost none since the position was taken. The result may be below the log start offset.
  */
 export function firstLostOffset(position: StoredPosition, eraStarts: readonly EraStart[]): number | undefined {
-  const cut = eraStarts.find((start) => start.isLossless !== true && predatesEra(position, start))?.startOffset
+  // A lossless era removes no member, and some clients commit the epoch that they first fetched for as long as they run.
+  const isHarmless = ({ era, isLossless, seemsLossless }: EraStart): boolean =>
+    isLossless === true || (seemsLossless === true && era <= (position.checkedEra ?? 0))
+  const cut = eraStarts.find((start) => !isHarmless(start) && predatesEra(position, start))?.startOffset
   const fork = isOfUnknownBranch(position, eraStarts) ? 0 : forkOffset(position.ancestry ?? [], eraStarts)
   return cut === undefined || fork === undefined ? (cut ?? fork) : Math.min(cut, fork)
 }
