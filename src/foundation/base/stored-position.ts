@@ -45,13 +45,18 @@ export function firstLostOffset(position: StoredPosition, eraStarts: readonly Er
   const isHarmless = ({ era, isLossless, seemsLossless }: EraStart): boolean =>
     isLossless === true || (seemsLossless === true && era <= (position.checkedEra ?? 0))
   const cut = eraStarts.find((start) => !isHarmless(start) && predatesEra(position, start))?.startOffset
-  const fork = isOfUnknownBranch(position, eraStarts) ? 0 : forkOffset(position.ancestry ?? [], eraStarts)
+  const fork = isUnknownBranch(epochEraOf(asLeaderEpoch(position.leaderEpoch)), position, eraStarts)
+    ? 0
+    : forkOffset(position.ancestry ?? [], eraStarts)
   return cut === undefined || fork === undefined ? (cut ?? fork) : Math.min(cut, fork)
 }
 
-/** Whether the position's epoch is from an era that the log has skipped, and nothing says where that era began. */
-function isOfUnknownBranch({ leaderEpoch, ancestry = [] }: StoredPosition, eraStarts: readonly EraStart[]): boolean {
-  const own = epochEraOf(asLeaderEpoch(leaderEpoch))
+/** Whether the log has skipped the era `own`, and the position does not say where that era began. */
+export function isUnknownBranch(
+  own: number,
+  { ancestry = [] }: StoredPosition,
+  eraStarts: readonly EraStart[],
+): boolean {
   const isSkipped = eraStarts.some(({ era }, i) => era < own && own < (eraStarts[i + 1]?.era ?? 0))
   return isSkipped && !ancestry.some(({ era }) => era === own)
 }

@@ -6,7 +6,13 @@
 
 import type { Era, EraStart } from '#foundation/base/era.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
-import { firstLostOffset, ancestryIn, predatesEra, type StoredPosition } from '#foundation/base/stored-position.ts'
+import {
+  firstLostOffset,
+  ancestryIn,
+  isUnknownBranch,
+  predatesEra,
+  type StoredPosition,
+} from '#foundation/base/stored-position.ts'
 import type { LogCuts } from '#log/replicated-log/position-mending.ts'
 import type { OffsetEntry } from './group-records.ts'
 
@@ -27,6 +33,14 @@ export function isUncheckedAfterLoss(entry: OffsetEntry, eraStarts: readonly Era
 
 export function hasEarlierEpoch(entry: OffsetEntry, era: Era): boolean {
   return entry.leaderEpoch > 0 && predatesEra(positionOf(entry), era)
+}
+
+/**
+ * Whether the offset may have passed records that a newer snapshot has brought back. That is no proof, because a first
+ * commit's `checkedEra` may be the era of another partition's loss.
+ */
+export function mayBeOfOtherBranch(entry: OffsetEntry, eraStarts: readonly EraStart[]): boolean {
+  return entry.leaderEpoch <= 0 && isUnknownBranch(entry.checkedEra ?? 0, entry, eraStarts)
 }
 
 export function needsMending(entry: OffsetEntry, era: Era): boolean {

@@ -25,6 +25,7 @@ import {
   isUnchecked,
   isUncheckedAfterLoss,
   LOG_END_OFFSET,
+  mayBeOfOtherBranch,
   mendedEntry,
   needsMending,
   offsetAfterCuts,
@@ -48,6 +49,12 @@ type TopicPartition = Pick<CommittedOffsetEntry, 'topic' | 'partition'>
 
 /** Any other commit may be a reset. */
 const isOfConsumer = (commit: Committer): boolean => commit.isTransactional || commit.generationIdOrMemberEpoch >= 0
+
+const namesOf = (offsets: readonly CommittedOffsetEntry[]): string =>
+  offsets
+    .slice(0, NAMED_MAX)
+    .map(({ topic, partition, entry }) => `${topic}-${partition} at ${entry.offset}`)
+    .join(', ')
 
 export class OffsetMender {
   readonly earlierMembers: EarlierMembers
@@ -158,13 +165,10 @@ export class OffsetMender {
     if (!this.#losses.hasLosses) return
     const unproven = offsets.filter((offset) => this.#isUnproven(commit, offset))
     if (unproven.length === 0) return
-    const names = unproven
-      .slice(0, NAMED_MAX)
-      .map(({ topic, partition, entry }) => `${topic}-${partition} at ${entry.offset}`)
     this.#host.env.log.warn(
       'a group may have skipped records: it committed without a leader epoch in a partition that has lost records. ' +
         'If its consumer has run since before the loss, stop it and reset the group. See docs/operations/lost-disks.md',
-      { event: 'group', group: commit.groupId, count: unproven.length, offsets: names.join(', ') },
+      { event: 'group', group: commit.groupId, count: unproven.length, offsets: namesOf(unproven) },
     )
   }
 
@@ -322,7 +326,8 @@ export class OffsetMender {
       const isBackward = entry.offset <= before.offset || before.offset === LOG_END_OFFSET
       assert(isBackward, 'a mend never moves an offset forward (law R17)')
       const removesMembers = entry.offset < before.offset || isUncheckedAfterLoss(before, cuts.eraStarts)
-      return [{ mended: { ...offset, entry }, before, removesMembers }]
+      const isDoubtful = entry.offset > cuts.logStart && mayBeOfOtherBranch(before, cuts.eraStarts)
+      return [{ mended: { ...offset, entry }, before, removesMembers, isDoubtful }]
     })
     if (changes.length === 0) return
     if (changes.some(({ removesMembers }) => removesMembers) && !this.removeMembers(groupId)) return
@@ -333,6 +338,10 @@ export class OffsetMender {
     const applied = ended.then(forget)
     if ((await settled) !== ErrorCode.NONE) return
     await applied
+    this.#warnOfOtherBranch(
+      groupId,
+      changes.filter(({ isDoubtful }) => isDoubtful).map((change) => change.mended),
+    )
     const moved = changes.filter(({ mended: { entry }, before }) => entry.offset !== before.offset)
     if (moved.length === 0) return
     const names = moved
@@ -340,6 +349,15 @@ export class OffsetMender {
       .map(({ mended: to, before }) => `${to.topic}-${to.partition} from ${before.offset} to ${to.entry.offset}`)
     const fields = { event: 'damage', group: groupId, count: moved.length, offsets: names.join(', ') }
     env.log.warn("a group's committed offsets were moved back to where records were lost", fields)
+  }
+
+  #warnOfOtherBranch(groupId: string, offsets: readonly CommittedOffsetEntry[]): void {
+    if (offsets.length === 0) return
+    this.#host.env.log.warn(
+      'a group may have skipped records: its offset does not show which of several losses it has read through. ' +
+        'If you restored a newer snapshot after an older one, reset the group. See docs/operations/lost-disks.md',
+      { event: 'group', group: groupId, count: offsets.length, offsets: namesOf(offsets) },
+    )
   }
 
   /** Appends the removal of all members. Returns false if the log has rejected it. */

@@ -268,3 +268,20 @@ test('after a newer snapshot, positions go back to where the older one ended, al
     assert.deepEqual([await committed(cluster, client, 'readers'), share?.startOffset], [2, 2])
   }
 })
+
+test('after a newer snapshot, a node names a group that has read since the older one without committing', async () => {
+  const { cluster, client, rollBack, snapshot, warned } = await withDoomedRecords()
+  const newer = snapshot()
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3'])
+  const { joined, commitAs } = membersOf(cluster, client)
+  const [silent, committing] = [await joined('silent'), await joined('committing')]
+  await commitAs(committing, 'committing', 4)
+  await cluster.pass(1_000)
+  await rollBack(newer)
+  await commitAs(silent, 'silent', 4)
+  await cluster.pass(1_000)
+  assert.equal(await committed(cluster, client, 'committing'), 2)
+  assert.deepEqual(warned(), ['silent'])
+  for (const member of [silent, committing]) member.stop()
+})
