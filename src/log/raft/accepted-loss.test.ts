@@ -171,7 +171,7 @@ test(`${SEEDS} random schedules with majority loss while the voters change: each
     }
   }
   assert.ok(jointLosses >= SEEDS >> 3, `only ${jointLosses} losses were accepted in a joint epoch`)
-  assert.ok(lossless >= SEEDS >> 3, `only ${lossless} acceptances were judged lossless`)
+  assert.ok(lossless >= SEEDS >> 4, `only ${lossless} acceptances were judged lossless`)
 })
 
 test('the schedules detect a replica that votes again without a floor', () => {

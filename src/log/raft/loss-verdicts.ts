@@ -98,9 +98,9 @@ export function losesNothing({ replicas, reconfigure }: LossJudgement, initial: 
   if (heard.some(({ end }) => comparePositions(end, longest.end) > 0)) return false
   // A replica only seems intact if an earlier acceptance has cleared it, and no leader has begun that era.
   if (heard.some(({ term }) => epochEraOf(term) > epochEraOf(longest.end.epoch))) return false
-  // After a joint epoch, the new voters commit alone.
-  const voters = longest.sets?.at(-1) ?? initial
-  return !hasQuorum([voters], (node) => !nodesOf(intact).includes(node))
+  // Either set of a joint epoch may have gone on alone: the new one after it, and the old one if it never committed.
+  const isDamaged = (node: NodeId): boolean => !nodesOf(intact).includes(node)
+  return !(longest.sets ?? [initial]).some((set) => hasQuorum([set], isDamaged))
 }
 
 /** The order for one replica of a `lost` verdict's `clear`. `term` is at least that of the verdict. */

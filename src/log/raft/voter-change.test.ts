@@ -5,8 +5,10 @@ import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { buildDataLossAcceptEvents } from './accepted-loss.ts'
+import { judgeGroupLoss, losesNothing } from './loss-verdicts.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from './removal.ts'
 import { Cluster } from './testing/cluster.ts'
+import { reportOf } from './testing/random-loss-acceptance.ts'
 import { runSchedule } from './testing/schedule.ts'
 import { ACK, at, INSTALL, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
@@ -77,6 +79,26 @@ test('a leader outside the new set transfers leadership, and a member of that se
   ask(cluster, [4, 2, 3])
   assert.deepEqual(finish(cluster), { leader: 4, voters: '4,2,3' })
   assert.equal(cluster.nowMs, nowMs)
+})
+
+test('R17.1: an intact joint start does not prove that the old voters committed nothing without it', () => {
+  const cluster = started(3, 0)
+  beginJoint(cluster, [1, 2])
+  cluster.sync(1)
+  kill(cluster, 1)
+  const { leader, voters } = finish(cluster)
+  assert.equal(voters, '1,2,3')
+  cluster.append(leader)
+  cluster.settle()
+  const { commit } = cluster.core(leader)
+  kill(cluster, 2, 3)
+  for (const id of [2, 3]) cluster.damage(id)
+  for (const id of [1, 2, 3]) cluster.start(id)
+  assert.ok(cluster.core(1).voters.isJoint && cluster.core(1).end.offset < commit.offset)
+  const initial = cluster.initialVoters.nodes
+  const reports = new Map(cluster.nodes.map((node) => [node.id, reportOf(node)]))
+  const judgement = judgeGroupLoss(reports, { initial, recorded: undefined, holders: initial })
+  assert.deepEqual([judgement.verdict.kind, losesNothing(judgement, initial)], ['lost', false])
 })
 
 test('a leader that transfers leadership leads until its successor has won', () => {

@@ -94,7 +94,7 @@ export class RandomDataLossOperator {
   }
 }
 
-function reportOf(node: TestNode): ReplicaDataLossReport | undefined {
+export function reportOf(node: TestNode): ReplicaDataLossReport | undefined {
   const sets = node.accepted.epochs.entries.at(-1)?.voters?.sets
   return node.core && { ...lossStateOf(node.core, shapeOf(node)), sets }
 }
