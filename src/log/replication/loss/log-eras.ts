@@ -31,6 +31,7 @@ const logCuts: json.Type<LogCuts> = json.object({
       isTracked: json.boolean,
       startOffset: json.number,
       isLossless: json.optional(json.boolean),
+      seemsLossless: json.optional(json.boolean),
       previousEpoch: json.optional(json.integer),
     }),
   ),
