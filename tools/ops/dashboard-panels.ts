@@ -250,10 +250,15 @@ const clients: Row = {
         legend: '{{group}} {{topic}}',
       },
     ),
-    chart('Lag in time', 's', "How long the group's oldest unread record has waited.", {
-      expr: 'max by (group, topic) (chronik_group_lag_seconds{job="$job", group=~"$group", topic=~"$topic"})',
-      legend: '{{group}} {{topic}}',
-    }),
+    chart(
+      'Lag in time',
+      's',
+      "How long the group's oldest unread record has waited. After a restart, this may be a lower bound.",
+      {
+        expr: 'max by (group, topic) (chronik_group_lag_seconds{job="$job", group=~"$group", topic=~"$topic"})',
+        legend: '{{group}} {{topic}}',
+      },
+    ),
     chart('Members', 'short', 'Members of each consumer group.', {
       expr: 'sum by (group) (chronik_group_members{job="$job", group=~"$group"})',
       legend: '{{group}}',

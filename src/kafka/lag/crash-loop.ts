@@ -11,7 +11,13 @@ const NEXT_MS = { min: 90_000, max: 2 * RESTART_BACKOFF_MS_MAX }
 const LASTED_MS = RESTART_BACKOFF_MS_MAX
 
 export class CrashLoopWatch {
+  readonly #sinceMs: number
   #watched: { readonly memberId: string; readonly sinceMs: number } | undefined
+
+  /** Members that left before `sinceMs` do not count, because the group still had offsets then. */
+  constructor(sinceMs: number) {
+    this.#sinceMs = sinceMs
+  }
 
   /** `clockOffsetMs` converts from the monotonic clock to the group's. Returns whether the group is in a crash loop. */
   update(
@@ -24,7 +30,7 @@ export class CrashLoopWatch {
     this.#watchMember(loop, group, nowMs)
     for (const event of group.rebalances.events) {
       const atMs = Math.round(event.atMs + clockOffsetMs)
-      if (atMs <= loop.departedAtMs) continue
+      if (atMs <= Math.max(this.#sinceMs, loop.departedAtMs)) continue
       loop.gapMs = atMs - loop.departedAtMs
       loop.departures = loop.gapMs > NEXT_MS.max ? 1 : loop.departures + 1
       loop.departedAtMs = atMs

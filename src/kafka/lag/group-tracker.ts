@@ -188,7 +188,7 @@ export class GroupTracker {
       const tracker = this.#topics.get(positions.topic.id)!
       const lagBefore = tracker.history.last
       usualMs = Math.max(usualMs, tracker.update(positions, probes[index]!, context))
-      this.#isSettled &&= tracker.partitions.every(({ isSettled }) => isSettled)
+      this.#isSettled &&= tracker.isSettled
       this.#hasChangedSinceSave ||= usualMs >= 0 || tracker.history.last !== lagBefore
       for (const [partition, { reset }] of positions.positions.entries())
         if (reset && tracker.partitions[partition]!.lag !== null) offsets.forgetReset(group.groupId, reset)
@@ -210,7 +210,7 @@ export class GroupTracker {
     this.#notReadySinceMs = group.state === 'NotReady' ? (this.#notReadySinceMs ?? nowMs) : undefined
     const hasOffsets = this.#lastCommitMs > 0
     if (hasOffsets || group.type === 'share') this.#crashLoop = state.crashLoop = undefined
-    else this.#crashLoop ??= new CrashLoopWatch()
+    else this.#crashLoop ??= new CrashLoopWatch(this.#sampledAtMs)
     let clientIds: ReadonlySet<string> | undefined
     return {
       nowMs,

@@ -48,7 +48,8 @@ function notePeak(trend: TrendState, nowMs: number, lag: number, end: number): v
   const isHigher = lag - peakLag > Math.max(2, (end - trend.peakEnd) * UNREAD_FRACTION_MIN)
   // A group that has all but emptied its backlog starts afresh. So does one whose last large rise ended lower.
   const hasEmptied = valleyLag < 0.05 * peakLag
-  const wasLower = lag < trend.lag && trend.lag < 0.9 * peakLag && trend.lag - valleyLag > 0.1 * peakLag
+  const lowerLag = trend.higherPeaks >= PEAKS.min ? 0.9 * peakLag : peakLag
+  const wasLower = lag < trend.lag && trend.lag < lowerLag && trend.lag - valleyLag > 0.05 * peakLag
   const isOver = trend.higherPeaks > 0 && (nowMs > trend.untilMs || lag < 0.9 * trend.floorLag)
   if (hasEmptied || wasLower || isOver) trend.higherPeaks = 0
   else if (hasFallen(trend) && isHigher) {

@@ -13,6 +13,7 @@ import {
 } from '#foundation/base/features/group-progress.ts'
 import { RESTART_BACKOFF_MS_MAX } from '#kafka/groups/rebalance-log.ts'
 import { CAUSES, transactionCause } from './causes.ts'
+import { noteFailures } from './failed-jobs.ts'
 import { learnStall, overdueMsOf, STALL_MS_MIN, UNKNOWN_HABIT_MS } from './habits.ts'
 import { addToTrend, hasFallen, isGrowing, newTrend } from './lag-trend.ts'
 import type { ProbeFailure } from './leader-probes.ts'
@@ -297,7 +298,7 @@ export class PartitionTracker {
     state.offset = offset
     if (!isFirst && !isRewound && !hasAdvanced) return undefined
     const finishedCount = hasAdvanced ? finished - state.finished : 0
-    const hasSucceeded = share !== undefined && this.#noteFailures(share.archived, finishedCount, backlog)
+    const hasSucceeded = share !== undefined && noteFailures(state, share, hasAdvanced, backlog)
     state.finished = finished
     const atMs = Math.min(unixMs, movedAtMs ?? Infinity)
     const sinceMs = nowMs - (unixMs - atMs)
@@ -318,16 +319,6 @@ export class PartitionTracker {
     if (!isOverdue || hasCaughtUp || usualMs > 0) state.alarm = undefined
     else state.alarm &&= { ...state.alarm, isCrawling: true }
     return { usualMs, hasCaughtUp, hasSucceeded }
-  }
-
-  /** Returns whether one of the finished jobs has succeeded. A transaction's marker counts as finished too. */
-  #noteFailures(archived: number, finished: number, { hasGaps }: ProbedBacklog): boolean {
-    const { state } = this
-    const failed = Math.max(0, archived - (state.archived ?? archived))
-    const hasSucceeded = hasGaps ? finished > 2 * failed + 1 : finished > failed
-    state.failures = hasSucceeded || finished === 0 ? 0 : (state.failures ?? 0) + failed
-    state.archived = archived
-    return hasSucceeded
   }
 
   #noteStall(readable: number, waitMs: number, { group, memberSinceMs }: TopicFacts): void {

@@ -26,7 +26,15 @@ export interface PartitionPosition {
   readonly share?:
     | Pick<
         SharePartitionStats,
-        'lag' | 'endOffset' | 'waiting' | 'retrying' | 'hasDueRetries' | 'isLimited' | 'deleted' | 'archived'
+        | 'lag'
+        | 'endOffset'
+        | 'waiting'
+        | 'retrying'
+        | 'hasDueRetries'
+        | 'isLimited'
+        | 'deleted'
+        | 'archived'
+        | 'skippedBelow'
       >
     | undefined
   /** The share coordinator or the leader did not respond. */

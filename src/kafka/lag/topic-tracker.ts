@@ -51,6 +51,10 @@ export class TopicTracker {
     return tracker
   }
 
+  get isSettled(): boolean {
+    return this.state.failingSinceMs === undefined && this.partitions.every(({ isSettled }) => isSettled)
+  }
+
   /** Adds trackers for new partitions. */
   grow(count: number, nowMs: number): void {
     const addedAtMs = this.partitions.length > 0 ? nowMs : undefined

@@ -2,13 +2,12 @@
 // each group's duty, so that one query at the end finds the first breach of each kind.
 
 import assert from 'node:assert/strict'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parse } from 'yaml'
 import { run } from '#commands/testbed/processes/process.ts'
 import { Duty } from './judge.ts'
-import { END } from './plan.ts'
 import { type Outcome, SCRAPE_INTERVAL, timeText } from './run-days.ts'
 
 export const RULES_FILE = path.join(import.meta.dirname, '../../../ops/prometheus/alerts.yaml')
@@ -25,10 +24,8 @@ const BREACHES: Readonly<Record<string, string>> = {
 }
 
 /** Returns the breaches. */
-export async function checkAlerts(series: Outcome['series'], rulesText?: string): Promise<string[]> {
-  const shipped = parse(rulesText ?? (await readFile(RULES_FILE, 'utf8'))) as {
-    groups: { rules: { alert: string }[] }[]
-  }
+export async function checkAlerts(series: Outcome['series'], rulesText: string, end: number): Promise<string[]> {
+  const shipped = parse(rulesText) as { groups: { rules: { alert: string }[] }[] }
   const rules = [
     ...shipped.groups.flatMap((group) => group.rules).filter(({ alert }) => alert.startsWith('ChronikConsumer')),
     ...Object.entries(BREACHES).map(([kind, breaches]) => ({
@@ -42,7 +39,7 @@ export async function checkAlerts(series: Outcome['series'], rulesText?: string)
     input_series: Array.from(series, ([name, values]) => ({ series: name, values: valuesText(values) })),
     promql_expr_test: [
       // The second series shows that the query's result was read.
-      { expr: `min_over_time(breach[${END}s]) or vector(1)`, eval_time: `${END - SCRAPE_INTERVAL}s`, exp_samples: [] },
+      { expr: `min_over_time(breach[${end}s]) or vector(1)`, eval_time: `${end - SCRAPE_INTERVAL}s`, exp_samples: [] },
     ],
   }
   const directory = await mkdtemp(path.join(tmpdir(), 'chronik-days-'))

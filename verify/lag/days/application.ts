@@ -111,6 +111,7 @@ export class Application {
         lag: end - startOffset,
         waiting: end - startOffset,
         retrying: 0,
+        skippedBelow: 0,
         deleted: startOffset - committed,
       }
       return { topicId: this.topicId, partition, startOffset, endOffset: end, archived, ...counts }

@@ -5,8 +5,7 @@ import { Prng } from '#foundation/env/sim/prng.ts'
 
 export const [MINUTE, HOUR, DAY] = [60, 3_600, 86_400]
 export const STEP = 10
-export const DAYS_PER_SEED = 2
-export const END = DAYS_PER_SEED * DAY
+export const END = 2 * DAY
 const APPLICATIONS = 3
 
 export interface ProducerPlan {
@@ -130,6 +129,10 @@ function drawApplication(dice: Dice, name: string): ApplicationPlan {
     const rare = ['add-partition', 'recreate', 'trim', 'accept-loss', 'reset'] as const
     events.set(at, dice.below(3) === 0 ? dice.pick(rare) : dice.pick(['deploy', 'move-leader']))
   }
+  const incidents = drawIncidents(dice, client, period).filter(({ to }) => to < unsubscribesAt - 4 * HOUR)
+  // Larger records matter most when a group has just stopped.
+  const long = incidents.find(({ from, to }) => to - from > 2 * HOUR)
+  if (long !== undefined && producer.growsAt < END) producer.growsAt = long.from + 15 * MINUTE
   return {
     name,
     producer,
@@ -140,7 +143,7 @@ function drawApplication(dice: Dice, name: string): ApplicationPlan {
     retention,
     isTiered: dice.below(4) === 0,
     unsubscribesAt,
-    incidents: drawIncidents(dice, client, period).filter(({ to }) => to < unsubscribesAt - 4 * HOUR),
+    incidents,
     events,
   }
 }

@@ -5,7 +5,7 @@ import type { GroupTracker } from '#kafka/lag/group-tracker.ts'
 import { Application } from './application.ts'
 import { Judge, type Tally } from './judge.ts'
 import { ModelCluster } from './model-cluster.ts'
-import { type ClusterEvent, drawPlan, END, HOUR, MINUTE, STEP } from './plan.ts'
+import { type ClusterEvent, drawPlan, HOUR, MINUTE, STEP } from './plan.ts'
 
 export const SCRAPE_INTERVAL = MINUTE
 
@@ -18,8 +18,12 @@ export interface Outcome {
 
 export const timeText = (seconds: number): string => `second ${seconds}`
 
-/** `trace` names a group whose every change is printed. */
-export async function runDays(seed: number, tally: Tally, trace?: string): Promise<Outcome> {
+/** Stops at second `end`. `trace` names a group whose every change is printed. */
+export async function runDays(
+  seed: number,
+  tally: Tally,
+  { end, trace }: { end: number; trace: string | undefined },
+): Promise<Outcome> {
   const plan = drawPlan(seed)
   const cluster = new ModelCluster()
   const outcome: Outcome = { series: new Map(), problems: new Map() }
@@ -46,7 +50,7 @@ export async function runDays(seed: number, tally: Tally, trace?: string): Promi
   const chartPointsOf = (application: Application): number =>
     progressOf(application, true)?.history[0]?.lags.filter((lag) => lag !== null).length ?? 0
 
-  for (; now < END; now += STEP) {
+  for (; now < end; now += STEP) {
     const event = plan.events.get(now)
     if (event !== undefined) {
       for (const one of judged) one.chartPoints = event.kind === 'restart' ? chartPointsOf(one.application) : 0

@@ -315,6 +315,17 @@ test('a crash loop before the first commit is stuck, with the records that its l
   assert.match(await chronik.out('group describe billing'), /status +stuck.*rebalances.*up to 5 records/s)
 })
 
+test('jobs that all failed before the first sample count too', async () => {
+  const { cluster, chronik, client, produce } = await open()
+  await produce('jobs', 6)
+  await chronik.out('group reset-offsets workers --share --topic jobs --to-earliest --execute')
+  const worker = new ShareConsumer(client, { groupId: 'workers', topics: ['jobs'] })
+  const records = await cluster.settle(worker.poll(5_000))
+  await cluster.settle(Promise.all(records.map((record) => worker.acknowledge(record, 'reject'))))
+  await cluster.pass(120_000)
+  assert.equal(cluster.node(1).metrics.sum('chronik_group_status', { status: 'stuck', cause: 'failing' }), 1)
+})
+
 test('a worker that rejects every job is stuck until one succeeds', async () => {
   const { cluster, chronik, client, produce, verdictOf } = await open()
   await produce('jobs')
