@@ -127,3 +127,28 @@ test('R17: one intact replica of two loses nothing, unless an earlier acceptance
   }
   assert.deepEqual([{}, SUSPECT, { term: ERA }].map(isLossless), [true, false, false])
 })
+
+test('R5.10: no election is expected of a replica below its floor, of a non-voter, or of one that a voter is ahead of', () => {
+  const recreated = { torso: true, end: at(-1, 0), floor: at(2, 0) }
+  assert.deepEqual(ordersFor({ initial: [1] }, recreated, { sets: setsOf([2]), suspect: true }), { 2: { term: ERA } })
+  assert.deepEqual(ordersFor({ initial: [1] }, { torso: true }, {}), { 1: { term: ERA } })
+  const joint = { sets: setsOf([1, 2], [1, 3]) }
+  assert.deepEqual(ordersFor({ initial: [1, 2] }, { end: at(2, 5) }, joint, EMPTY), { 3: FLOORED })
+})
+
+test('R5.11: a suspect that no incomplete majority contains stays a suspect', () => {
+  const joint = { sets: setsOf([1, 2, 3], [1, 4]) }
+  assert.deepEqual(ordersFor({ initial: [1, 2, 3] }, joint, joint, EMPTY, EMPTY), { 4: FLOORED })
+  const other = { sets: setsOf([1, 2, 3], [2, 4]) }
+  assert.deepEqual(ordersFor({ initial: [1, 2, 3] }, { ...other, suspect: true }, other, other, EMPTY), { 4: FLOORED })
+})
+
+test('R5.14: the recorded voters are not restored if a log has reached their epoch', () => {
+  assert.deepEqual(ordersFor({ initial: [1], recordedIn: 3 }, EMPTY, EMPTY, { sets: setsOf([1, 2, 3]) }), {
+    1: FLOORED,
+  })
+})
+
+test('R10: an intact voter discards an unusable log before any suspect votes again', () => {
+  assert.deepEqual(ordersFor({ initial: [1, 2, 3] }, { torso: true }, EMPTY, EMPTY), { 1: { term: ERA } })
+})
