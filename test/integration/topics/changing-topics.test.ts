@@ -415,5 +415,8 @@ test('running producers hash keys by the new partition count', async (t) => {
   await check(6)
   await sendAll(busy)
   await recreate(3)
+  const { nowMs } = cluster.simulation
+  await sendAll(idle)
+  assert.ok(cluster.simulation.nowMs - nowMs < 5_000, 'the new topic waits for the sequence numbers of the old one')
   await check(3)
 })

@@ -42,6 +42,11 @@ export class ProducerIdSource {
     if (identity !== undefined && identity === this.#current) this.#current = undefined
   }
 
+  /** Discards the identity, so that every partition begins at sequence 0 again. */
+  renew(): void {
+    this.#current = undefined
+  }
+
   #obtain(): void {
     if (this.#asking) return
     this.#asking = true

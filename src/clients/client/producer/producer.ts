@@ -234,10 +234,11 @@ export class Producer {
       queue.all().flatMap((batch) => {
         if (batch.uncertain || (this.#transaction !== undefined && batch.identity !== undefined)) return []
         queue.remove(batch)
-        this.#identity.invalidate(batch.identity)
         return batch.items
       }),
     )
+    // A new leader would wait 30 s for the sequence numbers that the old topic got (law R12.8 in docs/laws.md).
+    this.#identity.renew()
     this.#placement.placeAgain(items)
   }
 
