@@ -44,29 +44,37 @@ export class DeadLetterLogs {
     return Promise.all(this.#topic.partitions.map((_, partition) => learn(partition)))
   }
 
-  /** Drops the done offsets whose records have been replaced. Returns undefined if none is left. */
+  /**
+   * Drops the done offsets whose records have been replaced, and returns undefined if none is left. The result's `eras`
+   * are those of the present log, with what the evidence knows of its deleted records, or else absent.
+   */
   async keepShared<T extends LogEvidence>(partition: number, evidence: T): Promise<T | undefined> {
-    const end = await this.#sharedEnd(partition, evidence)
-    if (end >= evidence.done.at(-1)!) return evidence
+    const { end, eras } = await this.#compare(partition, evidence)
+    if (end >= evidence.done.at(-1)!) return { ...evidence, eras }
     const bounds = evidence.done.filter((bound) => bound < end)
     const done = bounds.length % 2 === 0 ? bounds : [...bounds, end]
     if (done.length === 0) return undefined
     const { timestampMs = -1 } = (await this.#recordAt(partition, done.at(-1)! - 1)) ?? {}
-    return { ...evidence, done, lastTimestampMs: timestampMs }
+    return { ...evidence, eras, done, lastTimestampMs: timestampMs }
   }
 
-  /** In doubt it returns the lower offset, because a second redrive of a dead letter is better than none. */
-  async #sharedEnd(partition: number, { topicId, done, lastTimestampMs, eras = [] }: LogEvidence): Promise<number> {
-    if (partition >= this.#topic.partitions.length) return 0
+  /** In doubt, `end` is the lower offset, because a second redrive of a dead letter is better than none. */
+  async #compare(
+    partition: number,
+    { topicId, done, lastTimestampMs, eras = [] }: LogEvidence,
+  ): Promise<{ readonly end: number } & Pick<LogEvidence, 'eras'>> {
+    if (partition >= this.#topic.partitions.length) return { end: 0 }
     const end = done.at(-1)!
     const isLastUnchanged = async () => (await this.#recordAt(partition, end - 1))?.timestampMs === lastTimestampMs
     // A restored or linked topic has the same records under a new id, and in other epochs.
-    if (topicId !== this.#topic.topicId) return (await isLastUnchanged()) ? end : 0
+    if (topicId !== this.#topic.topicId) return { end: (await isLastUnchanged()) ? end : 0 }
     const known = eras.map((era) => ({ ...era, startOffset: era.startOffset }))
     const history = known.length > 0 ? new LogHistory(known) : LogHistory.INTACT
-    const { offset, uncertainFrom = offset } = await this.#askLeader(partition, (leader) => history.check(end, leader))
+    const checked = await this.#askLeader(partition, (leader) => history.check(end, leader))
+    const shared = checked.uncertainFrom ?? checked.offset
     // Without a history, the offsets may be from after the loss.
-    return uncertainFrom < end && known.length === 0 && (await isLastUnchanged()) ? end : uncertainFrom
+    if (shared < end && known.length === 0 && (await isLastUnchanged())) return { end }
+    return { end: shared, eras: checked.history.eras }
   }
 
   #askLeader<T>(partition: number, ask: (leader: EpochSource) => Promise<T>): Promise<T> {

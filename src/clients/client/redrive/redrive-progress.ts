@@ -128,7 +128,7 @@ export class RedriveProgress {
         const done = [...isDone.keys()].filter((i) => isDone[i] !== (isDone[i - 1] ?? 0)).map((i) => first + i)
         const last = added.find(({ offset }) => offset + 1 === done.at(-1))
         const lastTimestampMs = last?.timestampMs ?? before!.lastTimestampMs
-        const eras = this.#histories[partition]?.eras
+        const eras = before?.eras ?? this.#histories[partition]?.eras
         return [key, { version: 1, topicId: deadLetterTopic.topicId, done, lastTimestampMs, end, eras }]
       },
     )
