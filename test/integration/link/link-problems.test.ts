@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { deleteTopic } from '#clients/client/admin/topics.ts'
+import { deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { describeLinks } from '#side-processes/link/link-state.ts'
 import { failover, promote } from '#side-processes/link/promotion.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -17,6 +17,7 @@ import {
   rewriteResponses,
   writeBatch,
 } from '#node/server/testing/linked.ts'
+import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 
 const A = { topic: 'a', partition: 0 }
 
@@ -135,5 +136,27 @@ test('a complete link stays complete beside another link of its source', async (
   assert.deepEqual(
     [run.progress.isComplete, await pair.stateOf('a-stray'), await pair.problems()],
     [true, undefined, []],
+  )
+})
+
+test('an added partition reports its deleted first records, and that a rollback has removed it again', async () => {
+  const pair = await LinkedClusters.start()
+  const { source, from, settle } = pair
+  const added = { topic: 'a', partition: 1 }
+  await source.create('a')
+  await pair.linkFor(2_000)
+  const revert = snapshotDisk(source, 1)
+  await settle(increasePartitionCount(from, 'a', 2))
+  for (const value of ['x', 'y', 'z']) await settle(writeBatch(from, added, [value]))
+  await settle(deleteRecordsBefore(from, [{ ...added, offset: 2 }]))
+  await pair.linkFor(3_000)
+  assert.equal((await pair.stateOf('a')).partitions.get(1)?.missed, 2)
+  revert()
+  declareRollback(source, 1)
+  await source.boot(1)
+  await pair.linkFor(4_000)
+  assert.match(
+    (await pair.stateOf('a')).partitions.get(1)!.stopped!,
+    /^waiting: the source no longer has this partition/,
   )
 })

@@ -1,6 +1,8 @@
 // The judge of one reader. It compares what the reader has received and reported with the model of the log, under its row's cells.
 
+import { dataRecordsIn } from '#foundation/records/read.ts'
 import type { Problem } from '../../world/problems.ts'
+import { textOf } from './fetch.ts'
 import type { LogModel, PlacedValue } from './log-model.ts'
 import type { Cells, TopicEvent } from './row.ts'
 
@@ -92,9 +94,9 @@ export class Account {
     this.#copy = new Set(records.map(({ value }) => value))
   }
 
-  /** For a reader that keeps a copy: it has fetched these values, so it has not missed them if they are trimmed. */
-  passedThrough(values: readonly string[]): void {
-    for (const value of values) this.#passed.add(value)
+  /** For a reader that keeps a copy: it has stored these batches, so it has not missed them if they are trimmed. */
+  passedThrough(batches: Uint8Array): void {
+    for (const { value } of dataRecordsIn(batches)) this.#passed.add(textOf(value))
   }
 
   /** The reader has reported this many more records as deleted unread. */
@@ -184,7 +186,8 @@ export class Account {
     const skipped = unread.filter((record) => !record.isTrimmed && !isExcused(record))
     if (skipped.length > 0) return { name: 'record-skipped', text: `lacks ${placesOf(skipped)}` }
     const missed = unread.filter((record) => isExcused(record) && this.#hasMissed(record))
-    if (missed.length > this.#missed)
+    const counted = missed.filter((record) => !this.#isReportedWithLoss(record))
+    if (counted.length > this.#missed)
       return { name: 'gap-unreported', text: `reported ${this.#missed} missed records, but lacks ${placesOf(missed)}` }
     const unreported = [...this.#deliveries.values()].filter(goesOn).filter((delivery) => this.#isUnreported(delivery))
     if (unreported.length === 0) return undefined
@@ -198,6 +201,18 @@ export class Account {
       !this.#startsAtLogStart ||
       this.#model.records.some((record) => isEarlier(record) && this.#deliveries.has(record.value))
     )
+  }
+
+  /**
+   * A record at an offset that the reader had passed before a loss needs a report, but no count. The trim has removed the only
+   * evidence of where the log was cut.
+   */
+  #isReportedWithLoss({ partition, offset }: PlacedValue): boolean {
+    return [...this.#deliveries.values()].some((lost) => {
+      const removal =
+        lost.partition === partition && lost.offset === offset ? this.#model.removalOf(lost.value) : undefined
+      return removal !== undefined && removal.event !== 'recreated' && this.#toldMs >= removal.atMs
+    })
   }
 
   #isDoubted({ partition, offset, value }: PlacedValue): boolean {

@@ -4,12 +4,14 @@ import { LogHistory } from '#clients/client/consumer/log-history.ts'
 import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { RecordPartitioner } from '#clients/client/producer/record-partitioner.ts'
 import { DeadLetterLogs } from '#clients/client/redrive/dead-letter-logs.ts'
-import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import { ERA_MAX } from '#foundation/base/era.ts'
+import type { StoredPosition } from '#foundation/base/stored-position.ts'
 import { CoordinatedGroups } from '#kafka/groups/coordinated-groups.ts'
 import { EarlierMembers } from '#kafka/groups/earlier-members.ts'
+import { GroupOffsetStore } from '#kafka/groups/group-offset-store.ts'
 import { OffsetMender } from '#kafka/groups/offset-mender.ts'
+import { ShareStateTable } from '#kafka/share/state/state-table.ts'
 import { CursorCheck } from '#node/admin/api/cursor-check.ts'
-import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { FollowedPartition } from '#side-processes/cluster-reader/followed-partition.ts'
 import { TableWriter } from '#side-processes/iceberg/writer/table/table-writer.ts'
 import { TopicCopyState } from '#side-processes/link/copy/topic-copy.ts'
@@ -27,12 +29,11 @@ import { redrive } from './rows/redrive.ts'
 import { shareGroup } from './rows/share-groups.ts'
 import { sqlQuery } from './rows/sql.ts'
 
-/** Below this feature level, a stored position does not say where its era began. */
-const withoutAncestries = (): (() => void) =>
-  replaceMethod(SimCluster.prototype, 'host', (self, original, [id]) => {
-    self.levels.set(id, { ...SUPPORTED_FEATURE_LEVELS, max: FeatureLevel.ANCESTRIES - 1 })
-    return original(id)
-  })
+/** With a later era at its end, the ancestry is never compared with the log. */
+const blinded = <T extends Pick<StoredPosition, 'ancestry'>>(position: T): T =>
+  position.ancestry?.length
+    ? { ...position, ancestry: [...position.ancestry, { era: ERA_MAX, startOffset: 0 }] }
+    : position
 
 const NEWER_SNAPSHOT = { life: 'stopped', nodes: 3, events: ['newer snapshot'] } as const
 
@@ -41,13 +42,19 @@ export const READER_BUGS: readonly Bug[] = [
     name: 'newer-snapshot-hides-from-group',
     what: 'R17: a newer snapshot after an older one hides its records from a consumer group',
     needs: { readers: { ...NEWER_SNAPSHOT, row: classicGroup } },
-    plant: withoutAncestries,
+    plant: () =>
+      replaceMethod(GroupOffsetStore.prototype, 'apply', (_self, original, [record, producerId]) =>
+        original({ ...record, entry: record.entry && blinded(record.entry) }, producerId),
+      ),
   },
   {
     name: 'newer-snapshot-hides-jobs',
     what: 'R17: a newer snapshot after an older one hides its records from a share group',
     needs: { readers: { ...NEWER_SNAPSHOT, row: shareGroup } },
-    plant: withoutAncestries,
+    plant: () =>
+      replaceMethod(ShareStateTable.prototype, 'set', (_self, original, [id, stored]) =>
+        original(id, stored && { ...stored, state: blinded(stored.state) }),
+      ),
   },
   {
     name: 'healthy-group-moved-back',

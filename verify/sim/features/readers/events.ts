@@ -74,8 +74,16 @@ export class TopicEvents {
   async finish(event: TopicEvent): Promise<void> {
     const { cluster, nodes, victim } = this.#site
     await nodes.serving()
-    if (event === 'accepted loss') await acceptAllDataLoss(cluster, victim)
     const isHealed = (id: number): boolean => cluster.node(id).admin.view().suspects === undefined
+    // A partition is listed only once its former leader has stepped down.
+    for (
+      let waitedMs = 0;
+      event === 'accepted loss' && waitedMs < PATIENCE_MS && !cluster.up.every(isHealed);
+      waitedMs += 500
+    ) {
+      await acceptAllDataLoss(cluster, victim)
+      await cluster.pass(500)
+    }
     await cluster.until('no replica is suspect', () => cluster.up.every(isHealed), PATIENCE_MS)
   }
 
@@ -90,10 +98,16 @@ export class TopicEvents {
   async #recreate(): Promise<void> {
     const site = this.#site
     await site.settle(deleteTopic(site.operator, TOPIC, { repeat: true }))
-    for (let partition = 0; partition < site.model.partitions; partition++) this.#replace('recreated', partition, [])
+    this.#forgetTopic()
     this.#incarnation = ++this.#incarnations
     await site.cluster.pass(site.chance.pick([20, 20, 1_500]))
     await site.createTopic()
+  }
+
+  #forgetTopic(): void {
+    const { model } = this.#site
+    for (let partition = 0; partition < model.partitions; partition++) this.#replace('recreated', partition, [])
+    model.forgetLosses()
   }
 
   async #trim(): Promise<void> {
@@ -158,6 +172,7 @@ export class TopicEvents {
         partitions,
         snapshot.incarnation === this.#incarnation ? snapshot.histories : [],
       )
+    if (snapshot.incarnation !== this.#incarnation) this.#forgetTopic()
     this.#incarnation = snapshot.incarnation
     for (let partition = 0; partition < Math.max(partitions.length, snapshot.histories.length); partition++) {
       this.#replace(event, partition, snapshot.histories[partition] ?? [])

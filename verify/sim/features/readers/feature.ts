@@ -94,6 +94,7 @@ class TopicLife {
     if (this.#plan.events.includes('older snapshot') && this.#chance.chance(0.3)) this.#events.takeSnapshot()
     for (const reader of this.#readers) if (reader.life !== 'late') reader.arrive()
     await this.#write(RECORDS_MAX.usual)
+    await this.#judgeWriters()
     await this.#judge()
   }
 
@@ -120,7 +121,8 @@ class TopicLife {
     await this.#events.finish(event)
     await site.settle(written)
     await site.observe()
-    await this.#judge(event)
+    await this.#judgeWriters(event)
+    await this.#judge()
   }
 
   /** Everyone returns. Then those that store their positions start again, which shows what was stored. */
@@ -151,22 +153,27 @@ class TopicLife {
     await this.#site.settle(Promise.all(moves))
   }
 
-  async #judge(event?: TopicEvent): Promise<void> {
+  async #judgeWriters(event?: TopicEvent): Promise<void> {
     for (const writer of this.#writers) {
-      if (event === undefined && this.#unjudged.size > 0) break
       const verdict = await writer.judge()
       if (verdict !== undefined) return this.#report(writer.row.name, verdict)
       if (event !== undefined) this.#world.count(cellName(writer.row, event))
     }
+  }
+
+  /** Waits until the readers that are present owe nothing. */
+  async #judge(): Promise<void> {
     const present = this.#readers.filter(({ isPresent }) => isPresent)
     let behind = present
     const deadlineMs = this.#world.nowMs + PATIENCE_MS
     for (let pauseMs = LOOK_MS.first; behind.length > 0 && this.#world.nowMs < deadlineMs && !this.#hasFailed;) {
       await this.#site.cluster.pass(pauseMs)
       pauseMs = Math.min(pauseMs * 1.3, LOOK_MS.max)
+      if (pauseMs === LOOK_MS.max) this.#world.note(`waiting for ${behind.map(({ row }) => row.name).join(', ')}`)
       await this.#site.settle(Promise.all(behind.map((reader) => reader.look())))
       behind = behind.filter(({ account }) => account.findFault() === undefined && account.findDebt() !== undefined)
     }
+    if (this.#hasFailed) return
     for (const reader of present) {
       const { row, life, account } = reader
       const verdict = account.findFault() ?? account.findDebt()

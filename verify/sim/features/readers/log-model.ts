@@ -69,6 +69,11 @@ export class LogModel {
     return shared
   }
 
+  /** Once the topic is deleted, nobody can tell that it had lost records before. */
+  forgetLosses(): void {
+    for (const [value, { atMs }] of this.#removals) this.#removals.set(value, { event: 'recreated', atMs })
+  }
+
   /** Learns the new records and log start offsets. Returns how the topic contradicts the model, if it does. */
   extend(topic: readonly PartitionContents[]): string | undefined {
     if (this.#histories.slice(topic.length).some(({ length }) => length > 0)) return `it has ${topic.length} partitions`

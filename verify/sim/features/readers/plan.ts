@@ -6,8 +6,15 @@ import { type DrivenRow, EVENTS, type Life, type TopicEvent } from './row.ts'
 import { DRIVEN_ROWS } from './table.ts'
 
 export const PAIRS = EVENTS.flatMap((first) => EVENTS.map((second) => [first, second] as const))
-/** A seed runs one in this many rows. */
-export const ROW_SHARES = 3
+/** After a loss, a new leader makes an idempotent producer wait for 30 s (law R12.8 in docs/laws.md). */
+const isSlow = (row: DrivenRow): boolean => row.kind === 'writer' || row.isSlow === true
+const FAST_ROWS = DRIVEN_ROWS.filter((row) => !isSlow(row))
+/** A seed runs one of these. */
+export const ROW_SETS = [
+  FAST_ROWS.filter((_, i) => i % 2 === 0),
+  FAST_ROWS.filter((_, i) => i % 2 === 1),
+  DRIVEN_ROWS.filter(isSlow),
+]
 const NEED_PEERS: readonly TopicEvent[] = ['leader moved', 'coordinator moved', 'accepted loss']
 
 export interface ReadersPlan {
@@ -32,10 +39,10 @@ export function drawReadersPlan(
   const lap = Math.floor(seed / PAIRS.length)
   const pair = PAIRS[seed % PAIRS.length]!
   const events = withOlderSnapshots(forced.events ?? (chance.chance(0.2) ? [chance.pick(EVENTS), ...pair] : pair))
-  const rows = forced.row ? [forced.row] : DRIVEN_ROWS.filter((_, i) => (i + seed + lap) % ROW_SHARES === 0)
+  const rows = forced.row ? [forced.row] : ROW_SETS[(seed + lap) % ROW_SETS.length]!
   const lifeOf = (row: DrivenRow): Life =>
     forced.life ??
-    (row.kind === 'reader' ? row.lives[Math.floor(lap / ROW_SHARES + seed) % row.lives.length]! : 'running')
+    (row.kind === 'reader' ? row.lives[Math.floor(lap / ROW_SETS.length + seed) % row.lives.length]! : 'running')
   const mayBeSingle = !events.some((event) => NEED_PEERS.includes(event))
   return {
     nodes: forced.nodes ?? (mayBeSingle && chance.chance(0.35) ? 1 : 3),

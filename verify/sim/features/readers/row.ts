@@ -94,6 +94,8 @@ interface RowBase {
 export interface ReaderRow extends RowBase {
   readonly kind: 'reader'
   readonly lives: readonly Life[]
+  /** Set if it takes seconds to catch up. It then runs in the seeds of the writers, and keeps no other reader polling. */
+  readonly isSlow?: true
   readonly topicConfigs?: Readonly<Record<string, string>>
   /** Called once the topic exists. Resolves with a function that starts the program, again after each stop. */
   prepare(context: RowContext): Promise<() => ReaderProcess> | (() => ReaderProcess)

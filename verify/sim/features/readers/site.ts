@@ -17,13 +17,15 @@ import { textHeader } from '#node/server/testing/schedules.ts'
 import type { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { formatErrorStack } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
-import { HEARTBEAT_MS, isClientFailure, SESSION_MS, TIMEOUT_MS } from '../positions/readers.ts'
+import { HEARTBEAT_MS, isClientFailure, TIMEOUT_MS } from '../positions/readers.ts'
 import { RollbackSite } from '../rollback/site.ts'
 import { NodeApis } from './drivers/node-apis.ts'
 import { fetchFrom, TOPIC } from './fetch.ts'
 import { LogModel, type PartitionContents } from './log-model.ts'
 import type { ReadersPlan } from './plan.ts'
 
+/** Longer than an outage, so that a running member keeps its positions unless its coordinator removes it. */
+export const SESSION_MS = 20_000
 /** Longer than a session, because a member whose response was lost holds its partitions until then. */
 export const PATIENCE_MS = SESSION_MS + 60_000
 const CONFIGS = {
@@ -32,12 +34,14 @@ const CONFIGS = {
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
+  'group.share.min.record.lock.duration.ms': '5000',
+  'group.share.record.lock.duration.ms': '5000',
   'chronik.iceberg.warehouse': 'file:///lake',
   ...PROMPT_STREAMS_CONFIGS,
   ...Object.fromEntries(
     ['consumer', 'share', 'streams'].flatMap((kind) => [
       ...['heartbeat', 'min.heartbeat'].map((name) => [`group.${kind}.${name}.interval.ms`, String(HEARTBEAT_MS)]),
-      ...['session', 'max.session'].map((name) => [`group.${kind}.${name}.timeout.ms`, String(SESSION_MS)]),
+      ...['session', 'min.session'].map((name) => [`group.${kind}.${name}.timeout.ms`, String(SESSION_MS)]),
     ]),
   ),
 }

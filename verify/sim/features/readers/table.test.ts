@@ -8,7 +8,7 @@ import { Prng } from '#foundation/env/sim/prng.ts'
 import { ROOT } from '../../../../harness/paths.ts'
 import { Account, WHOLE_TOPIC } from './account.ts'
 import { LogModel } from './log-model.ts'
-import { drawReadersPlan, PAIRS, ROW_SHARES } from './plan.ts'
+import { drawReadersPlan, PAIRS, ROW_SETS } from './plan.ts'
 import { ALWAYS_EXACT, atEveryLoss, type Cells, EVENTS, TELLS_OF_EVERY_GAP } from './row.ts'
 import { DRIVEN_ROWS, ROWS } from './table.ts'
 
@@ -28,7 +28,7 @@ test('what stands for a row that the simulation does not drive exists', () => {
 })
 
 test('consecutive seeds run every row through every pair of events, and every life through every event', () => {
-  const triples = plansOf(PAIRS.length * ROW_SHARES).flatMap(({ pair, events, rows }) => {
+  const triples = plansOf(PAIRS.length * ROW_SETS.length).flatMap(({ pair, events, rows }) => {
     assert.ok(events.indexOf(pair![0]) < events.lastIndexOf(pair![1]) && events.includes(pair![0]))
     return rows.map(({ row }) => `${row.name}, ${pair!.join()}`)
   })

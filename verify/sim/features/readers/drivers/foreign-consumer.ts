@@ -208,7 +208,12 @@ class ForeignConsumer implements Application {
     try {
       if (isNew) await producer.init()
       await producer.begin()
-      const offsets = positions.map(({ partition, offset }) => ({ topic: TOPIC, partition, offset }))
+      const offsets = positions.map(({ partition, offset }) => ({
+        topic: TOPIC,
+        topicId: this.#topicId,
+        partition,
+        offset,
+      }))
       await producer.sendOffsets(id, offsets, this.#member.committer)
       // The transaction stays open for a while, so that an event may find its offsets pending.
       await sleepFor(this.#client.env.timers, POLL_MS / 5)

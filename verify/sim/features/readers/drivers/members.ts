@@ -10,7 +10,8 @@ import { Coordinator } from '#clients/client/coordinator.ts'
 import { consumerGroupHeartbeat } from '#foundation/protocol/messages/consumer-group-heartbeat.ts'
 import { streamsGroupHeartbeat } from '#foundation/protocol/messages/streams-group-heartbeat.ts'
 import { uuidText } from '#foundation/protocol/uuids.ts'
-import { HEARTBEAT_MS, SESSION_MS, TIMEOUT_MS } from '../../positions/readers.ts'
+import { HEARTBEAT_MS, TIMEOUT_MS } from '../../positions/readers.ts'
+import { SESSION_MS } from '../site.ts'
 
 export type GroupProtocol = 'classic' | 'consumer' | 'streams'
 
@@ -33,7 +34,11 @@ export class FatalGroupError extends Error {}
 
 export function openMember(protocol: GroupProtocol, client: Cluster, groupId: string, topic: string): Member {
   if (protocol === 'classic') return classicMember(client, groupId, topic)
-  return new HeartbeatMember(client, groupId, (protocol === 'consumer' ? consumerBeat : streamsBeat)(client, topic))
+  return new HeartbeatMember(
+    client,
+    groupId,
+    protocol === 'consumer' ? consumerBeat(client, topic) : streamsBeat(topic),
+  )
 }
 
 function classicMember(client: Cluster, groupId: string, topic: string): Member {
@@ -132,7 +137,7 @@ function consumerBeat(client: Cluster, topic: string): Beat {
   }
 }
 
-function streamsBeat(_client: Cluster, topic: string): Beat {
+function streamsBeat(topic: string): Beat {
   const subtopology = {
     subtopologyId: '0',
     sourceTopics: [topic],

@@ -6,8 +6,10 @@ import { Metrics } from '#foundation/base/metrics/registry.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { metadataSourceOf, valuesInBackup } from '#node/server/testing/backed-up.ts'
 import { BackupRun } from '#side-processes/backup/backup-run.ts'
+import { ChunkDraft } from '#side-processes/backup/chunk-draft.ts'
 import { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { MemoryObjectStore } from '#side-processes/iceberg/testing/memory-table.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 import { TOPIC } from '../fetch.ts'
 import { ALWAYS_EXACT, atEveryLoss, type ReaderRow, type RowContext } from '../row.ts'
 
@@ -15,10 +17,18 @@ export const backup: ReaderRow = {
   kind: 'reader',
   name: 'backup',
   cells: { ...ALWAYS_EXACT, trimmed: 'tells', ...atEveryLoss('tells') },
+  isSlow: true,
   lives: ['running', 'paused', 'stopped'],
   prepare(context) {
     const { site, id, account } = context
     const store = new MemoryObjectStore(site.operator.env.clock)
+    // A restore leaves out what was trimmed, which may happen before anyone looks.
+    site.world.instrument(
+      replaceMethod(ChunkDraft.prototype, 'take', (_self, original, [piece]) => {
+        account.passedThrough(piece.batches)
+        return original(piece)
+      }),
+    )
     return () => {
       const { host, client } = site.boot(id)
       const log = new FakeLogger('warn', ({ message }) => {

@@ -28,7 +28,8 @@ export const iceberg: ReaderRow = {
       const [topic] = await describeTopics(cluster, [TOPIC])
       const [state] = (await describeIceberg(cluster, { topicId: topic!.topicId })).tables
       const { problem, missedOffsets = 0, gaps = [] } = state?.report ?? {}
-      account.stopped(new Map(problem?.isStopped ? [[WHOLE_TOPIC, problem.message]] : []))
+      // After a rollback of the metadata, the warehouse's lease may be another copy's, which needs an operator too.
+      account.stopped(new Map(problem?.isStopped || problem?.kind === 'fenced' ? [[WHOLE_TOPIC, problem.message]] : []))
       countMissed(gaps.filter(isLateStart).reduce((sum, { to }) => sum + to, missedOffsets))
       const table = state && (await IcebergTable.load(await new TableContexts({ cluster, openWarehouse }).of(state)))
       const { files = [] } = (await table?.dataFiles()) ?? {}

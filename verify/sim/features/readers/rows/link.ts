@@ -1,7 +1,6 @@
 // A cluster link, whose copy is a topic of another cluster.
 
 import { isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'
-import { dataRecordsIn } from '#foundation/records/read.ts'
 import { dumpLog, linkOptions } from '#node/server/testing/linked.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS } from '#node/server/testing/transaction-script.ts'
@@ -11,7 +10,7 @@ import { RunningClusterLink } from '#side-processes/link/link-run.ts'
 import { describeLinks } from '#side-processes/link/link-state.ts'
 import { replaceMethod } from '../../../world/replace.ts'
 import { WHOLE_TOPIC } from '../account.ts'
-import { textOf, TOPIC } from '../fetch.ts'
+import { TOPIC } from '../fetch.ts'
 import { ALWAYS_EXACT, atEveryLoss, type ReaderRow } from '../row.ts'
 
 export const link: ReaderRow = {
@@ -32,7 +31,7 @@ export const link: ReaderRow = {
     // The copy is trimmed like its source, so it may lose a record again before anyone looks.
     site.world.instrument(
       replaceMethod(WriteQueue.prototype, 'push', (_self, original, [run]) => {
-        account.passedThrough(Array.from(dataRecordsIn(run.bytes), ({ value }) => textOf(value)))
+        account.passedThrough(run.bytes)
         return original(run)
       }),
     )

@@ -5,12 +5,13 @@ import { type ConsumedRecord, Consumer } from '#clients/client/consumer/consumer
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
-import { HEARTBEAT_MS, SESSION_MS, TIMEOUT_MS } from '../../positions/readers.ts'
+import { HEARTBEAT_MS, TIMEOUT_MS } from '../../positions/readers.ts'
 import type { Account } from '../account.ts'
 import { POLL_MS, runApplication, tolerate } from '../drivers/application.ts'
 import { textOf, TOPIC } from '../fetch.ts'
 import type { PlacedValue } from '../log-model.ts'
 import { ALWAYS_EXACT, type ReaderRow, TELLS_OF_EVERY_GAP, type WriterRow } from '../row.ts'
+import { SESSION_MS } from '../site.ts'
 
 const placed = (records: readonly ConsumedRecord[]): PlacedValue[] =>
   records.map(({ partition, offset, value }) => ({ partition, offset, value: textOf(value) }))
