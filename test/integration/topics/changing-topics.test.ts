@@ -415,8 +415,18 @@ test('running producers hash keys by the new partition count', async (t) => {
   await check(6)
   await sendAll(busy)
   await recreate(3)
-  const { nowMs } = cluster.simulation
-  await sendAll(idle)
-  assert.ok(cluster.simulation.nowMs - nowMs < 5_000, 'the new topic waits for the sequence numbers of the old one')
   await check(3)
+})
+
+test("a producer does not wait for its earlier sequence numbers under a recreated topic's second leader", async () => {
+  const cluster = await SimCluster.start()
+  const producer = new Producer(cluster.client(cluster.simulation.host('writer').boot()))
+  const send = () => cluster.settle(producer.send({ topic, key: KEYS[0]!, value: null }), 5_000)
+  await cluster.create(topic, { replicas: 3 })
+  await send()
+  await cluster.settle(deleteTopic(cluster.client(), topic))
+  await cluster.create(topic, { replicas: 3 })
+  await cluster.pass(2_000)
+  assert.ok((await cluster.settle(cluster.node(1).admin.transferLeader({ topic, partition: 0 }))).ok)
+  assert.equal((await send()).offset, 0)
 })
