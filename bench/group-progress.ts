@@ -104,12 +104,15 @@ async function runClient(port: number, topic: string, startMs: number): Promise<
 
 async function time(what: string, action: () => Promise<unknown>): Promise<void> {
   const durations: number[] = []
+  const cpuTimes: number[] = []
   while (durations.length < 5) {
+    const before = await nodes[0].usage(false)
     const startMs = performance.now()
     await action()
     durations.push(Math.round(performance.now() - startMs))
+    cpuTimes.push(Math.round((await nodes[0].usage(false)).cpuMs - before.cpuMs))
   }
-  console.log(`${what}: ${durations.join(', ')} ms`)
+  console.log(`${what}: ${durations.join(', ')} ms; the node's CPU time meanwhile: ${cpuTimes.join(', ')} ms`)
 }
 
 const nodes = await Promise.all([startNode('on'), startNode('off')])
@@ -131,7 +134,7 @@ try {
   await Promise.all(measured)
   const [{ admin, port }] = nodes
   await time('the progress of all groups', async () => {
-    const found = await fetchProgressOfGroups(admin, TOPICS.flatMap(groupsOf))
+    const found = await fetchProgressOfGroups(admin, TOPICS.flatMap(groupsOf), timeoutMs)
     assert.equal(
       [...found.values()].filter(({ partitions }) => partitions[0]?.status === 'ok').length,
       2 * TOPICS.length,

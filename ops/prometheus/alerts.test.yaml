@@ -441,8 +441,8 @@ tests:
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stopped"}', values: _x4 1x3 stale _x2 1x8 stale }
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="ok"}', values: _x20 1x5 }
     promql_expr_test:
-      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[30m]) == 15)
-        eval_time: 25m
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[20m:1m]) == 15)
+        eval_time: 22m
         exp_samples:
           - { labels: '{alertname="ChronikConsumerStuck"}', value: 1 }
 

@@ -156,7 +156,9 @@ export class LagMonitor {
       const samples = await Promise.all(
         batch.map(async ({ source, topics }) => {
           const tracker = this.#reserve(source, topics)
-          return tracker && tracker.begin(await positionsOf(source, topics, share))
+          // A new tracker may have found the topics of a group without offsets in its saved progress.
+          const read = topics.length > 0 ? topics : topicsReadBy(source, controller.image)
+          return tracker && tracker.begin(await positionsOf(source, read, share))
         }),
       )
       await probes.send(

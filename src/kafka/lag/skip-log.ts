@@ -71,7 +71,7 @@ export class SkipLog {
   skippedBetween(previous: number, current: number): number {
     let skipped = 0
     let position = previous
-    for (const [from, to] of this.#skips) {
+    for (const [from, to] of this.#skips.toSorted(([a], [b]) => a - b)) {
       // `previous` is a record's offset, and the consumer may have asked for the marker before it.
       if (from < position - 1 || to <= position || to > current) continue
       skipped += to - Math.max(from, position)

@@ -222,7 +222,8 @@ export class Judge {
     // Only the leader has seen the fetches, and only a commit shows where the consumer is.
     const since = deleted > 0 || by === 'reset' ? at : (cursors[partition]?.addedAt ?? 0)
     const isForgotten = Math.max(this.#outageAt, this.#lostAt) >= since - STEP
-    const isCommitted = this.#application.incident === undefined && (cursors[partition]?.committed ?? -1) >= 0
+    const isTroubled = plan.incidents.some(({ from, to }) => from <= now && at < to)
+    const isCommitted = !isTroubled && (cursors[partition]?.committed ?? -1) >= 0
     if (row === undefined || isForgotten || !isCommitted || now >= plan.unsubscribesAt) return
     this.#tally.omissions++
     if (skipped > 0 && (row.skipped?.by !== by || row.skipped.records < skipped))
