@@ -4,7 +4,8 @@
 // An offset has two witnesses of its era. Its leader epoch comes from the client, and may be missing. Its `checkedEra`
 // comes from the coordinator.
 
-import type { Era, EraStart } from '#foundation/base/era.ts'
+import { asLeaderEpoch } from '#foundation/base/brand.ts'
+import { epochEraOf, type Era, type EraStart } from '#foundation/base/era.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
 import {
   firstLostOffset,
@@ -41,6 +42,14 @@ export function hasEarlierEpoch(entry: OffsetEntry, era: Era): boolean {
  */
 export function mayBeOfOtherBranch(entry: OffsetEntry, eraStarts: readonly EraStart[]): boolean {
   return entry.leaderEpoch <= 0 && isUnknownBranch(entry.checkedEra ?? 0, entry, eraStarts)
+}
+
+/** Whether the last write of this offset was a mend that found its leader epoch in a history that the log has left. */
+export function isMendedToFork(entry: OffsetEntry | undefined): entry is OffsetEntry {
+  if (entry?.mendedAtMs === undefined || entry.droppedEpoch === undefined) return false
+  const { ancestry = [], droppedEpoch, offset } = entry
+  const isOfLog = ancestry.some(({ era }) => era === epochEraOf(asLeaderEpoch(droppedEpoch)))
+  return !isOfLog && offset < (ancestry.at(-1)?.startOffset ?? 0)
 }
 
 export function needsMending(entry: OffsetEntry, era: Era): boolean {

@@ -22,6 +22,7 @@ import { ReconcilingGroup } from './heartbeat/reconciling-group.ts'
 import type { CoordinatedGroups } from './coordinated-groups.ts'
 import {
   hasEarlierEpoch,
+  isMendedToFork,
   isUnchecked,
   isUncheckedAfterLoss,
   LOG_END_OFFSET,
@@ -166,7 +167,7 @@ export class OffsetMender {
     const unproven = offsets.filter((offset) => this.#isUnproven(commit, offset))
     if (unproven.length === 0) return
     this.#host.env.log.warn(
-      'a group may have skipped records: it committed without a leader epoch in a partition that has lost records. ' +
+      'a group may have skipped records: nothing proves its commit in a partition that has lost records. ' +
         'If its consumer has run since before the loss, stop it and reset the group. See docs/operations/lost-disks.md',
       { event: 'group', group: commit.groupId, count: unproven.length, offsets: namesOf(unproven) },
     )
@@ -179,8 +180,12 @@ export class OffsetMender {
   #isUnproven(commit: Committer, offset: CommittedOffsetEntry): boolean {
     const { entry } = offset
     const era = this.#eraOf(offset)
-    if (era?.isTracked !== true || entry.leaderEpoch !== NO_EPOCH || needsMending(entry, era)) return false
+    if (era?.isTracked !== true || needsMending(entry, era)) return false
     const previous = this.#previous(commit.groupId, offset)
+    if (entry.leaderEpoch !== NO_EPOCH) {
+      // A client that detects truncations goes back only to the latest cut, which lies beyond the fork of the histories.
+      return commit.generationIdOrMemberEpoch < 0 && isMendedToFork(previous) && entry.offset > previous.offset
+    }
     if (previous === undefined) {
       const group = this.#host.groups.get(commit.groupId)
       if (group !== undefined && group.memberCount > 0)

@@ -285,3 +285,18 @@ test('after a newer snapshot, a node names a group that has read since the older
   assert.deepEqual(warned(), ['silent'])
   for (const member of [silent, committing]) member.stop()
 })
+
+test('after a newer snapshot, a node names a consumer outside its group that resumes at the latest cut', async () => {
+  const { cluster, client, epoch, rollBack, snapshot, warned } = await withDoomedRecords()
+  const newer = snapshot()
+  await commit(cluster, client, 'lagging', 1, epoch())
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  await commit(cluster, client, 'assigned', 5, epoch())
+  await cluster.pass(1_000)
+  await rollBack(newer)
+  await cluster.writeEach('audit', ['newer 4'])
+  assert.equal(await committed(cluster, client, 'assigned'), 2)
+  for (const groupId of ['assigned', 'assigned', 'lagging']) await commit(cluster, client, groupId, 5, epoch())
+  assert.deepEqual(warned(), ['assigned'])
+})

@@ -316,6 +316,29 @@ test('consume --share gets the records of added and recreated partitions', async
   await prints(process, numbered('new', 0, 3))
 })
 
+test('consume --share goes on when a rollback has removed its group', async (t) => {
+  const { cluster, write, snapshot, chronik, prints } = await site(t)
+  const restore = snapshot()
+  const process = chronik.start(`consume ${topic} --share workers`)
+  await cluster.pass(12_000)
+  await restore()
+  await cluster.pass(30_000)
+  await write(['after'])
+  await prints(process, ['after'])
+})
+
+test('consume --group commits before it joins again for an added partition', async (t) => {
+  const { cluster, write, grow, chronik, prints } = await site(t)
+  const process = chronik.start(`consume ${topic} --group readers --from beginning`)
+  const values = numbered('record', 0, 40)
+  for (const [i, value] of values.entries()) {
+    await write([value])
+    await cluster.pass(350)
+    if (i % 15 === 5) await grow(2 + Math.floor(i / 15))
+  }
+  await prints(process, values)
+})
+
 for (const protocol of ['classic', 'consumer'] as const) {
   test(`a ${protocol} member commits no position of a deleted topic for its successor`, async (t) => {
     const { client, settle, write, recreate } = await site(t)

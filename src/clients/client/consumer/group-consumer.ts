@@ -142,7 +142,11 @@ export class GroupConsumer {
       this.#nextCommitMs = nowMs + autoCommitMs
       await this.tryCommit()
     }
-    if (this.#member.isStable && nowMs >= this.#nextMetadataCheckMs) await this.#checkPartitionCounts()
+    if (this.#member.isStable && nowMs >= this.#nextMetadataCheckMs) {
+      await this.#checkPartitionCounts()
+      // The next call joins, so that what was returned so far can be committed first.
+      if (!this.#member.isStable) return []
+    }
     if (!this.#member.isStable) await this.#join()
     if (this.#unpositioned.length > 0) await this.#position()
     const isWaiting = this.#unpositioned.length > 0
