@@ -188,6 +188,20 @@ export const EXCEPTIONS: readonly Exception[] = [
     kind: 'faulty-test',
     reason: 'It lists all label names, and a new metric has the label `status`.',
   },
+  {
+    check: 'tests',
+    releases: ['0.7.0'],
+    names: ['http/metrics:59'],
+    kind: 'faulty-test',
+    reason: 'It lists all label names, and a new metric has the label `by`.',
+  },
+  {
+    check: 'tests',
+    releases: ['0.5.0', '0.6.0', '0.7.0'],
+    names: ['storage/new-disk:73'],
+    kind: 'wording',
+    reason: 'The hint for a second lost disk names only its own part of the id. The whole id is still accepted.',
+  },
 ]
 
 export interface Verdict {

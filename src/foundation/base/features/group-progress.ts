@@ -182,7 +182,7 @@ export function lagTimeText({ lagSeconds, isLagSecondsLowerBound }: GroupVerdict
 
 const MEANINGS: Partial<Record<ProgressStatus, string>> = {
   behind: 'it advances more slowly than the producers',
-  stopped: 'it has records to read, and no running consumer',
+  stopped: 'it has records to read, and no member',
   stuck: 'it has records to read, but does not advance',
 }
 
