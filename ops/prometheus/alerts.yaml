@@ -465,7 +465,7 @@ groups:
 
       - alert: ChronikConsumerBehind
         expr: >-
-          max by (job, group, topic) (chronik_group_status{status="behind"})
+          max by (job, group, topic) (chronik_group_status{status="behind"} or chronik_group_status{cause="behind"})
           or (
             max by (job, group, topic) (ALERTS{alertname="ChronikConsumerBehind"})
             and on (job, group, topic) last_over_time(chronik_group_status[5m])

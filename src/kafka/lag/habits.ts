@@ -6,6 +6,7 @@ import type { HabitState, RunsState } from './tracker-state.ts'
 export const STALL_MS_MIN = 60_000
 /** The longest commit interval that is allowed for before the real one is known. */
 export const UNKNOWN_HABIT_MS = 600_000
+const TIMER_MS_MAX = 200_000
 const HABIT_MS_MAX = 3_600_000
 /** Each advance shrinks the usual stall by this factor. */
 const DECAY = 0.9
@@ -29,7 +30,9 @@ export function learnStall(
   const previousMs = habit.overdueMs
   habit.overdueMs = isOverdue && isProductive ? stallMs : 0
   const usualMs = Math.min(HABIT_MS_MAX, stallMs)
-  if (isOverdue && !areSimilar(previousMs, habit.overdueMs)) return 0
+  // The first of two stalls between timed commits may be short, because its record came late.
+  const isTimed = previousMs > 0 && habit.overdueMs > 0 && stallMs <= TIMER_MS_MAX
+  if (isOverdue && !isTimed && !areSimilar(previousMs, habit.overdueMs)) return 0
   habit.overdueMs = 0
   habit.usualMs = nextUsualMs(habit.usualMs, usualMs)
   return usualMs
@@ -53,7 +56,7 @@ export function learnSchedule(known: RunsState | undefined, nowMs: number, hasCa
   }
   const isRegular = known.hasCaughtUp && known.advancedAtMs - known.runSinceMs < pauseMs && pauseMs <= PAUSE_MS.max
   const usualPauseMs = areSimilar(pauseMs, known.lastPauseMs)
-    ? Math.max(pauseMs, known.lastPauseMs)
+    ? Math.min(pauseMs, known.lastPauseMs)
     : known.usualPauseMs
   return isRegular ? { ...run, lastPauseMs: pauseMs, usualPauseMs } : { ...run, lastPauseMs: 0, usualPauseMs: 0 }
 }

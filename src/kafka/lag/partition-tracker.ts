@@ -234,10 +234,12 @@ export class PartitionTracker {
     if (status === 'ok' && state.missed?.isInDoubt) [status, cause] = ['unknown', CAUSES.maybeMissed]
     if (status !== state.status) state.statusSinceMs = nowMs
     state.status = status
-    if (deleted > 0 || (this.#hasLostLately(nowMs) && status !== 'stuck')) [status, cause] = ['missed', null]
+    if (deleted > 0 || (this.#hasLostLately(nowMs) && status !== 'stuck'))
+      [status, cause] = ['missed', status === 'behind' ? CAUSES.alsoBehind : null]
     const isHeld = backlog.isHeld === true && status !== 'stopped' && waitMs >= TRANSACTION_SHOWN_AFTER_MS
     if (isHeld) cause = transactionCause(backlog.next)
-    else if (cause !== CAUSES.failing) cause = share?.isLimited ? CAUSES.queueLimit : (groupCause(status) ?? cause)
+    else if (cause !== CAUSES.failing && cause !== CAUSES.alsoBehind)
+      cause = share?.isLimited ? CAUSES.queueLimit : (groupCause(status) ?? cause)
 
     this.lag = offset < 0 ? 0 : (share?.lag ?? unread + deleted)
     this.#offlineSinceMs = this.#failed = undefined

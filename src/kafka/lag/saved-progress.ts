@@ -50,6 +50,7 @@ export function signatureOf(group: GroupTrackerState, topics: Iterable<TopicTrac
   const signs = new Set<string>()
   const habit = Math.round(2 * Math.log2(overdueMsOf(group.usualStallMs) / overdueMsOf(0)))
   if (habit > 0) signs.add(`habit ${habit}`)
+  if ((group.crashLoop?.departures ?? 0) > 1) signs.add(`departure ${group.crashLoop?.departedAtMs}`)
   for (const { name, state, partitions } of topics) {
     if (state.isUnsubscribed) signs.add(`left ${name}`)
     if (state.schedule?.lastPauseMs)

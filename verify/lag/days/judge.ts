@@ -83,6 +83,9 @@ export class Judge {
     if (incident !== undefined) return this.#dutyIn(incident, now)
     // A periodic job looks stopped until it has shown its schedule.
     this.#isRecovering ||= plan.client === 'periodic' && runs < 4
+    // librdkafka repeats no commit, so under a batch producer only its first stalls show that it commits rarely.
+    const isRare = plan.client === 'librdkafka' && plan.interval > MINUTE && plan.producer.period > 0
+    this.#isRecovering ||= isRare && this.#application.batches.length < 3
     if (this.#isRecovering) {
       this.#silentFrom = Math.max(this.#silentFrom, now + AFTERMATH.recovery)
       this.#isRecovering = hasOnlyFailed || cursors.some(({ position }, index) => position < logs[index]!.end)
