@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clients/client/admin/topics.ts'
+import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
@@ -452,4 +453,14 @@ test("a producer does not wait for its earlier sequence numbers under a recreate
   await cluster.pass(2_000)
   assert.ok((await cluster.settle(cluster.node(1).admin.transferLeader({ topic, partition: 0 }))).ok)
   assert.equal((await send()).offset, 0)
+})
+
+test('a partition that the topic lacks does not keep a consumer from starting in the others', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.create(topic)
+  await cluster.writeEach(topic, ['a'])
+  const consumer = new Consumer(cluster.client())
+  consumer.assign([0, 1].map((partition) => ({ topic, partition, from: 'beginning' })))
+  assert.equal((await cluster.settle(consumer.poll(5_000))).length, 1)
+  consumer.close()
 })

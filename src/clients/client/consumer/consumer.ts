@@ -178,10 +178,13 @@ export class Consumer {
     if (this.#closed || this.#arrived.length > 0) return
     const nowMs = this.#cluster.env.clock.monotonicMs()
     const idle = [...this.#partitions.values()].filter((p) => !p.fetching && p.notBeforeMs <= nowMs)
-    const unresolved = idle.filter((p) => p.position === undefined)
+    // One partition that the topic lacks would fail the lookup of all others.
+    const isAbsent = (p: AssignedPosition): boolean =>
+      p.partition >= (this.#cluster.topic(p.topic)?.partitions.length ?? Infinity)
+    const unresolved = idle.filter((p) => p.position === undefined && !isAbsent(p))
     if (unresolved.length > 0) this.#resolve(unresolved)
     const groups = new Map<NodeInfo, AssignedPosition[]>()
-    const leaderless: AssignedPosition[] = []
+    const leaderless = idle.filter((p) => p.position === undefined && isAbsent(p))
     for (const progress of idle) {
       if (progress.position === undefined) continue
       const leader = this.#cluster.leaderOf(progress.topic, progress.partition)
