@@ -43,6 +43,7 @@ import { OffsetsGate } from './offsets-gate.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '#foundation/env/condition.ts'
+import { MetadataOrder } from './metadata-order.ts'
 import { TopicCleanups } from './topic-cleanup.ts'
 
 /** How often a chunk is written, provided there is new data. */
@@ -453,6 +454,7 @@ export class BackupBaseRun {
   }
 
   async #followMetadata(): Promise<void> {
+    const order = new MetadataOrder()
     const { env, metadata, sealer } = this.#options
     let bootIdsMs = env.clock.monotonicMs()
     while (!this.#isEnding) {
@@ -460,8 +462,8 @@ export class BackupBaseRun {
       try {
         const secrets = sealer !== undefined
         const copied = await metadata.read({ after: this.#metadataOffset, secrets })
-        // A lagging node returns older metadata, which is ignored.
-        const isNewer = copied !== undefined && copied.offset > this.#metadataOffset
+        const known = this.#metadataOffset
+        const isNewer = order.replaces({ offset: copied?.offset ?? known, known }, askedMs) && copied !== undefined
         if (isNewer && !this.#isEnding) this.#takeMetadata(copied, this.#topicsUpToMs)
         if (copied === undefined || isNewer) this.#topicsUpToMs = askedMs
         this.#metadataFailure = undefined
@@ -473,6 +475,7 @@ export class BackupBaseRun {
           await this.#readBootIds()
         }
       } catch (error) {
+        order.onFailure()
         // Stop if the metadata format is too new, because the backup would otherwise miss new topics while reporting no
         // lag.
         if (error instanceof MetadataTooNewError) return this.#failure.reject(error)
