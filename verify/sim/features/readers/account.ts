@@ -47,6 +47,7 @@ export class Account {
   #stops: ReadonlyMap<number, string> = new Map()
   #contradiction: string | undefined
   #startsAtLogStart = false
+  #repeatsUntrimmed = false
   #missed = 0
   /** Since the last judgement. */
   #doubts: OffsetRange[] = []
@@ -110,6 +111,11 @@ export class Account {
     this.#startsAtLogStart = true
   }
 
+  /** For a reader that repeats in doubt: it may get a trimmed record again if a snapshot brings it back. */
+  repeatsUntrimmed(): void {
+    this.#repeatsUntrimmed = true
+  }
+
   /** Returns a function that takes the readings of a counter of missed records. */
   missedCounter(): (total: number) => void {
     let last = 0
@@ -152,8 +158,10 @@ export class Account {
     this.#hasCauseToTell = true
     if (this.#cells[event] === 'stops') this.#mayStop.add(partition).add(WHOLE_TOPIC)
     if (event === 'recreated') return
+    const trimmedBelow = this.#repeatsUntrimmed ? this.#model.logStartOf(partition) : 0
     for (const delivery of this.#deliveries.values())
-      if (delivery.partition === partition && delivery.offset >= offset) delivery.isFinal = false
+      if (delivery.partition === partition && (delivery.offset >= offset || delivery.offset < trimmedBelow))
+        delivery.isFinal = false
     if (isAlive) this.#openLosses.set(partition, Math.min(offset, this.#openLosses.get(partition) ?? offset))
   }
 
@@ -220,11 +228,13 @@ export class Account {
     return this.#doubted.has(value) || this.#doubts.some(isWithin)
   }
 
-  #isUnreported({ value, atMs }: Delivery): boolean {
+  #isUnreported({ partition, offset, value, atMs }: Delivery): boolean {
     const removal = this.#model.removalOf(value)
     if (removal === undefined) return false
     const cell = this.#cells[removal.event]
-    if (cell === 'stops') return this.#copy?.has(value) ?? true
+    // A trim beyond the record has removed the evidence of its loss, and the reader has reported that gap.
+    const isInGap = removal.event !== 'recreated' && offset < this.#model.logStartOf(partition)
+    if (cell === 'stops') return (this.#copy?.has(value) ?? true) && !(isInGap && this.#toldMs >= removal.atMs)
     return cell === 'tells' && this.#toldMs < Math.min(atMs, removal.atMs)
   }
 }

@@ -147,8 +147,9 @@ class TopicLife {
     const moves = this.#readers.map(async (reader) => {
       const { life } = reader
       if (life !== 'paused' && life !== 'stopped') return
-      if (this.#chance.chance(0.6)) await reader.leave(life)
-      else reader.arrive()
+      if (this.#chance.chance(0.6)) return reader.leave(life)
+      reader.arrive()
+      await reader.ready()
     })
     await this.#site.settle(Promise.all(moves))
   }

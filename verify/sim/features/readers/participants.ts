@@ -41,6 +41,10 @@ export class ReaderRun {
     this.#process ??= this.#start!()
   }
 
+  async ready(): Promise<void> {
+    await this.#process?.ready
+  }
+
   async leave(how: 'paused' | 'stopped'): Promise<void> {
     if (!this.#isPresent) return
     this.#site.world.note(`${this.row.name} is ${how}`)

@@ -69,6 +69,8 @@ export interface RowContext {
 export interface ReaderProcess {
   /** The host that is frozen in the life `paused`. */
   readonly host?: SimHost
+  /** Resolves once the program has set itself up, which no event may interrupt. */
+  readonly ready?: Promise<unknown>
   /** Called between events, until the judge is satisfied. For a reader that works on demand, or whose result must be fetched. */
   look?(): Promise<void>
   /** Shuts down in good order. */

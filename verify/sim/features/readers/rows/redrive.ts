@@ -12,6 +12,7 @@ export const redrive: ReaderRow = {
   lives: ['stopped'],
   async prepare(context) {
     const { site, id, account } = context
+    account.repeatsUntrimmed()
     await site.cluster.create(id)
     const onResult = ({ partition, letter: { offset }, outcome }: RedriveResult): void => {
       const placed = [{ partition, offset, value: site.model.histories[partition]![offset]! }]

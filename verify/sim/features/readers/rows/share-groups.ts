@@ -64,7 +64,8 @@ export const queueWorker: ReaderRow = {
       const options = { bootstrap: site.bootstrap, group: id, concurrency: 50, deadLetterTopic: null }
       const worker = new JobWorker({ ...client.env, warn: note }, TOPIC, (job) => account.receive(placed(job)), options)
       worker.on('completed', (job) => account.confirm(placed(job)))
-      return { host, stop: () => worker.close() }
+      // A worker that starts while its topic is deleted would create it.
+      return { host, ready: worker.waitUntilReady().catch(note), stop: () => worker.close() }
     }
   },
 }
