@@ -283,7 +283,13 @@ function lagPart(seed: number): Part {
   return {
     name: 'lag',
     what: 'every incident of a group raises an alert that stays, and healthy groups raise none',
-    gate: [slot(35, hours(1)), slot(60, bugs), slot(130, clients), slot(60, days(10)), slot(180, dayBugs)],
+    gate: [
+      slot(35, hours(1)),
+      slot(60, bugs),
+      slot(130, clients),
+      slot(60, node('verify/lag/days/main.ts --from 3 --seeds 5')),
+      slot(180, dayBugs),
+    ],
     soak: [hours(20), bugs, clients, days(100), dayBugs, restart],
     sample: [],
   }
