@@ -32,6 +32,8 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
   lastStableOffset = -1
   topicId: string | undefined
   history: LogHistory | undefined
+  /** Partition 0's leader epoch at the last check, and whether this log was in era 0 then (`readded-partition.ts`). */
+  witness: { readonly epoch: number; readonly wasIntact: boolean; notBeforeMs?: number } | undefined
   /** The position that was given up, while its replacement is looked up. */
   leftAt: number | undefined
   /** Whether the consumer has reported that the topic no longer has this partition. */
@@ -63,7 +65,7 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
   /** Starts over at the beginning of another log. */
   restartIn(topicId: string | undefined): void {
     this.topicId = topicId
-    this.history = undefined
+    this.history = this.witness = undefined
     this.from = 'beginning'
     this.position = undefined
     this.consumed = 0

@@ -14,9 +14,8 @@ import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { hasLostRecords } from '../metadata-changes.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
 import { fetchRecordsFromBroker, type FetchedPartition, type FetchedRecord } from './fetch-request.ts'
-import { type CheckedPosition, LogHistory } from './log-history.ts'
 import { type AssignedPartition, type LogIdentity, AssignedPosition } from './assigned-position.ts'
-import { EpochEndReader } from './truncation.ts'
+import { PositionChecker } from './position-checker.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 
@@ -54,7 +53,7 @@ export class Consumer {
   #arrived: Arrived[] = []
   /** The changes of position that the next `poll` makes and reports. */
   readonly #moves = new Map<AssignedPosition, () => void>()
-  readonly #epochEnds: EpochEndReader
+  readonly #checker: PositionChecker
   #failure: unknown
   #wake: (() => void) | undefined
   #retry: Timer | undefined
@@ -67,7 +66,7 @@ export class Consumer {
     this.#cluster = cluster
     this.#options = { ...CONSUMER_DEFAULTS, ...options }
     this.#lane = cluster.openLane()
-    this.#epochEnds = new EpochEndReader(cluster)
+    this.#checker = new PositionChecker(cluster)
   }
 
   /** Replaces the assignment, and discards records that were fetched but not yet returned. */
@@ -189,7 +188,7 @@ export class Consumer {
       if (progress.position === undefined) continue
       const leader = this.#cluster.leaderOf(progress.topic, progress.partition)
       if (leader === undefined) leaderless.push(progress)
-      else if (this.#needsCheck(progress, leader.epoch)) this.#check(progress, progress.position, leader)
+      else if (this.#checker.isDue(progress, leader.epoch)) this.#check(progress, progress.position, leader)
       else if (!this.#fetching.has(leader.node.id)) getOrInsert(groups, leader.node, () => []).push(progress)
     }
     for (const progress of leaderless) this.#reportIfRemoved(progress)
@@ -233,20 +232,15 @@ export class Consumer {
     this.#wake?.()
   }
 
-  #needsCheck(progress: AssignedPosition, leaderEpoch: number): boolean {
-    if (progress.isReplacedBy(this.#cluster.topic(progress.topic)?.topicId)) return false
-    return !(progress.history ?? LogHistory.INTACT).covers(leaderEpoch)
-  }
-
-  /** Moves the position back if the leader's log lacks records before it. A first position is taken as valid. */
+  /** Moves the position back if the leader's log lacks records before it. */
   #check(progress: AssignedPosition, from: number, leader: { readonly node: NodeInfo; readonly epoch: number }): void {
     const { topic, partition } = progress
-    const source = this.#epochEnds.sourceOf(progress, leader)
-    const checked: Promise<CheckedPosition> =
-      progress.history?.check(from, source) ?? LogHistory.learn(source).then((history) => ({ offset: from, history }))
     progress.fetching = true
-    checked.then(
-      ({ offset: to, history, ...doubt }) => {
+    this.#checker.check(progress, from, leader).then(
+      ({ offset: to, history, witness, ...doubt }) => {
+        progress.witness = witness
+        // Partition 0 has not responded, perhaps because its leader has changed.
+        if (witness?.notBeforeMs !== undefined) this.#refresh([progress])
         if (to === from && doubt.uncertainFrom === undefined) {
           progress.fetching = false
           progress.history = history
@@ -345,12 +339,12 @@ export class Consumer {
       const answer = answers.get(clientPartitionKey(progress))
       if (!this.#isAssigned(progress)) continue
       const isServed = answer?.errorCode === ErrorCode.NONE || answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
-      if (answer === undefined) failed.push(progress)
+      if (answer === undefined || this.#checker.awaitsMetadata(progress, answers)) failed.push(progress)
       else if (isServed && progress.isReplacedBy(topicId)) this.#restart(progress, topicId)
       else if (answer.errorCode !== 0) this.#takeError(progress, answer.errorCode, failed)
       else {
         if (topicId !== ZERO_UUID) progress.topicId = topicId
-        progress.history ??= LogHistory.INTACT
+        this.#checker.adopt(progress)
         progress.isRemoved = false
         progress.highWatermark = answer.highWatermark
         progress.lastStableOffset = answer.lastStableOffset

@@ -65,9 +65,9 @@ export class LogHistory {
       const before = firstEpochOfEra(eraOf(epoch)) - 1
       const end = await leader.endOf(before)
       eras.push({ firstEpoch: epoch, lastEpoch: epoch, startOffset: end.endOffset })
-      // A leader repeats the requested epoch if it has deleted all earlier ones with their records.
-      if (end.epoch === before) break
-      epoch = end.epoch
+      // A leader repeats the requested epoch if it has no earlier one. Unless the log begins here, they were deleted.
+      if (end.epoch === before && end.endOffset > 0) break
+      epoch = end.epoch === before ? 0 : end.epoch
     }
     return new LogHistory(eras)
   }
@@ -91,7 +91,8 @@ export class LogHistory {
       if (isSameEra && end.epoch >= era.firstEpoch) {
         // The leader no longer has this era's epochs, so the cut may lie anywhere before its first one.
         if (their === undefined) return uncertain(shared, era.startOffset, theirs)
-        if (their.startOffset === undefined && (await isDeleted(end, leader))) {
+        const mayLackStart = their !== FIRST_ERA && (their.startOffset ?? 0) === 0
+        if (mayLackStart && (await isDeleted(end, leader))) {
           return shared < position ? uncertain(shared, era.startOffset, theirs) : { offset: shared, history: theirs }
         }
         const newer = theirs.eras.slice(0, theirs.eras.indexOf(their))

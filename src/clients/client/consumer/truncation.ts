@@ -19,6 +19,17 @@ export interface Truncation extends TopicPartition {
   readonly to: number
   /** Present if the consumer may have missed the records from here up to `to`. Then `to` may equal `from`. */
   readonly uncertainFrom?: number
+  /** May accompany `uncertainFrom`. The records below it are deleted, so they can't be read again. */
+  readonly logStart?: number
+}
+
+/** Describes the offsets in doubt, and names only those that can still be read. */
+export function describeDoubt(from: number, to: number, logStart: number): string {
+  const first = Math.max(from, logStart)
+  const range = to === first + 1 ? `offset ${first}` : `offsets ${first} to ${to - 1}`
+  const stored = first < to ? [`${range} may now hold records that were not read`] : []
+  const deleted = from < logStart ? ['records that have since been deleted may not have been read'] : []
+  return [...stored, ...deleted].join(', and ')
 }
 
 /** Small enough that one request does not block a leader for long. */

@@ -2,6 +2,7 @@
 // from its output, or printed ones no longer exist.
 
 import type { ConsumerOptions } from '#clients/client/consumer/consumer-options.ts'
+import { describeDoubt } from '#clients/client/consumer/truncation.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 
 export type PositionNotes = Required<Pick<ConsumerOptions, 'onSkip' | 'onTruncation' | 'onRecreation'>>
@@ -13,13 +14,11 @@ export function positionNotes(say: (line: string) => void): PositionNotes {
         `warning: offset ${from} of ${topic}-${partition} was deleted before it was read; ` +
           `skipping ${plural(to - from, 'offset')} to ${to}`,
       ),
-    onTruncation: ({ topic, partition, from, to, uncertainFrom }) => {
+    onTruncation: ({ topic, partition, from, to, uncertainFrom, logStart = 0 }) => {
       const name = `${topic}-${partition}`
       if (to < from) say(`${name} has lost its records from offset ${to} on; going back there from offset ${from}`)
       if (uncertainFrom === undefined) return
-      say(
-        `warning: ${name} was rolled back; offsets ${uncertainFrom} to ${to - 1} may now hold records that were not read`,
-      )
+      say(`warning: ${name} was rolled back; ${describeDoubt(uncertainFrom, to, logStart)}`)
     },
     onRecreation: ({ topic, partition, from, isRemoved }) =>
       say(

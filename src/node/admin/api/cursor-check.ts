@@ -3,6 +3,12 @@
 
 import { isTransient, KafkaError } from '#clients/client/client-error.ts'
 import { type CheckedPosition, LogHistory } from '#clients/client/consumer/log-history.ts'
+import {
+  askWitness,
+  checkReadded,
+  hasWitnessChanged,
+  type Testimony,
+} from '#clients/client/consumer/readded-partition.ts'
 import { EpochEndReader } from '#clients/client/consumer/truncation.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -45,6 +51,8 @@ export class CursorCheck {
   readonly #partitionCount: number
   /** Undefined if it is from another cluster, whose topic may be a copy with the same offsets. */
   readonly #stamp: CursorStamp | undefined
+  /** For the response's cursors. `positions` sets it. */
+  #witnessEpoch = -1
 
   /** A cursor that disagrees with this node's metadata may be the newer of the two, so the node catches up first. */
   static async open(context: ApiContext, request: CursorRequest): Promise<CursorCheck> {
@@ -92,13 +100,17 @@ export class CursorCheck {
     // The bounds may end at an open transaction.
     const ends = await fetchHighWatermarks(this.#context, ahead)
     const positions = new Map<string, NonNullable<ReturnType<CheckedPositions['get']>>>()
+    const testimony = await this.#hearWitness(bounds)
+    // A reader that does not read partition 0 need not wait for it. Its cursor is checked again by the next request.
+    if (testimony === 'silent' && partitions.some(({ partition }) => partition === 0))
+      return positions as CheckedPositions
     const checks: Promise<void>[] = []
     for await (const at of new Turns(this.#context.timers).each(partitions)) {
       const key = clientPartitionKey(at)
       const known = bounds.get(key)
       if (known === undefined) continue
       const check = async (): Promise<void> => {
-        const checked = await this.#checkHistory(at, known.leaderEpoch)
+        const checked = await this.#checkHistory(at, known.leaderEpoch, testimony === 'silent' ? undefined : testimony)
         if (checked !== undefined) positions.set(key, this.#positionOf(at, checked, known.logStart, ends.get(key)))
       }
       checks.push(check())
@@ -128,7 +140,13 @@ export class CursorCheck {
     return (offsets) => {
       const historyOf = (partition: number) => positions.get(clientPartitionKey({ topic, partition }))!.history
       const histories = new Map(Array.from(offsets.keys(), (partition) => [partition, historyOf(partition)]))
-      return cursorText(topic, offsets, { ...this.#identity, scope: this.#scope(), isAhead, histories })
+      return cursorText(topic, offsets, {
+        ...this.#identity,
+        scope: this.#scope(),
+        isAhead,
+        histories,
+        witnessEpoch: this.#witnessEpoch,
+      })
     }
   }
 
@@ -148,19 +166,48 @@ export class CursorCheck {
     return this.isRecreated() ? 0 : (this.#request.cursor?.offsets.get(partition) ?? 0)
   }
 
+  /** Undefined if there is nothing to ask partition 0. */
+  async #hearWitness(bounds: ByPartition<PartitionOffsetBounds>): Promise<Testimony | 'silent' | undefined> {
+    const { admin, kafka } = this.#context
+    const { topic } = this.#request
+    const [view] = admin.eachPartition(topic, 0)
+    const node = kafka.addressOf(view?.leader ?? -1)
+    const reported = bounds.get(clientPartitionKey({ topic, partition: 0 }))?.leaderEpoch
+    const epoch = reported ?? (node === undefined ? -1 : view!.leaderEpoch)
+    const seen = this.isRecreated() ? -1 : (this.#stamp?.witnessEpoch ?? -1)
+    this.#witnessEpoch = seen < 0 ? epoch : seen
+    if (!hasWitnessChanged(seen, epoch)) return undefined
+    // Any epoch of era 0 will do, but 0 itself has a special answer.
+    const testimony = node && (await askWitness(kafka.cluster, topic, Math.max(seen, 1), { node, epoch }))
+    if (testimony !== undefined) this.#witnessEpoch = epoch
+    return testimony ?? 'silent'
+  }
+
   /** Undefined if the leader does not respond, or has changed. */
-  async #checkHistory(at: TopicPartition, epoch: number): Promise<CheckedPosition | undefined> {
+  async #checkHistory(
+    at: TopicPartition,
+    epoch: number,
+    testimony: Testimony | undefined,
+  ): Promise<CheckedPosition | undefined> {
     const { admin, kafka, timers } = this.#context
     const offset = this.#offsetIn(at)
     const known = this.isRecreated() ? undefined : this.#stamp?.histories.get(at.partition)
     const history = known ?? LogHistory.INTACT
-    if (history.covers(epoch)) return { offset, history }
+    const isSuspect = known !== undefined && at.partition > 0 && testimony !== undefined && testimony.losses > 0
+    if (history.covers(epoch) && !isSuspect) return { offset, history }
     const [view] = admin.eachPartition(at.topic, at.partition)
     const node = kafka.addressOf(view?.leader ?? -1)
     if (node === undefined) return undefined
     const leader = this.#epochEnds.sourceOf(at, { node, epoch })
-    const checked = known?.check(offset, leader) ?? LogHistory.learn(leader).then((history) => ({ offset, history }))
-    return raceTimeout(timers, checked, NODE_QUERY_MS_MAX).catch((error: unknown) => {
+    const check = async (): Promise<CheckedPosition> => {
+      if (known === undefined) return { offset, history: await LogHistory.learn(leader) }
+      const checked = await known.check(offset, leader)
+      if (!isSuspect) return checked
+      const [witness] = admin.eachPartition(at.topic, 0)
+      const places = { replicas: view!.replicas, witnessReplicas: witness?.replicas ?? [] }
+      return checkReadded(checked, testimony, { leader, wasIntact: known.covers(0), ...places })
+    }
+    return raceTimeout(timers, check(), NODE_QUERY_MS_MAX).catch((error: unknown) => {
       if (isTransient(error) || (error instanceof KafkaError && error.code === ErrorCode.FENCED_LEADER_EPOCH))
         return undefined
       throw error
@@ -181,16 +228,17 @@ export class CursorCheck {
     } else if (this.isRecreated()) {
       gaps.push(recordGap.recreated(partition, from))
     } else if (offset < from || uncertainFrom !== undefined) {
-      gaps.push(recordGap.lost(partition, from, offset, isBackward ? undefined : uncertainFrom))
+      gaps.push(recordGap.lost(partition, from, offset, isBackward ? undefined : uncertainFrom, logStart))
     } else if (isBackward) {
       // Any offset is a valid upper limit.
     } else if (this.#stamp === undefined) {
       if (cursor.stamp !== undefined) gaps.push(recordGap.foreign(partition, from))
       else if (from > end) gaps.push(recordGap.beyondEnd(partition, from, end))
+      else if (cursor.isAltered) gaps.push(recordGap.altered(partition, from))
     } else if (from > end && !this.#stamp.isAhead) {
       // The log has shrunk without a new era, so nothing is known about its records.
       offset = end
-      gaps.push(recordGap.lost(partition, from, end, 0))
+      gaps.push(recordGap.lost(partition, from, end, 0, logStart))
     }
     if (isBackward) {
       if (this.#stamp !== undefined && offset > 0 && offset <= logStart)

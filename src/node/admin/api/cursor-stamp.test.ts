@@ -10,20 +10,26 @@ import { offsetsText, parseOffsets } from './record-pages.ts'
 const afterLoss = (epoch: number, startOffset: number): LogHistory =>
   new LogHistory([{ firstEpoch: epoch, lastEpoch: epoch + 2, startOffset }, ...LogHistory.INTACT.eras])
 
-function cursorOf(histories: readonly LogHistory[]) {
+function cursorOf(histories: readonly LogHistory[], witnessEpoch = 0) {
   const offsets = new Map(histories.map((_, partition) => [partition, 1_000_000 + partition]))
   const identity = { cluster: 2 ** 32 - 1, topic: 7 }
-  const stamp: CursorStamp = { ...identity, scope: 'topic', isAhead: false, histories: new Map(histories.entries()) }
+  const stamp: CursorStamp = {
+    ...identity,
+    scope: 'topic',
+    isAhead: false,
+    witnessEpoch,
+    histories: new Map(histories.entries()),
+  }
   return { offsets, stamp, text: cursorText('orders', offsets, stamp) }
 }
 
 test('a stamp survives the round trip, in the syntax that version 0.7.0 accepts and understands', () => {
-  const { offsets, stamp, text } = cursorOf([
-    LogHistory.INTACT,
-    afterLoss(10_100_005, 0),
-    afterLoss(11_200_000, 2 ** 49),
-  ])
-  assert.deepEqual(parseCursor('orders', text), { offsets, stamp })
+  const { offsets, stamp, text } = cursorOf(
+    [LogHistory.INTACT, afterLoss(10_100_005, 0), afterLoss(11_200_000, 2 ** 49)],
+    10_100_007,
+  )
+  assert.deepEqual(parseCursor('orders', text), { offsets, stamp, isAltered: false })
+  assert.equal(parseCursor('orders', cursorOf([LogHistory.INTACT], -1).text).stamp?.witnessEpoch, -1)
   assert.ok(partitionOffsetsField().safeParse(text).success)
   assert.deepEqual(parseOffsets(text), offsets)
   assert.ok(text.startsWith(`${offsetsText(offsets)},`), 'the first pair of each partition is its offset too')
@@ -32,14 +38,18 @@ test('a stamp survives the round trip, in the syntax that version 0.7.0 accepts 
 test('the first format of a stamp stays readable', () => {
   const { offsets, stamp } = cursorOf([LogHistory.INTACT, afterLoss(10_100_005, 20)])
   const text = '0:1000000,1:1000001,0:274955829772287,0:562812514468080,0:352668528830580,0:325802075947008,0:1000000'
-  assert.deepEqual(parseCursor('orders', text), { offsets, stamp })
+  assert.deepEqual(parseCursor('orders', text), { offsets, stamp, isAltered: false })
 })
 
 test('a plain or edited cursor has no stamp', () => {
   const { text } = cursorOf([LogHistory.INTACT, LogHistory.INTACT])
   const edited = [text.replace('1:1000001', '1:5'), text.replace('1:1000001,', ''), `${text},2:0`, `${text},1:3`]
   for (const other of ['0:5', '0:5,0:7', '0:1,0:2,0:3,0:4', ...edited]) {
-    assert.deepEqual(parseCursor('orders', other), { offsets: parseOffsets(other), stamp: undefined }, other)
+    assert.deepEqual(
+      parseCursor('orders', other),
+      { offsets: parseOffsets(other), stamp: undefined, isAltered: edited.includes(other) },
+      other,
+    )
   }
   assert.equal(parseCursor('payments', text).stamp, undefined)
 })

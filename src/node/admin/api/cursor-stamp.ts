@@ -24,12 +24,16 @@ export interface CursorStamp {
   /** Whether the reader has asked for an offset that the log has yet to reach. */
   readonly isAhead: boolean
   readonly histories: ReadonlyMap<number, LogHistory>
+  /** Partition 0's leader epoch (`readded-partition.ts`). It is read back as 0 in era 0, and is -1 if unknown. */
+  readonly witnessEpoch: number
 }
 
 export interface PageCursor {
   readonly offsets: ReadonlyMap<number, number>
   /** Undefined if a program or an older node has built or changed the cursor. */
   readonly stamp: CursorStamp | undefined
+  /** Whether it has the remains of a stamp that does not match. */
+  readonly isAltered: boolean
 }
 
 const VERSION = 1
@@ -39,6 +43,8 @@ const BITS_PER_PAIR = 49
 export const DETAILED_BITS_MAX = 100 * BITS_PER_PAIR
 const CHECKSUM_BITS = 24
 const LENGTH_BITS = 6
+/** A stamp has a larger number than this. A list that merely repeats a partition is unlikely to. */
+const STAMP_NUMBER_MIN = 2 ** 40
 
 export const fingerprintOf = (text: string): number => crc32c(Buffer.from(text)) >>> 0
 
@@ -52,7 +58,8 @@ export function cursorText(topic: string, offsets: ReadonlyMap<number, number>, 
     bitsOf(Number(stamp.isAhead), 1) +
     bitsOf(stamp.cluster, 32) +
     bitsOf(stamp.topic, 32) +
-    (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories)))
+    (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories))) +
+    witnessBits(stamp.witnessEpoch)
   const pairs = Math.ceil((CHECKSUM_BITS + body.length) / BITS_PER_PAIR)
   const padded = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
   const bits = checksumOf(topic, plain, padded) + padded
@@ -70,7 +77,15 @@ export function parseCursor(topic: string, text: string): PageCursor {
   const bits = pairs.map((pair) => bitsOf(Number(pair.split(':')[1]), BITS_PER_PAIR)).join('')
   const body = bits.slice(CHECKSUM_BITS)
   const isStamped = bits.startsWith(checksumOf(topic, offsetsText(offsets), body))
-  return { offsets, stamp: isStamped ? readStamp(new BitReader(body), [...offsets.keys()]) : undefined }
+  const stamp = isStamped ? readStamp(new BitReader(body), [...offsets.keys()]) : undefined
+  const isLarge = (pair: string): boolean => Number(pair.split(':')[1]) > STAMP_NUMBER_MIN
+  return { offsets, stamp, isAltered: stamp === undefined && pairs.length > 0 && text.split(',').some(isLarge) }
+}
+
+/** Nothing in era 0, because zeros follow the end. The number 1 stands for an unknown epoch. */
+function witnessBits(epoch: number): string {
+  if (epoch < 0) return numberBits(1)
+  return epochEraOf(asLeaderEpoch(epoch)) === 0 ? '' : numberBits(epoch)
 }
 
 /** It covers the offsets, so that a stamp does not vouch for a cursor that a program has edited. */
@@ -115,7 +130,9 @@ function readStamp(reader: BitReader, partitions: readonly number[]): CursorStam
     if (history === undefined) return undefined
     histories.set(partition, history)
   }
-  return version !== VERSION || scope === undefined ? undefined : { scope, cluster, topic, isAhead, histories }
+  const witness = reader.number()
+  if (version !== VERSION || scope === undefined || witness >= 2 ** 31) return undefined
+  return { scope, cluster, topic, isAhead, histories, witnessEpoch: witness === 1 ? -1 : witness }
 }
 
 /** Empty if they are malformed. */

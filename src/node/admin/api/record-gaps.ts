@@ -1,5 +1,6 @@
 // The entries of `gaps` in a page of records, each with its message.
 
+import { describeDoubt } from '#clients/client/consumer/truncation.ts'
 import type { OperationResponse } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
 
@@ -40,10 +41,16 @@ export const recordGap = {
       `partition ${partition}; any of its records from offset ${offset} on are gone`,
   }),
 
-  lost: (partition: number, offset: number, resumedAt: number, uncertainFrom: number | undefined): RecordGap => {
+  lost: (
+    partition: number,
+    offset: number,
+    resumedAt: number,
+    uncertainFrom: number | undefined,
+    logStart: number,
+  ): RecordGap => {
     const isUncertain = uncertainFrom !== undefined && uncertainFrom < resumedAt
     const move = resumedAt < offset ? `; reading goes back from offset ${offset} to ${resumedAt}` : ''
-    const doubt = isUncertain ? `; ${range(uncertainFrom, resumedAt)} may now hold other records than before` : ''
+    const doubt = isUncertain ? `; ${describeDoubt(uncertainFrom, resumedAt, logStart)}` : ''
     return {
       partition,
       reason: 'lost',
@@ -75,6 +82,14 @@ export const recordGap = {
       partition,
       offset,
       `offset ${offset} of partition ${partition} is from another cluster; it is valid only if this topic is an exact copy`,
+    ),
+
+  altered: (partition: number, offset: number): RecordGap =>
+    unverified(
+      partition,
+      offset,
+      `the cursor was edited or is from another topic, so offset ${offset} of partition ${partition} is used unchecked; ` +
+        'pass "next" unchanged, or only one pair for each partition',
     ),
 
   olderTrimmed: (partition: number, offset: number): RecordGap => ({

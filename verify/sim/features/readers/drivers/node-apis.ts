@@ -19,11 +19,11 @@ import { TOPIC } from '../fetch.ts'
 const RESPONSE_MS_MAX = 12_000
 
 export class NodeApis {
-  readonly #world: World
+  readonly #world: Pick<World, 'sleep'>
   /** By host, because a seed may have other clusters. */
   readonly #clients = new Map<string, LazyAdminKafkaClient>()
 
-  constructor(world: World) {
+  constructor(world: Pick<World, 'instrument' | 'sleep'>) {
     this.#world = world
     world.instrument(
       replaceMethod(AdminHttp.prototype, 'serve', (_self, original, args) => {
