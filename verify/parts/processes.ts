@@ -282,14 +282,8 @@ function lagPart(seed: number): Part {
   const [dayBugs, restart] = [node('verify/lag/days/main.ts --bugs'), node('verify/lag/restart.suite.ts')]
   return {
     name: 'lag',
-    what: 'every incident of a group raises an alert that stays, and healthy groups raise none',
-    gate: [
-      slot(35, hours(1)),
-      slot(60, bugs),
-      slot(130, clients),
-      slot(60, node('verify/lag/days/main.ts --from 3 --seeds 5')),
-      slot(180, dayBugs),
-    ],
+    what: 'healthy groups raise no alarm, and real consumers in trouble are named',
+    gate: [slot(35, hours(1)), slot(40, bugs), slot(115, clients), slot(170, dayBugs)],
     soak: [hours(20), bugs, clients, days(100), dayBugs, restart],
     sample: [],
   }

@@ -251,8 +251,9 @@ function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => voi
     groupOf: (id) =>
       replica({
         lossState: stateOf(nodeId),
-        acceptLoss: (order: { readonly term: number }) => {
-          hear([id, order.term])
+        // The released builds pass the term alone.
+        acceptLoss: (order: number | { readonly term: number }) => {
+          hear([id, typeof order === 'number' ? order : order.term])
           return true
         },
       }),

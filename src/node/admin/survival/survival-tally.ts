@@ -15,9 +15,10 @@ import {
 } from '#foundation/base/rack-rule.ts'
 import { internalTopicSpec } from '#kafka/controller/internal-topics.ts'
 import type { Timers } from '#foundation/env/env.ts'
+import { Turns } from '#foundation/env/turns.ts'
 import type { ClusterAdmin, ClusterOverview, PartitionView } from '../cluster-admin.ts'
 import { ElectionGrace } from './election-grace.ts'
-import { LossModel, visitPartitions } from './loss-model.ts'
+import { LossModel } from './loss-model.ts'
 
 interface RackTally {
   readonly rack: string
@@ -49,9 +50,12 @@ export async function tallySurvival(
     tally.add(topic, partition)
     visit(partition)
   }
-  await visitPartitions(admin, timers, (topic, partition) => {
-    if (!grace.defer(topic, partition)) add(topic, partition)
-  })
+  const turns = new Turns(timers)
+  for (const topic of admin.topics()) {
+    for await (const partition of turns.each(admin.eachPartition(topic))) {
+      if (!grace.defer(topic, partition)) add(topic, partition)
+    }
+  }
   for await (const settled of grace.settled()) add(settled.topic, settled.view)
   return { view, verdict: tally.result() }
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { decodeGroupRecord } from '#kafka/groups/group-records.ts'
+import type { LogRecord } from '#foundation/records/read.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { MEMORY_BUDGET_BYTES_MIN } from '#foundation/base/memory-budget.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
@@ -57,14 +59,18 @@ test('an explicit limit holds beyond the budget, and offsets still borrow', asyn
 
 const ONE_PARTITION = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' }
 
-async function countRecords(cluster: SimCluster, topic: string): Promise<number> {
+async function countRecords(
+  cluster: SimCluster,
+  topic: string,
+  isCounted: (record: LogRecord) => boolean = () => true,
+): Promise<number> {
   const client = await cluster.connect(1)
   for (let count = 0, fetchOffset = 0; ;) {
     const topics = [{ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }] }]
     const { responses } = await cluster.settle(client.send(APIS.Fetch, 11, { maxWaitMs: 0, minBytes: 0, topics }))
     const batches = readRecordBatches(responses[0]!.partitions[0]!.records ?? new Uint8Array())
     if (batches.length === 0) return count
-    for (const { records } of batches) count += records.length
+    for (const { records } of batches) count += records.filter(isCounted).length
     fetchOffset = batches.at(-1)!.next
   }
 }
@@ -83,9 +89,11 @@ test("the coordinators' logs shrink to the live state, but only after a backup h
     await cluster.pass(29_000)
     await counts()
     await cluster.pass(570_000)
-    assert.equal((await counts())[0], 200 * (before + 10))
+    // Each of the 20 groups also has records of its progress, of which one is live.
+    const isOffset = ({ key }: LogRecord): boolean => decodeGroupRecord({ key, value: null }).type === 'offset'
+    assert.equal(await countRecords(cluster, '__consumer_offsets', isOffset), 200 * (before + 10))
     await cluster.pass(30_000)
-    assert.deepEqual(await counts(), [200, 1])
+    assert.deepEqual(await counts(), [200 + 20, 1])
   }
 })
 
