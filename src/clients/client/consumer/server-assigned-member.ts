@@ -74,6 +74,9 @@ export class ServerAssignedMember implements Membership {
   /** Ends the wait before the next heartbeat. */
   #due = Promise.withResolvers<void>()
   #beating: Promise<void> | undefined
+  /** The number of accepted heartbeats, now and when `confirmsMembership` was first asked. */
+  #accepted = 0
+  #acceptedAtDoubt: number | undefined
 
   constructor(cluster: Cluster, options: ServerAssignedMemberOptions, onChange: () => void) {
     this.#cluster = cluster
@@ -113,6 +116,22 @@ export class ServerAssignedMember implements Membership {
     else if (error instanceof KafkaError && error.code === ErrorCode.STALE_MEMBER_EPOCH) {
       this.#due.resolve()
     }
+  }
+
+  /**
+   * For an error that may mean that the group is gone. Sends a heartbeat now, and returns true once one that began after
+   * the first call has been accepted.
+   */
+  confirmsMembership(): boolean {
+    if (!this.#isMember) return false
+    this.#acceptedAtDoubt ??= this.#accepted
+    // The first of the two may have been in flight.
+    if (this.#accepted < this.#acceptedAtDoubt + 2) {
+      this.#due.resolve()
+      return false
+    }
+    this.#acceptedAtDoubt = undefined
+    return true
   }
 
   async leave(): Promise<void> {
@@ -165,6 +184,7 @@ export class ServerAssignedMember implements Membership {
 
   #forgetMembership(): void {
     this.#epoch = Epoch.JOIN
+    this.#acceptedAtDoubt = undefined
     this.#assigned = []
     this.#owned = this.#target = []
   }
@@ -201,6 +221,7 @@ export class ServerAssignedMember implements Membership {
     const changed = sendsAll || owned !== this.#reported ? owned : undefined
     const response = await this.#request(connection, this.#epoch, sendsAll, changed)
     this.#sendsAll = false
+    this.#accepted++
     this.#reported = owned
     this.#epoch = response.memberEpoch
     this.#intervalMs = response.heartbeatIntervalMs

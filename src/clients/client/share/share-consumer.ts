@@ -8,7 +8,6 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
-import { clientPartitionKey } from '../partition-offsets.ts'
 import { ServerAssignedMember, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import { Deadline, raceTimeout } from '#foundation/env/retry.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
@@ -61,11 +60,6 @@ const BACKOFF_MS = 100
 const TURN_MS = 100
 /** How much longer than a long poll `handBack` waits for its response. */
 const LAST_FETCH_GRACE_MS = 1000
-/**
- * How long a partition may lack the group's state. After a rollback has removed the group, the member's next heartbeat
- * makes it join again, which creates the state. Heartbeats are at most 15 s apart by default.
- */
-const MISSING_STATE_MS_MAX = 20_000
 
 export class ShareConsumer {
   readonly #cluster: Cluster
@@ -76,8 +70,6 @@ export class ShareConsumer {
   readonly #sessions = new Map<number, ClientShareSession>()
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
-  /** By partition, while its fetches fail because the group has no state there. */
-  readonly #missingState = new Map<string, Deadline>()
   readonly #fetched = new Condition()
   readonly #held: HeldRecords
   #arrived: ShareConsumerRecord[] = []
@@ -276,10 +268,11 @@ export class ShareConsumer {
     sentMs: number,
   ): void {
     const { errorCode, errorMessage } = response
-    const awaitsState = this.#awaitsState(partition, errorCode)
     if (errorCode !== ErrorCode.NONE) {
       this.#backOff(node)
       const error = new KafkaError(errorCode, fetchContextOf(partition), errorMessage)
+      // The group has no state there. If a rollback has removed the group, the member joins again, which creates it.
+      const awaitsState = errorCode === ErrorCode.UNKNOWN_SERVER_ERROR && !this.#member.confirmsMembership()
       if (error.retriable || errorCode === ErrorCode.FENCED_STATE_EPOCH || awaitsState) this.#options.onRetry?.(error)
       else this.#failure ??= error
       return
@@ -292,15 +285,6 @@ export class ShareConsumer {
       const record = Object.assign(acquired, { topic: partition.topic, partition: partition.partition })
       if (this.#held.add(record, partition, session, sentMs)) this.#arrived.push(record)
     }
-  }
-
-  /** Like Kafka, a node reports a missing state as UNKNOWN_SERVER_ERROR. */
-  #awaitsState(partition: OwnedPartition, errorCode: number): boolean {
-    const key = clientPartitionKey(partition)
-    if (errorCode === ErrorCode.NONE) this.#missingState.delete(key)
-    if (errorCode !== ErrorCode.UNKNOWN_SERVER_ERROR) return false
-    const start = (): Deadline => new Deadline(this.#cluster.env.clock, MISSING_STATE_MS_MAX)
-    return !getOrInsert(this.#missingState, key, start).isExpired
   }
 
   #backOff(node: NodeInfo): void {
