@@ -19,7 +19,9 @@ export function snapshotDisk(cluster: SimCluster, id: number): () => void {
 
 /** Tells the node that its directory was restored, as an operator does. */
 export function declareRollback(cluster: SimCluster, id: number): void {
-  cluster.host(id).files.createFile(`/data/${ROLLED_BACK_FILE}`, 'touch')
+  const { files } = cluster.host(id)
+  files.createFile(`/data/${ROLLED_BACK_FILE}`, 'touch')
+  files.syncDirectory(files.directory('/data', 'sync'), files.mark())
 }
 
 /** The node's segments as text. They lack the records that are only in the journal. */
