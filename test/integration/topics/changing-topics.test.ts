@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
+import { GroupMember } from '#clients/client/consumer/group-member.ts'
 import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -326,6 +327,22 @@ test('consume --share goes on when a rollback has removed its group', async (t) 
   await cluster.pass(30_000)
   await write(['after'])
   await prints(process, ['after'])
+})
+
+test('a classic member joins again if its topic was missing only while it assigned the partitions', async (t) => {
+  const { client, settle, write, recreate } = await site(t)
+  const member = new GroupConsumer(client(), { groupId: 'g', topics: [topic], startAt: 'beginning', metadataMs: 500 })
+  const join = t.mock.method(GroupMember.prototype, 'join', async function (this: GroupMember) {
+    join.mock.restore()
+    await this.join()
+    return []
+  })
+  await settle(member.poll(0))
+  await recreate(1)
+  await write(['new'])
+  const offsets: number[] = []
+  for (let polls = 0; polls < 10; polls++) offsets.push(...(await settle(member.poll(500))).map(({ offset }) => offset))
+  assert.deepEqual(offsets, [0])
 })
 
 test('consume --group commits before it joins again for an added partition', async (t) => {

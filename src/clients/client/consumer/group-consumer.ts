@@ -68,6 +68,8 @@ export class GroupConsumer {
   #nextMetadataCheckMs = 0
   /** The topics' partition counts at the last join, as text, for detecting changes. */
   #partitions = ''
+  /** The topics' ids before the last join. */
+  #topicIds = new Map<string, string | undefined>()
   #closed = false
 
   constructor(
@@ -249,7 +251,13 @@ export class GroupConsumer {
     } catch (error) {
       if (!isTransient(error)) throw error
     }
-    if (this.#partitions !== this.#counts()) member.rejoin()
+    if (this.#partitions !== this.#counts() || this.#mayLackRecreatedTopic()) member.rejoin()
+  }
+
+  /** A topic that was deleted and created again during the join may have been left out of the assignment. */
+  #mayLackRecreatedTopic(): boolean {
+    const owned = new Set(Array.from(this.#owned.values(), ({ topic }) => topic))
+    return [...this.#topicIds].some(([topic, id]) => !owned.has(topic) && this.#cluster.topic(topic)?.topicId !== id)
   }
 
   #scheduleMetadataCheck(): void {
@@ -267,6 +275,7 @@ export class GroupConsumer {
     if (!this.#starts.hasStarted) await this.#noteInitialTopics()
     await this.#checkPartitionCounts()
     this.#partitions = this.#counts()
+    this.#topicIds = new Map(this.#options.topics.map((topic) => [topic, this.#cluster.topic(topic)?.topicId]))
     this.#own(await this.#member.join())
   }
 
