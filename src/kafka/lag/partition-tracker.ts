@@ -279,7 +279,10 @@ export class PartitionTracker {
           }
         : null,
       cause,
-      retentionRisk: hasUnread && isPlaced && this.#isAtRisk(backlog, waitMs, facts) ? backlog.retention! : null,
+      retentionRisk:
+        hasUnread && isPlaced && this.#isAtRisk(backlog, waitMs, facts, status === 'missed')
+          ? backlog.retention!
+          : null,
     }
   }
 
@@ -473,7 +476,7 @@ export class PartitionTracker {
    * A group in trouble is warned at half of a record's life. One that catches up is warned in the last fifth. A warning
    * stays while the forecast merely wavers.
    */
-  #isAtRisk({ retention }: ProbedBacklog, waitMs: number, facts: TopicFacts): boolean {
+  #isAtRisk({ retention }: ProbedBacklog, waitMs: number, facts: TopicFacts, isMissing: boolean): boolean {
     if (retention === undefined || facts.holdsRetention) return false
     const { status, statusSinceMs, alarm, stallMs, isWaitExact } = this.state
     const { min, max } = RETENTION_WARNING_SECONDS
@@ -483,7 +486,7 @@ export class PartitionTracker {
     const overdueMs = this.#overdueMs(facts)
     const isStill = alarm !== undefined || stallMs >= overdueMs || status === 'stuck'
     // A record of unknown age may be at the end of a long life.
-    if (isStill) return secondsLeft <= (isWaitExact ? Math.max(min, halfLife) : max)
+    if (isStill || isMissing) return secondsLeft <= (isWaitExact ? Math.max(min, halfLife) : max)
     if (status === 'behind')
       return secondsLeft <= Math.max(halfLife, facts.group.nowMs - statusSinceMs >= LASTING_GROWTH_MS ? min : 0)
     return waitMs - stallMs >= overdueMs && secondsLeft <= Math.min(max, waitMs / 4_000)
