@@ -55,7 +55,7 @@ export class Judge {
     this.#excused += seconds
   }
 
-  /** An operator or a disaster has changed the backlog, so the incident must show itself anew. */
+  /** An operator or a disaster has changed the backlog, so the incident must show itself again. */
   noteUpheaval(now: number): void {
     this.#visibleAt = undefined
     this.#hasBegunCleanly = false
