@@ -17,7 +17,7 @@ function queryPart(seed: number): Part {
   const excluded = (seeds: number): Command => query(`excluded.ts --from ${seed} --seeds ${seeds}`)
   const always = [
     slot(10, query('excluded.ts --bugs')),
-    slot(75, queryTests('confinement')),
+    slot(55, queryTests('confinement')),
     slot(100, query('random.ts --bugs')),
     slot(55, query('mixed.ts --bugs')),
     slot(20, query('faults.ts --bugs')),
@@ -62,7 +62,7 @@ function growingPart(seed: number): Part {
         zones('--assurances --seeds 60'),
         whatIf,
       ),
-      slot(150, zoneBugs),
+      slot(65, zoneBugs),
       slot(150, ...[1, 2, 3, 4, 5].map((part) => node(`verify/moves/main.ts --seed ${seed} --part ${part}/5`))),
     ],
     // Only seed 1 replaces all of the first nodes.

@@ -53,7 +53,7 @@ const PROFILES: readonly Profile[] = [
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     seeds: { gate: 40, soak: 1000 },
     budgetSeconds: 45,
-    fixed: [slot(30, sim('--mode operators --bugs'))],
+    fixed: [slot(15, sim('--mode operators --bugs'))],
   },
   {
     name: 'transactions',
@@ -137,7 +137,7 @@ const PROFILES: readonly Profile[] = [
     budgetSeconds: 50,
     fixed: [
       slot(45, sim('--mode membership --bugs --recorded')),
-      slot(75, node('verify/sim/features/membership/elections.suite.ts')),
+      slot(30, node('verify/sim/features/membership/elections.suite.ts')),
     ],
   },
   {
@@ -147,7 +147,7 @@ const PROFILES: readonly Profile[] = [
     budgetSeconds: 30,
     fixed: [
       slot(15, sim('--mode shards --bugs --recorded')),
-      slot(145, node('--test verify/shards/processes.suite.ts')),
+      slot(115, node('--test verify/shards/processes.suite.ts')),
     ],
   },
   {
@@ -212,7 +212,7 @@ const PROFILES: readonly Profile[] = [
     fixed: [
       slot(30, sim('--mode link --bugs --nodes 1')),
       withoutBug('link-trim-not-awaited'),
-      slot(85, node('verify/sim/features/link/cases.suite.ts')),
+      slot(40, node('verify/sim/features/link/cases.suite.ts')),
     ],
   },
   {
@@ -221,7 +221,7 @@ const PROFILES: readonly Profile[] = [
     mode: 'iceberg',
     seeds: { gate: 27, soak: 500 },
     budgetSeconds: 35,
-    fixed: [slot(45, sim('--mode iceberg --bugs')), slot(40, node('verify/sim/features/iceberg/cases.suite.ts'))],
+    fixed: [slot(45, sim('--mode iceberg --bugs')), slot(20, node('verify/sim/features/iceberg/cases.suite.ts'))],
   },
   {
     name: 'iceberg-takeover',
@@ -288,7 +288,7 @@ function agePart(seed: number): Part {
   return {
     name: 'age',
     what: 'a simulated cluster with all features at ten times its age: its start, memory, disks, buckets and I/O do not grow',
-    gate: [slot(300, aged), slot(140, bugs)],
+    gate: [slot(300, aged), slot(110, bugs)],
     soak: [aged, bugs],
     sample: [],
     isCpuBound: true,

@@ -23,7 +23,7 @@ function differentialPart(seed: number): Part {
   return {
     name: 'differential',
     what: 'random ACL sets, cluster files and command lines have the same effect as in the releases',
-    gate: [slot(270, compare(`--from ${seed} --seeds 25`)), slot(100, canary)],
+    gate: [slot(270, compare(`--from ${seed} --seeds 25`)), slot(70, canary)],
     soak: [compare(`--from ${seed} --seeds 500 --stale`), canary],
     sample: [compare('--release 0.5.0 --from 6 --seeds 1')],
     isCpuBound: true,
@@ -52,7 +52,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'lint',
       what: 'types, lint and format',
-      ...whole(110, task('lint')),
+      ...whole(80, task('lint')),
       sample: [task('lint')],
       isCpuBound: true,
     },
@@ -90,7 +90,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'schemas',
       what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
-      gate: [slot(45, schemaPairs), slot(20, fuzzSchemas(500))],
+      gate: [slot(20, schemaPairs), slot(20, fuzzSchemas(500))],
       soak: [schemaPairs, fuzzSchemas(2000)],
       sample: [node('verify/schemas/fuzz.ts --seeds 60')],
       isCpuBound: true,
@@ -98,7 +98,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'storage',
       what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
-      gate: [slot(50, fuzzStorage(230)), slot(30, histories(20))],
+      gate: [slot(20, fuzzStorage(230)), slot(10, histories(20))],
       soak: [fuzzStorage(10_000), histories(60)],
       sample: [task('fuzz', '--seeds 30 --jobs 1')],
       isCpuBound: true,
