@@ -25,16 +25,14 @@ export class S3BucketLister {
 
   async list(prefix: string, after: string): Promise<ObjectList> {
     const { prefix: own, pageObjects } = this.#client.options
-    const query = {
-      'list-type': '2',
-      'max-keys': String(pageObjects),
-      prefix: `${own}${prefix}`,
-      ...(after === '' ? {} : { 'start-after': `${own}${after}` }),
-    }
+    const query = { 'list-type': '2', 'max-keys': String(pageObjects), prefix: `${own}${prefix}` }
+    const start = after === '' ? {} : { 'start-after': `${own}${after}` }
     const place = `${prefix} ${after}`
     let token = this.#tokens.get(place)
     for (;;) {
-      const page = await this.#page(token === undefined ? query : { ...query, 'continuation-token': token }).catch(
+      // Some stores refuse a request with both.
+      const position = token === undefined ? start : { 'continuation-token': token }
+      const page = await this.#page({ ...query, ...position }).catch(
         (error: unknown) => {
           // Forget the continuation token if the request was refused, because the token may have expired.
           if (error instanceof ObjectStoreError && error.code === 'refused') this.#tokens.delete(place)

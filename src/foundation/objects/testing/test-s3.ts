@@ -138,6 +138,8 @@ export class TestS3 {
   }
 
   #list(query: URLSearchParams): OutgoingAnswer {
+    // S3 itself ignores `start-after` then, but other stores do not.
+    if (query.has('start-after') && query.has('continuation-token')) throw new TestS3Error(400, 'InvalidArgument')
     const name = this.options.cantStartAfter === true ? null : query.get('start-after')
     const after = query.get('continuation-token') ?? name ?? ''
     const prefix = query.get('prefix') ?? ''
