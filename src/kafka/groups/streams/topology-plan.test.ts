@@ -47,6 +47,30 @@ test('in a copartition group the sources decide, then a stated count, then the l
   assert.match(joined(joining(['a'], { r: 3 })).detail, /a has 2 and r has 3/)
 })
 
+test('existing internal topics keep the count that another order of the subtopologies gives', () => {
+  const parts = [
+    writer('orders', 'r'),
+    { ...joining(['customers'], { r: 0 }), repartitionSinkTopics: ['s'] },
+    { repartitionSourceTopics: [sampleInternalTopic('s')], stateChangelogTopics: [sampleInternalTopic('c')] },
+  ]
+  const sources = { orders: 4, customers: 2 }
+  assert.deepEqual(plan(sources, ...parts).missing, { r: 2, s: 4, c: 4 })
+  assert.deepEqual(plan(sources, ...parts.toReversed()).missing, { r: 2, s: 2, c: 2 })
+  for (const ordered of [parts, parts.toReversed()]) {
+    const planWith = (topics: Readonly<Record<string, number>>) => plan({ ...sources, ...topics }, ...ordered)
+    for (const count of [2, 4]) {
+      assert.equal(planWith({ r: 2, s: count, c: count }).status, undefined)
+      assert.deepEqual(planWith({ c: count }).missing, { r: 2, s: count })
+      assert.deepEqual(planWith({ s: count }).missing, { r: 2, c: count })
+    }
+    for (const count of [1, 3, 5]) assert.match(planWith({ s: count }).detail, /topic s has \d partitions, but needs/)
+    assert.match(planWith({ r: 4 }).detail, /r has 4 partitions, but needs 2/)
+    assert.match(planWith({ s: 4, c: 2 }).detail, /c has 2 partitions, but needs 4/)
+    // No order gives a topic fewer partitions than its writer's source has.
+    assert.match(planWith({ customers: 8, s: 4 }).detail, /s has 4 partitions, but needs 8/)
+  }
+})
+
 test('a closed loop, a subtopology without input, and too many partitions are invalid', () => {
   const loop = { repartitionSourceTopics: [sampleInternalTopic('r')], repartitionSinkTopics: ['r'] }
   for (const part of [loop, {}, joining([], { r: 101 })]) assert.equal(plan({}, part).isInvalid, true)

@@ -2,8 +2,9 @@
 // how many partitions each internal (repartition or changelog) topic needs. A subtopology's *inputs* are its source
 // topics and the repartition topics that it reads.
 //
-// The counts must equal Kafka's, even where another rule would do, because an application may bring its internal topics
-// from a Kafka cluster.
+// The counts follow Kafka's rules, even where another rule would do, because an application may bring its internal
+// topics from a Kafka cluster. Some counts also depend on the order in which the subtopologies are visited. Kafka's
+// coordinator and its classic assignor each have their own order, so existing topics may have the count of any order.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { StreamsStatusCode } from '#foundation/protocol/messages/streams-group-heartbeat.ts'
@@ -52,6 +53,7 @@ export function planTopology(
   }
   const counts = deriveRepartitionCounts(subtopologies, existingCountOf)
   if (typeof counts === 'string') return invalid(counts)
+  adoptExistingCounts(subtopologies, counts, existingCountOf)
   const countOf = (topic: string): number => existingCountOf(topic) ?? counts.get(topic)!
   const conflict = alignCopartitionedTopics(subtopologies, counts, countOf)
   if (conflict !== undefined) return notReady(INCORRECTLY_PARTITIONED_TOPICS, conflict)
@@ -107,6 +109,26 @@ function statedCountsOf(subtopologies: readonly Subtopology[]): Map<string, numb
   return new Map(topics.filter(({ partitions }) => partitions > 0).map(({ name, partitions }) => [name, partitions]))
 }
 
+/** The subtopologies before any count is derived. `readers` lists them by the repartition topics that they read. */
+function writersOf(
+  subtopologies: readonly Subtopology[],
+  stated: ReadonlyMap<string, number>,
+  existingCountOf: PartitionCountOf,
+): { readonly writers: Set<Writer>; readonly readers: ReadonlyMap<string, readonly Writer[]> } {
+  const readers = new Map<string, Writer[]>()
+  const writers = new Set<Writer>()
+  for (const { sourceTopics, repartitionSourceTopics, repartitionSinkTopics } of subtopologies) {
+    const writer = { sinks: repartitionSinkTopics, count: 0 }
+    for (const topic of sourceTopics) writer.count = Math.max(writer.count, existingCountOf(topic) ?? 0)
+    for (const { name } of repartitionSourceTopics) {
+      writer.count = Math.max(writer.count, stated.get(name) ?? 0)
+      getOrInsert(readers, name, () => []).push(writer)
+    }
+    writers.add(writer)
+  }
+  return { writers, readers }
+}
+
 /**
  * A repartition topic without a stated count gets the largest count among its writer's inputs, as soon as any of those
  * is known. Returns an error message if a count stays unknown.
@@ -117,17 +139,7 @@ function deriveRepartitionCounts(
 ): Map<string, number> | string {
   const counts = statedCountsOf(subtopologies)
   // A new count is passed to the topic's readers, because a chain of subtopologies may need one round for each link.
-  const readers = new Map<string, Writer[]>()
-  const writers = new Set<Writer>()
-  for (const { sourceTopics, repartitionSourceTopics, repartitionSinkTopics } of subtopologies) {
-    const writer = { sinks: repartitionSinkTopics, count: 0 }
-    for (const topic of sourceTopics) writer.count = Math.max(writer.count, existingCountOf(topic) ?? 0)
-    for (const { name } of repartitionSourceTopics) {
-      writer.count = Math.max(writer.count, counts.get(name) ?? 0)
-      getOrInsert(readers, name, () => []).push(writer)
-    }
-    writers.add(writer)
-  }
+  const { writers, readers } = writersOf(subtopologies, counts, existingCountOf)
   for (let before = Infinity; writers.size < before;) {
     before = writers.size
     for (const writer of writers) {
@@ -146,6 +158,48 @@ function deriveRepartitionCounts(
     .find(({ name }) => !counts.has(name))
   if (unknown === undefined) return counts
   return `The partition count of the repartition topic ${unknown.name} can't be derived: no source topic leads to it.`
+}
+
+/**
+ * Replaces a derived count in `counts` with the topic's existing count, if another order of the subtopologies can yield
+ * that. If the topic is missing, as after a migration that has copied only the state, its reader's changelog decides.
+ */
+function adoptExistingCounts(
+  subtopologies: readonly Subtopology[],
+  counts: Map<string, number>,
+  existingCountOf: PartitionCountOf,
+): void {
+  const topicsByCount = new Map<number, ReadonlySet<string>>()
+  for (const { repartitionSourceTopics, stateChangelogTopics } of subtopologies) {
+    const ofState = stateChangelogTopics.map(({ name }) => existingCountOf(name)).find((count) => count !== undefined)
+    for (const { name } of repartitionSourceTopics) {
+      const count = existingCountOf(name) ?? ofState
+      if (count === undefined || count === counts.get(name)) continue
+      const topics = getOrInsert(topicsByCount, count, () => topicsThatCanGet(count, subtopologies, existingCountOf))
+      if (topics.has(name)) counts.set(name, count)
+    }
+  }
+}
+
+/** A count passes from a subtopology's input to its sinks, unless a source topic or a stated count there is larger. */
+function topicsThatCanGet(
+  count: number,
+  subtopologies: readonly Subtopology[],
+  existingCountOf: PartitionCountOf,
+): ReadonlySet<string> {
+  const stated = statedCountsOf(subtopologies)
+  const { writers, readers } = writersOf(subtopologies, stated, existingCountOf)
+  const topics = new Set<string>()
+  // The loop also visits the writers that it adds.
+  const reached = new Set([...writers].filter((writer) => writer.count === count))
+  for (const { sinks } of reached) {
+    for (const topic of sinks) {
+      if (stated.has(topic) || topics.has(topic)) continue
+      topics.add(topic)
+      for (const reader of readers.get(topic) ?? []) if (reader.count < count) reached.add(reader)
+    }
+  }
+  return topics
 }
 
 /**
