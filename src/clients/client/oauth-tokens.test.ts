@@ -20,7 +20,7 @@ test('connections share a token for half its lifetime, and failures are not cach
   }
   const token = clientCredentialsTokenSource(
     { clock, http: { send } },
-    { url: 'https://id/token', clientId: 'a', clientSecret: 'b', scope: 'x&y', authorities: undefined },
+    { url: 'https://id/token', clientId: 'a', clientSecret: 'b', scope: 'x&y', audience: '', authorities: undefined },
   )
   assert.deepEqual([...(await Promise.all([token(), token()])), await token()], ['one', 'one', 'one'])
   assert.equal(requests[0]?.body, 'grant_type=client_credentials&scope=x%26y')

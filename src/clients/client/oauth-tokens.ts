@@ -14,6 +14,8 @@ export interface ClientCredentials {
   readonly clientSecret: string
   /** If empty, no scope is requested. */
   readonly scope: string
+  /** The API that the token is for, which providers such as Auth0 require. If empty, none is requested. */
+  readonly audience: string
   /** The CAs of the token endpoint, in PEM. Undefined means the well-known public CAs. */
   readonly authorities: Uint8Array | undefined
 }
@@ -52,10 +54,14 @@ export function clientCredentialsTokenSource(
 
 async function requestToken(
   http: OutgoingHttp,
-  { url, clientId, clientSecret, scope, authorities }: ClientCredentials,
+  { url, clientId, clientSecret, scope, audience, authorities }: ClientCredentials,
 ): Promise<{ readonly token: string; readonly lifetimeMs: number }> {
   const endpoint = `the OAuth token endpoint at ${new URL(url).host}`
-  const form = { grant_type: 'client_credentials', ...(scope === '' ? {} : { scope }) }
+  const form = {
+    grant_type: 'client_credentials',
+    ...(scope === '' ? {} : { scope }),
+    ...(audience === '' ? {} : { audience }),
+  }
   const { status, body } = await http
     .send({
       url,
@@ -81,7 +87,9 @@ async function requestToken(
   const reason = typeof error === 'string' && /^[a-z_]{1,40}$/.test(error) ? `, ${error}` : ''
   const message = `${endpoint} returned no access token (HTTP status ${status}${reason})`
   if (status >= 500 || status === 429 || status === 408) throw new Error(message)
-  throw new ClientError('refused', `${message}; check its URL, the client id and the secret`)
+  // This is how Auth0 refuses a request without an audience, or with one that the client is not granted.
+  const hint = error === 'access_denied' ? ', and the audience (sasl.oauthbearer.audience)' : ''
+  throw new ClientError('refused', `${message}; check its URL, the client id and the secret${hint}`)
 }
 
 /** Returns an empty object if the body is not a JSON object. The caller then reports the HTTP status. */

@@ -32,13 +32,11 @@ export class S3BucketLister {
     for (;;) {
       // Some stores refuse a request with both.
       const position = token === undefined ? start : { 'continuation-token': token }
-      const page = await this.#page({ ...query, ...position }).catch(
-        (error: unknown) => {
-          // Forget the continuation token if the request was refused, because the token may have expired.
-          if (error instanceof ObjectStoreError && error.code === 'refused') this.#tokens.delete(place)
-          throw error
-        },
-      )
+      const page = await this.#page({ ...query, ...position }).catch((error: unknown) => {
+        // Forget the continuation token if the request was refused, because the token may have expired.
+        if (error instanceof ObjectStoreError && error.code === 'refused') this.#tokens.delete(place)
+        throw error
+      })
       const objects = page.objects
         .map((object) => ({ ...object, name: object.name.slice(own.length) }))
         // Skip the placeholder objects that web consoles create for folders.

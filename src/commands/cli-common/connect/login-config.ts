@@ -11,6 +11,7 @@ export const OAUTH_PROPERTIES = {
   clientId: ['sasl.oauthbearer.client.credentials.client.id', 'sasl.oauthbearer.client.id'],
   clientSecret: ['sasl.oauthbearer.client.credentials.client.secret', 'sasl.oauthbearer.client.secret'],
   scope: ['sasl.oauthbearer.scope'],
+  audience: ['sasl.oauthbearer.audience'],
   extensions: ['sasl.oauthbearer.extensions'],
   urlEncode: ['sasl.oauthbearer.header.urlencode'],
   authorities: ['https.ca.location'],

@@ -23,6 +23,7 @@ const JAAS_NAMES: Readonly<Partial<Record<OAuthSetting, readonly string[]>>> = {
   clientId: ['clientId', 'oauth.client.id'],
   clientSecret: ['clientSecret', 'oauth.client.secret'],
   scope: ['scope', 'oauth.scope'],
+  audience: ['audience', 'oauth.audience'],
 }
 
 /** Java classes whose behavior this client implements. */
@@ -115,7 +116,7 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
   }
   return clientCredentialsTokenSource(
     { clock: new NodeClock(), http: new NodeOutgoingHttp() },
-    { url: url.href, clientId, clientSecret, scope: setting('scope'), authorities },
+    { url: url.href, clientId, clientSecret, scope: setting('scope'), audience: setting('audience'), authorities },
   )
 }
 

@@ -33,7 +33,7 @@ test('a setting that would have no effect is refused', async () => {
     'bearer.auth.token=hunter2': /token is not supported/,
     'basic.auth.credentials.source=SASL_INHERIT': /must be USER_INFO/,
     [oauth('ssl.enabled.protocols="TLSv1.3"')]: /not support ssl.enabled.protocols/,
-    [oauth('oauth.audience="kafka"')]: /not support oauth.audience/,
+    [oauth('oauth.refresh.token="a"')]: /not support oauth.refresh.token/,
     [oauth('ssl.truststore.location="ca"', 'http://127.0.0.1')]: /needs an https URL/,
     [oauth('', 'https://:hunter2@127.0.0.1')]: /without credentials/,
   })) {

@@ -17,7 +17,17 @@ export interface RestCatalogSettings {
   readonly oauth: { readonly url: string; readonly form: string } | undefined
 }
 
-const NAMES = ['credential', 'namespace', 'oauth2-server-uri', 'prefix', 'scope', 'token', 'warehouse'] as const
+const NAMES = [
+  'audience',
+  'credential',
+  'namespace',
+  'oauth2-server-uri',
+  'prefix',
+  'resource',
+  'scope',
+  'token',
+  'warehouse',
+] as const
 const HEADER = /^header\.([\w-]+)$/
 
 export const isHeaderValue = (text: string): boolean => /^[ -~]+$/.test(text)
@@ -40,25 +50,28 @@ export function parseRestCatalogSettings(
     }
     if (header !== undefined) headers[header.toLowerCase()] = value
   }
-  const { credential, token, warehouse, prefix, namespace = 'chronik', scope = 'catalog' } = properties
+  const { credential, token, warehouse, prefix, namespace = 'chronik' } = properties
   if ([credential, token, headers['authorization']].filter((credential) => credential !== undefined).length > 1) {
     throw usageError('Set only one of the catalog properties credential, token and header.Authorization.')
   }
   if (namespace.split('.').includes('')) throw usageError('The catalog property namespace has an empty level.')
   const url = webUrlOf(address, "The catalog's URL").replace(/\/+$/, '')
   const tokenUrl = webUrlOf(properties['oauth2-server-uri'] ?? `${url}/v1/oauth/tokens`, 'oauth2-server-uri')
-  const oauth = credential === undefined ? undefined : { url: tokenUrl, form: tokenRequestOf(credential, scope) }
+  const oauth = credential === undefined ? undefined : { url: tokenUrl, form: tokenRequestOf(credential, properties) }
   return { url, namespace: namespace.split('.'), warehouse, prefix, headers, token, oauth }
 }
 
 /** `credential` is `id:secret`, or only a secret. */
-function tokenRequestOf(credential: string, scope: string): string {
+function tokenRequestOf(credential: string, properties: Readonly<Record<string, string>>): string {
+  const { scope = 'catalog', audience, resource } = properties
   const colon = credential.indexOf(':')
   return new URLSearchParams({
     grant_type: 'client_credentials',
     ...(colon >= 0 && { client_id: credential.slice(0, colon) }),
     client_secret: credential.slice(colon + 1),
     scope,
+    ...(audience !== undefined && { audience }),
+    ...(resource !== undefined && { resource }),
   }).toString()
 }
 
