@@ -93,6 +93,11 @@ export async function countJobs(
   return Object.fromEntries(states.map((state) => [state, counts[state]])) as Record<CountedState, number>
 }
 
+/** Whether the queue's topic has a job that is due, and that no worker of the group has received. */
+export async function hasWaitingJobs(of: QueueOfGroup): Promise<boolean> {
+  return (await countUnfinished(of, await groupProgressOf(of), undefined)).some(({ waiting }) => waiting > 0)
+}
+
 /** By partition. Without `markers`, `waiting` may include transaction markers and aborted records. */
 async function countUnfinished(
   { cluster, topic }: QueueOfGroup,

@@ -4,7 +4,6 @@
 // but is still going, the new one waits for it. If the earlier run succeeded but its acknowledgement was not confirmed,
 // its result is used, and the handler does not run again.
 
-import { inspect, types } from 'node:util'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { QueueError } from './errors.ts'
@@ -12,6 +11,7 @@ import { decodeJobData } from './job-data.ts'
 import { jobOfRecord, jobTimeoutMsOf } from './job-record.ts'
 import type { WorkerSettings } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
+import { errorOf } from './thrown-values.ts'
 import type { Job, JobHandler } from './types.ts'
 
 export type JobRun<Data, Result> = { readonly job: Job<Data> } & (
@@ -35,11 +35,20 @@ const UNCONFIRMED = { countMax: 10_000, ageMsMax: 120_000 }
 const identityOf = ({ partition, offset, timestampMs }: ShareConsumerRecord): string =>
   `${partition} ${offset} ${timestampMs}`
 
+export interface JobRunnerHooks<Data> {
+  /** Called between handlers that block the event loop, so that locks can be renewed while no timer fires. */
+  readonly onBusy: () => void
+  /** Called before the handler. It must not throw. */
+  readonly onStart: (job: Job<Data>) => void
+}
+
+type RunnerSettings = Pick<WorkerSettings, 'encoding' | 'jobTimeoutMs'>
+
 export class JobRunner<Data, Result> {
   readonly #env: QueueEnv
-  readonly #settings: Pick<WorkerSettings, 'encoding' | 'jobTimeoutMs'>
+  readonly #settings: RunnerSettings
   readonly #handler: JobHandler<Data, Result>
-  readonly #onBusy: () => void
+  readonly #hooks: JobRunnerHooks<Data>
   readonly #running = new Map<ShareConsumerRecord, AbortController>()
   /** The runs that have lost their lock and not ended, by identity. */
   readonly #interrupted = new Map<
@@ -50,19 +59,11 @@ export class JobRunner<Data, Result> {
   readonly #timeouts = new Set<Timer>()
   #stopWatching: (() => void) | undefined
 
-  /**
-   * `onBusy` is called between handlers that block the event loop, so that locks can be renewed while no timer fires.
-   */
-  constructor(
-    env: QueueEnv,
-    settings: Pick<WorkerSettings, 'encoding' | 'jobTimeoutMs'>,
-    handler: JobHandler<Data, Result>,
-    onBusy: () => void,
-  ) {
+  constructor(env: QueueEnv, settings: RunnerSettings, handler: JobHandler<Data, Result>, hooks: JobRunnerHooks<Data>) {
     this.#env = env
     this.#settings = settings
     this.#handler = handler
-    this.#onBusy = onBusy
+    this.#hooks = hooks
   }
 
   /** Never rejects. */
@@ -70,7 +71,7 @@ export class JobRunner<Data, Result> {
     const running = new AbortController()
     const { signal } = running
     this.#running.set(record, running)
-    this.#stopWatching ??= this.#env.watchBusyLoop?.(this.#onBusy)
+    this.#stopWatching ??= this.#env.watchBusyLoop?.(this.#hooks.onBusy)
     let job: Job<Data> | undefined
     let result: Result | undefined
     let error: Error | undefined
@@ -80,6 +81,7 @@ export class JobRunner<Data, Result> {
       if (earlier !== undefined)
         await Promise.race([earlier.ended.promise, new Promise((resolve) => signal.addEventListener('abort', resolve))])
       signal.throwIfAborted()
+      this.#hooks.onStart(job)
       const kept = this.#takeUnconfirmed(record)
       result = kept === undefined ? await this.#callHandler(job, running) : kept.result
     } catch (thrown) {
@@ -157,9 +159,4 @@ export class JobRunner<Data, Result> {
     this.#stopWatching?.()
     this.#stopWatching = undefined
   }
-}
-
-export function errorOf(thrown: unknown): Error {
-  if (thrown instanceof Error || types.isNativeError(thrown)) return thrown
-  return new Error(typeof thrown === 'string' ? thrown : inspect(thrown), { cause: thrown })
 }

@@ -20,6 +20,7 @@ import { Producer } from '#clients/client/producer/producer.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
+import { checkAddCall } from './add-call.ts'
 import { JOB_ID_PREFIX } from './bullmq-meanings.ts'
 import { deleteFinishedJobs } from './clean.ts'
 import { isMissingAcl, QueueError, toQueueError, withSecurityHint } from './errors.ts'
@@ -28,7 +29,6 @@ import { IdTurns } from './id-turns.ts'
 import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from './job-counts.ts'
 import { encodeJobData } from './job-data.ts'
 import {
-  ADD_USAGE,
   cancellationOf,
   holdsUniqueId,
   jobIdAt,
@@ -42,6 +42,7 @@ import { findJobSchedulers } from './job-schedulers.ts'
 import { findJobState } from './job-state.ts'
 import { QueueLimits } from './limits.ts'
 import { MarkerWatch } from './marker-watch.ts'
+import { addedJobDescriptorsOf, declareMissingMembers, warnOfMissingMembers } from './missing-members.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { RemovalWatch } from './removal-watch.ts'
@@ -74,6 +75,10 @@ const JOB_OVERHEAD_BYTES = 512
 const KAFKA_BATCH_BYTES = 16 * 1024
 
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
+  static {
+    declareMissingMembers('queue', this.prototype)
+  }
+
   readonly name: string
   readonly #env: QueueEnv
   readonly #settings: QueueSettings
@@ -92,6 +97,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
   readonly #retrying = new Limiter(1)
   readonly #turns = new IdTurns()
+  readonly #missingOfAdded = addedJobDescriptorsOf((message) => this.#warn(message))
   #producer: Producer | undefined
   /**
    * The set-up of the queue's topic and of its schedule topic. All calls wait for the same promise, which keeps them in
@@ -116,6 +122,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       this.#warn(`queue ${name}: ${text}`),
     )
     this.name = name
+    warnOfMissingMembers('queue', this as EventEmitter, (message) => this.#warn(message))
   }
 
   /**
@@ -123,13 +130,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * TypeError for data or options that are not valid, and otherwise with QueueError.
    */
   async add(data: Data, options?: JobOptions, ...excess: never[]): Promise<AddedJob<Data>> {
-    // BullMQ's add(name, data, options) would otherwise add the name as a job, without its delay.
-    if (excess.length > 0) throw new TypeError(`add got a third argument (${ADD_USAGE})`)
-    if (typeof data === 'string' && this.#settings.encoding === 'json' && options?.name !== undefined) {
-      throw new TypeError(
-        `a string with a name looks like BullMQ's add(name, data); wrap the string in an object (${ADD_USAGE})`,
-      )
-    }
+    const warning = checkAddCall(this.#settings, data, options, excess)
+    if (warning !== undefined) this.#warn(`queue ${this.name}: ${warning}`)
     return await this.#add(data, options)
   }
 
@@ -150,7 +152,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       revise = async (id) => recordBeside(await this.#schedulerOf(id))
     else if (!isLikeBullMq && repeat !== undefined) revise = this.#schedulerRevision(record, options!, upsert)
     const stored = await this.#send(record, { revise })
-    return { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
+    const added = { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
+    return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
   }
 
   /** Undefined if the call does the same whatever scheduler it replaces. */

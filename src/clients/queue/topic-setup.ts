@@ -12,6 +12,7 @@ import {
   QUEUE_DEAD_LETTER_TOPIC_CONFIGS,
   TAKES_DEAD_LETTERS_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '#clients/client/admin/configs.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
@@ -24,6 +25,7 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isMissingAcl, needingAcls } from './errors.ts'
 import type { JobFeature } from './job-record.ts'
+import { collisionWarning, isRedriveTopic, refuseCompanionTopic } from './name-collisions.ts'
 import type { CommonQueueSettings } from './options.ts'
 import {
   allowsQueue,
@@ -85,6 +87,7 @@ export async function ensureJobTopic(
   const letters = topic.startsWith('dlq.') && QUEUE_DEAD_LETTER_TOPIC_CONFIGS
   const defaults = wantsQueue ? { ...newQueueDefaults(topicConfig), ...letters } : KEEP_RECORDS
   if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig }, operation)) {
+    warn(collisionWarning(topic, topicConfig))
     if (wantsQueue) warn((letters ? queueWarning : newQueueWarning)(topic, topicConfig))
     return {
       level,
@@ -94,6 +97,8 @@ export async function ensureJobTopic(
     }
   }
   const configs = await topicConfigsOf(cluster, topic)
+  await refuseCompanionTopic(cluster, topic, level, configs)
+  warn(collisionWarning(topic, topicConfig, configs))
   if (configs === undefined) {
     const risk = `can't check that the retention of topic ${topic} keeps waiting jobs`
     context.warn(`${risk}; this needs the ACL DescribeConfigs on the topic`)
@@ -181,8 +186,13 @@ export async function ensureDefaultDeadLetterTopic(context: QueueSetupContext, q
 /** Throws QueueError. */
 export async function ensureDeadLetterTopic({ cluster, warn }: QueueSetupContext, topic: string): Promise<void> {
   if (await createIfMissing(cluster, topic, QUEUE_DEAD_LETTER_TOPIC_CONFIGS, 'Write')) return
-  if ((await topicConfigsOf(cluster, topic))?.[TAKES_DEAD_LETTERS_CONFIG] !== 'false') return
-  warn(`topic ${topic} takes no dead letters, which can stop the queue; set ${TAKES_DEAD_LETTERS_CONFIG}=true on it`)
+  const configs = await topicConfigsOf(cluster, topic)
+  if (configs?.[TAKES_DEAD_LETTERS_CONFIG] !== 'false') return
+  const advice =
+    isRedriveTopic(topic, configs) || configs[SCHEDULE_TARGET_CONFIG]
+      ? 'it is a companion of another topic, so choose another deadLetterTopic'
+      : `set ${TAKES_DEAD_LETTERS_CONFIG}=true on it`
+  warn(`topic ${topic} takes no dead letters, which can stop the queue; ${advice}`)
 }
 
 export function topicExists(cluster: Cluster, name: string): Promise<boolean> {

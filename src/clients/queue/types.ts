@@ -233,6 +233,16 @@ export interface QueueEventMap {
 }
 
 export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueEventMap {
+  /** The topic and the group are set up. */
+  ready: []
+  /** The handler is about to run. */
+  active: [job: Job<Data>, previousState: 'waiting']
+  /** The worker has a free slot, and no job is waiting. It is emitted again only after the worker has run a job. */
+  drained: []
+  paused: []
+  resumed: []
+  closing: [message: string]
+  closed: []
   /** This worker has completed the job, and that is durable. */
   completed: [job: Job<Data>, result: Result]
   /**

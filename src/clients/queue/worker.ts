@@ -7,23 +7,30 @@
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
-import { objectArgument, optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'
-import { JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
+import { integerArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'
+import { messageOfError } from '#foundation/base/error-text.ts'
 import { scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { describeJob } from '#clients/client/admin/jobs.ts'
 import { isTransient } from '#clients/client/client-error.ts'
 import { Cluster } from '#clients/client/cluster.ts'
+import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { type ShareTask, ShareWorkLoop } from '#clients/client/share/share-work-loop.ts'
 import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepFor } from '#foundation/env/retry.ts'
-import { QueueError, toQueueError, UnrecoverableError, withSecurityHint } from './errors.ts'
+import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
-import { errorOf, JobRunner } from './job-runner.ts'
+import { hasWaitingJobs } from './job-counts.ts'
+import { jobIdOfRecord, textHeadersOf } from './job-record.ts'
+import { JobRunner } from './job-runner.ts'
 import { refuseLimitsBelowLevel } from './limits.ts'
+import { declareMissingMembers, jobPrototypeOf, warnOfMissingMembers } from './missing-members.ts'
+import { refuseCompanionTopic } from './name-collisions.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
 import { OutageReports } from './outage-reports.ts'
 import type { QueueEnv } from './queue-env.ts'
+import { errorOf, isUnrecoverable, messageOf, storedErrorOf } from './thrown-values.ts'
 import { ensureJobTopic, topicExists } from './topic-setup.ts'
-import type { Job, JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions } from './types.ts'
+import type { JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions } from './types.ts'
 
 const CLOSE_TIMEOUT_MS = 30_000
 /** How long a closing worker waits for the brokers. They also release its jobs when it disconnects. */
@@ -36,6 +43,10 @@ const FINISH_CHECK = { timeoutMs: 1000, retryMs: 100 }
 const TOPIC_CHECK_INTERVAL_MS = 10_000
 
 export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<WorkerEventMap<Data, Result>> {
+  static {
+    declareMissingMembers('worker', this.prototype)
+  }
+
   readonly name: string
   readonly #env: QueueEnv
   readonly #settings: WorkerSettings
@@ -50,16 +61,38 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   #closing: Promise<void> | undefined
   /** Resolves when `close` stops waiting for jobs. */
   readonly #closed = Promise.withResolvers<void>()
+  readonly #jobPrototype = jobPrototypeOf((message) => this.#warn(message))
+  #concurrency: number
+  /** Set while the worker is paused, and resolved when that ends. */
+  #pause: PromiseWithResolvers<void> | undefined
+  /** The cluster's feature level. */
+  #level = 0
+  /** The id that the topic had when it was last found to be no schedule topic. */
+  #checkedTopicId: string | undefined
+  /** Whether `drained` was emitted since the last job. A symbol stands for a check that is in progress. */
+  #drain: 'open' | 'emitted' | symbol = 'open'
 
   constructor(env: QueueEnv, name: string, handler: JobHandler<Data, Result>, options: WorkerOptions) {
     super()
     if (typeof handler !== 'function') refuseArgument('the handler', handler, 'a function')
     this.#env = env
     this.#settings = workerSettingsOf(name, options)
-    this.#runner = new JobRunner(env, this.#settings, handler, () => this.#loop?.renewIfDue())
+    this.#concurrency = this.#settings.concurrency
+    // BullMQ passes a lock's token as the second argument, and the signal as the third.
+    const call: JobHandler<Data, Result> = this.#settings.isLikeBullMq
+      ? (job, signal) => Reflect.apply(handler, undefined, [job, signal, signal]) as Result
+      : handler
+    this.#runner = new JobRunner(env, this.#settings, call, {
+      onBusy: () => this.#loop?.renewIfDue(),
+      onStart: (job) => {
+        Object.setPrototypeOf(job, this.#jobPrototype)
+        this.#notify(() => this.emit('active', job, 'waiting'))
+      },
+    })
     this.#cluster = new Cluster(env, this.#settings.connection)
     this.#backoff = { firstMs: 250, maxMs: 5000, jitter: narrowJitter(env.random) }
     this.name = name
+    warnOfMissingMembers('worker', this as EventEmitter, (message) => this.#warn(message))
     this.#run().catch((error: unknown) => this.#report(error))
   }
 
@@ -71,6 +104,53 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     await this.#setup
   }
 
+  /** How many jobs run at once. Lowering it lets the running jobs finish. */
+  get concurrency(): number {
+    return this.#concurrency
+  }
+
+  set concurrency(value: number) {
+    try {
+      this.#concurrency = integerArgument('concurrency', value, 1)
+    } catch (error) {
+      // Up to 0.7.0, any value could be assigned.
+      this.#warn(`${messageOfError(error)}; it stays ${this.#concurrency}`)
+    }
+    this.#loop?.setConcurrency(this.#slots)
+  }
+
+  get #slots(): number {
+    return this.#pause === undefined ? this.#concurrency : 0
+  }
+
+  /** Starts no job until `resume`, and waits for the running ones unless `doNotWaitActive` is true. */
+  async pause(doNotWaitActive = false): Promise<void> {
+    const isNew = this.#pause === undefined
+    const pause = (this.#pause ??= Promise.withResolvers())
+    this.#loop?.setConcurrency(0)
+    if ((this.#cluster.topic(this.name)?.partitions.length ?? 1) > 1)
+      this.#warn(`a paused worker keeps its partitions of ${this.name}, so their jobs can wait; close gives them up`)
+    if (!doNotWaitActive) await Promise.race([this.#loop?.whenIdle(), pause.promise])
+    if (isNew && this.#pause === pause) this.#notify(() => this.emit('paused'))
+  }
+
+  resume(): void {
+    if (this.#pause === undefined) return
+    this.#pause.resolve()
+    this.#pause = undefined
+    this.#loop?.setConcurrency(this.#slots)
+    this.#notify(() => this.emit('resumed'))
+  }
+
+  isPaused(): boolean {
+    return this.#pause !== undefined
+  }
+
+  /** False once `close` has been called. */
+  isRunning(): boolean {
+    return !this.#stopping.signal.aborted
+  }
+
   /**
    * Takes no more jobs, waits for the running ones, and disconnects. After the timeout, their signals are aborted and
    * they are handed back, without losing an attempt. `close(true)` does that at once.
@@ -80,8 +160,10 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const { timeout } = objectArgument('the options of close', closeOptions, ['timeout'])
     const timeoutMs =
       optionalIntegerArgument('timeout', timeout) ?? (this.#settings.isLikeBullMq ? undefined : CLOSE_TIMEOUT_MS)
+    const isFirst = !this.#stopping.signal.aborted
     this.#stopping.abort()
     this.#loop?.stop()
+    if (isFirst) this.#notify(() => this.emit('closing', 'closing queue'))
     // Each call has its own deadline, so that a second signal can hurry a shutdown.
     if (this.#loop !== undefined && this.#closing === undefined) {
       const idle = Promise.race([this.#loop.whenIdle(), this.#closed.promise])
@@ -96,6 +178,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
 
   async #disconnect(): Promise<void> {
     this.#closed.resolve()
+    this.#pause?.resolve()
     this.#runner.abandonAll()
     try {
       if (this.#loop !== undefined) await raceTimeout(this.#env.timers, this.#loop.close(), LEAVE_TIMEOUT_MS)
@@ -104,6 +187,9 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     }
     this.#loop?.abort()
     this.#cluster.close()
+    // A listener may call `close`, which must find `#closing` set.
+    await Promise.resolve()
+    this.#notify(() => this.emit('closed'))
   }
 
   async #run(): Promise<void> {
@@ -118,13 +204,13 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       () => (this.#setup = this.#setUp()),
     )
     if (signal.aborted) return
-    const { topic, group, concurrency, limiter } = this.#settings
+    const { topic, group, limiter } = this.#settings
     const outages = new OutageReports(this.#env.clock)
     let failedPolls = 0
     this.#loop = new ShareWorkLoop(this.#cluster, {
       groupId: group,
       topics: [topic],
-      concurrency,
+      concurrency: this.#slots,
       recordsPerTask: 1,
       recordsMax: Infinity,
       renewLocks: rules.mayRenew,
@@ -133,8 +219,10 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       terms: { ...rules.retries, ...(limiter && { limiterMax: limiter.max, limiterDurationMs: limiter.durationMs }) },
       run: (task) => {
         failedPolls = 0
+        this.#drain = 'open'
         return this.#runJob(task, rules)
       },
+      onEmptyPoll: () => void this.#checkDrained(),
       onLockLost: (record, reason) => this.#runner.onLockLost(record, reason),
       onRetry: (error) => void (outages.isReportDue(error) && this.#report(error)),
       onPollError: (error) => {
@@ -142,7 +230,26 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
         return sleepFor(this.#env.timers, backoffMs(this.#backoff, ++failedPolls), signal)
       },
     })
+    this.#notify(() => this.emit('ready'))
     await Promise.all([this.#loop.run(), this.#watchTopic(this.#loop)])
+  }
+
+  /** A poll is also empty during an outage or under a limit, and programs close their worker at this event. */
+  async #checkDrained(): Promise<void> {
+    if (this.#drain !== 'open' || this.listenerCount('drained') === 0 || !this.#loop!.hasPartitions) return
+    const check = (this.#drain = Symbol())
+    const { topic, group } = this.#settings
+    let isDrained = false
+    try {
+      isDrained = this.#level < FeatureLevel.QUEUES || !(await hasWaitingJobs({ cluster: this.#cluster, topic, group }))
+    } catch (error) {
+      const { code, message } = toQueueError(error)
+      // The loop reports outages.
+      if (code !== 'unavailable' && code !== 'closed') this.#warn(`can't tell whether ${topic} is drained: ${message}`)
+    }
+    if (this.#drain !== check || this.#stopping.signal.aborted) return
+    this.#drain = isDrained ? 'emitted' : 'open'
+    if (isDrained) this.#notify(() => this.emit('drained'))
   }
 
   /** The members of a group get no error when their topic is deleted, only no partitions. */
@@ -168,6 +275,8 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
     try {
       const topic = await ensureJobTopic(context, this.#settings, 'Read')
+      this.#checkedTopicId = this.#cluster.topic(this.name)?.topicId
+      this.#level = topic.level
       if (this.#settings.limiter !== undefined) refuseLimitsBelowLevel('limiter', topic.level)
       return await prepareWorkerGroup(context, this.#settings, topic)
     } catch (error) {
@@ -177,12 +286,15 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
 
   async #runJob({ records, acknowledge }: ShareTask, { attempts }: WorkerGroupRules): Promise<void> {
     const record = records[0]!
+    const header = record.headers.length === 0 ? undefined : schedulingHeaderOf(record)
+    if (header !== undefined && !(await this.#mayRunScheduled())) return void (await acknowledge('hand-back'))
     const run = await this.#runner.run(record)
     if (run.kind === 'abandoned') return
     const { job } = run
     // In BullMQ's events, the attempt that has just ended counts.
-    if (this.#settings.isLikeBullMq) Object.assign(job, { attemptsMade: job.attemptsMade + 1 })
-    if (record.headers.length > 0) this.#warnOfIgnoredSchedule(job)
+    // The handler may have frozen or changed the job, so nothing below relies on it.
+    if (this.#settings.isLikeBullMq) Reflect.defineProperty(job, 'attemptsMade', { value: record.deliveryCount })
+    if (header !== undefined) this.#warnOfIgnoredSchedule(header)
     let outcome
     if (run.kind === 'returned') {
       outcome = (await acknowledge('accept'))[0]!
@@ -190,28 +302,26 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       else this.#runner.keepUnconfirmed(record, run.result)
     } else {
       const { error } = run
-      // Also go by the name, because the error may come from another copy of this library.
-      const isUnrecoverable = error instanceof UnrecoverableError || error.name === 'UnrecoverableError'
       const isFinal =
-        run.kind === 'failed' && (isUnrecoverable || record.deliveryCount >= (record.attempts || attempts))
+        run.kind === 'failed' && (isUnrecoverable(error) || record.deliveryCount >= (record.attempts || attempts))
       // A hand-back is a release that does not count as an attempt.
       const verdict = run.kind === 'interrupted' ? 'hand-back' : isFinal ? 'reject' : 'release'
       outcome = (await acknowledge(verdict, storedErrorOf(error)))[0]!
       const willRetry = !isFinal || outcome.kind === 'refused'
       // If the job has finished elsewhere, it is neither retried nor rejected, so a `failed` event would be wrong.
-      if (willRetry && outcome.kind !== 'confirmed' && (await this.#hasFinished(job))) {
-        const message = `job ${job.id} has finished without this worker, which lost its lock, and does not run again`
+      if (willRetry && outcome.kind !== 'confirmed' && (await this.#hasFinished(record))) {
+        const message = `job ${jobIdOfRecord(record)} has finished without this worker, which lost its lock, and does not run again`
         return this.#emitError(new QueueError('lock-lost', message, { cause: error }))
       }
       this.#notify(() => this.emit('failed', job, error, willRetry))
     }
     if (outcome.kind === 'confirmed') return
-    const message = `job ${job.id} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
+    const message = `job ${jobIdOfRecord(record)} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
     this.#emitError(new QueueError(outcome.kind === 'refused' ? 'lock-lost' : 'unknown-outcome', message))
   }
 
   /** Also false if the cluster can't tell in time. The caller then reports the acknowledgement's own error. */
-  async #hasFinished({ partition, offset }: Job<Data>): Promise<boolean> {
+  async #hasFinished({ partition, offset }: ShareConsumerRecord): Promise<boolean> {
     const { topic, group: groupId } = this.#settings
     const progress = describeJob(this.#cluster, { topic, partition, offset, groupId }, FINISH_CHECK.retryMs).catch(
       () => undefined,
@@ -219,9 +329,22 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     return (await raceTimeout(this.#env.timers, progress, FINISH_CHECK.timeoutMs)) === 'finished'
   }
 
-  #warnOfIgnoredSchedule({ headers }: Job<Data>): void {
-    const header = SCHEDULING_HEADERS.find((name) => name in headers)
-    if (header === undefined) return
+  /** Since the set-up, the topic may have been deleted, and created again as another queue's schedule topic. */
+  async #mayRunScheduled(): Promise<boolean> {
+    const { signal } = this.#stopping
+    const topicId = this.#cluster.topic(this.name)?.topicId
+    try {
+      if (topicId !== this.#checkedTopicId) await refuseCompanionTopic(this.#cluster, this.name, this.#level)
+      this.#checkedTopicId = topicId
+      return !signal.aborted
+    } catch (error) {
+      this.#report(error)
+      await sleepFor(this.#env.timers, TOPIC_CHECK_INTERVAL_MS, signal)
+      return false
+    }
+  }
+
+  #warnOfIgnoredSchedule(header: string): void {
     this.#warn(
       `a job in topic ${this.name} has the header ${header}, which does not delay it, repeat it or deduplicate it there; ` +
         `produce it to the schedule topic, such as ${scheduleTopicOf(this.name)}`,
@@ -249,7 +372,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       // Without a listener, `emit` throws the error.
       this.emit('error', error)
     } catch (unhandled) {
-      this.#env.warn(`worker of queue ${this.name}: ${errorOf(unhandled).message}`)
+      this.#env.warn(`worker of queue ${this.name}: ${messageOf(errorOf(unhandled))}`)
     }
   }
 
@@ -260,9 +383,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   }
 }
 
-/** The error text for a dead letter. It includes the cause, because every failed `fetch` has the same message. */
-function storedErrorOf({ message, name, cause }: Error): string {
-  const text = String(message || name)
-  const full = cause instanceof Error && !text.includes(cause.message) ? `${text}: ${cause.message}` : text
-  return full.slice(0, JOB_ERROR_BYTES_MAX).toWellFormed()
+function schedulingHeaderOf(record: ShareConsumerRecord): string | undefined {
+  const headers = textHeadersOf(record.headers)
+  return SCHEDULING_HEADERS.find((name) => name in headers)
 }

@@ -287,6 +287,7 @@ test('naming a target, and producing to its schedule topic, need the Write ACL o
   const cancellation = { key: 'a', value: null }
   await api.call('createTopic', { body: { name: 'timed', configs } })
   assert.equal((await add('timed', [cancellation])).stored, 1)
+  assert.match((await api.refused('receive', asGroup('timed', { topic: 'timed' }))).message, /not due yet.*from mails/)
   denied = 'mails'
   const refusals = [
     await api.refused('createTopic', { body: { name: 'other', configs } }),

@@ -123,7 +123,8 @@ test("only the Queue's group frees an id, and the Queue warns once if that has n
   const [poller, later] = [app.queue('groups'), app.queue('groups')]
   const warnings = [queue, poller, later].map((one) => {
     const own: string[] = []
-    one.on('warning', (message) => own.push(message))
+    // The jobs' data are strings, which has a warning of its own.
+    one.on('warning', (message) => message.includes('add takes a string') || own.push(message))
     return own
   })
   const runOnce = async (group: string): Promise<void> => {

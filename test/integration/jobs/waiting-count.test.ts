@@ -70,9 +70,9 @@ for (const completed of [0, LAG_EXACT_OFFSETS_MAX]) {
       await app.cluster.pass(500)
       await app.settle(worker.close())
     }
-    await app.settle(queue.add('holds the start offset', { attempts: 2, backoff: 9e6 }))
+    await app.settle(queue.add(['holds the start offset'], { attempts: 2, backoff: 9e6 }))
     await add(completed)
-    await app.settle(Promise.all([queue.add('fails'), queue.add('fails later', { delay: 100 })]))
+    await app.settle(Promise.all([queue.add('fails'), queue.add(['fails later'], { delay: 100 })]))
     await work(2, completed)
     await expect(0, 2)
     assert.equal(await app.settle(queue.retryJobs()), 2)

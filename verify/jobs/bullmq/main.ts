@@ -19,6 +19,7 @@ import { BULLMQ, BullMqServer, BullMqSide } from './bullmq-side.ts'
 import { type Call, patternOf, sequenceOf, type Step, STEPS_MAX } from './calls.ts'
 import { ChronikSide, SharedNode } from './chronik-side.ts'
 import { LISTED, type ListedDifference } from './listed.ts'
+import { checkMembers } from './members.ts'
 import { FIRST_STEP_MS, STEP_MS, TIME_ZONE } from './side.ts'
 
 /** After the last call, this many seconds let the remaining jobs run. */
@@ -176,6 +177,7 @@ async function checkTheCheck(): Promise<void> {
 }
 
 try {
+  console.log(await checkMembers())
   const failures = await search()
   for (const what of [...counts.keys()].toSorted()) console.log(`${String(counts.get(what)).padStart(6)} ${what}`)
   console.log(`${seeds} sequences against ${BULLMQ}: ${failures} with an unlisted difference`)

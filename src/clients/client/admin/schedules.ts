@@ -116,6 +116,11 @@ export async function findScheduleTopic(cluster: Cluster, target: string): Promi
   }
 }
 
+/** Undefined unless `topic` is a schedule topic. It must exist. */
+export async function findScheduleTarget(cluster: Cluster, topic: string): Promise<string | undefined> {
+  return (await requestScheduleTopics(cluster, topic))[0]?.target
+}
+
 /**
  * Returns the conventional schedule topic of `target`, and creates it if it does not exist. It does not create
  * `target`.
@@ -282,7 +287,9 @@ export async function describeScheduleTopic(cluster: Cluster, topic: string): Pr
   const [found] = await requestScheduleTopics(cluster, topic)
   if (found !== undefined) return found
   const problem = `it has no ${SCHEDULE_TARGET_CONFIG}, and delivers nothing`
-  const advice = 'If a producer created it automatically, delete it, and schedule its records again'
+  const advice =
+    'If a producer created it automatically, delete it, and schedule its records again. ' +
+    'If it is a queue of its own, one of the two queues needs another name'
   throw new ClientError('invalid', `topic ${topic} is not a schedule topic: ${problem}. ${advice}`)
 }
 

@@ -40,6 +40,8 @@ export interface ShareWorkLoopOptions extends Pick<
   readonly run: (task: ShareTask) => Promise<void>
   /** Called with the number of records, before their tasks start. */
   readonly afterPoll?: (count: number) => Promise<void>
+  /** Called when a poll has returned no record, which it also does while the brokers are unavailable. */
+  readonly onEmptyPoll?: () => void
   /** The loop polls again when this returns or resolves, and stops if it throws. */
   readonly onPollError: (error: unknown) => void | Promise<void>
 }
@@ -56,6 +58,8 @@ export class ShareWorkLoop {
   readonly #options: ShareWorkLoopOptions
   readonly #consumer: ShareConsumer
   readonly #changed = new Condition()
+  #slots: number
+  /** Negative while more tasks run than a lowered concurrency allows. */
   #freeSlots: number
   #recordsLeft: number
   /** The tasks that have not ended, including those that wait for the outcome of their acknowledgement. */
@@ -66,6 +70,7 @@ export class ShareWorkLoop {
   constructor(cluster: Cluster, options: ShareWorkLoopOptions) {
     this.#cluster = cluster
     this.#options = options
+    this.#slots = options.concurrency
     this.#freeSlots = options.concurrency
     this.#recordsLeft = options.recordsMax
     // Acquire no more records than requested, because an acquired but unprocessed record wastes one of its delivery
@@ -96,6 +101,13 @@ export class ShareWorkLoop {
     this.#changed.wake()
   }
 
+  /** Running tasks go on. Records that arrive beyond the new number are handed back, so 0 pauses the loop. */
+  setConcurrency(slots: number): void {
+    this.#freeSlots += slots - this.#slots
+    this.#slots = slots
+    this.#changed.wake()
+  }
+
   /** See `HeldRecords.renewIfDue`. */
   renewIfDue(): void {
     this.#consumer.renewIfDue()
@@ -122,12 +134,14 @@ export class ShareWorkLoop {
   async #fillSlots(): Promise<void> {
     const { recordsPerTask, afterPoll } = this.#options
     const { clock, timers } = this.#cluster.env
-    if (this.#freeSlots === 0) await this.#changed.until(() => this.#freeSlots > 0 || this.#isStopped)
+    if (this.#freeSlots <= 0) await this.#changed.until(() => this.#freeSlots > 0 || this.#isStopped)
     // Let the other tasks of this turn finish, so that one fetch acknowledges and replaces them all.
     await nextTurn(timers)
-    if (this.#isStopped) return
+    if (this.#isStopped || this.#freeSlots <= 0) return
+    const slots = this.#slots
     const records = await this.#poll(Math.min(this.#freeSlots * recordsPerTask, this.#recordsLeft))
     if (afterPoll !== undefined) await afterPoll(records.length)
+    if (records.length === 0) this.#options.onEmptyPoll?.()
     let turnMs = clock.monotonicMs()
     for (let at = 0; at < records.length;) {
       if (clock.monotonicMs() - turnMs >= BUSY_MS) {
@@ -136,8 +150,9 @@ export class ShareWorkLoop {
         turnMs = clock.monotonicMs()
       }
       // A broker without the record limit (KIP-1206) may deliver more records than there are free slots.
-      if (this.#freeSlots === 0) await this.#changed.until(() => this.#freeSlots > 0 || this.#isStopped)
-      if (this.#isStopped || this.#recordsLeft === 0) {
+      if (this.#freeSlots <= 0)
+        await this.#changed.until(() => this.#freeSlots > 0 || this.#isStopped || this.#slots < slots)
+      if (this.#isStopped || this.#recordsLeft === 0 || this.#freeSlots <= 0) {
         for (const record of records.slice(at)) void this.#consumer.acknowledge(record, 'hand-back')
         return
       }

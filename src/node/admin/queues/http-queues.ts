@@ -6,6 +6,7 @@
 // quotas.
 
 import type { NodeId } from '#foundation/base/brand.ts'
+import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
@@ -144,9 +145,11 @@ export class HttpQueues {
       const message = `${RECEIVES_MAX} receives are in progress on this node; ask for more records at once, or ask another node`
       throw new ApiError('TOO_MANY_RECEIVES', message, { headers: { 'retry-after': '1' } })
     }
-    const topicId = image.topics.get(topic)?.id
-    if (topicId === undefined) throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`)
-    return topicId
+    const found = image.topics.get(topic)
+    if (found === undefined) throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`)
+    const target = scheduleTargetOf(found.configs)
+    if (target === '') return found.id
+    throw new ApiError('BAD_REQUEST', `${topic} holds jobs that are not due yet; receive them from ${target}`)
   }
 
   /** A first record of any size is admitted while half of the memory is free. */
