@@ -195,9 +195,11 @@ export const FeatureLevel = {
   ANCESTRIES: 31,
   /** `__consumer_offsets` holds the groups' saved progress, and lag probes tell where consumers jumped (decision 0216). */
   SAVED_PROGRESS: 32,
+  /** A topic may have `chronik.share.ordering`, and share partitions report what blocks a key (decision 0221). */
+  KEY_ORDER: 33,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SAVED_PROGRESS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.KEY_ORDER }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

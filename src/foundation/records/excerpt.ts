@@ -38,8 +38,13 @@ export function excerptOfBatch(
     if (!cursor.next() || cursor.offsetDelta !== index) return undefined
   }
   const excerpt = Buffer.concat([bytes.subarray(at, at + header.BATCH_HEADER_BYTES), bytes.subarray(from, cursor.at)])
+  return { bytes: sealExcerpt(excerpt, end - first), next: { index: end, position: cursor.at - at } }
+}
+
+/** Makes the header of another batch fit the `count` records that follow it. */
+export function sealExcerpt(excerpt: Uint8Array, count: number): Uint8Array {
   header.putInt32(excerpt, header.BATCH_LENGTH_FIELD_POS, excerpt.length - header.BATCH_LENGTH_OVERHEAD)
-  header.putInt32(excerpt, header.RECORD_COUNT_FIELD_POS, end - first)
+  header.putInt32(excerpt, header.RECORD_COUNT_FIELD_POS, count)
   updateBatchCrc(excerpt, 0)
-  return { bytes: excerpt, next: { index: end, position: cursor.at - at } }
+  return excerpt
 }

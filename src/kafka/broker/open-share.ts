@@ -143,6 +143,7 @@ function shareTopicOf(controller: Services['controller'], topic: TopicImage): Sh
     acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
     batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
     limits: topicLimitsOf(configs),
+    isOrdered: configs['chronik.share.ordering'] === 'key',
     queue: queueTopicSettingsOf(
       topic.name,
       configs,

@@ -21,6 +21,7 @@ import { replicationFactorOf } from './reassignment/membership.ts'
 import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { formerSourceRecords } from './topic-rules/former-sources.ts'
 import { ProtectedCompanions } from './topic-rules/protected-companions.ts'
+import { addedPartitionsProblem } from './topic-rules/ordering.ts'
 
 const absent = json.where<undefined>('absent', (value) => value === undefined)
 const topicKey = json.union(
@@ -178,6 +179,8 @@ function decideOne(
   if (count <= has) {
     return commandError('INVALID_PARTITIONS', `Topic '${name}' has ${has} partition(s); ${count} is not an increase.`)
   }
+  const orderProblem = addedPartitionsProblem(topic)
+  if (orderProblem !== undefined) return commandError('POLICY_VIOLATION', orderProblem)
   const added = count - has
   if (assignments !== null && assignments.length !== added) {
     return commandError(

@@ -9,6 +9,7 @@
 
 import { retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import {
+  DEDUPLICATION_ID_HEADER,
   DELIVER_AT_HEADER,
   REPEAT_HEADERS,
   SCHEDULE_DELAY_MAX_CONFIG,
@@ -16,6 +17,7 @@ import {
   SCHEDULE_TARGET_CONFIG,
   TARGET_KEY_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
+import { UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -172,7 +174,8 @@ function checkRecord(
   const problem =
     record.value === null
       ? cancelProblem(record)
-      : (delayProblem(record, rules) ?? (headers && headersProblem(record, headers, rules)))
+      : (delayProblem(record, rules) ??
+        (headers && (headersProblem(record, headers, rules) ?? orderProblem(record, headers, rules))))
   if (problem !== undefined) return problem
   try {
     const stored = headers === undefined ? record : resolver.resolve(record, headers)
@@ -230,6 +233,21 @@ function headersProblem(
   if (replaces !== undefined || bytesInBatch(record) <= bytesMax) return undefined
   const message = `a repeating schedule in topic ${replica.topic} may have at most ${bytesMax} bytes uncompressed`
   return { error: ErrorCode.MESSAGE_TOO_LARGE, message }
+}
+
+/** A job without a time is meant for now, but a later one that goes straight to the target could overtake its copy. */
+function orderProblem(
+  record: LogRecord,
+  headers: ScheduleHeaders,
+  { replica, target }: ScheduleRules,
+): RecordProblem | undefined {
+  if (target?.config['chronik.share.ordering'] !== 'key' || targetKeyOf(record) === null) return undefined
+  const isUnique = headers.has(UNIQUE_JOB_ID_HEADER) || headers.has(DEDUPLICATION_ID_HEADER)
+  if (!isUnique || headers.has(DELIVER_AT_HEADER)) return undefined
+  return invalid(
+    `topic ${replica.config[SCHEDULE_TARGET_CONFIG]} is ordered by key, and a later job could overtake one with a ` +
+      'jobId or deduplication; remove that option or the key, or give the job a time, at which it takes its place',
+  )
 }
 
 function copyProblem(record: ScheduleRecord, { replica, target, nowMs }: ScheduleRules): RecordProblem | undefined {

@@ -104,6 +104,7 @@ export interface ShareTopic {
   /** Undefined unless the topic is a job queue (`chronik.queue.enable`). */
   readonly queue: QueueTopicSettings | undefined
   readonly limits: TopicLimits | undefined
+  readonly isOrdered: boolean
 }
 
 export interface ShareCluster {

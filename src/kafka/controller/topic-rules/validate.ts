@@ -14,6 +14,7 @@ import { queueConfigProblem } from '../queue-rules.ts'
 import { restoreConfigProblem } from '../restoring-rules.ts'
 import { scheduleConfigProblem } from '../schedule-rules.ts'
 import { tieringProblem } from '../tiering-rules.ts'
+import { orderingConfigProblem } from './ordering.ts'
 
 export interface TopicConfigChange {
   readonly topic: Pick<TopicImage, 'name' | 'isInternal'>
@@ -35,7 +36,7 @@ export function topicConfigProblem(
   { broker, tiering }: Pick<CommandContext, 'broker' | 'tiering'>,
 ): string | undefined {
   // Each check covers the configs of one feature: the restore from a backup, the racks that should lead the topic,
-  // delayed delivery (schedules), job queues, Iceberg tables and tiered storage.
+  // delayed delivery (schedules), job queues, order by key, Iceberg tables and tiered storage.
   const change = { isInternal: topic.isInternal, before: before ?? new Map<string, string>(), after }
   return (
     validateTopicConfigs(changed) ??
@@ -46,6 +47,7 @@ export function topicConfigProblem(
     leaderRacksProblem(state, changed) ??
     scheduleConfigProblem(state, topic, before, after) ??
     queueConfigProblem(topic, after, broker) ??
+    orderingConfigProblem(topic, before, after, tiering) ??
     icebergConfigProblem(change, broker) ??
     tieringProblem(state, change, tiering)
   )

@@ -4,6 +4,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import * as header from '#foundation/records/batch-header.ts'
+import type { BatchIndex } from '#foundation/records/batch-index.ts'
 import { type BatchPosition, excerptOfBatch } from '#foundation/records/excerpt.ts'
 import { BadBatchError, recordsWithoutHeaders } from '#foundation/records/read.ts'
 import type { LogReadResult } from '#log/storage/store.ts'
@@ -16,6 +17,8 @@ export interface CachedBatch extends OffsetSpan {
   readonly read: CachedRead
   /** The offsets that hold deliverable records. Empty for transaction markers, aborted batches and empty batches. */
   readonly spans: readonly OffsetSpan[]
+  /** The base offset of a transaction marker or an aborted batch. Otherwise Infinity. */
+  readonly undeliverableFrom: number
   readonly chunk: Uint8Array
   readonly at: number
   readonly bytes: number
@@ -33,6 +36,9 @@ export class CachedRead {
   readonly firstOffset: number
   readonly nextOffset: number
   readonly bytes: number
+  /** The batches that `ShareReadCache.indexOf` has indexed, and the memory of that. */
+  readonly indexes = new Map<CachedBatch, BatchIndex | undefined>()
+  indexBytes = 0
   /** Contiguous, from `firstOffset` to `nextOffset`. */
   readonly #batches: CachedBatch[] = []
   readonly #release: (() => void) | undefined
@@ -52,13 +58,22 @@ export class CachedRead {
         const spans = isSkipped ? [] : recordSpans(chunk, at)
         const firstOffset = Math.min(baseOffset, next)
         const bytes = header.batchBytesAt(chunk, at)
-        this.#batches.push({ read: this, firstOffset, lastOffset, spans, chunk, at, bytes })
+        const undeliverableFrom = isSkipped ? baseOffset : Infinity
+        this.#batches.push({ read: this, firstOffset, lastOffset, spans, undeliverableFrom, chunk, at, bytes })
         next = lastOffset + 1
       }
     }
     if (next < records.next) {
       const gap = { firstOffset: next, lastOffset: records.next - 1 }
-      this.#batches.push({ ...gap, read: this, spans: [], chunk: NO_BYTES, at: 0, bytes: 0 })
+      this.#batches.push({
+        ...gap,
+        read: this,
+        spans: [],
+        undeliverableFrom: Infinity,
+        chunk: NO_BYTES,
+        at: 0,
+        bytes: 0,
+      })
     }
     this.firstOffset = this.#batches[0]!.firstOffset
     this.nextOffset = this.#batches.at(-1)!.lastOffset + 1
@@ -88,6 +103,15 @@ export class CachedRead {
   #indexOf(offset: number): number {
     return binarySearchBoundary(this.#batches.length - 1, (i) => this.#batches[i]!.lastOffset < offset)
   }
+}
+
+export function skipOffsetsWithoutRecords(window: { skip(span: OffsetSpan): unknown }, batch: CachedBatch): void {
+  let next = batch.firstOffset
+  for (const { firstOffset, lastOffset } of batch.spans) {
+    if (firstOffset > next) window.skip({ firstOffset: next, lastOffset: firstOffset - 1 })
+    next = lastOffset + 1
+  }
+  if (next <= batch.lastOffset) window.skip({ firstOffset: next, lastOffset: batch.lastOffset })
 }
 
 /** Returns the offset spans that hold records. Decodes the batch only if compaction has removed some of them. */
@@ -163,8 +187,11 @@ export class DeliveredBatches {
    * batch for each.
    */
   add(batch: CachedBatch, acquired: readonly OffsetSpan[]): void {
-    const { read, chunk, at, bytes } = batch
-    const excerpt = bytes < EXCERPT_BATCH_BYTES_MIN ? undefined : excerptFor(batch, acquired)
+    this.addPart(batch, batch.bytes < EXCERPT_BATCH_BYTES_MIN ? undefined : excerptFor(batch, acquired))
+  }
+
+  /** Adds the excerpt of a batch or, without one, the whole batch. */
+  addPart({ read, chunk, at, bytes }: CachedBatch, excerpt: Uint8Array | undefined): void {
     if (excerpt !== undefined) {
       this.#parts.push({ chunk: excerpt, from: 0, to: excerpt.length })
       this.#bytes += excerpt.length

@@ -1,16 +1,19 @@
 // Finds and acquires the records that a share partition can deliver now. A record must be available in the *window*
 // (the delivery state of each offset), and one of two log readers must have its batch in memory. One reader serves new
-// records, and the other serves retries.
+// records, and the other serves retries. In a topic that is ordered by key, the first reads ahead for `KeyScanner`, and
+// the second serves the heads that it has left behind.
 
+import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 import type { Acquisition } from './acquisition.ts'
-import type { CachedBatch, DeliveredBatches } from './cached-read.ts'
+import { type CachedBatch, type DeliveredBatches, skipOffsetsWithoutRecords } from './cached-read.ts'
 import { combineRetryOptions, type RetryOptions } from './delivery-rules.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
 import { type JobSpan, jobSpansOf } from './job-spans.ts'
+import { KeyScanner } from './key-scanner.ts'
 import type { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
 
@@ -38,6 +41,8 @@ export interface DeliverableRecordsOptions extends DeliverableRecordsContext {
 /** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
 const POSTPONE_MS = 2_000
+/** The heads of keys are scattered over the log, so each reader keeps more reads. */
+const ORDERED_READS_MAX = { ahead: 4, behind: 32 }
 const DELETED_WARNING =
   'a share group skips offsets that were deleted before it finished them; check the retention of the topic'
 const FULL_OF_RETRIES_WARNING =
@@ -48,14 +53,24 @@ export class DeliverableRecords {
   readonly #reader: ShareReader
   /** A retry may be days old and in tiered storage. Its read must not hold up that of new records. */
   readonly #retryReader: ShareReader
+  /** Undefined unless the topic is ordered by key. */
+  readonly #scanner: KeyScanner | undefined
 
   constructor(options: DeliverableRecordsOptions) {
     this.#options = options
-    this.#reader = new ShareReader({ ...options, timers: options.env.timers })
+    const { order } = options.window
+    const reader = new ShareReader({
+      ...options,
+      timers: options.env.timers,
+      readsMax: order && ORDERED_READS_MAX.ahead,
+    })
+    this.#reader = reader
+    this.#scanner = order && new KeyScanner({ ...options, order, reader })
     this.#retryReader = new ShareReader({
       ...options,
       timers: options.env.timers,
       isForRetries: true,
+      readsMax: order && ORDERED_READS_MAX.behind,
       onSlow: options.onYielded,
       onFailed: (offset) => {
         this.#warn('a retry is postponed, because its record could not be read', { offset })
@@ -72,7 +87,13 @@ export class DeliverableRecords {
   /** The error of the latest read for the next record, or NONE. */
   get errorCode(): ErrorCode {
     const next = this.#options.window.nextAvailable()
-    return next === Infinity ? ErrorCode.NONE : this.#readerFor(next).errorCode
+    if (next < Infinity) return this.#readerFor(next).errorCode
+    return this.#scanner?.isPending === true ? this.#reader.errorCode : ErrorCode.NONE
+  }
+
+  /** The record that the most others wait for. Undefined if none waits, or the topic has no order. */
+  get block(): OrderBlock | undefined {
+    return this.#scanner?.block(this.#options.source.endOffset(this.readCommitted))
   }
 
   close(): void {
@@ -80,7 +101,7 @@ export class DeliverableRecords {
     this.#retryReader.close()
   }
 
-  /** The first offset of the log that may be acquired. */
+  /** The first offset of the log that may be acquired. In an ordered topic, its key may still have to be read. */
   first(): number | undefined {
     const { env, source, window, waitingMax, onChanged } = this.#options
     const { logStartOffset } = source
@@ -92,13 +113,15 @@ export class DeliverableRecords {
       onChanged()
     }
     if (window.waiting.length > 0) {
+      // New records get their turn between retries only if their keys are known.
+      this.#scanner?.readAhead(endOffset)
       // `hasQueueFormats` means that all nodes can read share state that has waiting retries.
       window.waitingMax = window.rules.hasQueueFormats ? waitingMax() : 0
       window.admitRetries(env.clock.monotonicMs(), endOffset)
       if (window.isFullOfRetries) this.#warn(FULL_OF_RETRIES_WARNING, { waiting: window.waiting.availableCount })
       onChanged()
     }
-    const offset = window.nextAvailable()
+    const offset = this.#scanner === undefined ? window.nextAvailable() : this.#firstInOrder(this.#scanner, endOffset)
     return offset < endOffset ? offset : undefined
   }
 
@@ -107,7 +130,7 @@ export class DeliverableRecords {
    * memory, so that a failing read never pauses a member.
    */
   isLastAttemptNext(worker: RetryOptions): boolean {
-    const offset = this.first()
+    const offset = this.#firstKnown()
     const batch = offset === undefined ? undefined : this.#readerFor(offset).batchAt(offset)
     if (offset === undefined || batch === undefined) return false
     return this.#options.window.isLastAttemptAt(offset, () =>
@@ -118,11 +141,15 @@ export class DeliverableRecords {
   /** An upper bound on the records that may be acquired. */
   backlog(): number {
     const offset = this.first()
-    return offset === undefined ? 0 : this.#options.source.endOffset(this.readCommitted) - offset
+    if (offset === undefined) return 0
+    const { source, window } = this.#options
+    const endOffset = source.endOffset(this.readCommitted)
+    if (window.order === undefined) return endOffset - offset
+    return window.order.countAvailable() + (this.#scanner!.isStopped ? 0 : endOffset - window.order.knownEnd)
   }
 
   bytes(): number {
-    const offset = this.first()
+    const offset = this.#firstKnown()
     if (offset === undefined) return 0
     const reader = this.#readerFor(offset)
     // The bytes of the new records behind a slow retry are unknown. Don't make the fetch wait for `minBytes`.
@@ -134,7 +161,7 @@ export class DeliverableRecords {
    * `admit` rejects.
    */
   acquire(acquisition: Acquisition, delivered: DeliveredBatches, admit: (bytes: number) => boolean): void {
-    let offset = this.first()
+    let offset = this.#firstKnown()
     if (offset === undefined) return
     const { env, source, window, onYielded, onChanged } = this.#options
     const endOffset = source.endOffset(this.readCommitted)
@@ -143,44 +170,80 @@ export class DeliverableRecords {
       const reader = this.#readerFor(offset)
       const batch = reader.batchAt(offset)
       if (batch === undefined && reader === this.#retryReader && reader.isSlow) {
-        offset = window.nextNew(offset)
+        offset = window.nextNew(window.order === undefined ? offset : offset + 1)
         continue
       }
       if (batch === undefined) break
       skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
-      const isTaken = window.acquire(acquisition, this.#spansOf(batch), nowMs, () => !(isRefused = !admit(batch.bytes)))
-      if (isTaken) delivered.add(batch, acquisition.spans)
+      const spans =
+        window.order === undefined ? this.#spansOf(batch) : below(this.#spansOf(batch), window.order.knownEnd)
+      const isTaken = window.acquire(acquisition, spans, nowMs, () => !(isRefused = !admit(batch.bytes)))
+      if (isTaken) this.#deliver(batch, acquisition, delivered)
       else if (isRefused) break
       else if (++skips === SKIPS_PER_TURN) {
         onYielded()
         break
       }
+      if (!acquisition.isFull && this.#scanner?.isPending === false) this.#scanner.readAhead(endOffset)
       offset = window.nextAvailable(batch.lastOffset + 1)
     }
     const next = window.nextAvailable()
-    // The next retries are probably in the read that had the last ones.
-    if (next < Infinity && window.waiting.retryAtMsMin > nowMs) {
-      this.#reader.discardBelow(next)
-      this.#retryReader.discardBelow(next)
+    // The next retries are probably in the read that had the last ones, and so are the next heads.
+    const wanted = window.order === undefined ? next : window.startOffset
+    if (wanted < Infinity && window.waiting.retryAtMsMin > nowMs) {
+      this.#reader.discardBelow(wanted)
+      this.#retryReader.discardBelow(wanted)
     }
     // Read ahead for the next consumer.
     if (next < endOffset) this.#readerFor(next).batchAt(next)
     // If all admitted retries were skipped, nothing else would offer the next ones to the waiting fetch.
-    if (acquisition.count === 0 && next >= endOffset && this.first() !== undefined) onYielded()
+    if (acquisition.count === 0 && next >= endOffset && this.#firstKnown() !== undefined) onYielded()
     onChanged()
+  }
+
+  #firstInOrder(scanner: KeyScanner, endOffset: number): number {
+    const { env, window, onYielded, onChanged } = this.#options
+    scanner.readAhead(endOffset)
+    onChanged()
+    const offset = window.nextAvailable()
+    if (offset < endOffset) return offset
+    // The admitted retries were blocked or have unknown keys. A head may be due behind them.
+    if (window.hasRoom && window.waiting.retryAtMsMin <= env.clock.monotonicMs()) onYielded()
+    return scanner.isPending ? window.order!.knownEnd : Infinity
+  }
+
+  #firstKnown(): number | undefined {
+    const offset = this.first()
+    return offset === this.#options.window.order?.knownEnd ? undefined : offset
+  }
+
+  /** Adds the records of the batch that were just acquired. */
+  #deliver(batch: CachedBatch, { spans }: Acquisition, delivered: DeliveredBatches): void {
+    const { window, cache } = this.#options
+    if (window.order === undefined) return delivered.add(batch, spans)
+    const offsets: number[] = []
+    for (const span of spans.slice(spans.findLastIndex(({ lastOffset }) => lastOffset < batch.firstOffset) + 1)) {
+      for (let offset = Math.max(span.firstOffset, batch.firstOffset); offset <= span.lastOffset; offset++)
+        offsets.push(offset)
+    }
+    const keyAt = this.#scanner!.keysOf(batch)
+    for (const offset of offsets) window.order.assertHead(offset, keyAt(offset))
+    delivered.addPart(batch, cache.indexOf(batch)?.excerpt(offsets, batch.bytes))
   }
 
   /** The offset must be available. */
   #readerFor(offset: number): ShareReader {
-    const isNew = (): boolean => this.#options.window.nextNew(offset) === offset
+    const isNew = (): boolean => this.#scanner === undefined && this.#options.window.nextNew(offset) === offset
     return this.#reader.has(offset) || isNew() ? this.#reader : this.#retryReader
   }
 
   /** In a queue (`chronik.queue.enable`), each record, or job, may have its own retry options in its headers. */
   #spansOf(batch: CachedBatch): readonly JobSpan[] {
     if (!this.#options.window.rules.isQueue) return batch.spans
-    return (batch.jobSpans ??= jobSpansOf(batch.chunk, batch.at, batch.spans))
+    if (batch.jobSpans !== undefined) return batch.jobSpans
+    const index = this.#scanner && batch.spans.length > 0 ? this.#options.cache.indexOf(batch) : undefined
+    return (batch.jobSpans = jobSpansOf(index?.batch ?? batch.chunk, index === undefined ? batch.at : 0, batch.spans))
   }
 
   #warn(message: string, fields: Readonly<Record<string, number>>): void {
@@ -189,11 +252,9 @@ export class DeliverableRecords {
   }
 }
 
-function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: CachedBatch): void {
-  let next = batch.firstOffset
-  for (const { firstOffset, lastOffset } of batch.spans) {
-    if (firstOffset > next) window.skip({ firstOffset: next, lastOffset: firstOffset - 1 })
-    next = lastOffset + 1
-  }
-  if (next <= batch.lastOffset) window.skip({ firstOffset: next, lastOffset: batch.lastOffset })
+function below(spans: readonly JobSpan[], endOffset: number): readonly JobSpan[] {
+  if ((spans.at(-1)?.lastOffset ?? 0) < endOffset) return spans
+  return spans
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((span) => ({ ...span, lastOffset: Math.min(span.lastOffset, endOffset - 1) }))
 }

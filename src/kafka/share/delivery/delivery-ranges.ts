@@ -40,8 +40,8 @@ export const UNDELIVERED: RecordDelivery = {
 }
 
 /**
- * The placeholder for records in a retry back-off, which `DeliveryWindow` keeps in a packed list. They look finished
- * here, so that they need no range of their own until `bringBack`.
+ * The placeholder for records in a retry back-off or behind their key's head, which are kept in packed lists. They look
+ * finished here, so that they need no range of their own until `bringBack`.
  */
 export const SET_ASIDE: RecordDelivery = { ...UNDELIVERED, state: DeliveryState.ARCHIVED }
 
@@ -105,6 +105,34 @@ export class DeliveryRanges {
     assert(ranges.length > 1 || this.#unfinishedCount === 0, 'unfinished records have no range')
   }
 
+  /** Sets the span's records aside. Its ends must be available, and its other offsets may also look finished. */
+  setAside(span: OffsetSpan): void {
+    const ranges = this.#ranges
+    const [i, j] = [this.#indexOf(span.firstOffset), this.#indexOf(span.lastOffset)]
+    if (j - i > 1) {
+      const inner = { firstOffset: ranges[i + 1]!.firstOffset, lastOffset: ranges[j - 1]!.lastOffset }
+      for (const range of ranges.splice(i + 1, j - i - 1, { ...inner, delivery: SET_ASIDE })) {
+        assert(isAvailableOrDone(range), 'a record that is in use is set aside')
+        this.#unfinishedCount -= spanSize(range) * weightOf(range.delivery)
+      }
+    }
+    this.update(span, (part) => {
+      assert(isAvailableOrDone(part), 'a record that is in use is set aside')
+      return isDeliveryDone(part.delivery.state) ? undefined : SET_ASIDE
+    })
+  }
+
+  /** Counts the available records in the span that pass the test. */
+  countAvailable({ firstOffset, lastOffset }: OffsetSpan, test: (delivery: RecordDelivery) => boolean): number {
+    let count = 0
+    for (let i = this.#indexOf(firstOffset); (this.#ranges[i]?.firstOffset ?? Infinity) <= lastOffset; i++) {
+      const range = this.#ranges[i]!
+      if (range.delivery.state !== DeliveryState.AVAILABLE || !test(range.delivery)) continue
+      count += Math.min(lastOffset, range.lastOffset) - Math.max(firstOffset, range.firstOffset) + 1
+    }
+    return count
+  }
+
   /** Makes records available that were set aside after `count` deliveries. */
   bringBack({ firstOffset, lastOffset }: OffsetSpan, count: number): void {
     const { startOffset } = this
@@ -157,6 +185,10 @@ function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
     const staysAvailable = to.state === AVAILABLE && to.count === from.count
     assert(staysAvailable || to.state === ARCHIVED, 'a released record changes without a delivery')
   }
+}
+
+function isAvailableOrDone({ delivery: { state } }: DeliveryRange): boolean {
+  return state === DeliveryState.AVAILABLE || isDeliveryDone(state)
 }
 
 function weightOf({ state, count }: RecordDelivery): number {

@@ -21,6 +21,8 @@ export interface ShareDeliveryConfig {
   readonly backoffMs: number
   readonly backoffMaxMs: number
   readonly isQueue: boolean
+  /** Whether each key's records are delivered in order (`key-order.ts`). */
+  readonly isOrdered: boolean
   /**
    * Whether the state may have the formats of `FeatureLevel.QUEUES`. They add waiting retries and record locks, and all
    * nodes must be able to read them.
@@ -93,6 +95,7 @@ export function deliveryRulesOf(
     backoffMs: configs['chronik.share.retry.backoff.ms'],
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
     isQueue: configs.queue !== undefined,
+    isOrdered: configs.isOrdered,
     hasQueueFormats: cluster.hasQueueFormats(),
     hasFailureHistory: cluster.hasFailureHistory(),
   }

@@ -22,6 +22,7 @@ const RULES: ShareDeliveryConfig = {
   lockMs: 1000,
   attempts: 0,
   isQueue: false,
+  isOrdered: false,
   hasQueueFormats: true,
   hasFailureHistory: false,
   deliveryLimit: 5,

@@ -1,11 +1,7 @@
 // The state machine of a share partition (KIP-932). Its *window* is the offsets whose delivery state is tracked. It
-// does no I/O: time is a parameter, and the caller persists the changes that `takeUpdate` returns. A release is final
-// from a delivery count of `attempts` on, and an expired lock from `deliveryLimit` on, which may be higher. A *queue*
-// is a topic that keeps its records (jobs) until every share group has finished them. `hasQueueFormats` means that all
-// nodes can read the state that queues added, such as error texts. The *failure history* is a hash chain over the
-// failed offsets, by which a reader of the dead letters notices a missing one. No new record is delivered while
-// `locksMax` are unfinished, but one record batch may exceed that limit by `OVERSHOOT_MAX`. In the ranges, `SET_ASIDE`
-// is the placeholder for records in a back-off.
+// does no I/O: time is a parameter, and the caller persists the changes that `takeUpdate` returns. No new record is
+// delivered while `locksMax` are unfinished, but one record batch may exceed that limit by `OVERSHOOT_MAX`. In a topic
+// that is ordered by key, only the records that its `KeyOrder` has left in the ranges below `knownEnd` are available.
 //
 //   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
 //                        → AVAILABLE                    released, lock expired or session closed
@@ -16,16 +12,14 @@
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 
 import { assert } from '#foundation/base/assert.ts'
-import { type FailureHistory, historyAfter, historyFrom } from '#foundation/base/features/failure-history.ts'
+import type { FailureHistory } from '#foundation/base/features/failure-history.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'
 import {
   type DeliveryProgress,
   DeliveryState,
-  type DeliveryTotals,
   type HandedOverLock,
   isDeliveryDone,
-  normalizeStateBatches,
   type OffsetSpan,
   spanSize,
   type StateBatch,
@@ -50,8 +44,17 @@ import {
   type ShareDeliveryConfig,
 } from './delivery-rules.ts'
 import type { JobSpan } from './job-spans.ts'
-import { dueAfter, type MonotonicAndWallTime, restoreWindow, type StoredWindow } from './restore-window.ts'
+import { KeyOrder } from './key-order.ts'
+import { PendingChanges } from './pending-changes.ts'
+import {
+  dueAfter,
+  locksToHandOver,
+  type MonotonicAndWallTime,
+  restoreWindow,
+  type StoredWindow,
+} from './restore-window.ts'
 import { OVERSHOOT_MAX, RETRIES_PER_TURN, SHORT_ERRORS } from './window-limits.ts'
+import { beginFailureHistory, countArchived, failureHistoryOf, type WindowTotals } from './window-totals.ts'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
@@ -70,10 +73,9 @@ export class DeliveryWindow {
   /** How many new records go before the next retries. */
   #newRecordsOwed = 0
   #archivingCount: number
-  readonly #totals: { -readonly [Name in keyof DeliveryTotals]: number }
-  /** Changes that `takeUpdate` has not returned yet. */
-  #changes: StateBatch[] = []
-  #changesMax = OVERSHOOT_MAX
+  readonly #totals: WindowTotals
+  readonly #changes = new PendingChanges()
+  #order: KeyOrder | undefined
   #nextDueMs = Infinity
 
   constructor(stored: StoredWindow, rules: ShareDeliveryConfig, now: MonotonicAndWallTime) {
@@ -83,13 +85,23 @@ export class DeliveryWindow {
     this.#waiting = waiting
     this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = { ...stored.totals }
-    this.#beginFailureHistory()
-    this.tick(now)
+    if (rules.isOrdered) this.#order = new KeyOrder(ranges, this.startOffset)
+    this.changeRules(rules, now)
   }
 
   get startOffset(): number {
     assert(this.#setAside.length === 0, 'the start offset could pass a record that waits for a retry')
-    return Math.min(this.#ranges.startOffset, this.#waiting.firstOffset)
+    return Math.min(this.#ranges.startOffset, this.#waiting.firstOffset, this.#order?.firstBlocked ?? Infinity)
+  }
+
+  /** Undefined unless the topic is ordered by key. */
+  get order(): KeyOrder | undefined {
+    return this.#order
+  }
+
+  /** Whether `locksMax` allows a new record. */
+  get hasRoom(): boolean {
+    return this.#load < this.rules.locksMax
   }
 
   get ranges(): readonly DeliveryRange[] {
@@ -107,16 +119,15 @@ export class DeliveryWindow {
 
   /** True if no new record is delivered because too many wait for a retry. */
   get isFullOfRetries(): boolean {
-    return this.#load >= this.rules.locksMax && this.#ranges.unfinishedCount < this.rules.locksMax
+    return !this.hasRoom && this.#ranges.unfinishedCount < this.rules.locksMax
   }
 
   get failureHistory(): FailureHistory | undefined {
-    const { failureDigest: digest, failedBelow: below } = this.#totals
-    return digest === 0 ? undefined : { digest, below }
+    return failureHistoryOf(this.#totals)
   }
 
   get isChanged(): boolean {
-    return this.#changes.length > 0
+    return !this.#changes.isEmpty
   }
 
   /** `tick` has nothing to do before this monotonic time. */
@@ -134,6 +145,7 @@ export class DeliveryWindow {
 
   /** False for a record that waits for its first delivery, or was handed back before it counted. */
   hasDelivered(offset: number): boolean {
+    if (this.#order?.blockedAt(offset) === 0) return false
     const isUndelivered = ({ state, count }: RecordDelivery): boolean => state === AVAILABLE && count === 0
     return offset < this.#ranges.startOffset || this.#ranges.find(offset, offset, isUndelivered) === undefined
   }
@@ -143,13 +155,7 @@ export class DeliveryWindow {
   }
 
   locks(leaderEpoch: number): HandedOverLock[] {
-    return this.#ranges.all.flatMap(({ firstOffset, lastOffset, delivery }) => {
-      const { state, memberId, count: deliveryCount, retry } = delivery
-      const { attempts, backoff } = retry
-      return state === ACQUIRED
-        ? [{ firstOffset, lastOffset, leaderEpoch, memberId, deliveryCount, attempts, backoff }]
-        : []
-    })
+    return locksToHandOver(this.ranges, leaderEpoch)
   }
 
   /** Makes some records available whose back-off has ended, if it is their turn. Delivery ends at `endOffset`. */
@@ -158,8 +164,8 @@ export class DeliveryWindow {
       this.#newRecordsOwed = 0
       return
     }
-    const room = Math.min(RETRIES_PER_TURN, this.rules.locksMax - this.#ranges.unfinishedCount)
-    if (room <= 0 || this.#ranges.find(0, endOffset - 1, (of) => isReady(of) && of.count > 0) !== undefined) return
+    const room = Math.min(RETRIES_PER_TURN, this.rules.locksMax - this.#unfinishedCount)
+    if (room <= 0 || this.#next(0, isRetry) < endOffset) return
     if (this.#newRecordsOwed > 0 && this.nextAvailable() < endOffset) return
     const { due, rest } = this.#waiting.takeDue(nowMs, room)
     this.#newRecordsOwed = this.#waiting.availableCount - rest.availableCount
@@ -170,13 +176,12 @@ export class DeliveryWindow {
 
   /** Whether a retry waits only for a consumer. */
   hasDueRetries(nowMs: number): boolean {
-    if (this.#waiting.retryAtMsMin <= nowMs) return true
-    return this.#ranges.find(0, Infinity, (of) => isReady(of) && of.count > 0) !== undefined
+    return this.#waiting.retryAtMsMin <= nowMs || this.#next(0, isRetry) < Infinity
   }
 
   /** Lets the ready retries from this offset to the end of its range wait again, so that others can be admitted. */
   postpone(offset: number, untilMs: number): void {
-    const range = this.#ranges.find(offset, offset, (of) => isReady(of) && of.count > 0)
+    const range = this.#ranges.find(offset, offset, isRetry)
     this.#update(range === undefined ? [] : [{ ...range, firstOffset: offset }], (part) => {
       const retryAtMs = this.#trackDeadline(Math.ceil(untilMs))
       this.#setAside.push({ ...stateBatchOf(part, AVAILABLE, part.delivery.count), retryAtMs })
@@ -186,15 +191,12 @@ export class DeliveryWindow {
 
   /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
-    const hasRoom = this.#load < this.rules.locksMax
-    const range = this.#ranges.find(from, UNBOUNDED_OFFSET, (of) => isReady(of) && (hasRoom || of.count > 0))
-    return range === undefined ? Infinity : Math.max(from, range.firstOffset)
+    return this.#next(from, this.hasRoom ? isReady : isRetry)
   }
 
   /** Like `nextAvailable`, for records that were never delivered. */
   nextNew(from: number): number {
-    const range = this.#ranges.find(from, UNBOUNDED_OFFSET, (of) => isReady(of) && of.count === 0)
-    return range === undefined || this.#load >= this.rules.locksMax ? Infinity : Math.max(from, range.firstOffset)
+    return this.hasRoom ? this.#next(from, (of) => isReady(of) && of.count === 0) : Infinity
   }
 
   /** Whether the next delivery of the offset would be its last attempt. `options` is called only for a redelivery. */
@@ -208,6 +210,9 @@ export class DeliveryWindow {
   skip(span: OffsetSpan): number {
     if (span.lastOffset < this.startOffset) return 0
     let count = span.firstOffset <= this.#waiting.firstOffset ? this.#skipWaitingBelow(span.lastOffset + 1) : 0
+    const blocked = span.firstOffset <= this.startOffset ? (this.#order?.dropBelow(span.lastOffset + 1) ?? []) : []
+    for (const offset of blocked) this.#record({ firstOffset: offset, lastOffset: offset }, SKIPPED)
+    count += blocked.length
     this.#ranges.update(span, (part) => {
       if (part.delivery.state !== AVAILABLE) return undefined
       count += part.lastOffset - part.firstOffset + 1
@@ -223,8 +228,7 @@ export class DeliveryWindow {
   acquire(acquisition: Acquisition, spans: readonly JobSpan[], nowMs: number, admit: () => boolean): boolean {
     const { lockMs, locksMax } = this.rules
     const ranges = this.#ranges
-    const hadRoom = this.#load < locksMax
-    const isWanted = (of: RecordDelivery): boolean => isReady(of) && (hadRoom || of.count > 0)
+    const isWanted = this.hasRoom ? isReady : isRetry
     const { memberId } = acquisition
     let isBegun = false
     for (const span of spans) {
@@ -257,7 +261,7 @@ export class DeliveryWindow {
 
   /**
    * Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are
-   * ignored, unless the acknowledgement has `needsLock`.
+   * ignored, unless the acknowledgement has `needsLock` or the topic is ordered by key.
    */
   acknowledge(
     memberId: string,
@@ -273,7 +277,7 @@ export class DeliveryWindow {
         lastOffset,
         (of) => of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
       )
-      const from = needsLock === true ? firstOffset : Math.max(firstOffset, this.startOffset)
+      const from = needsLock === true || this.rules.isOrdered ? firstOffset : Math.max(firstOffset, this.startOffset)
       const isBelowRanges = from <= lastOffset && from < this.#ranges.startOffset && type !== AcknowledgeType.GAP
       if (foreign === undefined && !isBelowRanges) continue
       const offset = isBelowRanges ? from : Math.max(firstOffset, foreign!.firstOffset)
@@ -325,9 +329,18 @@ export class DeliveryWindow {
     if (rules.backoffMs < this.rules.backoffMs || rules.backoffMaxMs < this.rules.backoffMaxMs) {
       this.#waiting = this.#waiting.map((batch) => dueAfter(batch, batch.retryAtMs - nowMs, rules, nowMs))
     }
+    const isOrderChanged = rules.isOrdered !== this.rules.isOrdered
     this.rules = rules
-    this.#beginFailureHistory()
+    if (isOrderChanged) this.restartOrder()
+    if (rules.hasFailureHistory) beginFailureHistory(this.#totals, this.#ranges.all.at(-1)!.firstOffset)
     this.tick(now)
+  }
+
+  /** Forgets all keys. If the topic is ordered, they are learnt again once the changes so far are durable. */
+  restartOrder(): void {
+    this.#order?.dissolve()
+    this.#order = this.rules.isOrdered ? new KeyOrder(this.#ranges, this.startOffset) : undefined
+    this.#order?.pause()
   }
 
   /** Makes a queue's retention keep this failed record, which no dead letter has copied. Call it before `archive`. */
@@ -353,14 +366,27 @@ export class DeliveryWindow {
   /** What changed since the last call, for the share coordinator to merge. */
   takeUpdate(): DeliveryProgress {
     const { startOffset } = this
-    const stateBatches = normalizeStateBatches(this.#changes, startOffset)
-    this.#changes = []
-    return { startOffset, stateBatches, totals: { ...this.#totals } }
+    return { startOffset, stateBatches: this.#changes.take(startOffset), totals: { ...this.#totals } }
   }
 
-  /** What counts against `locksMax`. */
+  /** What counts against `locksMax`. An ordered topic has its own limit on records in a back-off. */
   get #load(): number {
+    if (this.#order !== undefined) return this.#unfinishedCount
     return this.#ranges.unfinishedCount + Math.max(0, this.#waiting.availableCount - this.waitingMax)
+  }
+
+  /** Leaves out the retries whose key is unknown, because they can't finish before the records that need room. */
+  get #unfinishedCount(): number {
+    const count = this.#ranges.unfinishedCount
+    if (this.#order === undefined || count < this.rules.locksMax) return count
+    return count - this.#ranges.countAvailable({ ...EVERYTHING, firstOffset: this.#order.knownEnd }, isRetry)
+  }
+
+  /** The first offset from `from` on that passes the test, and whose key is known if that matters; or Infinity. */
+  #next(from: number, test: (delivery: RecordDelivery) => boolean): number {
+    const last = this.#order === undefined ? UNBOUNDED_OFFSET : this.#order.knownEnd - 1
+    const range = from > last ? undefined : this.#ranges.find(from, last, test)
+    return range === undefined ? Infinity : Math.max(from, range.firstOffset)
   }
 
   /** Updates the ranges with a `change` that may begin back-offs. The spans must ascend. */
@@ -429,7 +455,7 @@ export class DeliveryWindow {
     for (let firstOffset = part.firstOffset; firstOffset <= part.lastOffset; firstOffset += step) {
       const [waitMs, span] = [waitMsAt(firstOffset), { firstOffset, lastOffset: firstOffset + step - 1 }]
       const batch = { ...stateBatchOf(span, AVAILABLE, count), ownWaitMs: own === undefined ? 0 : waitMs }
-      this.#noteChange({ ...batch, retryAtMs: Math.ceil(now.wallMs + waitMs) })
+      this.#changes.add({ ...batch, retryAtMs: Math.ceil(now.wallMs + waitMs) })
       this.#setAside.push({ ...batch, retryAtMs: this.#trackDeadline(Math.ceil(now.monotonicMs + waitMs)) })
     }
     return SET_ASIDE
@@ -448,26 +474,8 @@ export class DeliveryWindow {
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }
 
-  /** Starts the hash chain of failed offsets above all delivered ones, which may have failed before a reset. */
-  #beginFailureHistory(): void {
-    if (!this.rules.hasFailureHistory || this.#totals.failureDigest !== 0) return
-    this.#setFailureHistory(historyFrom(Math.max(this.#totals.failedBelow, this.#ranges.all.at(-1)!.firstOffset)))
-  }
-
-  #setFailureHistory({ digest, below }: FailureHistory): void {
-    this.#totals.failureDigest = digest
-    this.#totals.failedBelow = below
-  }
-
   #archived(part: DeliveryRange): RecordDelivery {
-    if (this.#totals.failureDigest !== 0) {
-      for (let offset = part.firstOffset; offset <= part.lastOffset; offset++)
-        this.#setFailureHistory(historyAfter(this.failureHistory!, offset))
-    } else if (this.#totals.failedBelow > 0) {
-      // An older format (feature level 25) stored this bound on the failed offsets without a hash. It must stay true.
-      this.#totals.failedBelow = Math.max(this.#totals.failedBelow, part.lastOffset + 1)
-    }
-    this.#totals.archived += spanSize(part)
+    countArchived(this.#totals, part)
     return this.#record(part, { ...SKIPPED, count: part.delivery.count })
   }
 
@@ -476,16 +484,9 @@ export class DeliveryWindow {
     const { state, count, error } = delivery
     assert(state !== ACQUIRED, 'a lock is about to be stored')
     const batch = stateBatchOf(span, state, count)
-    this.#noteChange(error === '' ? batch : { ...batch, error })
+    this.#changes.add(error === '' ? batch : { ...batch, error })
+    if (isDeliveryDone(state)) this.#order?.onFinished(span)
     return delivery
-  }
-
-  #noteChange(batch: StateBatch): void {
-    // Merge the pending changes, so that they don't grow without bound while the share coordinator is unavailable.
-    if (this.#changes.push(batch) > this.#changesMax) {
-      this.#changes = normalizeStateBatches(this.#changes, 0)
-      this.#changesMax = 2 * this.#changes.length + OVERSHOOT_MAX
-    }
   }
 
   #trackDeadline(dueMs: number): number {
@@ -494,6 +495,5 @@ export class DeliveryWindow {
   }
 }
 
-function isReady({ state }: RecordDelivery): boolean {
-  return state === AVAILABLE
-}
+const isReady = ({ state }: RecordDelivery): boolean => state === AVAILABLE
+const isRetry = ({ state, count }: RecordDelivery): boolean => state === AVAILABLE && count > 0

@@ -43,9 +43,10 @@ export function listJobs(
 }
 
 export function progressAt(
-  { ranges, waiting }: Pick<DeliveryWindow, 'ranges' | 'waiting'>,
+  { ranges, waiting, order }: Pick<DeliveryWindow, 'ranges' | 'waiting' | 'order'>,
   offset: number,
 ): JobProgress {
+  if (order?.blockedAt(offset) !== undefined) return 'waiting'
   const range = ranges[binarySearchBoundary(ranges.length - 1, (i) => ranges[i]!.lastOffset < offset)]!
   const { state, count } = range.delivery
   // A record in a back-off looks finished in the ranges.

@@ -1,10 +1,12 @@
 // Limits the memory that this node's share partitions use for cached and in-progress log reads.
 
 import { assert } from '#foundation/base/assert.ts'
-import type { CachedRead } from './cached-read.ts'
+import { BatchIndex } from '#foundation/records/batch-index.ts'
+import type { CachedBatch, CachedRead } from './cached-read.ts'
 
 const READ_BYTES_MIN = 64 * 1024
 const READ_BYTES_MAX = 1024 * 1024
+const INDEX_OVERHEAD_BYTES = 512
 
 export class ShareReadCache {
   readonly #bytesMax: number
@@ -42,21 +44,45 @@ export class ShareReadCache {
 
   /** Takes over the caller's reference to the read, and evicts older reads to make space. */
   add(read: CachedRead, onRemoved: () => void): void {
-    for (const oldest of this.#reads.keys()) {
-      if (this.#bytes + read.bytes <= this.#bytesMax) break
-      this.remove(oldest)
-    }
+    this.#makeSpace(read.bytes, read)
     this.#reads.set(read, onRemoved)
     this.#bytes += read.bytes
+  }
+
+  /** The index of a batch in a cached read, which is kept with that read. Undefined if the batch can't be decoded. */
+  indexOf(batch: CachedBatch): BatchIndex | undefined {
+    const { read } = batch
+    assert(this.#reads.has(read), 'a batch is indexed after its read was evicted')
+    if (read.indexes.has(batch)) return read.indexes.get(batch)
+    const index = BatchIndex.of(batch.chunk, batch.at)
+    const bytes = INDEX_OVERHEAD_BYTES + (index?.bytes ?? 0)
+    // A read that compresses well must not evict all others.
+    if (read.indexBytes + bytes > this.#bytesMax / 4) {
+      this.#bytes -= read.indexBytes
+      read.indexBytes = 0
+      read.indexes.clear()
+    }
+    this.#makeSpace(bytes, read)
+    read.indexes.set(batch, index)
+    read.indexBytes += bytes
+    this.#bytes += bytes
+    return index
   }
 
   remove(read: CachedRead): void {
     const onRemoved = this.#reads.get(read)
     if (onRemoved === undefined) return
     this.#reads.delete(read)
-    this.#bytes -= read.bytes
+    this.#bytes -= read.bytes + read.indexBytes
     assert(this.#reads.size > 0 || this.#bytes === 0, 'an empty read cache counts bytes')
     onRemoved()
     read.release()
+  }
+
+  #makeSpace(bytes: number, kept: CachedRead): void {
+    for (const oldest of this.#reads.keys()) {
+      if (this.#bytes + bytes <= this.#bytesMax) break
+      if (oldest !== kept) this.remove(oldest)
+    }
   }
 }

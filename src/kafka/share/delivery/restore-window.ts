@@ -4,9 +4,15 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'
-import { DeliveryState, isDeliveryDone, type StateBatch, stateBatchOf } from '../state/share-state.ts'
+import {
+  DeliveryState,
+  type HandedOverLock,
+  isDeliveryDone,
+  type StateBatch,
+  stateBatchOf,
+} from '../state/share-state.ts'
 import type { ShareSnapshot } from '../state/state-records.ts'
-import { DeliveryRanges, SET_ASIDE, UNDELIVERED } from './delivery-ranges.ts'
+import { type DeliveryRange, DeliveryRanges, SET_ASIDE, UNDELIVERED } from './delivery-ranges.ts'
 import {
   configuredWaitMs,
   deliveryLimitsOf,
@@ -66,6 +72,17 @@ export function restoreWindow(
     )
   }
   return { ranges, waiting }
+}
+
+/** The locks among the ranges, as the next leader inherits them. */
+export function locksToHandOver(ranges: readonly DeliveryRange[], leaderEpoch: number): HandedOverLock[] {
+  return ranges.flatMap(({ firstOffset, lastOffset, delivery }) => {
+    const { state, memberId, count: deliveryCount, retry } = delivery
+    const { attempts, backoff } = retry
+    return state === ACQUIRED
+      ? [{ firstOffset, lastOffset, leaderEpoch, memberId, deliveryCount, attempts, backoff }]
+      : []
+  })
 }
 
 /**

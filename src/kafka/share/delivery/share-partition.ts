@@ -3,9 +3,6 @@
 // in the order of their arrival.
 //
 // Unlike in Kafka, locks survive an orderly leader change: `close` stores them, and the next leader *inherits* them.
-// Under a rate or concurrency limit, each delivery needs a *permit* from the share coordinator, which the partition's
-// *gate* requests. A *limiter* is a rate limit that a consumer sends with its fetch. The *window* has the delivery
-// state of each offset. A *job queue* is a topic with `chronik.queue.enable`.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { TopicLimits } from '#foundation/base/config/topic/limit-configs.ts'
@@ -30,6 +27,7 @@ import { type Acknowledgement, acknowledgementOutcome, NO_LOCKS_HELD } from './a
 import { DeliverableRecords } from './deliverable-records.ts'
 import { deliveryRulesOf, type ShareDeliveryConfig } from './delivery-rules.ts'
 import { DeliveryWindow } from './delivery-window.ts'
+import type { KeyOrder } from './key-order.ts'
 import { type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
 import { type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
 import type { MonotonicAndWallTime } from './restore-window.ts'
@@ -116,9 +114,9 @@ export class SharePartition {
     return this.#loaded?.window.isFullOfRetries === true
   }
 
-  /** The memory of the records that wait for a retry. */
+  /** The memory of the records that wait for a retry, or for an earlier record with their key. */
   get waitingBytes(): number {
-    return this.#loaded?.window.waiting.bytes ?? 0
+    return (this.#loaded?.window.waiting.bytes ?? 0) + (this.#loaded?.window.order?.bytes ?? 0)
   }
 
   /** Undefined unless the share partition is loaded and open. */
@@ -300,10 +298,13 @@ export class SharePartition {
   onConfigsChanged(): void {
     const loaded = this.#loaded
     if (loaded === undefined || this.#closed) return
+    const { order } = loaded.window
     loaded.window.changeRules(this.#rules, this.#now())
     this.#limits = this.#configs.limits
     ;(this.#gate ?? this.gateFor())?.reportSoon()
-    if (loaded.records.readCommitted !== isReadCommitted(this.#configs)) {
+    const isIsolationChanged = loaded.records.readCommitted !== isReadCommitted(this.#configs)
+    if (isIsolationChanged) loaded.window.restartOrder()
+    if (isIsolationChanged || loaded.window.order !== order) {
       loaded.records.close()
       loaded.records = this.#newRecords(loaded.window)
     }
@@ -391,6 +392,7 @@ export class SharePartition {
         const fields = { ...epochs, ...update, locks: this.#lastLocks }
         return (await client.send(newStateCommand(StateCommandKind.WRITE, id, fields))).errorCode
       },
+      onWriteBegun: () => window.order && this.#freeKeysLater(window.order),
       onWritten: (errorCode) => this.#onWritten(errorCode),
     })
     const deadLetters = new DeadLetterWriter({
@@ -428,6 +430,14 @@ export class SharePartition {
     })
   }
 
+  #freeKeysLater(order: KeyOrder): () => void {
+    const write = order.onWriteBegun()
+    return () => {
+      order.onDurable(write)
+      this.#afterChange()
+    }
+  }
+
   #onWritten(errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) return
     if (errorCode !== ErrorCode.NONE) return this.close()
@@ -449,7 +459,8 @@ export class SharePartition {
   #scheduleFlushAndTimer(): void {
     if (this.#loaded === undefined) return
     const { window, writer } = this.#loaded
-    if (window.isChanged) writer.flushLater()
+    if (window.order?.needsWrite === true) void writer.flush()
+    else if (window.isChanged) writer.flushLater()
     if (window.nextDueMs >= this.#timerDueMs) return
     const { clock, timers } = this.#context.env
     this.#timer?.cancel()

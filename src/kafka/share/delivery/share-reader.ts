@@ -13,6 +13,8 @@ export interface ShareReaderOptions {
   readonly cache: ShareReadCache
   readonly readCommitted: boolean
   readonly isForRetries?: boolean
+  /** If given, this many of the latest reads are kept. Otherwise the latest, and the other one that is furthest ahead. */
+  readonly readsMax?: number | undefined
   /** Called when a `batchAt` call that returned undefined is worth retrying. */
   readonly onReady: () => void
   /** Called when a read turns out to need tiered storage. */
@@ -30,7 +32,7 @@ const BUSY_MS = 5
 export class ShareReader {
   readonly readCommitted: boolean
   readonly #options: ShareReaderOptions
-  /** At most two cached reads. */
+  /** The cached reads, oldest first. */
   #reads: CachedRead[] = []
   /** True if the latest read stopped short of the end of the log. */
   #isBehind = false
@@ -52,7 +54,11 @@ export class ShareReader {
 
   /** True while it waits for tiered storage, or its reads fail. */
   get isSlow(): boolean {
-    return this.#isReadingRemotely || this.#errorCode !== ErrorCode.NONE
+    return this.#isReadingRemotely || this.hasFailed
+  }
+
+  get hasFailed(): boolean {
+    return this.#errorCode !== ErrorCode.NONE
   }
 
   has(offset: number): boolean {
@@ -129,9 +135,11 @@ export class ShareReader {
       this.#options.onFailed?.(offset)
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
     const read = new CachedRead(offset, records, aborted)
-    const { cache } = this.#options
-    // At most two reads are cached. To make space for the new one, evict the one that ends at the lower offset.
-    const [, spare] = this.#reads.toSorted((a, b) => b.nextOffset - a.nextOffset)
+    const { cache, readsMax } = this.#options
+    const spare =
+      readsMax === undefined
+        ? this.#reads.toSorted((a, b) => b.nextOffset - a.nextOffset)[1]
+        : this.#reads.at(-readsMax)
     if (spare !== undefined) cache.remove(spare)
     cache.add(read, () => (this.#reads = this.#reads.filter((other) => other !== read)))
     this.#reads = [...this.#reads, read]

@@ -14,6 +14,8 @@ export interface ShareStateWriterOptions {
    * writer.
    */
   readonly write: (update: DeliveryProgress) => Promise<ErrorCode>
+  /** Called with each `takeUpdate`. What it returns is called if that update and all earlier ones become durable. */
+  readonly onWriteBegun?: () => (() => void) | undefined
   /** Called after each write. After a fencing error, nothing more is written. */
   readonly onWritten: (errorCode: ErrorCode) => void
 }
@@ -86,6 +88,7 @@ export class ShareStateWriter {
    */
   async #write(): Promise<ErrorCode> {
     const taken = this.#options.takeUpdate()
+    const onDurable = this.#options.onWriteBegun?.()
     const update = this.#unconfirmed === undefined ? taken : mergeDeliveryProgress(this.#unconfirmed, taken)
     this.#unconfirmed = undefined
     const written = this.#options.write(update).then((errorCode) => {
@@ -95,7 +98,9 @@ export class ShareStateWriter {
     })
     this.#inFlight.add(written)
     const errorCodes = await Promise.all(this.#inFlight)
-    return errorCodes.find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE
+    const failure = errorCodes.find((errorCode) => errorCode !== ErrorCode.NONE)
+    if (failure === undefined) onDurable?.()
+    return failure ?? ErrorCode.NONE
   }
 
   #onWriteFinished(update: DeliveryProgress, errorCode: ErrorCode): void {

@@ -97,6 +97,31 @@ export class PackedBatches {
     return chunk !== undefined && decodeChunk(chunk.data).some(covers)
   }
 
+  /** The batches that overlap the span. */
+  within({ firstOffset, lastOffset }: OffsetSpan): StateBatch[] {
+    const overlaps = (span: OffsetSpan): boolean => span.firstOffset <= lastOffset && span.lastOffset >= firstOffset
+    return this.#chunks.filter(overlaps).flatMap(({ data }) => decodeChunk(data).filter(overlaps))
+  }
+
+  /** The first offset in a batch from `offset` on; Infinity if there is none. */
+  firstFrom(offset: number): number {
+    const reaches = ({ lastOffset }: OffsetSpan): boolean => lastOffset >= offset
+    const chunk = offset < this.endOffset ? this.#chunks.find(reaches) : undefined
+    return chunk === undefined ? Infinity : Math.max(offset, decodeChunk(chunk.data).find(reaches)!.firstOffset)
+  }
+
+  /** Like `availableCount`, for the offsets below `endOffset`. */
+  availableCountBelow(endOffset: number): number {
+    if (this.endOffset <= endOffset) return this.availableCount
+    let count = 0
+    for (const chunk of this.#chunks) {
+      if (chunk.firstOffset >= endOffset) break
+      count +=
+        chunk.lastOffset < endOffset ? chunk.availableCount : new PackedBatches([chunk]).below(endOffset).availableCount
+    }
+    return count
+  }
+
   /** Like `mergeStateBatches`, except that two batches may stay apart at the border of a chunk. */
   merge(update: readonly StateBatch[], startOffset = 0): PackedBatches {
     if (update.length === 0 && startOffset <= this.firstOffset) return this

@@ -64,6 +64,8 @@ export interface ShareConfigs extends GroupConfigs {
   readonly attempts: number | undefined
   /** The topic's limits on a group's delivery rate, and on the records that it may hold at once. */
   readonly limits: TopicLimits | undefined
+  /** Whether the topic has `chronik.share.ordering=key`. */
+  readonly isOrdered: boolean
 }
 
 /** Returns undefined unless the topic is a queue. */
@@ -85,12 +87,12 @@ export function queueTopicSettingsOf(
 export function shareConfigsOf(
   group: GroupConfigs,
   isSet: (name: string) => boolean,
-  topic: ({ readonly name: string } & Pick<ShareConfigs, 'queue' | 'limits'>) | undefined,
+  topic: ({ readonly name: string } & Pick<ShareConfigs, 'queue' | 'limits' | 'isOrdered'>) | undefined,
 ): ShareConfigs {
   const entry = topic && group[DEAD_LETTER_TOPICS_CONFIG].findLast((route) => route.startsWith(`${topic.name}:`))
   const listed = entry !== undefined && { 'errors.deadletterqueue.topic.name': entry.split(':')[1]! }
-  const [queue, limits] = [topic?.queue, topic?.limits]
-  if (queue === undefined) return { ...group, ...listed, queue, limits, attempts: undefined }
+  const [queue, limits, isOrdered] = [topic?.queue, topic?.limits, topic?.isOrdered === true]
+  if (queue === undefined) return { ...group, ...listed, queue, limits, isOrdered, attempts: undefined }
   const defaults: Partial<GroupConfigs> = {
     'share.auto.offset.reset': 'earliest',
     'share.isolation.level': 'read_committed',
@@ -106,6 +108,7 @@ export function shareConfigsOf(
     ...listed,
     queue,
     limits,
+    isOrdered,
     attempts: isSet('share.delivery.count.limit') ? undefined : queue.attempts,
   }
 }

@@ -34,13 +34,14 @@ function capLocalRetention(local: number, total: number): number {
 }
 
 /**
- * Removes `compact` from the cleanup policy of a tiered topic or a queue, which could inherit it from the broker
- * default. Segments in tiered storage cannot be compacted, and a queue would lose waiting jobs. (A queue is a topic
- * whose records are jobs for share groups.)
+ * Removes `compact` from the cleanup policy of a tiered topic, a queue or a topic that is ordered by key, which could
+ * inherit it from the broker default. Segments in tiered storage cannot be compacted, and the others would lose records
+ * that wait for a share group.
  */
 export function withoutUnsafeCompaction(config: TopicConfigs): TopicConfigs {
   const policy = config['cleanup.policy']
-  if (!(config['remote.storage.enable'] || config['chronik.queue.enable']) || !policy.includes('compact')) return config
+  const hasWaitingRecords = config['chronik.queue.enable'] || config['chronik.share.ordering'] === 'key'
+  if (!(config['remote.storage.enable'] || hasWaitingRecords) || !policy.includes('compact')) return config
   return { ...config, 'cleanup.policy': policy.filter((name) => name !== 'compact') }
 }
 

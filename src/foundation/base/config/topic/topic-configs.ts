@@ -20,6 +20,7 @@ import { icebergTopicConfigs } from './iceberg-configs.ts'
 import { leaderRackConfigs } from './leader-rack-configs.ts'
 import { formerSourcesConfigs } from './former-sources.ts'
 import { limitTopicConfigs } from './limit-configs.ts'
+import { orderingTopicConfigs } from './ordering-configs.ts'
 import { queueTopicConfigs } from './queue-configs.ts'
 import { throttledReplicasConfig } from '../broker/reassignment-configs.ts'
 import { scheduleTopicConfigs } from './schedule-configs.ts'
@@ -285,6 +286,7 @@ export const topicConfigs = {
   ...scheduleTopicConfigs,
   ...queueTopicConfigs,
   ...limitTopicConfigs,
+  ...orderingTopicConfigs,
   ...formerSourcesConfigs,
   ...leaderRackConfigs,
   ...deletionProtectionConfigs,

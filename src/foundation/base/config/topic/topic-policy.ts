@@ -59,9 +59,12 @@ export const parseCleanupPolicies = (text: string): string[] =>
     .map((policy) => policy.trim())
     .filter((policy) => policy !== '')
 
-/** The policies that take effect. A tiered topic or a queue is never compacted, even if it inherits `compact`. */
+/** The policies that take effect. A queue, or a tiered or ordered topic, ignores an inherited `compact`. */
 export function cleanupPoliciesOf(topic: TopicConfigTexts): string[] {
-  const isNeverCompacted = topic('remote.storage.enable') === 'true' || topic('chronik.queue.enable') === 'true'
+  const isNeverCompacted =
+    topic('remote.storage.enable') === 'true' ||
+    topic('chronik.queue.enable') === 'true' ||
+    topic('chronik.share.ordering') === 'key'
   return parseCleanupPolicies(topic('cleanup.policy')).filter((policy) => policy !== 'compact' || !isNeverCompacted)
 }
 
@@ -211,6 +214,7 @@ export const topicPolicies = {
   'chronik.queue.dead.letter.topic': QUEUE,
   'chronik.share.concurrency.limit': LIMIT,
   'chronik.share.rate.limit': LIMIT,
+  'chronik.share.ordering': { ...PLAIN, level: FeatureLevel.KEY_ORDER },
   // This config lists the topics whose dead letters this topic used to get, so that their Deny ACLs still apply. It
   // describes the records, so links and backups copy it with them, but cluster files leave it out.
   'chronik.former.sources': { ...PLAIN, level: FeatureLevel.FORMER_SOURCES, link: 'once', file: 'transient' },

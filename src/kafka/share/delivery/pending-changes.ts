@@ -1,0 +1,28 @@
+// The changes of a share partition's window that no write has taken yet.
+
+import { normalizeStateBatches, type StateBatch } from '../state/share-state.ts'
+import { OVERSHOOT_MAX } from './window-limits.ts'
+
+export class PendingChanges {
+  #changes: StateBatch[] = []
+  #lengthMax = OVERSHOOT_MAX
+
+  get isEmpty(): boolean {
+    return this.#changes.length === 0
+  }
+
+  add(batch: StateBatch): void {
+    // Merge the changes, so that they don't grow without bound while the share coordinator is unavailable.
+    if (this.#changes.push(batch) > this.#lengthMax) {
+      this.#changes = normalizeStateBatches(this.#changes, 0)
+      this.#lengthMax = 2 * this.#changes.length + OVERSHOOT_MAX
+    }
+  }
+
+  /** Removes all changes, and returns those from `startOffset` on, ascending and disjoint. */
+  take(startOffset: number): StateBatch[] {
+    const batches = normalizeStateBatches(this.#changes, startOffset)
+    this.#changes = []
+    return batches
+  }
+}
