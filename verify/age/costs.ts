@@ -8,12 +8,14 @@ import { type AgedCluster, CYCLE_DAYS } from './aged-cluster.ts'
 import { heapCensus } from './heap-census.ts'
 
 const RATIO_MAX = 1.5
+/** A heap census takes seconds, so it is taken only on this many days at the end of the cycle. */
+const CENSUS_DAYS = 4
 
 /** Each kind of cost, with the growth of a single item that counts as noise. A total of several gets no such allowance. */
 const NOISE = {
   // Elections and the client's retries wait for random times, which outweigh the replay.
-  'start, simulated ms': 500,
-  'start, bytes read': 32_768,
+  'start, simulated ms': 250,
+  'start, bytes read': 16_384,
   'heap bytes': 8_192,
   'metric series': 20,
   // Each of about 40 elections leaves a filler of 61 bytes in a compacted replica, which each day's compaction reads and writes.
@@ -42,6 +44,7 @@ const CAPPED: readonly (readonly [item: RegExp, limit: string])[] = [
   [/^NonMemberCommitTracker\./, '100,000 offsets'],
   [/^(FetchSessions|FetchPartitionSet|FetchEntry)\./, 'the slots of the fetch session cache'],
   [/^EpochTable\.#entries/, 'none: a compacted log keeps an entry for each election (law R1.7)'],
+  [/^HistoryStore\.#(state|durable)$/, 'the last 16 starts of each node'],
   [/^UncreatedRaftGroupTracker\./, '100,000 partitions'],
   [
     /^(ReportedEpochs\.|PartitionTransactions\.#orders|CommitTable\.#entries)/,
@@ -86,13 +89,17 @@ export class Costs {
   }
 }
 
-/** Runs one cycle, over which stored sizes are averaged, and then restarts the cluster. */
+/**
+ * Runs two cycles: the first for sizes and I/O, and the second with a restart on each day. Most costs rise and fall as segments roll
+ * and snapshots are taken, so a single sample would compare two phases of that, and not two ages.
+ */
 export async function measureCosts(cluster: AgedCluster): Promise<Costs> {
   const costs = new Costs()
   const removals = countRequests(costs)
-  for (let day = 0; day < CYCLE_DAYS; day++) {
+  for (let day = 1; day <= CYCLE_DAYS; day++) {
     await cluster.passDay()
     addStored(costs, cluster)
+    if (day > CYCLE_DAYS - CENSUS_DAYS) await addHeap(costs)
   }
   for (const remove of removals) remove()
   await cluster.assertCaughtUp()
@@ -101,9 +108,15 @@ export async function measureCosts(cluster: AgedCluster): Promise<Costs> {
       costs.add('metric series', name, [...series()].length)
     }
   }
-  for (const [holder, bytes] of await heapCensus(NOT_MEMORY)) costs.add('heap bytes', holder, bytes)
-  await addStart(costs, cluster)
+  for (let day = 1; day <= CYCLE_DAYS; day++) {
+    await addStart(costs, cluster)
+    await cluster.passDay()
+  }
   return costs
+}
+
+async function addHeap(costs: Costs): Promise<void> {
+  for (const [holder, bytes] of await heapCensus(NOT_MEMORY)) costs.add('heap bytes', holder, bytes / CENSUS_DAYS)
 }
 
 /** A file's topic, or else its folder. The indexes of aborted transactions are counted apart. */
@@ -155,10 +168,10 @@ async function addStart(costs: Costs, cluster: AgedCluster): Promise<void> {
     const left = unread.get(plan.path) ?? 0
     const bytes = plan.operation === 'read' ? Math.min(left, plan.bytes ?? 0) : 0
     unread.set(plan.path, left - bytes)
-    costs.add('start, bytes read', ownerOf(plan.path), bytes)
+    costs.add('start, bytes read', ownerOf(plan.path), bytes / CYCLE_DAYS)
     return perform(plan)
   })
   await cluster.restart()
   remove()
-  costs.add('start, simulated ms', 'the first commit', simulation.nowMs - killedMs)
+  costs.add('start, simulated ms', 'the first commit', (simulation.nowMs - killedMs) / CYCLE_DAYS)
 }

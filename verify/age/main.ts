@@ -23,6 +23,7 @@ const [seed, youngDays, times] = [Number(values.seed), Number(values.days), Numb
 assert.ok(Number.isSafeInteger(seed), '--seed takes a whole number')
 assert.ok(youngDays > 0 && youngDays % CYCLE_DAYS === 0, `--days takes a multiple of ${CYCLE_DAYS}`)
 assert.ok(Number.isInteger(times) && times >= 2, '--times takes a whole number from 2 on')
+assert.ok((times - 1) * youngDays >= 2 * CYCLE_DAYS, `the two ages must be at least ${2 * CYCLE_DAYS} days apart`)
 
 compressFixedIntervals()
 if (values.bugs) for (const bug of BUGS) bug.plant()
@@ -34,7 +35,7 @@ async function costsAt(day: number): Promise<Costs> {
 }
 
 const [young, old] = [await costsAt(youngDays), await costsAt(times * youngDays)]
-console.log(`| cost | day ${youngDays} | day ${cluster.day} | ratio |\n|---|---|---|---|`)
+console.log(`| cost | day ${youngDays} | day ${times * youngDays} | ratio |\n|---|---|---|---|`)
 for (const kind of COST_KINDS) {
   const [before, after] = [young.total(kind), old.total(kind)]
   assert.ok(before > 0, `${kind} was not measured`)
