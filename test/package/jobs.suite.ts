@@ -136,7 +136,20 @@ test('in an ESM bundle, handlers that block back to back, or for longer than a r
 test('the library contains nothing of the broker, and loads no package but the checksum', () => {
   const code = readFileSync(join(app, 'node_modules/chronik/dist/lib/queue.cjs'), 'utf8')
   const modules = new Set([...code.matchAll(/^\/\/ src\/[^/]+\/([^/]+)\//gm)].map(([, name]) => name))
-  assert.deepEqual([...modules].toSorted(), ['base', 'client', 'env', 'protocol', 'queue', 'records', 'security'])
+  assert.deepEqual([...modules].toSorted(), [
+    'base',
+    'client',
+    'env',
+    'protocol',
+    'queue',
+    'records',
+    'schemas',
+    'security',
+  ])
+  assert.deepEqual(
+    new Set(code.match(/^\/\/ src\/foundation\/schemas\/.*/gm)),
+    new Set(['// src/foundation/schemas/records/framing.ts']),
+  )
   const list = `require('chronik/queue'); console.log(Object.keys(require.cache).join('\\n'))`
   const files = run(app, oldestNode, '--input-type=commonjs', '--eval', list).trim().split('\n')
   assert.deepEqual(

@@ -97,7 +97,7 @@ test("a worker has BullMQ's defaults only with the option", () => {
   assert.throws(() => retriesOf({ compatibility: true }), /compatibility must be 'bullmq'/)
 })
 
-test('a template reads back as it was given, without its defaults', () => {
+test('a template reads back as it was given, without its defaults', async () => {
   const opts = {
     attempts: 2,
     backoff: { type: 'fixed', delay: 5, jitter: 0.5 },
@@ -106,7 +106,11 @@ test('a template reads back as it was given, without its defaults', () => {
     headers: { a: 'b' },
   }
   const readBack = (value: string, options: object) =>
-    templateOfRecord(jobRecordOf(env, Buffer.from(value), { repeat: { every: 100 }, ...options }), 'json')
-  assert.deepEqual(readBack('[1]', { name: 'n', ...opts }), { name: 'n', template: { data: [1], opts } })
-  assert.deepEqual([readBack('{}', {}), readBack('not JSON', {})], [{}, {}])
+    templateOfRecord(jobRecordOf(env, Buffer.from(value), { repeat: { every: 100 }, ...options }), {
+      topic: 'q',
+      encoding: 'json',
+      deserializer: undefined,
+    })
+  assert.deepEqual(await readBack('[1]', { name: 'n', ...opts }), { name: 'n', template: { data: [1], opts } })
+  assert.deepEqual([await readBack('{}', {}), await readBack('not JSON', {})], [{}, {}])
 })

@@ -39,3 +39,16 @@ test('text and bytes are stored as they are, and a value of another kind is unre
     assert.throws(() => decodeJobData(value, 'json'), UnrecoverableError)
   }
 })
+
+test("JSON in the registry's encoding is read, and other formats are not taken for it", () => {
+  const [id, guid] = [Buffer.of(0, 0, 0, 0, 200), Buffer.alloc(17, 1).fill(0xff, 1)]
+  const read = (frame: Buffer, payload: string): unknown =>
+    decodeJobData(Buffer.concat([frame, Buffer.from(payload)]), 'json')
+  assert.deepEqual([read(id, '{"a":1}'), read(guid, ' [2]')], [{ a: 1 }, [2]])
+  // The first is the Avro record of one int with the value 25.
+  for (const payload of ['2', '{"a":', '\0\b\u0001', ''])
+    assert.throws(() => read(id, payload), {
+      name: 'UnrecoverableError',
+      message: /schema id 200.*give the Worker a deserializer/,
+    })
+})

@@ -5,6 +5,12 @@ import { isUtf8 } from 'node:buffer'
 import { types } from 'node:util'
 import { refuseArgument } from '#foundation/base/arguments.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
+import {
+  type FramedSchemaId,
+  payloadAfterSchemaId,
+  readSchemaId,
+  schemaIdText,
+} from '#foundation/schemas/records/framing.ts'
 import { UnrecoverableError } from './errors.ts'
 import { textArgument } from './options.ts'
 import type { JobEncoding } from './types.ts'
@@ -23,6 +29,8 @@ export function encodeJobData(data: unknown, encoding: JobEncoding): Buffer {
 export function decodeJobData(value: Uint8Array | null, encoding: JobEncoding): unknown {
   if (value === null) throw new UnrecoverableError('the record has no value')
   if (encoding === 'bytes') return Buffer.from(value)
+  const schemaId = encoding === 'json' ? readSchemaId(value) : undefined
+  if (schemaId !== undefined) return decodeRegistryJson(payloadAfterSchemaId(value), schemaId)
   if (!isUtf8(value)) throw new UnrecoverableError("the record's value is not UTF-8")
   const text = utf8TextOf(value)
   if (encoding === 'text') return text
@@ -31,6 +39,22 @@ export function decodeJobData(value: Uint8Array | null, encoding: JobEncoding): 
   } catch (error) {
     throw new UnrecoverableError(`the record's value is not JSON: ${messageOfError(error)}`)
   }
+}
+
+/**
+ * The id does not tell the schema's format. So only an object or an array is taken for JSON: a short Avro record can look like a
+ * JSON number or string.
+ */
+function decodeRegistryJson(payload: Uint8Array, schemaId: FramedSchemaId): unknown {
+  const text = isUtf8(payload) ? utf8TextOf(payload) : ''
+  let cause: unknown
+  try {
+    if (/^\s*[{[]/.test(text)) return JSON.parse(text)
+  } catch (error) {
+    cause = error
+  }
+  const problem = `the record's value is not JSON: it begins like one with schema ${schemaIdText(schemaId)}, but no object or array follows`
+  throw new UnrecoverableError(`${problem}; for Avro or Protobuf, give the Worker a deserializer`, { cause })
 }
 
 export function utf8TextOf(bytes: Uint8Array): string {

@@ -69,6 +69,16 @@ const RANDOM_ID_BYTES = 16
 
 const headerOf = (name: string, value: string): RecordHeader => ({ key: Buffer.from(name), value: Buffer.from(value) })
 
+export function jobRecordBytes({
+  key,
+  value,
+  headers,
+}: Pick<JobRecord, 'value' | 'headers'> & Partial<JobRecord>): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
+  return bytes
+}
+
 /** Whether the job holds an id until its group has finished it. */
 export const holdsUniqueId = (features: readonly JobFeature[]): boolean =>
   features.includes('a unique jobId') || features.includes('deduplication without a ttl')
@@ -82,10 +92,13 @@ export const jobIdOfSchedule = (scheduleId: string): string =>
     ? scheduleId.slice(JOB_ID_PREFIX.length)
     : scheduleId.replace(DEDUPLICATED_PREFIX, '')
 
-/** Checks the options of `add`. With `bullMq`, they have BullMQ's meanings. Throws TypeError. */
+/**
+ * Checks the options of `add`. With `bullMq`, they have BullMQ's meanings. `value` is null if a serializer gives it
+ * later. Throws TypeError.
+ */
 export function jobRecordOf(
   env: ClientEnv,
-  value: Uint8Array,
+  value: Uint8Array | null,
   options: unknown,
   defaults: AttemptSettings & { readonly group?: string } = {},
   bullMq?: Omit<BullMqCall, 'fields'>,
@@ -162,16 +175,19 @@ const immediatePrefixOf = (env: ClientEnv): string => `deduplicated:${randomIdOf
 function defaultScheduleId(
   env: ClientEnv,
   { repeat, deduplication, dueMs }: JobTiming,
-  value: Uint8Array,
+  value: Uint8Array | null,
   { name, key }: Record<'name' | 'key', unknown>,
 ): string {
   if (repeat !== undefined) {
+    // Serialized data changes with its schema's id, and the program would then add a second scheduler.
+    if (value === null && name === undefined)
+      throw new TypeError('with a serializer, a repeating job needs a name or a jobId')
     // A program adds the same repeating job at every start. As in BullMQ, a named one stays the same when its data
     // changes.
     const described = JSON.stringify([repeat.everyMs, repeat.pattern, repeat.tz, name, key])
     return createHash('sha256')
       .update(described)
-      .update(name === undefined ? value : '')
+      .update(name === undefined ? value! : '')
       .digest('hex')
       .slice(0, 2 * RANDOM_ID_BYTES)
   }

@@ -11,8 +11,9 @@ import { decodeJobData } from './job-data.ts'
 import { jobOfRecord, jobTimeoutMsOf } from './job-record.ts'
 import type { WorkerSettings } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
+import { deserializeJobData } from './serializers.ts'
 import { errorOf } from './thrown-values.ts'
-import type { Job, JobHandler } from './types.ts'
+import type { Job, JobDeserializer, JobHandler } from './types.ts'
 
 export type JobRun<Data, Result> = { readonly job: Job<Data> } & (
   | { readonly kind: 'returned'; readonly result: Result }
@@ -42,7 +43,7 @@ export interface JobRunnerHooks<Data> {
   readonly onStart: (job: Job<Data>) => void
 }
 
-type RunnerSettings = Pick<WorkerSettings, 'encoding' | 'jobTimeoutMs'>
+type RunnerSettings = Pick<WorkerSettings, 'encoding' | 'deserializer' | 'jobTimeoutMs'>
 
 export class JobRunner<Data, Result> {
   readonly #env: QueueEnv
@@ -55,7 +56,7 @@ export class JobRunner<Data, Result> {
     string,
     { readonly record: ShareConsumerRecord; readonly ended: PromiseWithResolvers<void> }
   >()
-  readonly #unconfirmed = new Map<string, { readonly result: Result; readonly atMs: number }>()
+  readonly #unconfirmed = new Map<string, { readonly data: Data; readonly result: Result; readonly atMs: number }>()
   readonly #timeouts = new Set<Timer>()
   #stopWatching: (() => void) | undefined
 
@@ -76,14 +77,18 @@ export class JobRunner<Data, Result> {
     let result: Result | undefined
     let error: Error | undefined
     try {
-      job = jobOfRecord(record, decodeJobData(record.value, this.#settings.encoding) as Data, signal)
+      const { encoding, deserializer } = this.#settings
+      job = jobOfRecord(record, (deserializer ? undefined : decodeJobData(record.value, encoding)) as Data, signal)
+      // A deserializer may wait for its registry, so it runs within the job's timeout.
+      const handler = deserializer === undefined ? this.#handler : this.#deserializingHandler(deserializer, record)
       const earlier = this.#interrupted.size === 0 ? undefined : this.#interrupted.get(identityOf(record))
       if (earlier !== undefined)
         await Promise.race([earlier.ended.promise, new Promise((resolve) => signal.addEventListener('abort', resolve))])
       signal.throwIfAborted()
-      this.#hooks.onStart(job)
       const kept = this.#takeUnconfirmed(record)
-      result = kept === undefined ? await this.#callHandler(job, running) : kept.result
+      if (kept !== undefined) Object.assign(job, { data: kept.data })
+      if (kept !== undefined || deserializer === undefined) this.#hooks.onStart(job)
+      result = kept === undefined ? await this.#callHandler(handler, job, running) : kept.result
     } catch (thrown) {
       error = errorOf(thrown)
     }
@@ -105,8 +110,8 @@ export class JobRunner<Data, Result> {
   }
 
   /** If the job comes back to this worker, it completes with this result. */
-  keepUnconfirmed(record: ShareConsumerRecord, result: Result): void {
-    this.#unconfirmed.set(identityOf(record), { result, atMs: this.#env.clock.monotonicMs() })
+  keepUnconfirmed(record: ShareConsumerRecord, { data }: Job<Data>, result: Result): void {
+    this.#unconfirmed.set(identityOf(record), { data, result, atMs: this.#env.clock.monotonicMs() })
     if (this.#unconfirmed.size > UNCONFIRMED.countMax) this.#unconfirmed.delete(this.#unconfirmed.keys().next().value!)
   }
 
@@ -118,10 +123,19 @@ export class JobRunner<Data, Result> {
     for (const timer of this.#timeouts) timer.cancel()
   }
 
+  #deserializingHandler(deserializer: JobDeserializer, record: ShareConsumerRecord): JobHandler<Data, Result> {
+    return async (job, signal) => {
+      Object.assign(job, { data: await deserializeJobData(deserializer, record.topic, record) })
+      signal.throwIfAborted()
+      this.#hooks.onStart(job)
+      return this.#handler(job, signal)
+    }
+  }
+
   /** A handler that ignores its timeout goes on in the background, so that it can't hold its slot for ever. */
-  #callHandler(job: Job<Data>, running: AbortController): Result | Promise<Result> {
+  #callHandler(handler: JobHandler<Data, Result>, job: Job<Data>, running: AbortController): Result | Promise<Result> {
     const timeoutMs = jobTimeoutMsOf(job) ?? this.#settings.jobTimeoutMs
-    if (timeoutMs === undefined) return this.#handler(job, job.signal)
+    if (timeoutMs === undefined) return handler(job, job.signal)
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     const timer = this.#env.timers.after(timeoutMs, () => {
       const error = new QueueError('timed-out', `the job timed out: it exceeded its timeout of ${timeoutMs} ms`)
@@ -129,7 +143,7 @@ export class JobRunner<Data, Result> {
       reject(error)
     })
     this.#timeouts.add(timer)
-    const call = async (): Promise<Result> => this.#handler(job, job.signal)
+    const call = async (): Promise<Result> => handler(job, job.signal)
     call().then(resolve, reject)
     return promise.finally(() => {
       timer.cancel()
@@ -137,7 +151,7 @@ export class JobRunner<Data, Result> {
     })
   }
 
-  #takeUnconfirmed(record: ShareConsumerRecord): { readonly result: Result } | undefined {
+  #takeUnconfirmed(record: ShareConsumerRecord): { readonly data: Data; readonly result: Result } | undefined {
     if (this.#unconfirmed.size === 0) return undefined
     for (const [identity, { atMs }] of this.#unconfirmed) {
       if (this.#env.clock.monotonicMs() - atMs < UNCONFIRMED.ageMsMax) break

@@ -33,17 +33,18 @@ export interface SchedulerChoice {
 /** Throws QueueError. */
 export async function findJobSchedulers<Data>(
   cluster: Cluster,
-  { topic: queue, encoding }: Pick<CommonQueueSettings, 'topic' | 'encoding'>,
+  settings: Pick<CommonQueueSettings, 'topic' | 'encoding' | 'deserializer'>,
   { id, pick = (all) => all }: SchedulerChoice,
 ): Promise<JobScheduler<Data>[]> {
+  const queue = settings.topic
   try {
     const topic = await findScheduleTopic(cluster, queue)
     if (topic === undefined) return []
     const chosen = pick(await listRepeating(cluster, topic, id))
     const templates = new Map<PendingSchedule, Pick<JobScheduler<Data>, 'name' | 'template'>>()
     for (const [partition, some] of Map.groupBy(chosen, (schedule) => schedule.partition)) {
-      await visitRecordsOf(cluster, { topic, partition }, some, (schedule, record) => {
-        templates.set(schedule, templateOfRecord(record, encoding))
+      await visitRecordsOf(cluster, { topic, partition }, some, async (schedule, record) => {
+        templates.set(schedule, await templateOfRecord(record, settings))
       })
     }
     return chosen.map((schedule) => ({ ...schedulerOf(schedule), ...templates.get(schedule) }))
@@ -77,7 +78,7 @@ async function visitRecordsOf(
   cluster: Cluster,
   place: TopicPartition,
   schedules: readonly PendingSchedule[],
-  visit: (schedule: PendingSchedule, record: LogRecord) => void,
+  visit: (schedule: PendingSchedule, record: LogRecord) => Promise<void>,
 ): Promise<void> {
   // In the order of their offsets.
   const wanted = new Map(
@@ -92,7 +93,7 @@ async function visitRecordsOf(
         const schedule = wanted.get(key)
         if (schedule === undefined || record.offset < schedule.offset) continue
         wanted.delete(key)
-        visit(schedule, record)
+        await visit(schedule, record)
       }
       hasMore = firstOffset() > next + GAP_MAX
       if (hasMore) break

@@ -5,16 +5,20 @@ import { ATTEMPTS_HEADER, BACKOFF_HEADER, parseBackoff, TIMEOUT_HEADER } from '#
 import { TARGET_KEY_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { NAME_HEADER } from '#foundation/base/features/scheduler-form.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
+import { SCHEMA_ID_HEADERS } from '#foundation/schemas/records/framing.ts'
 import { UnrecoverableError } from './errors.ts'
 import { decodeJobData, utf8TextOf } from './job-data.ts'
 import { RESERVED_HEADER_PREFIX, textHeadersOf } from './job-record.ts'
+import type { CommonQueueSettings } from './options.ts'
+import { deserializeJobData } from './serializers.ts'
 import type { JobEncoding, JobScheduler } from './types.ts'
 
 /** As in BullMQ, the parts that have their default are left out. So is data in another encoding. */
-export function templateOfRecord<Data>(
+export async function templateOfRecord<Data>(
   record: Pick<LogRecord, 'value' | 'headers'>,
-  encoding: JobEncoding,
-): Pick<JobScheduler<Data>, 'name' | 'template'> {
+  { topic, encoding, deserializer }: Pick<CommonQueueSettings, 'topic' | 'encoding' | 'deserializer'>,
+): Promise<Pick<JobScheduler<Data>, 'name' | 'template'>> {
+  const data = deserializer ? await deserializeJobData(deserializer, topic, record) : dataOf(record.value, encoding)
   const all = textHeadersOf(record.headers)
   const numberOf = (name: string): number | undefined => (name in all ? Number(all[name]) : undefined)
   const backoff = parseBackoff(all[BACKOFF_HEADER] ?? '')
@@ -28,10 +32,14 @@ export function templateOfRecord<Data>(
     timeout: numberOf(TIMEOUT_HEADER),
     key: all[TARGET_KEY_HEADER],
     headers: withoutUndefined(
-      Object.fromEntries(Object.entries(all).filter(([name]) => !name.startsWith(RESERVED_HEADER_PREFIX))),
+      Object.fromEntries(
+        Object.entries(all).filter(
+          ([name]) => !name.startsWith(RESERVED_HEADER_PREFIX) && name !== SCHEMA_ID_HEADERS.value,
+        ),
+      ),
     ),
   })
-  const template = withoutUndefined({ data: dataOf(record.value, encoding) as Data, opts })
+  const template = withoutUndefined({ data: data as Data, opts })
   return withoutUndefined({ name: all[NAME_HEADER], template }) ?? {}
 }
 

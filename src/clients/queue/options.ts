@@ -24,12 +24,14 @@ import { certificatesIn } from '#foundation/env/certificates.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
 import type { ConnectTls } from '#foundation/env/tls.ts'
 import { limiterArgument } from './limits.ts'
-import type { JobEncoding } from './types.ts'
+import type { JobDeserializer, JobEncoding, JobSerializer } from './types.ts'
 
 export interface CommonQueueSettings {
   readonly topic: string
   readonly connection: Pick<BootstrapOptions, 'bootstrap' | 'clientId' | 'requestTimeoutMs' | 'tls' | 'login'>
   readonly encoding: JobEncoding
+  readonly serializer: JobSerializer | undefined
+  readonly deserializer: JobDeserializer | undefined
   readonly isLikeBullMq: boolean
   readonly topicConfig: Readonly<Record<string, string>>
 }
@@ -59,7 +61,18 @@ export interface WorkerSettings extends CommonQueueSettings {
   readonly deadLetterTopic: string | false | null | undefined
 }
 
-const COMMON = ['bootstrap', 'tls', 'sasl', 'clientId', 'encoding', 'timeout', 'topicConfig', 'compatibility']
+const COMMON = [
+  'bootstrap',
+  'tls',
+  'sasl',
+  'clientId',
+  'encoding',
+  'serializer',
+  'deserializer',
+  'timeout',
+  'topicConfig',
+  'compatibility',
+]
 const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ['connection', "use bootstrap, such as 'localhost:9092'"],
   ['brokers', 'use bootstrap'],
@@ -72,6 +85,7 @@ const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ['priority', 'jobs have no priorities; use a queue for each'],
   ['limiter', 'it is an option of Worker; a Queue has setGlobalRateLimit'],
   ['cron', 'use pattern'],
+  ['schema', 'give a serializer, such as one of @confluentinc/schemaregistry'],
   ['debounce', 'use deduplication'],
 ])
 const ENCODINGS: readonly JobEncoding[] = ['json', 'text', 'bytes']
@@ -172,8 +186,16 @@ function commonSettingsOf(name: unknown, fields: Record<string, unknown>): Commo
     },
     encoding:
       ENCODINGS.find((known) => known === encoding) ?? refuseArgument('encoding', encoding, 'json, text or bytes'),
+    serializer: withMethod<JobSerializer>('serializer', fields['serializer'], 'serialize'),
+    deserializer: withMethod<JobDeserializer>('deserializer', fields['deserializer'], 'deserialize'),
     topicConfig: configArgument('topicConfig', fields['topicConfig']),
   }
+}
+
+/** The message leaves the value out, because it may hold a registry's credentials. */
+function withMethod<T>(name: string, value: unknown, method: keyof T & string): T | undefined {
+  if (value === undefined || typeof (value as T | null)?.[method] === 'function') return value as T | undefined
+  throw new TypeError(`${name} must be an object with the method ${method}(topic, value, headers)`)
 }
 
 function bootstrapOf(value: unknown): NetAddress[] {

@@ -10,53 +10,31 @@
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, refuseArgument } from '#foundation/base/arguments.ts'
-import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
-import { schedulerFormOf } from '#foundation/base/features/scheduler-form.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { fetchSchedulerForm } from '#clients/client/admin/schedules.ts'
 import { Cluster } from '#clients/client/cluster.ts'
-import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
-import { Producer } from '#clients/client/producer/producer.ts'
-import { retryKafkaRequest } from '#clients/client/retrying.ts'
-import { Condition } from '#foundation/env/condition.ts'
+import type { ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { checkAddCall } from './add-call.ts'
 import { JOB_ID_PREFIX } from './bullmq-meanings.ts'
 import { deleteFinishedJobs } from './clean.ts'
-import { isMissingAcl, QueueError, toQueueError, withSecurityHint } from './errors.ts'
+import { QueueError, toQueueError } from './errors.ts'
 import { GroupWatch } from './group-watch.ts'
-import { IdTurns } from './id-turns.ts'
 import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from './job-counts.ts'
 import { encodeJobData } from './job-data.ts'
-import {
-  cancellationOf,
-  holdsUniqueId,
-  jobIdAt,
-  jobIdOfSchedule,
-  type JobRecord,
-  jobRecordOf,
-  RELEASE_HEADERS,
-  windowEndOf,
-} from './job-record.ts'
+import { cancellationOf, jobIdAt, jobIdOfSchedule, type JobRecord, jobRecordOf, windowEndOf } from './job-record.ts'
 import { findJobSchedulers } from './job-schedulers.ts'
 import { findJobState } from './job-state.ts'
+import { JobWriter } from './job-writer.ts'
 import { QueueLimits } from './limits.ts'
 import { MarkerWatch } from './marker-watch.ts'
 import { addedJobDescriptorsOf, declareMissingMembers, warnOfMissingMembers } from './missing-members.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
-import { RemovalWatch } from './removal-watch.ts'
-import {
-  DEFAULT_NAME_WARNING,
-  dependsOnStoredScheduler,
-  replacementWarning,
-  unknownFormWarning,
-  withStoredMeaning,
-} from './stored-scheduler.ts'
-import { ensureJobTopic, ensureScheduledJobTopic, unsupportedFeatureProblem } from './topic-setup.ts'
+import { schedulerRevision } from './scheduler-revision.ts'
 import type {
   AddedJob,
   CountedState,
+  JobDeserializer,
   JobOptions,
   JobScheduler,
   JobState,
@@ -67,12 +45,7 @@ import type {
   RateLimitOptions,
   RepeatOptions,
 } from './types.ts'
-import type { TopicKind, Upsert, Revision, Sending, Setup } from './sending.ts'
-
-/** What a waiting job counts against `bufferBytes` beyond its record, for the objects that track it. */
-const JOB_OVERHEAD_BYTES = 512
-/** Kafka sends a worker the whole batch for each job that it takes from it. Chronik sends only the job. */
-const KAFKA_BATCH_BYTES = 16 * 1024
+import type { Revision, Sending, Upsert } from './sending.ts'
 
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   static {
@@ -85,28 +58,13 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #cluster: Cluster
   readonly #limits: QueueLimits
   readonly #group: QueueOfGroup
-  /**
-   * These three only warn: of a group without workers, of an inflated job count, and of a window that `remove` ended.
-   */
+  readonly #writer: JobWriter
+  /** These two only warn: of a group without workers, and of an inflated job count. */
   readonly #watch: GroupWatch
   readonly #markers: MarkerWatch
-  readonly #removals: RemovalWatch
-  readonly #drained = new Condition()
   readonly #warnings = new Set<string>()
-  /** Keeps a batch within the leader's limit on cron patterns. */
-  readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
   readonly #retrying = new Limiter(1)
-  readonly #turns = new IdTurns()
   readonly #missingOfAdded = addedJobDescriptorsOf((message) => this.#warn(message))
-  #producer: Producer | undefined
-  /**
-   * The set-up of the queue's topic and of its schedule topic. All calls wait for the same promise, which keeps them in
-   * order.
-   */
-  readonly #setups = new Map<TopicKind, Promise<Setup>>()
-  /** The ids that the topics had when they were set up. */
-  readonly #topicIds = new Map<string, string | undefined>()
-  #bufferedBytes = 0
   #closing: Promise<void> | undefined
 
   constructor(env: QueueEnv, name: string, options: QueueOptions) {
@@ -118,9 +76,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     this.#group = { cluster: this.#cluster, topic: name, group: this.#settings.group }
     this.#watch = new GroupWatch(this.#group, (message) => this.#warn(message))
     this.#markers = new MarkerWatch(this.#group, (message) => this.#warn(message))
-    this.#removals = new RemovalWatch(this.#cluster, scheduleTopicOf(name), (text) =>
-      this.#warn(`queue ${name}: ${text}`),
-    )
+    const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
+    this.#writer = new JobWriter(context, this.#settings, () => this.#watch.onUse({ holdsId: true }))
     this.name = name
     warnOfMissingMembers('queue', this as EventEmitter, (message) => this.#warn(message))
   }
@@ -138,7 +95,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   async #add(data: Data, options: JobOptions | undefined, upsert?: Upsert): Promise<AddedJob<Data>> {
     const isUpsert = upsert !== undefined
     const { encoding, defaults, isLikeBullMq } = this.#settings
-    const value = encodeJobData(data, encoding)
+    const value = this.#settings.serializer === undefined ? encodeJobData(data, encoding) : null
     const recordBeside = (existing?: JobScheduler): JobRecord => {
       const timeZone = (isLikeBullMq && options?.repeat !== undefined && this.#env.timeZone?.()) || 'UTC'
       const call = isLikeBullMq ? { isUpsert, existing, timeZone, nowMs: this.#env.clock.nowMs() } : undefined
@@ -150,41 +107,26 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     let revise: Revision | undefined
     if (isLikeBullMq && repeat?.every !== undefined && (isUpsert || repeat.key !== undefined))
       revise = async (id) => recordBeside(await this.#schedulerOf(id))
-    else if (!isLikeBullMq && repeat !== undefined) revise = this.#schedulerRevision(record, options!, upsert)
-    const stored = await this.#send(record, { revise })
+    else if (!isLikeBullMq && repeat !== undefined) {
+      const warn = (message: string): void => this.#warn(`queue ${this.name}: ${message}`)
+      const source = {
+        cluster: this.#cluster,
+        queue: this.name,
+        schedulerOf: (id: string) => this.#schedulerOf(id),
+        warn,
+      }
+      revise = schedulerRevision(source, record, options!, upsert)
+    }
+    const stored = await this.#send(record, { revise, job: { data } })
     const added = { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
     return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
   }
 
-  /** Undefined if the call does the same whatever scheduler it replaces. */
-  #schedulerRevision(record: JobRecord, { name, jobId, repeat }: JobOptions, upsert?: Upsert): Revision | undefined {
-    const warn = (message: string): void => this.#warn(`queue ${this.name}: ${message}`)
-    const call = { name, every: repeat!.every, pattern: repeat!.pattern, hasDefaultName: false, ...upsert }
-    if (call.hasDefaultName) warn(DEFAULT_NAME_WARNING)
-    const replacesByJobId = upsert === undefined && jobId !== undefined && repeat!.key === undefined
-    if (!replacesByJobId && !dependsOnStoredScheduler(call)) return undefined
-    return async (id) => {
-      let stored: JobScheduler | undefined
-      try {
-        stored = await this.#schedulerOf(id)
-      } catch (error) {
-        // Reading needs an ACL that adding does not, so a client without it goes on.
-        if (!isMissingAcl(error)) throw error
-        if (!dependsOnStoredScheduler(call)) return record
-        const topic = scheduleTopicOf(this.name)
-        const form = await fetchSchedulerForm(this.#cluster, topic, Buffer.from(id))
-        if (form !== undefined) return withStoredMeaning(record, call, form)
-        warn(unknownFormWarning(topic))
-      }
-      if (stored === undefined) return record
-      const warning = replacesByJobId ? replacementWarning(stored, call) : undefined
-      if (warning !== undefined) warn(warning)
-      return withStoredMeaning(record, call, schedulerFormOf(stored.name !== undefined, stored.pattern))
-    }
-  }
-
-  async #schedulerOf(id: string): Promise<JobScheduler<Data> | undefined> {
-    return (await findJobSchedulers<Data>(this.#cluster, this.#settings, { id: Buffer.from(id) }))[0]
+  /** Calls that replace or remove a scheduler give no deserializer, so that they work even if its data can't be read. */
+  async #schedulerOf(id: string, deserializer?: JobDeserializer): Promise<JobScheduler<Data> | undefined> {
+    return (
+      await findJobSchedulers<Data>(this.#cluster, { ...this.#settings, deserializer }, { id: Buffer.from(id) })
+    )[0]
   }
 
   /**
@@ -201,7 +143,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
 
   /** Resolves with whether the scheduler existed. The jobs that it has added stay. */
   async removeJobScheduler(id: string): Promise<boolean> {
-    const exists = (await this.getJobScheduler(id)) !== undefined
+    this.#refuseIfClosed()
+    const exists = (await this.#schedulerOf(textArgument("the scheduler's id", id))) !== undefined
     // Remove it in any case, because an open transaction may be holding it back.
     await this.#send(cancellationOf(id))
     return exists
@@ -209,7 +152,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
 
   async getJobScheduler(id: string): Promise<JobScheduler<Data> | undefined> {
     this.#refuseIfClosed()
-    return this.#schedulerOf(textArgument("the scheduler's id", id))
+    return this.#schedulerOf(textArgument("the scheduler's id", id), this.#settings.deserializer)
   }
 
   /** The schedulers from index `start` to `end` inclusive, by their next due time. An `end` of -1 is the last. */
@@ -272,11 +215,11 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     needed: number = FeatureLevel.QUEUES,
   ): Promise<T> {
     this.#refuseIfClosed()
-    const setup = this.#setUp('jobs')
+    const setup = this.#writer.setUp('jobs')
     const { level } = await setup
     if (level < needed) {
       // The next call sees an upgrade.
-      this.#forgetSetup('jobs', setup)
+      this.#writer.forgetSetup('jobs', setup)
       const advice = level === 0 ? '' : ': upgrade all nodes, and run "chronik cluster upgrade"'
       throw new QueueError('unsupported', `${call} needs Chronik at feature level ${needed}${advice}`)
     }
@@ -336,7 +279,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   /** Connects, and creates the queue's topic if necessary. The first `add` does that too. */
   async waitUntilReady(): Promise<void> {
     this.#refuseIfClosed()
-    await this.#setUp('jobs')
+    await this.#writer.setUp('jobs')
   }
 
   /** Waits for the calls of `add` and `remove` in progress, and disconnects. */
@@ -349,9 +292,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   async #close(): Promise<void> {
-    await this.#drained.until(() => this.#bufferedBytes === 0)
+    await this.#writer.close()
     await this.#watch.finish()
-    this.#producer?.abort()
     this.#cluster.close()
   }
 
@@ -359,135 +301,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     if (this.#closing !== undefined) throw new QueueError('closed', `queue ${this.name} is closed`)
   }
 
-  async #send(
-    { key, value, headers, scheduleId, features }: JobRecord,
-    { revise, releasesWindow = false, warnsOfRelease = false }: Sending = {},
-  ): Promise<ProducedRecordMetadata> {
+  async #send(record: JobRecord, sending?: Sending): Promise<ProducedRecordMetadata> {
     this.#refuseIfClosed()
-    let bytes = JOB_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
-    for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
-    const { bufferBytes } = this.#settings
-    if (this.#bufferedBytes > 0 && this.#bufferedBytes + bytes > bufferBytes) {
-      const advice = 'await earlier calls before adding more, or raise bufferBytes'
-      throw new QueueError(
-        'buffer-full',
-        `unacknowledged jobs fill the ${bufferBytes} bytes of queue ${this.name}; ${advice}`,
-      )
-    }
-    const kind = scheduleId === undefined ? 'jobs' : 'schedules'
-    const topic = this.#topicOf(kind)
-    // The leader compares a scheduler's start and end with the time of the call.
-    const timestampMs = features.includes('repeat') ? this.#env.clock.nowMs() : undefined
-    const setup = this.#setUp(kind)
-    const turn = scheduleId === undefined ? undefined : this.#turns.take(scheduleId, revise !== undefined)
-    this.#bufferedBytes += bytes
-    try {
-      const ready = await setup
-      for (const feature of features) {
-        const problem = unsupportedFeatureProblem(this.name, ready, feature)
-        if (problem === undefined) continue
-        // The next call sees an upgrade or a changed config.
-        this.#forgetSetup(kind, setup)
-        throw new QueueError('unsupported', problem)
-      }
-      const write = async (): Promise<ProducedRecordMetadata> => {
-        if (turn?.earlier !== undefined) await turn.earlier
-        const final = revise === undefined ? headers : (await revise(scheduleId!)).headers
-        const send = (some: JobRecord['headers']) =>
-          ready.producer.send({ topic, key, value, headers: some, timestampMs })
-        if (!releasesWindow || ready.level < FeatureLevel.JOB_RULES) return send(final)
-        const [release, cancellation] = await Promise.all([send(RELEASE_HEADERS), send(final)])
-        if (warnsOfRelease) await this.#removals.check(release)
-        return cancellation
-      }
-      // While repeating jobs wait for their turn, other schedules must not overtake them.
-      const mustWait = kind === 'schedules' && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
-      const stored = await (kind === 'jobs'
-        ? ready.producer.send({ topic, key, value, headers })
-        : mustWait
-          ? this.#repeating.within(write)
-          : write())
-      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) {
-        // The topic was deleted and created again, perhaps automatically and so with the default configs.
-        this.#forgetSetup(kind, setup)
-        if (kind === 'schedules') await this.#confirmScheduleTopic()
-      }
-      if (holdsUniqueId(features)) this.#watch.onUse({ holdsId: true })
-      return stored
-    } catch (cause) {
-      const error = toQueueError(cause, `Write on topic ${topic}${kind === 'jobs' ? '' : ` and on topic ${this.name}`}`)
-      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) this.#forgetSetup(kind, setup)
-      if (kind === 'schedules' && cause instanceof ProduceError && cause.error === 'MESSAGE_TOO_LARGE') {
-        const advice = `this job must fit the max.message.bytes of both ${topic} and ${this.name}`
-        throw new QueueError(error.code, `${error.message}; ${advice}`, { cause })
-      }
-      if (error.code !== 'unavailable') throw error
-      // The topic may have been deleted, so the next call sets it up again.
-      this.#forgetSetup(kind, setup)
-      if (!(cause instanceof ProduceError) || this.#cluster.topic(topic) !== undefined) throw error
-      throw new QueueError('unavailable', `topic ${topic} was deleted; the next call creates it again`, { cause })
-    } finally {
-      turn?.end()
-      this.#bufferedBytes -= bytes
-      if (this.#bufferedBytes === 0 && this.#closing !== undefined) this.#drained.wake()
-    }
-  }
-
-  /** In version 0.4.0, an ordinary topic acknowledges a scheduled job too, but never delivers it. */
-  async #confirmScheduleTopic(): Promise<void> {
-    await this.#setUp('schedules').catch((error: QueueError) => {
-      if (error.code === 'refused') throw error
-      const problem = `topic ${scheduleTopicOf(this.name)} was created again, and can't be checked: ${error.message}`
-      throw new QueueError('unknown-outcome', problem, { cause: error })
-    })
-  }
-
-  #topicOf(kind: TopicKind): string {
-    return kind === 'jobs' ? this.name : scheduleTopicOf(this.name)
-  }
-
-  #forgetSetup(kind: TopicKind, setup: Promise<Setup>): void {
-    if (this.#setups.get(kind) === setup) this.#setups.delete(kind)
-  }
-
-  #setUp(kind: TopicKind): Promise<Setup> {
-    const known = this.#setups.get(kind)
-    if (known !== undefined) return known
-    const setup = this.#createTopics(kind).catch((error: unknown) => {
-      this.#setups.delete(kind)
-      const acls = `Write on topic ${scheduleTopicOf(this.name)}, and Create and Read if it does not exist yet`
-      throw withSecurityHint(toQueueError(error, acls), this.#settings.connection)
-    })
-    this.#setups.set(kind, setup)
-    return setup
-  }
-
-  async #createTopics(kind: TopicKind): Promise<Setup> {
-    const cluster = this.#cluster
-    const timeoutMs = cluster.requestTimeoutMs
-    const { isChronik } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.anyConnection())
-    if (kind === 'schedules' && !isChronik) {
-      throw new QueueError(
-        'unsupported',
-        'delay, at and remove need Chronik, as do repeat and deduplication; this cluster has no scheduled delivery',
-      )
-    }
-    const context = { cluster, warn: (message: string) => this.#warn(message) }
-    const jobTopic = await ensureJobTopic(context, this.#settings, 'Write')
-    if (kind === 'schedules') await ensureScheduledJobTopic(context, this.name, jobTopic)
-    const topic = this.#topicOf(kind)
-    this.#topicIds.set(topic, cluster.topic(topic)?.topicId)
-    const producer = (this.#producer ??= new Producer(cluster, {
-      lingerMs: 0,
-      bufferBytes: Infinity,
-      deliveryTimeoutMs: timeoutMs,
-      requestTimeoutMs: timeoutMs,
-      autoCreateTopics: false,
-      // If the broker refuses one job, the other jobs of its batch are sent again.
-      isolatesRefusals: true,
-      ...(isChronik ? {} : { batchBytes: KAFKA_BATCH_BYTES }),
-    }))
-    return { ...jobTopic, producer }
+    return await this.#writer.send(record, sending)
   }
 
   #warn(message: string): void {

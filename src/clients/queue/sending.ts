@@ -1,4 +1,4 @@
-// The internal types with which a queue (`queue.ts`) sends its records.
+// The internal types with which a queue (`job-writer.ts`) sends its records.
 //
 // Plain jobs go to the queue's topic. Those with a time or an id go to a second topic as *schedules*, whose key is the
 // schedule id. A *scheduler* is a schedule that repeats. A *window* is the period in which the broker drops further
@@ -17,6 +17,8 @@ export type Upsert = { readonly hasDefaultName: boolean }
 export type Revision = (scheduleId: string) => Promise<JobRecord>
 
 export interface Sending {
+  /** The data, for a queue with a serializer. */
+  readonly job?: { readonly data: unknown }
   readonly revise?: Revision | undefined
   /** Whether a cancellation also ends the job's window. Brokers do that only from `FeatureLevel.JOB_RULES` on. */
   readonly releasesWindow?: boolean

@@ -26,6 +26,19 @@ export type QueueSaslOptions =
 /** How a job's data is stored: as JSON, as a UTF-8 string, or as a Uint8Array. */
 export type JobEncoding = 'json' | 'text' | 'bytes'
 
+/** A record's headers, as Confluent's serializers and deserializers take them. */
+export type SerializerHeaders = Record<string, Buffer | string | (Buffer | string)[] | undefined>
+
+/** Turns a job's data into bytes, and may add headers. The serializers of `@confluentinc/schemaregistry` fit. */
+export interface JobSerializer {
+  serialize(topic: string, data: unknown, headers: SerializerHeaders): Uint8Array | Promise<Uint8Array>
+}
+
+/** Turns bytes into a job's data. If it throws, the attempt fails as if the handler had thrown. */
+export interface JobDeserializer {
+  deserialize(topic: string, value: Buffer, headers: SerializerHeaders): unknown
+}
+
 export interface CommonQueueOptions {
   /** One or more brokers, as `host:port`, in an array or separated by commas. */
   readonly bootstrap: string | readonly string[]
@@ -35,6 +48,10 @@ export interface CommonQueueOptions {
   readonly clientId?: string | undefined
   /** Default: `json`. */
   readonly encoding?: JobEncoding | undefined
+  /** Replaces `encoding` for the jobs that a Queue adds. A Worker ignores it, so that both can share their options. */
+  readonly serializer?: JobSerializer | undefined
+  /** Replaces `encoding` for the jobs of a Worker, and for the schedulers that a Queue lists. */
+  readonly deserializer?: JobDeserializer | undefined
   /** How long a request is retried while the cluster is unavailable. Default: 30,000. */
   readonly timeout?: number | undefined
   /**

@@ -299,7 +299,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     if (run.kind === 'returned') {
       outcome = (await acknowledge('accept'))[0]!
       if (outcome.kind === 'confirmed') this.#notify(() => this.emit('completed', job, run.result))
-      else this.#runner.keepUnconfirmed(record, run.result)
+      else this.#runner.keepUnconfirmed(record, job, run.result)
     } else {
       const { error } = run
       const isFinal =

@@ -61,6 +61,10 @@ export const clientGuidesSuite: Suite = {
       })),
       { name: "the testing guide's test with a client passes", run: () => passesItsTest(app) },
       { name: "the schema guide's Node example writes Avro", run: () => writesAvro(app) },
+      {
+        name: "the schema guide's queue works, also with JSON Schema and with ids in headers",
+        run: () => queuesWithSchemas(app),
+      },
       { name: "Node's settings for a secured cluster work", run: () => authenticates(app) },
     ]
     return tests.map((test) => ({ ...test, timeoutMs }))
@@ -146,6 +150,32 @@ async function writesAvro(app: Application): Promise<void> {
   const { stdout } = await runOrThrow(process.execPath, [app.save('schema-registry.md', 'schemas.mjs')], { timeoutMs })
   assert.match(stdout.toString(), /item: 'milk', count: 1/)
   assert.equal(await app.shell('chronik consume orders --decode --until-end --quiet'), '{"item":"milk","count":1}\n')
+}
+
+async function queuesWithSchemas(app: Application): Promise<void> {
+  const file = app.save('schema-registry.md', 'orders-queue.mjs')
+  const avro = readFileSync(file, 'utf8')
+  const jsonSchema = "{ type: 'object', properties: { item: { type: 'string' } } }"
+  const variants = {
+    'as written': avro,
+    'JSON Schema without a deserializer': avro
+      .replaceAll('AvroSerializer', 'JsonSerializer')
+      .replace("'AVRO'", "'JSON'")
+      .replace(/stringify\(.*\)/, `stringify(${jsonSchema})`)
+      .replace(/ {2}deserializer: .*\n/, ''),
+    'the id in a header': avro
+      .replace('SerdeType }', 'SerdeType, HeaderSchemaIdSerializer }')
+      .replace('{ useSchemaId }', '{ useLatestVersion: true, schemaIdSerializer: HeaderSchemaIdSerializer }'),
+    'a delayed job': avro.replace("{ item: 'milk' })", "{ item: 'milk' }, { delay: 500 })"),
+  }
+  assert.equal(new Set(Object.values(variants)).size, 4)
+  for (const [name, code] of Object.entries(variants)) {
+    await app.kafka.reset()
+    writeFileSync(file, code)
+    const { stdout, stderr } = await runOrThrow(process.execPath, [file], { timeoutMs })
+    assert.deepEqual([stdout.toString(), stderr], ['packing milk\n', ''], name)
+    assert.equal(await app.shell('chronik consume orders --decode --until-end --quiet'), '{"item":"milk"}\n', name)
+  }
 }
 
 /** Produces with the guide's settings for SCRAM, and then with those of its table for OAuth. */

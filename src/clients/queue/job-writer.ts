@@ -1,0 +1,219 @@
+// Writes the records of a `Queue`: sets up its topics, bounds the memory of unacknowledged jobs, and keeps the calls in order.
+
+import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import type { Cluster } from '#clients/client/cluster.ts'
+import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
+import { retryKafkaRequest } from '#clients/client/retrying.ts'
+import { Condition } from '#foundation/env/condition.ts'
+import { Limiter } from '#foundation/env/limiter.ts'
+import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
+import { IdTurns } from './id-turns.ts'
+import { holdsUniqueId, type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
+import type { QueueSettings } from './options.ts'
+import { RemovalWatch } from './removal-watch.ts'
+import type { Sending, Setup, TopicKind } from './sending.ts'
+import { SerializerCalls } from './serializers.ts'
+import {
+  ensureJobTopic,
+  ensureScheduledJobTopic,
+  type QueueSetupContext,
+  unsupportedFeatureProblem,
+} from './topic-setup.ts'
+
+/** What a waiting job counts against `bufferBytes` beyond its record, for the objects that track it. */
+const JOB_OVERHEAD_BYTES = 512
+/** Kafka sends a worker the whole batch for each job that it takes from it. Chronik sends only the job. */
+const KAFKA_BATCH_BYTES = 16 * 1024
+
+export class JobWriter {
+  readonly #name: string
+  readonly #settings: QueueSettings
+  readonly #cluster: Cluster
+  readonly #warn: (message: string) => void
+  readonly #onUniqueId: () => void
+  readonly #removals: RemovalWatch
+  readonly #serializing: SerializerCalls | undefined
+  readonly #drained = new Condition()
+  /** Keeps a batch within the leader's limit on cron patterns. */
+  readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
+  readonly #turns = new IdTurns()
+  #producer: Producer | undefined
+  /**
+   * The set-up of the queue's topic and of its schedule topic. All calls wait for the same promise, which keeps them in
+   * order.
+   */
+  readonly #setups = new Map<TopicKind, Promise<Setup>>()
+  /** The ids that the topics had when they were set up. */
+  readonly #topicIds = new Map<string, string | undefined>()
+  #bufferedBytes = 0
+
+  /** `onUniqueId` is called when a job that holds a unique id has been stored. */
+  constructor({ cluster, warn }: QueueSetupContext, settings: QueueSettings, onUniqueId: () => void) {
+    const { topic, serializer } = settings
+    this.#name = topic
+    this.#settings = settings
+    this.#cluster = cluster
+    this.#warn = warn
+    this.#onUniqueId = onUniqueId
+    this.#removals = new RemovalWatch(cluster, scheduleTopicOf(topic), (text) => warn(`queue ${topic}: ${text}`))
+    this.#serializing =
+      serializer && new SerializerCalls(cluster.env.timers, serializer, topic, cluster.requestTimeoutMs)
+  }
+
+  /** Waits for the calls of `send` in progress. */
+  async close(): Promise<void> {
+    await this.#drained.until(() => this.#bufferedBytes === 0)
+    this.#producer?.abort()
+  }
+
+  async send(record: JobRecord, { job, ...sending }: Sending = {}): Promise<ProducedRecordMetadata> {
+    let bytes = this.#reserve(JOB_OVERHEAD_BYTES + jobRecordBytes(record))
+    try {
+      const serialized = this.#serializing && (await this.#serializing.inTurn(job))
+      if (serialized === undefined) return await this.#write(record, sending)
+      bytes += this.#reserve(jobRecordBytes(serialized), bytes)
+      return await this.#write({ ...record, value: serialized.value }, sending, serialized.headers)
+    } finally {
+      this.#bufferedBytes -= bytes
+      if (this.#bufferedBytes === 0) this.#drained.wake()
+    }
+  }
+
+  /** Counts `bytes` against `bufferBytes`, which only a call that is alone may exceed. `ownBytes` are those that it has already. */
+  #reserve(bytes: number, ownBytes = 0): number {
+    const { bufferBytes } = this.#settings
+    if (this.#bufferedBytes > ownBytes && this.#bufferedBytes + bytes > bufferBytes) {
+      const advice = 'await earlier calls before adding more, or raise bufferBytes'
+      throw new QueueError(
+        'buffer-full',
+        `unacknowledged jobs fill the ${bufferBytes} bytes of queue ${this.#name}; ${advice}`,
+      )
+    }
+    this.#bufferedBytes += bytes
+    return bytes
+  }
+
+  async #write(
+    { key, value, headers: own, scheduleId, features }: JobRecord,
+    { revise, releasesWindow = false, warnsOfRelease = false }: Sending,
+    serializerHeaders: JobRecord['headers'] = [],
+  ): Promise<ProducedRecordMetadata> {
+    const headers = serializerHeaders.length === 0 ? own : [...own, ...serializerHeaders]
+    const kind = scheduleId === undefined ? 'jobs' : 'schedules'
+    const topic = this.#topicOf(kind)
+    // The leader compares a scheduler's start and end with the time of the call.
+    const timestampMs = features.includes('repeat') ? this.#cluster.env.clock.nowMs() : undefined
+    const setup = this.setUp(kind)
+    const turn = scheduleId === undefined ? undefined : this.#turns.take(scheduleId, revise !== undefined)
+    try {
+      const ready = await setup
+      for (const feature of features) {
+        const problem = unsupportedFeatureProblem(this.#name, ready, feature)
+        if (problem === undefined) continue
+        // The next call sees an upgrade or a changed config.
+        this.forgetSetup(kind, setup)
+        throw new QueueError('unsupported', problem)
+      }
+      const write = async (): Promise<ProducedRecordMetadata> => {
+        if (turn?.earlier !== undefined) await turn.earlier
+        const final = revise === undefined ? headers : [...(await revise(scheduleId!)).headers, ...serializerHeaders]
+        const send = (some: JobRecord['headers']) =>
+          ready.producer.send({ topic, key, value, headers: some, timestampMs })
+        if (!releasesWindow || ready.level < FeatureLevel.JOB_RULES) return send(final)
+        const [release, cancellation] = await Promise.all([send(RELEASE_HEADERS), send(final)])
+        if (warnsOfRelease) await this.#removals.check(release)
+        return cancellation
+      }
+      // While repeating jobs wait for their turn, other schedules must not overtake them.
+      const mustWait = kind === 'schedules' && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
+      const stored = await (kind === 'jobs'
+        ? ready.producer.send({ topic, key, value, headers })
+        : mustWait
+          ? this.#repeating.within(write)
+          : write())
+      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) {
+        // The topic was deleted and created again, perhaps automatically and so with the default configs.
+        this.forgetSetup(kind, setup)
+        if (kind === 'schedules') await this.#confirmScheduleTopic()
+      }
+      if (holdsUniqueId(features)) this.#onUniqueId()
+      return stored
+    } catch (cause) {
+      const error = toQueueError(
+        cause,
+        `Write on topic ${topic}${kind === 'jobs' ? '' : ` and on topic ${this.#name}`}`,
+      )
+      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) this.forgetSetup(kind, setup)
+      if (kind === 'schedules' && cause instanceof ProduceError && cause.error === 'MESSAGE_TOO_LARGE') {
+        const advice = `this job must fit the max.message.bytes of both ${topic} and ${this.#name}`
+        throw new QueueError(error.code, `${error.message}; ${advice}`, { cause })
+      }
+      if (error.code !== 'unavailable') throw error
+      // The topic may have been deleted, so the next call sets it up again.
+      this.forgetSetup(kind, setup)
+      if (!(cause instanceof ProduceError) || this.#cluster.topic(topic) !== undefined) throw error
+      throw new QueueError('unavailable', `topic ${topic} was deleted; the next call creates it again`, { cause })
+    } finally {
+      turn?.end()
+    }
+  }
+
+  /** In version 0.4.0, an ordinary topic acknowledges a scheduled job too, but never delivers it. */
+  async #confirmScheduleTopic(): Promise<void> {
+    await this.setUp('schedules').catch((error: QueueError) => {
+      if (error.code === 'refused') throw error
+      const problem = `topic ${scheduleTopicOf(this.#name)} was created again, and can't be checked: ${error.message}`
+      throw new QueueError('unknown-outcome', problem, { cause: error })
+    })
+  }
+
+  #topicOf(kind: TopicKind): string {
+    return kind === 'jobs' ? this.#name : scheduleTopicOf(this.#name)
+  }
+
+  forgetSetup(kind: TopicKind, setup: Promise<Setup>): void {
+    if (this.#setups.get(kind) === setup) this.#setups.delete(kind)
+  }
+
+  setUp(kind: TopicKind): Promise<Setup> {
+    const known = this.#setups.get(kind)
+    if (known !== undefined) return known
+    const setup = this.#createTopics(kind).catch((error: unknown) => {
+      this.#setups.delete(kind)
+      const acls = `Write on topic ${scheduleTopicOf(this.#name)}, and Create and Read if it does not exist yet`
+      throw withSecurityHint(toQueueError(error, acls), this.#settings.connection)
+    })
+    this.#setups.set(kind, setup)
+    return setup
+  }
+
+  async #createTopics(kind: TopicKind): Promise<Setup> {
+    const cluster = this.#cluster
+    const timeoutMs = cluster.requestTimeoutMs
+    const { isChronik } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.anyConnection())
+    if (kind === 'schedules' && !isChronik) {
+      throw new QueueError(
+        'unsupported',
+        'delay, at and remove need Chronik, as do repeat and deduplication; this cluster has no scheduled delivery',
+      )
+    }
+    const context = { cluster, warn: this.#warn }
+    const jobTopic = await ensureJobTopic(context, this.#settings, 'Write')
+    if (kind === 'schedules') await ensureScheduledJobTopic(context, this.#name, jobTopic)
+    const topic = this.#topicOf(kind)
+    this.#topicIds.set(topic, cluster.topic(topic)?.topicId)
+    const producer = (this.#producer ??= new Producer(cluster, {
+      lingerMs: 0,
+      bufferBytes: Infinity,
+      deliveryTimeoutMs: timeoutMs,
+      requestTimeoutMs: timeoutMs,
+      autoCreateTopics: false,
+      // If the broker refuses one job, the other jobs of its batch are sent again.
+      isolatesRefusals: true,
+      ...(isChronik ? {} : { batchBytes: KAFKA_BATCH_BYTES }),
+    }))
+    return { ...jobTopic, producer }
+  }
+}
