@@ -60,8 +60,8 @@ const SETTINGS = {
 const OWN_SETTINGS = {
   'etc/chronik/chronik.toml':
     '# What the image brings. A file in this place, or one that --config names, is read instead.\n' +
-    'listeners = "0.0.0.0:9092"\n' +
-    'http = "0.0.0.0:6092"\n',
+    'listeners = ":9092"\n' +
+    'http = ":6092"\n',
 }
 
 function main([architecture, system, target, withSql = 'false']) {

@@ -1,4 +1,4 @@
-# The image of a node. In a checkout: docker build -f ops/image/Dockerfile -t chronik .
+# The image of a node. It needs BuildKit. In a checkout: docker build -f ops/image/Dockerfile -t chronik .
 # "In a container" in docs/operations/production.md says how to run it.
 # With --target development, the image that replaces Kafka in a compose file: docs/getting-started/compose.md.
 
@@ -46,7 +46,7 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     KAFKA_HOME=/opt/kafka \
     NODE_OPTIONS=--openssl-legacy-provider \
     CHRONIK_KAFKA_ENV=true \
-    CHRONIK_DEFAULT_HTTP=0.0.0.0:6092 \
+    CHRONIK_DEFAULT_HTTP=:6092 \
     CHRONIK_REPLICATION_FACTOR_RAISE_TWO=true \
     CHRONIK_SQL_ENABLE=true
 # It runs as root, because the volumes and secrets of compose files belong to the different users of Kafka's images.
@@ -62,9 +62,9 @@ COPY --from=build /image/sql /
 COPY --from=build /image/program /
 # The addresses to listen on stand in a file: as variables they would win over the file that somebody brings along.
 ENV PATH=/usr/bin \
+    CHRONIK_DEFAULT_DATA_DIR=/var/lib/chronik/chronik-data \
     CHRONIK_CONFIG=/etc/chronik/chronik.toml
 USER 65534:65534
-# The data lies below it unless log.dirs says otherwise.
 WORKDIR /var/lib/chronik
 VOLUME /var/lib/chronik
 EXPOSE 9092 6092

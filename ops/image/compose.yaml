@@ -2,7 +2,7 @@
 #   docker build -f ops/image/Dockerfile -t chronik .
 #   docker compose -f ops/image/compose.yaml up -d --wait
 #   docker compose -f ops/image/compose.yaml exec node-1 chronik cluster status
-# Clients on this machine connect to localhost:19092, 29092 and 39092; those in containers that join the network chronik_default,
+# Clients on this machine connect to 127.0.0.1:19092, 29092 and 39092; those in containers that join the network chronik_default,
 # to node-1:9092, node-2:9092 and node-3:9092. The console is at http://localhost:6092.
 # Nobody is asked who he is, so the ports are open to this machine alone.
 
@@ -25,7 +25,7 @@ x-node: &node
 x-settings: &settings
   CHRONIK_PEERS: 1@node-1:9192,2@node-2:9192,3@node-3:9192
   CHRONIK_CLUSTER_SECRET_FILE: /run/chronik/cluster-secret
-  CHRONIK_KAFKA: INSIDE://0.0.0.0:9092,OUTSIDE://0.0.0.0:9094
+  CHRONIK_KAFKA: INSIDE://:9092,OUTSIDE://:9094
   CHRONIK_HTTP_API: all
   CHRONIK_STOP_WAIT_MS: 30000
 
@@ -48,7 +48,7 @@ services:
     environment:
       <<: *settings
       CHRONIK_NODE_ID: 1
-      CHRONIK_ADVERTISED_KAFKA: INSIDE://node-1:9092,OUTSIDE://localhost:19092
+      CHRONIK_ADVERTISED_KAFKA: INSIDE://node-1:9092,OUTSIDE://127.0.0.1:19092
     ports: [127.0.0.1:19092:9094, 127.0.0.1:6092:6092]
     volumes: [data-1:/var/lib/chronik, secret:/run/chronik:ro]
 
@@ -57,7 +57,7 @@ services:
     environment:
       <<: *settings
       CHRONIK_NODE_ID: 2
-      CHRONIK_ADVERTISED_KAFKA: INSIDE://node-2:9092,OUTSIDE://localhost:29092
+      CHRONIK_ADVERTISED_KAFKA: INSIDE://node-2:9092,OUTSIDE://127.0.0.1:29092
     ports: [127.0.0.1:29092:9094]
     volumes: [data-2:/var/lib/chronik, secret:/run/chronik:ro]
 
@@ -66,7 +66,7 @@ services:
     environment:
       <<: *settings
       CHRONIK_NODE_ID: 3
-      CHRONIK_ADVERTISED_KAFKA: INSIDE://node-3:9092,OUTSIDE://localhost:39092
+      CHRONIK_ADVERTISED_KAFKA: INSIDE://node-3:9092,OUTSIDE://127.0.0.1:39092
     ports: [127.0.0.1:39092:9094]
     volumes: [data-3:/var/lib/chronik, secret:/run/chronik:ro]
 

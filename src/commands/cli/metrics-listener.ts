@@ -1,7 +1,7 @@
 // Serves the metrics of a long-running command at the address of its --metrics option.
 
 import { Failure } from '#foundation/base/failure.ts'
-import { parseAddress } from '#foundation/base/parse-options.ts'
+import { parseListenAddress } from '#foundation/base/parse-options.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { NetError, type NetListener } from '#foundation/env/network.ts'
 import type { BackupCliContext } from './backup/backup-options.ts'
@@ -12,7 +12,7 @@ export async function serveMetrics(
   metrics: Metrics,
 ): Promise<NetListener | undefined> {
   if (options.metrics === undefined) return undefined
-  const address = parseAddress(options.metrics, '--metrics')
+  const address = parseListenAddress(options.metrics, '--metrics')
   const { NodeHttp } = await import('#foundation/env/node/http/node-http.ts')
   const { METRICS_PATH, metricsPage } = await import('#node/admin/metrics-page.ts')
   const page = metricsPage(metrics, context.storeEnv)

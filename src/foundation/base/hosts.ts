@@ -24,6 +24,12 @@ export function hostPort({ host, port }: { readonly host: string; readonly port:
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
+/** Like `parseHostPort`, but as in Kafka an empty host means all addresses of both families. */
+export function parseListenHostPort(text: string): { host: string; port: number; dualStack?: boolean } | undefined {
+  const port = /^:(\d{1,5})$/.exec(text)?.[1]
+  return port === undefined ? parseHostPort(text) : { host: '0.0.0.0', port: Number(port), dualStack: true }
+}
+
 /** The inverse of `hostPort`. Returns undefined for malformed text. */
 export function parseHostPort(text: string): { host: string; port: number } | undefined {
   const match = /^(?:\[(.+)\]|([^:]+)):(\d{1,5})$/.exec(text)

@@ -30,6 +30,11 @@ export function parseAddress(text: string, place: string): Address {
   return { host, port }
 }
 
+/** Parses an address to listen on. As in Kafka, an empty host means all addresses of both families. */
+export function parseListenAddress(text: string, place: string): Address & { readonly dualStack?: boolean } {
+  return /^:\d+$/.test(text) ? { ...parseAddress(`0.0.0.0${text}`, place), dualStack: true } : parseAddress(text, place)
+}
+
 /** Parses a comma-separated list of `host:port`. */
 export function parseAddresses(text: string, place: string): Address[] {
   return text.split(',').map((part) => parseAddress(part.trim(), place))
@@ -45,7 +50,7 @@ export function splitAddress(
   }
   const match = /^(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/\s]+))(?::(\d{1,5}))?$/.exec(text)
   if (match === null) {
-    const why = /^:\d/.test(text) ? 'has no host; use 0.0.0.0 for all interfaces' : 'is not an address'
+    const why = /^:\d/.test(text) ? 'has no host' : 'is not an address'
     throw usageError(`${place}: ${text} ${why}; give host:port`)
   }
   const port = match[3] === undefined ? undefined : Number(match[3])

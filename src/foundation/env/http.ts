@@ -1,7 +1,7 @@
 // The interface to an HTTP server, which buffers small requests and sends complete or streamed responses. It serves
 // health checks and operators, while Kafka clients use the TCP interface in `network.ts`.
 
-import type { NetAddress, NetListener } from './network.ts'
+import type { ListenAddress, NetListener } from './network.ts'
 import type { ListenTls } from './tls.ts'
 
 export interface Http {
@@ -9,7 +9,7 @@ export interface Http {
    * Listens on `host:port`, where port 0 picks a free port. Fails with `NetError` like `Network.listen`. `answer` must
    * not throw. With `tls`, the port accepts both HTTP and HTTPS and tells them apart by a connection's first bytes.
    */
-  listen(address: NetAddress, answer: AnswerHttp, options?: HttpListenOptions): Promise<NetListener>
+  listen(address: ListenAddress, answer: AnswerHttp, options?: HttpListenOptions): Promise<NetListener>
 }
 
 export interface HttpListenOptions {

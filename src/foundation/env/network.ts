@@ -10,7 +10,7 @@ export interface Network {
    * must send first.
    */
   listen(
-    address: NetAddress,
+    address: ListenAddress,
     onConnection: (connection: Connection) => void,
     options?: ListenOptions,
   ): Promise<NetListener>
@@ -48,7 +48,17 @@ export interface NetAddress {
   readonly port: number
 }
 
+export interface ListenAddress extends NetAddress {
+  /**
+   * Also listens on the same port in the other address family, if that is possible: on ::1 beside 127.0.0.1, and on ::
+   * beside 0.0.0.0. The default is true for 127.0.0.1 and `localhost`. The simulated network has only one family.
+   */
+  readonly dualStack?: boolean
+}
+
 export interface NetListener {
+  /** Why a dual-stack listener has only one address. Absent if the machine simply lacks the other family. */
+  readonly warning?: string
   /** The bound address, including the port that was actually assigned. */
   readonly address: NetAddress
   /**

@@ -28,6 +28,7 @@ import { AdminHttp, type OpenHttpQueues } from './admin/admin-http.ts'
 import { AuditTrail } from './security/audit-trail.ts'
 import { CleanupStack } from './cleanup-stack.ts'
 import type { EmbeddedNodeHost } from './embedded/node-host.ts'
+import { ownDirectory } from './embedded/own-directory.ts'
 import { loadNodeCertificates } from './security/encrypted-listeners.ts'
 import { ControlledShutdown } from './shutdown/controlled-shutdown.ts'
 import { startCoordinatorUpkeep, unlessLoading } from './coordinators/coordinator-upkeep.ts'
@@ -55,7 +56,7 @@ import { openInternalConnector } from './client/internal-connector.ts'
 import { dropOrphanedReplicas } from '#kafka/controller/orphans.ts'
 import { openRecovery } from './replication/open-recovery.ts'
 import { logClusterEvents } from '#node/admin/watch/cluster-event-logger.ts'
-import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
+import { bindAddressOf, checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
 import { StartupCatchUpTracker } from './replication/initial-sync-watch.ts'
 import { openObjectStorage } from './storage/open-object-storage.ts'
 import { whenIcebergWriterNeeded } from './iceberg/iceberg-demand.ts'
@@ -170,7 +171,9 @@ export class Chronik {
     const closing = new CleanupStack()
     if (options.env !== undefined) return Chronik.#start(options, options.env, closing)
     const embedded = new (await import('./embedded/node-host.ts')).EmbeddedNodeHost(options, closing)
-    return embedded.unlessFailed(() => Chronik.#start(embedded.options, embedded.env, closing, embedded))
+    return embedded.unlessFailed(async () =>
+      Chronik.#start(await embedded.resolveOptions(), embedded.env, closing, embedded),
+    )
   }
 
   static async #start(
@@ -444,12 +447,12 @@ function newBroker(
   return new Broker({
     ...parts,
     shards: shard?.count,
-    listeners: listeners.map(({ name, host, port, securityProtocol = 'PLAINTEXT', plainUsers }) => ({
+    listeners: listeners.map(({ name, securityProtocol = 'PLAINTEXT', plainUsers, ...address }) => ({
       name,
       securityProtocol,
       plainUsers,
       encryption: certificates.find(({ listener }) => listener === name),
-      bind: { host, port },
+      bind: bindAddressOf(address, listeners),
     })),
   })
 }
@@ -490,11 +493,4 @@ function watched(
   const env = { ...baseEnv, log: events.watch(baseEnv.log) }
   const onWaiting = (reason: string): void => known.http?.notReady(() => reason)
   return { env: { ...env, network: withDnsWaitOnListen(env, cluster !== undefined, onWaiting) }, events }
-}
-
-async function ownDirectory(closing: CleanupStack): Promise<string> {
-  const { temporaryDirectory } = await import('#foundation/env/node/files/temporary-directory.ts')
-  const directory = await temporaryDirectory()
-  closing.add('temporary directory', () => directory.remove())
-  return directory.path
 }

@@ -31,6 +31,11 @@ export interface ListenerOptions {
   readonly host: string
   /** 0 picks a free port. */
   readonly port: number
+  /**
+   * Also listens on ::1 beside 127.0.0.1, or on :: beside 0.0.0.0, if possible. The default is true for 127.0.0.1 and
+   * `localhost`.
+   */
+  readonly dualStack?: boolean
   /** The address that is advertised to clients. Defaults to the bound address. */
   readonly advertisedHost?: string
   readonly advertisedPort?: number
@@ -62,7 +67,7 @@ export interface ChronikOptions {
   readonly nodeId?: number
   /** Created if missing. Defaults to a temporary directory that is deleted when the node stops. */
   readonly dataDir?: string
-  /** Defaults to one listener named PLAINTEXT on a free port of 127.0.0.1. */
+  /** Defaults to one listener named PLAINTEXT on a free port of 127.0.0.1 and ::1. */
   readonly listeners?: readonly ListenerOptions[]
   /** How to found or join a cluster. If absent, the node is standalone. */
   readonly cluster?: ClusterOptions
@@ -75,7 +80,7 @@ export interface ChronikOptions {
   /** Internal: set by the supervisor of `chronik start --shards`. */
   readonly shard?: ShardContext
   /** The address that serves `/livez`, `/readyz`, `/metrics` and `/api/v1`. If absent, HTTP is off. */
-  readonly http?: { readonly host: string; readonly port: number }
+  readonly http?: { readonly host: string; readonly port: number; readonly dualStack?: boolean }
   /** Who may use `/api/v1`: local callers (the default), or anyone who can reach the port. */
   readonly httpApi?: 'loopback' | 'all'
   /**
@@ -145,6 +150,15 @@ const HELD_BY_OPTIONS: Readonly<Record<string, keyof ChronikOptions>> = {
 }
 
 export const DEFAULT_LISTENERS: readonly ListenerOptions[] = [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 0 }]
+
+type BindAddress = Pick<ListenerOptions, 'host' | 'port' | 'dualStack'>
+
+/** Two listeners may share a port if one has an IPv4 and the other an IPv6 address (KIP-797). Each then keeps to its own. */
+export function bindAddressOf({ host, port, dualStack }: BindAddress, all: readonly BindAddress[]): BindAddress {
+  if (port !== 0 && all.some((other) => other.port === port && other.host !== host))
+    return { host, port, dualStack: false }
+  return dualStack === undefined ? { host, port } : { host, port, dualStack }
+}
 
 /** Throws OptionsError for an unknown or invalid config, duplicate listeners or an invalid peer list. */
 export function checkOptions({

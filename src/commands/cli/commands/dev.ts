@@ -17,7 +17,8 @@ import { realDevCliContext } from '../dev/real-dev-context.ts'
 import { runDev } from '../dev/run-dev.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
-import { explainDiskError } from '../start/start-failures.ts'
+import { findData } from '#node/server/storage/find-data.ts'
+import { diskFailure } from '../start/start-failures.ts'
 import { nearestName } from '#foundation/base/text/nearest.ts'
 import { absolutePath, displayPath } from '#commands/cli-common/paths.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
@@ -98,7 +99,7 @@ async function run(options: Flags, context: DevCliContext): Promise<void> {
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     const dataDir = absolutePath(options.dataDir ?? DEFAULT_DEV_DIRECTORY, context)
-    throw new Failure(explainDiskError(error, dataDir), { cause: error })
+    throw diskFailure(error, dataDir)
   }
 }
 
@@ -123,6 +124,10 @@ async function runCluster(options: Flags, context: DevCliContext): Promise<void>
   layout(asked ?? (options.reset === true ? NODES_DEFAULT : 1))
   if (options.reset === true) await directory.reset({ ...context, sure: options.yes === true })
   const nodes = layout(await directory.nodeCount(asked, NODES_DEFAULT))
+  const { directory: beside } = await findData(env.disk, [directory.path])
+  if (beside !== undefined) {
+    context.say(`warning: a development cluster does not open the data in ${beside}; "chronik start" does`)
+  }
   // A cluster that was once started with --secure stays secured.
   const secure = options.secure === true || (await directory.isSecured())
   const { restart, set: sets = [] } = options

@@ -111,6 +111,16 @@ describe('starting', () => {
     assert.deepEqual(world.said, ['stopping (SIGTERM) …', 'stopped'])
   })
 
+  test('listens in both families for an empty host, but not for 0.0.0.0', async () => {
+    const boundBy = async (...args: string[]) => {
+      const world = new FakeWorld()
+      await run(world, '--advertised-kafka', 'box:1', ...args)
+      return [world.options?.listeners[0], world.options?.http].map((at) => `${at?.host} ${at?.dualStack === true}`)
+    }
+    assert.deepEqual(await boundBy('--kafka', 'PLAINTEXT://:1', '--http', ':2'), ['0.0.0.0 true', '0.0.0.0 true'])
+    assert.deepEqual(await boundBy('--kafka', '0.0.0.0:1', '--http', '0.0.0.0:2'), ['0.0.0.0 false', '0.0.0.0 false'])
+  })
+
   test('reports that existing data was kept, and prints example commands on request', async () => {
     mkdirSync(join(folder, 'old'))
     writeFileSync(join(folder, 'old', 'checkpoint'), '')
@@ -302,7 +312,6 @@ describe('startup failures exit with 1 and say what to do', () => {
     [used(9092), /127\.0\.0\.1:9092 is in use by another program; stop that program, or .*--kafka/],
     [used(6092), /127\.0\.0\.1:6092 is in use by another program; stop that program, or .*--http off/],
     [new DiskError('LOCKED', 'lock', '/d/lock', 'held by process 7'), /in use, held by process 7; stop that/],
-    [new DiskError('EACCES', 'makeDirectory', '/d', ''), /may not write to \/d/],
     [new Error('a defect'), /unexpected failure[^]*a defect\n {4}at /],
   ]
   for (const [failure, message] of cases) {
@@ -335,7 +344,7 @@ describe('in a container, messages name the options for the container engine', (
     world.container = { userId: 1000 }
     world.failure = new DiskError('EACCES', 'makeDirectory', '/d', '')
     const { code, errors } = await run(world)
-    assert.equal(code, 1)
+    assert.equal(code, 2)
     assert.match(errors, /user 1000 may not write to \/d: give the volume to this user \(chown 1000 /)
   })
 })

@@ -24,7 +24,13 @@ import {
 import type { Address } from '#foundation/base/parse-options.ts'
 import { type NodeOptions, type StartOptions, startOptionsFromSettings } from '../options/start.ts'
 import type { ApplyingNode } from '../apply/at-start.ts'
-import { APPLY_ENV_VAR, CONFIG_FILE_ENV_VAR, KAFKA_ENV_SWITCH, settings } from '../options/options.ts'
+import {
+  APPLY_ENV_VAR,
+  CONFIG_FILE_ENV_VAR,
+  DEFAULT_DATA_DIR_ENV_VAR,
+  KAFKA_ENV_SWITCH,
+  settings,
+} from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
 import { isUnauthenticatedListener } from '#node/server/security/unauthenticated-listeners.ts'
 import { isSecurityFilePathConfig } from '#node/server/security/security-problems.ts'
@@ -36,6 +42,7 @@ import {
   SHARD_DIRECTORY,
 } from '../start/reset.ts'
 import type { Container } from '../start/container.ts'
+import { chooseDataDirectory } from '../start/data-directory.ts'
 import { startOnFreeHttpPort } from '../start/free-http-port.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
@@ -152,15 +159,18 @@ function collect(value: string, before: readonly string[] | undefined): readonly
 async function start(flags: Given, context: StartCliContext): Promise<void> {
   if (flags.asShard !== undefined) return (await import('../shards/run-shard.ts')).runShard(context.signals)
   if (flags.yes === true && flags.reset !== true) throw usageError('--yes needs --reset')
-  const { options, readsKafkaEnv, isHttpPortOptional } = await readOptions(flags, context)
+  const { asked, imageDataDir, readsKafkaEnv, isHttpPortOptional } = await readOptions(flags, context)
   // These are the YAML files of `chronik apply`, which declare topics, ACLs and so on.
   const applyFiles = context.environment[APPLY_ENV_VAR]
     ? await (await import('../apply/at-start.ts')).prepareNodeApply(context.say, readsKafkaEnv)
     : undefined
-  const env = await context.makeEnv(options.log)
-  const kept = await prepare(flags, options, env, context).catch((error: unknown) => {
-    throw explainStartFailure(error, options, context.container)
-  })
+  const env = await context.makeEnv(asked.log)
+  const choice = { configured: asked.dataDir, ofImage: imageDataDir, willReset: flags.reset === true }
+  const explain = (error: unknown): never => {
+    throw explainStartFailure(error, asked, context.container)
+  }
+  const options = { ...asked, dataDir: await chooseDataDirectory(choice, env.disk, context).catch(explain) }
+  const kept = await prepare(flags, options, env, context).catch(explain)
   warnOfOpenListeners(options, context)
   for (const warning of await securityWarnings(options.config, context.readSecret)) {
     context.say(`warning: ${warning}`)
@@ -236,10 +246,14 @@ async function readFile(path: string, context: StartCliContext): Promise<ParsedC
   return parseConfigFile(path, disk)
 }
 
-async function readOptions(
-  commandLine: Given,
-  context: StartCliContext,
-): Promise<{ readonly options: NodeOptions; readonly readsKafkaEnv: boolean; readonly isHttpPortOptional: boolean }> {
+interface ReadOptions {
+  readonly asked: NodeOptions
+  readonly imageDataDir: string | undefined
+  readonly readsKafkaEnv: boolean
+  readonly isHttpPortOptional: boolean
+}
+
+async function readOptions(commandLine: Given, context: StartCliContext): Promise<ReadOptions> {
   const flags = settings.flatMap(({ flag }) => {
     const values = flag === undefined ? undefined : commandLine[camelCase(flag.name)]
     return flag === undefined || values === undefined ? [] : [[flag.name, values] as const]
@@ -277,7 +291,9 @@ async function readOptions(
         ? undefined
         : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured(options)),
   }
-  return { options: read, readsKafkaEnv: kafka !== undefined, isHttpPortOptional }
+  const ofImage = merged.has('log.dirs') ? undefined : context.environment[DEFAULT_DATA_DIR_ENV_VAR]
+  const imageDataDir = ofImage ? absolutePath(ofImage, context) : undefined
+  return { asked: read, imageDataDir, readsKafkaEnv: kafka !== undefined, isHttpPortOptional }
 }
 
 /** The heap is sized before anything is printed, and before the secrets are read, because they may come from a pipe. */

@@ -5,7 +5,7 @@
 import type { ClusterPeer } from '#node/server/members/cluster-options.ts'
 import { usageError } from '#foundation/base/failure.ts'
 import type { MergedSettings, SettingValue } from './merge-settings.ts'
-import { parseAddress } from '#foundation/base/parse-options.ts'
+import { parseAddress, parseListenAddress } from '#foundation/base/parse-options.ts'
 import type { ClusterOptionsWithSecretPath } from './start.ts'
 
 export const RAFT_PORT = 9192
@@ -23,9 +23,9 @@ export function parseClusterOptions(
     return found === undefined || found.text.trim() === '' ? undefined : found
   }
   const [peersGiven, joinGiven] = [settingOf('peers'), settingOf('join')]
-  const [raft, advertisedRaft] = [settingOf('raft'), settingOf('advertised.raft')].map(
-    (address) => address && parseAddress(address.text, address.place),
-  )
+  const [raftGiven, advertisedGiven] = [settingOf('raft'), settingOf('advertised.raft')]
+  const raft = raftGiven && parseListenAddress(raftGiven.text, raftGiven.place)
+  const advertisedRaft = advertisedGiven && parseAddress(advertisedGiven.text, advertisedGiven.place)
   const secretFile = settingOf('cluster.secret.file')
   const lostDirectory = settingOf('lost.directory')
   const peers = peersGiven && parsePeers(peersGiven)
@@ -47,7 +47,7 @@ export function parseClusterOptions(
     )
   }
   return {
-    raft: { host: own.host, port: own.port },
+    raft: raft ?? { host: own.host, port: own.port },
     ...(advertisedRaft && { advertisedRaft }),
     ...(peers && { peers }),
     ...(join && { join }),

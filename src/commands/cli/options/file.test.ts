@@ -80,7 +80,16 @@ describe('server.properties', () => {
       const options = optionsOf(file)
       assert.deepEqual(
         options.listeners,
-        [{ name: 'PLAINTEXT', host: '0.0.0.0', port: 9092, advertisedHost: 'localhost', advertisedPort: 9092 }],
+        [
+          {
+            name: 'PLAINTEXT',
+            host: '0.0.0.0',
+            port: 9092,
+            dualStack: true,
+            advertisedHost: 'localhost',
+            advertisedPort: 9092,
+          },
+        ],
         how,
       )
       assert.deepEqual([options.nodeId, options.cluster], [1, undefined])

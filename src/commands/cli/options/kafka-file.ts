@@ -197,17 +197,18 @@ export const commaSeparated = (text: string | undefined): string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== '')
 
-/**
- * Drops the controller listeners, which Chronik does not have, and binds a listener without a host to all addresses.
- */
+/** Drops the controller listeners, which Chronik does not have. */
 function translateListeners(options: Flags, content: Map<string, string>): void {
   const controllers = new Set(commaSeparated(options.get('controller.listener.names')))
   for (const key of ['listeners', 'advertised.listeners']) {
     const clients = commaSeparated(content.get(key)).filter((listener) => !controllers.has(nameOf(listener)))
     if (clients.length === 0) content.delete(key)
-    else content.set(key, clients.map((client) => client.replace('://:', '://0.0.0.0:')).join(','))
+    else content.set(key, clients.map((client) => (key === 'listeners' ? client : withWildcard(client))).join(','))
   }
 }
+
+/** An advertised listener without a host then gets the advice for one that clients can't connect to. */
+const withWildcard = (listener: string): string => listener.replace('://:', '://0.0.0.0:')
 
 const nameOf = (listener: string): string => listener.split('://')[0] ?? ''
 

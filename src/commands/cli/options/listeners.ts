@@ -2,7 +2,7 @@
 
 import { isWildcardAddress } from '#foundation/base/hosts.ts'
 import { usageError } from '#foundation/base/failure.ts'
-import { type Address, splitAddress } from '#foundation/base/parse-options.ts'
+import { type Address, parseListenAddress, splitAddress } from '#foundation/base/parse-options.ts'
 import type { PlainLogin } from '#foundation/security/sasl/plain.ts'
 import {
   SECURITY_PROTOCOLS,
@@ -15,6 +15,7 @@ import type { SettingValue } from './merge-settings.ts'
 
 export interface Listener extends Address {
   readonly name: string
+  readonly dualStack?: boolean
   /** Defaults to PLAINTEXT. */
   readonly securityProtocol?: SecurityProtocol
   readonly advertisedHost?: string
@@ -37,17 +38,17 @@ export function parseListeners(
   inContainer = false,
   hasSecuritySettings = false,
 ): Listener[] {
-  const bound = parseNamed(listeners)
+  const bound = parseNamed(listeners, splitListenAddress)
   const protocols = parseProtocols(protocolMap)
   checkMapped([...bound.keys()], protocols, hasSecuritySettings)
-  const told = advertised === undefined ? new Map<string, Partial<Address>>() : parseNamed(advertised)
+  const told = advertised === undefined ? new Map<string, Partial<Address>>() : parseNamed(advertised, splitAddress)
   for (const name of told.keys()) {
     if (bound.has(name)) continue
     throw usageError(
       `${advertised?.place}: there is no listener ${name}; the listeners are ${[...bound.keys()].join(', ')}`,
     )
   }
-  return [...bound].map(([name, { host, port }]) => {
+  return [...bound].map(([name, { host, port, dualStack }]) => {
     if (port === undefined) throw usageError(`${listeners.place}: listener ${name} has no port`)
     const advertisement = told.get(name)
     if (isWildcardAddress(advertisement?.host ?? host)) {
@@ -64,6 +65,7 @@ export function parseListeners(
       ...(securityProtocol === 'PLAINTEXT' && !listenerNameImpliesSecurity(name) ? {} : { securityProtocol }),
       host,
       port,
+      ...(dualStack && { dualStack }),
       ...(advertisement?.host === undefined ? {} : { advertisedHost: advertisement.host }),
       ...(advertisement?.port === undefined ? {} : { advertisedPort: advertisement.port }),
     }
@@ -104,8 +106,13 @@ function parseProtocols(setting: SettingValue | undefined): ReadonlyMap<string, 
   )
 }
 
-function parseNamed({ text, place }: SettingValue): Map<string, { host: string; port: number | undefined }> {
-  const found = new Map<string, { host: string; port: number | undefined }>()
+type SplitAddress = ReturnType<typeof splitAddress> & { readonly dualStack?: boolean }
+
+const splitListenAddress = (text: string, place: string): SplitAddress =>
+  text.startsWith(':') ? parseListenAddress(text, place) : splitAddress(text, place)
+
+function parseNamed({ text, place }: SettingValue, split: typeof splitListenAddress): Map<string, SplitAddress> {
+  const found = new Map<string, SplitAddress>()
   for (const part of text.split(',').map((item) => item.trim())) {
     const match = /^(?:([^:/]*):\/\/)?(.*)$/.exec(part)
     const name = (match?.[1] ?? DEFAULT_LISTENER).toUpperCase()
@@ -113,7 +120,7 @@ function parseNamed({ text, place }: SettingValue): Map<string, { host: string; 
     if (found.has(name)) {
       throw usageError(`${place}: two listeners are named ${name}; give each a name, NAME://host:port`)
     }
-    found.set(name, splitAddress(match?.[2] ?? '', place))
+    found.set(name, split(match?.[2] ?? '', place))
   }
   return found
 }

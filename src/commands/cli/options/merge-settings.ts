@@ -9,6 +9,7 @@ import { configNameHint } from '#foundation/base/config/name-hint.ts'
 import { looksLikeConfigName } from '#foundation/base/text/redaction.ts'
 import {
   CONFIG_FILE_ENV_VAR,
+  DEFAULT_DATA_DIR_ENV_VAR,
   DEFAULT_HTTP_ENV_VAR,
   ENV_VAR_PREFIX,
   envVarNameOfSetting,
@@ -131,6 +132,7 @@ const notSettings = [
   KAFKA_ENV_SWITCH,
   APPLY_ENV_VAR,
   APPLY_ALLOW_ENV_VAR,
+  DEFAULT_DATA_DIR_ENV_VAR,
   DEFAULT_HTTP_ENV_VAR,
   'CHRONIK_BOOTSTRAP',
   'CHRONIK_CLUSTER_HTTP',

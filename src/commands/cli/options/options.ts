@@ -251,6 +251,9 @@ export const KAFKA_ENV_SWITCH = 'CHRONIK_KAFKA_ENV'
 /** The HTTP address of a node that is given none. The development image sets it. */
 export const DEFAULT_HTTP_ENV_VAR = 'CHRONIK_DEFAULT_HTTP'
 
+/** The data directory of a node that is given none, whatever its working directory. The production image sets it. */
+export const DEFAULT_DATA_DIR_ENV_VAR = 'CHRONIK_DEFAULT_DATA_DIR'
+
 /**
  * The files that a node applies at startup like `chronik apply`, and the `--allow` values for them. Both are separated
  * by commas.

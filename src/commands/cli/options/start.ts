@@ -5,11 +5,12 @@ import { isKerberosConfig } from '#foundation/base/config/security/kerberos-conf
 import { staticConfigDefinition } from '#foundation/base/config/security/listener-configs.ts'
 import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
 import type { LogLevel } from '#foundation/env/env.ts'
+import type { ListenAddress } from '#foundation/env/network.ts'
 import type { ClusterOptions } from '#node/server/members/cluster-options.ts'
 import type { ChronikOptions } from '#node/server/options.ts'
 import { usageError } from '#foundation/base/failure.ts'
 import type { MergedSettings, SettingValue } from './merge-settings.ts'
-import { type Address, parseAddress } from '#foundation/base/parse-options.ts'
+import { parseListenAddress } from '#foundation/base/parse-options.ts'
 import { type Listener, parseListeners } from './listeners.ts'
 import { parseClusterOptions } from './cluster.ts'
 import { HTTP_DISABLED_VALUE, settingByKey } from './options.ts'
@@ -21,7 +22,7 @@ export interface StartOptions {
   /** An absolute path, or one relative to the working directory. */
   readonly dataDir: string
   readonly listeners: readonly Listener[]
-  readonly http: Address | undefined
+  readonly http: ListenAddress | undefined
   /** Who may use the HTTP API: only callers on this machine, or anyone who can reach the port. */
   readonly httpApi: 'loopback' | 'all'
   /** With `offered`, the port accepts plain HTTP beside HTTPS. */
@@ -117,9 +118,9 @@ function listenersOf(gathered: MergedSettings, inContainer: boolean): Listener[]
   )
 }
 
-function httpOf(gathered: MergedSettings): Address | undefined {
+function httpOf(gathered: MergedSettings): ListenAddress | undefined {
   const { text, place } = basedAddress(gathered, 'http', 1)
-  return text === HTTP_DISABLED_VALUE ? undefined : parseAddress(text, place)
+  return text === HTTP_DISABLED_VALUE ? undefined : parseListenAddress(text, place)
 }
 
 /**

@@ -2,7 +2,7 @@
 // copied from the existing nodes in the directory.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
-import { type Address, parseAddress } from '#foundation/base/parse-options.ts'
+import { type Address, parseListenAddress } from '#foundation/base/parse-options.ts'
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
 import { isSameAddress } from '#log/peers/membership/member-list.ts'
 import { writePrivateFile } from '#foundation/env/node/files/private-file.ts'
@@ -134,9 +134,9 @@ async function readNode(directory: SecureDirectory, number: number): Promise<Exi
   const raft = optional('advertised.raft') ?? (listed && hostPort(listed)) ?? optional('raft')
   return {
     number,
-    kafka: parseAddress(listener.replace(/^\w+:\/\//, ''), place),
-    http: parseAddress(text('http'), place),
-    raft: raft === undefined ? undefined : parseAddress(raft, place),
+    kafka: parseListenAddress(listener.replace(/^\w+:\/\//, ''), place),
+    http: parseListenAddress(text('http'), place),
+    raft: raft === undefined ? undefined : parseListenAddress(raft, place),
     directory: text('first.user.file').replace(/\/[^/]*$/, ''),
     dataDir: text('log.dirs'),
     minInSync: optional('min.insync.replicas'),

@@ -4,7 +4,7 @@
 
 import { usageError } from '#foundation/base/failure.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
-import { hostPort, isWildcardAddress, parseHostPort } from '#foundation/base/hosts.ts'
+import { hostPort, isWildcardAddress, parseListenHostPort } from '#foundation/base/hosts.ts'
 import { isSameAddress } from '#log/peers/membership/member-list.ts'
 import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
 import type { Resources } from '#foundation/env/node/host/resources.ts'
@@ -137,7 +137,7 @@ interface PortRange extends Address {
 
 function checkPorts(options: ShardedMachineOptions, count: number): void {
   const { listeners, http, cluster } = options
-  const registry = parseHostPort(options.config[REGISTRY_ADDRESS] ?? '')
+  const registry = parseListenHostPort(options.config[REGISTRY_ADDRESS] ?? '')
   const raft = raftAddressOf(options.nodeId, cluster)
   checkRanges(count, [
     ...listeners.map(({ name, host, port }) => ({ what: `listener ${name} (--kafka)`, host, port, count })),

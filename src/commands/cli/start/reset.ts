@@ -37,7 +37,7 @@ export async function directoryHoldsNodeData(directory: string, disk: Disk): Pro
         'docs/getting-started/coming-from-kafka.md explains how to migrate topics',
     )
   }
-  return names.some((name) => name !== LOCK_FILE)
+  return names.some(isStandaloneNodeFileName)
 }
 
 /**

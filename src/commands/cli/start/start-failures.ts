@@ -19,14 +19,13 @@ import type { NodeOptions } from '../options/start.ts'
 export function explainStartFailure(error: unknown, options: NodeOptions, container?: Container): unknown {
   // A usage error has exit code 2, after which systemd does not restart the node.
   if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usageError(error.message)
+  if (error instanceof DiskError) return diskFailure(error, options.dataDir, container)
   const message =
     error instanceof NetError
       ? explainNet(error, options)
-      : error instanceof DiskError
-        ? explainDiskError(error, options.dataDir, container)
-        : error instanceof StoreError || error instanceof OptionsError || error instanceof FormationError
-          ? error.message
-          : undefined
+      : error instanceof StoreError || error instanceof OptionsError || error instanceof FormationError
+        ? error.message
+        : undefined
   return message === undefined ? error : new Failure(message, { cause: error })
 }
 
@@ -78,15 +77,20 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
 }
 
 /** Explains why the data directory cannot be used, and what to do. */
-export function explainDiskError(error: DiskError, dataDir: string, container?: Container): string {
+export function diskFailure(error: DiskError, dataDir: string, container?: Container): Failure {
+  // Only an operator can make a directory writable, so a restart by systemd would not help.
+  const exitCode = error.code === 'EACCES' ? 2 : 1
+  return new Failure(explainDiskError(error, dataDir, container), { exitCode, cause: error })
+}
+
+function explainDiskError(error: DiskError, dataDir: string, container?: Container): string {
   const holder = /held by [^():,;]+/.exec(error.message)?.[0]
   const another = 'give another directory with --data-dir'
   switch (error.code) {
     case 'LOCKED':
       return `${dataDir} is in use, ${holder ?? 'held by another process'}; stop that node, or ${another}`
     case 'EACCES':
-      if (container !== undefined) return explainVolumePermissions(error.path, container)
-      return `this user may not write to ${error.path}; change its owner, or ${another}`
+      return `${explainUnwritable(error, dataDir, container)}, or ${another}`
     case 'ENOSPC':
       return `no space is left on the disk of ${dataDir}; free some, or ${another}`
     case 'ENOTDIR':
@@ -95,4 +99,22 @@ export function explainDiskError(error: DiskError, dataDir: string, container?: 
     default:
       return `the data directory ${dataDir} can't be used: ${error.message}`
   }
+}
+
+function explainUnwritable({ message, path }: DiskError, dataDir: string, container: Container | undefined): string {
+  // The path may be outside the data directory, as that of the founding marker is.
+  const directory = `${path}/`.startsWith(`${dataDir}/`) || dataDir.startsWith(`${path}/`) ? dataDir : path
+  // `DiskError` has one code for both causes.
+  if (message.includes('(EROFS')) {
+    const remedy =
+      container === undefined
+        ? `mount it read-write (under systemd, create the directory and add ReadWritePaths=${directory} with "systemctl edit chronik")`
+        : 'mount a writable volume there (without :ro or readOnly)'
+    return `${path} is on a read-only file system; ${remedy}`
+  }
+  if (container !== undefined) return explainVolumePermissions(directory, container)
+  return (
+    `this user may not write to ${path}; make it the owner of ${directory} with chown -R ` +
+    '(under systemd, a directory outside /var/lib/chronik also needs ReadWritePaths, and ProtectHome hides /home)'
+  )
 }

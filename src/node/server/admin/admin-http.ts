@@ -24,7 +24,7 @@ import { REGISTRY_BODY_RULES } from '#node/admin/registry-http.ts'
 import { isFromLocalProxy } from '#node/admin/request-guard.ts'
 import { SqlMetrics } from '#node/admin/sql/sql-metrics.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
-import { parseHostPort } from '#foundation/base/hosts.ts'
+import { parseListenHostPort } from '#foundation/base/hosts.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Broker } from '#kafka/broker/broker.ts'
@@ -94,7 +94,7 @@ export class AdminHttp {
     metrics.read('counter', EVICTED, () => evictions)
     const { http } = options
     const config = resolveBrokerConfigs({ staticBroker: parts.staticConfigs })
-    const registryAddress = parseHostPort(config['chronik.schema.registry.address'])
+    const registryAddress = parseListenHostPort(config['chronik.schema.registry.address'])
     if (http === undefined && registryAddress !== undefined) {
       throw new OptionsError('config chronik.schema.registry.address: turn on the HTTP port too')
     }
@@ -140,6 +140,7 @@ export class AdminHttp {
     const open = async (at: NetAddress, answer: AnswerHttp, bodyRules: HttpListenOptions['bodyRules']) => {
       const listen = () => new NodeHttp().listen(at, answer, { tls, bodyRules, memory })
       const listener = await (options.cluster ? listenWhenResolvable(env, at, listen) : listen())
+      if (listener.warning !== undefined) env.log.warn(listener.warning)
       certificates.http?.onListening(listener)
       return listener
     }

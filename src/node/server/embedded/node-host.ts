@@ -9,22 +9,23 @@ import { createEmbeddedEnv, resolveInHostProgram } from '#foundation/env/node/em
 import { warnHostProgram } from '#foundation/env/node/embedded/host-warning.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
 import type { ChronikOptions } from '../options.ts'
+import { findData, passRollbackTo } from '../storage/find-data.ts'
 import { checkOptionTypes } from './option-types.ts'
 
 /** The components whose resources do not come from `Env`, the node's interface to disk, network and timers. */
 const OUTSIDE_ENV = ['http', 'temporary directory']
 
 export class EmbeddedNodeHost {
-  readonly options: ChronikOptions
   /** Resolves after a fatal error, once the node has released everything. */
   readonly failed: Promise<Error>
+  readonly #options: ChronikOptions
   readonly #halting: HaltingEnv
 
   /** Throws OptionsError. */
   constructor(options: ChronikOptions, closing: CleanupStack) {
     for (const warning of checkOptionTypes(options)) warnHostProgram(`Chronik.start: ${warning}`)
     const { dataDir, chaosReportsDir } = options
-    this.options = {
+    this.#options = {
       ...options,
       ...(dataDir === undefined ? {} : { dataDir: resolveInHostProgram(dataDir) }),
       ...(chaosReportsDir === undefined ? {} : { chaosReportsDir: resolveInHostProgram(chaosReportsDir) }),
@@ -39,6 +40,16 @@ export class EmbeddedNodeHost {
 
   get env(): Env {
     return this.#halting.env
+  }
+
+  /** The program's options, with the directory that holds the node's data. */
+  async resolveOptions(): Promise<ChronikOptions> {
+    const { dataDir } = this.#options
+    if (dataDir === undefined) return this.#options
+    const { directory = dataDir, warnings } = await findData(this.env.disk, [dataDir])
+    for (const warning of warnings) warnHostProgram(`Chronik.start: ${warning.replace('log.dirs', 'dataDir')}`)
+    await passRollbackTo(this.env.disk, directory, dataDir)
+    return { ...this.#options, dataDir: directory }
   }
 
   /** Undefined unless the node has halted. */

@@ -20,6 +20,7 @@ const where =
 const text = where('a non-empty string', (value) => typeof value === 'string' && value !== '')
 const anyText = where('a string', (value) => typeof value === 'string')
 const number = where('a number', (value) => typeof value === 'number')
+const boolean = where('true or false', (value) => typeof value === 'boolean')
 const port = where('an integer from 0 to 65535', (value) => Number.isInteger(value) && Number(value) >>> 16 === 0)
 const anyObject = where('an object', (value) => typeof value === 'object' && value !== null && !Array.isArray(value))
 const plainObject = where('a plain object', (value) => Object.prototype.toString.call(value) === '[object Object]')
@@ -69,7 +70,7 @@ function objectOf<T>(checks: Record<keyof T & string, Check>, required: readonly
 }
 
 /** An entry of `peers` may also serve as an address. */
-const address = objectOf({ nodeId: number, host: text, port }, ['host', 'port'])
+const address = objectOf({ nodeId: number, host: text, port, dualStack: boolean }, ['host', 'port'])
 
 const listener = objectOf<ListenerOptions>(
   {
@@ -77,6 +78,7 @@ const listener = objectOf<ListenerOptions>(
     securityProtocol: oneOf(...SECURITY_PROTOCOLS),
     host: anyText,
     port,
+    dualStack: boolean,
     advertisedHost: text,
     advertisedPort: port,
     plainUsers: arrayOf(objectOf({ user: text, password: anyText }, ['user', 'password'])),

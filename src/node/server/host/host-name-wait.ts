@@ -3,7 +3,7 @@
 
 import { hostPort, isIpAddress } from '#foundation/base/hosts.ts'
 import type { Env } from '#foundation/env/env.ts'
-import { type NetAddress, NetError, type Network } from '#foundation/env/network.ts'
+import { type NetAddress, NetError, type NetListener, type Network } from '#foundation/env/network.ts'
 import { retry, type RetryLoop } from '#foundation/env/retry.ts'
 
 type World = Pick<Env, 'clock' | 'timers' | 'log'>
@@ -55,14 +55,19 @@ export async function listenWhenResolvable<T>(
 
 /**
  * Returns a network whose `listen` waits for DNS if the node is a cluster member. A standalone node fails immediately,
- * because its host name is more likely just mistyped.
+ * because its host name is more likely just mistyped. It also logs the warning of a dual-stack listener.
  */
 export function withDnsWaitOnListen(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
   const { network } = env
-  if (!isMember) return network
   return {
     connect: (address, options) => network.connect(address, options),
-    listen: (address, onConnection, options) =>
-      listenWhenResolvable(env, address, () => network.listen(address, onConnection, options), onWaiting),
+    listen: (address, onConnection, options) => {
+      const listen = async (): Promise<NetListener> => {
+        const listener = await network.listen(address, onConnection, options)
+        if (listener.warning !== undefined) env.log.warn(listener.warning)
+        return listener
+      }
+      return isMember ? listenWhenResolvable(env, address, listen, onWaiting) : listen()
+    },
   }
 }

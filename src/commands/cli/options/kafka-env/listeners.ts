@@ -78,11 +78,11 @@ export function deriveListeners(draft: PropertiesDraft): void {
   applyHostAndPort(draft)
   const advertised = endpointsIn(draft.effective(ADVERTISED))
   if (isDerived && (draft.properties.get('listeners')?.text.trim() ?? '') === '') {
-    const bound = advertised.map(({ name, port = KAFKA_PORT }) => `${name}://0.0.0.0:${port}`)
+    const bound = advertised.map(({ name, port = KAFKA_PORT }) => `${name}://:${port}`)
     draft.set('listeners', bound.join(), draft.placeOf(ADVERTISED))
   }
   if (draft.effective('listeners') === undefined && draft.effective('port.base') === undefined) {
-    draft.setDefault('listeners', `PLAINTEXT://0.0.0.0:${KAFKA_PORT}`)
+    draft.setDefault('listeners', `PLAINTEXT://:${KAFKA_PORT}`)
     draft.setDefault(ADVERTISED, `PLAINTEXT://localhost:${KAFKA_PORT}`)
   }
   // Bitnami's image has this name as a default.

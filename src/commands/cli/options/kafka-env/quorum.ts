@@ -56,8 +56,7 @@ export function deriveQuorum(draft: PropertiesDraft, brokerPassword: string | un
   if (isOnlyBroker && draft.effective('raft') === undefined) {
     const host = isLocal ? '127.0.0.1' : draft.context.hostName
     draft.setDefault('advertised.raft', hostPort({ host, port: raftPortOf(Number(draft.effective('node.id') ?? 1)) }))
-  } else if (port !== undefined && !isLocal)
-    draft.setDefault('raft', hostPort({ host: bound?.host || '0.0.0.0', port }))
+  } else if (port !== undefined && !isLocal) draft.setDefault('raft', hostPort({ host: bound?.host ?? '', port }))
   if (draft.effective('cluster.secret.file') !== undefined) return undefined
   return deriveSecret(draft, { clusterId, brokerPassword, isLocal })
 }

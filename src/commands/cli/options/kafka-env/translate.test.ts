@@ -157,7 +157,7 @@ test('the voters found a cluster, whose secret is as strong as what protects the
   const first = await start(`${VOTERS} | KAFKA_NODE_ID=0 | KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093`)
   assert.deepEqual(
     [first.nodeId, first.cluster?.raft, first.cluster?.peers?.length],
-    [0, { host: '0.0.0.0', port: 9093 }, 3],
+    [0, { host: '0.0.0.0', port: 9093, dualStack: true }, 3],
   )
   assert.match(first.said, /warning: .*anyone who reaches the controller port/)
   const fourth = await start(`${VOTERS} | KAFKA_NODE_ID=4 | KAFKA_PROCESS_ROLES=broker`)

@@ -63,7 +63,9 @@ export const brokerConfigs = {
   listeners: listConfig({
     default: ['PLAINTEXT://127.0.0.1:9092'],
     importance: 'high',
-    documentation: 'The Kafka listeners, each as NAME://host:port.',
+    documentation:
+      'The Kafka listeners, each as NAME://host:port. 127.0.0.1 and localhost mean both loopback addresses, and an ' +
+      'empty host means all IPv4 and IPv6 addresses.',
   }),
   'advertised.listeners': listConfig({
     default: [],

@@ -1,7 +1,7 @@
 // The broker configs of the schema registry, and the topic configs of schema id validation, which have Confluent's
 // names.
 
-import { parseHostPort } from '../../hosts.ts'
+import { parseListenHostPort } from '../../hosts.ts'
 import { booleanConfig, enumConfig, intConfig, longConfig, stringConfig } from '../definition.ts'
 
 const MIB = 1024 * 1024
@@ -13,7 +13,7 @@ export const schemaRegistryConfigs = {
       'A host:port, such as 0.0.0.0:8081, at whose root the node serves the schema registry to any caller that ' +
       'reaches it. The registry is always served under /schema-registry on the HTTP port too.',
     refuse: (value) =>
-      value === '' || (parseHostPort(value)?.port ?? Infinity) <= 65_535
+      value === '' || (parseListenHostPort(value)?.port ?? Infinity) <= 65_535
         ? undefined
         : 'give a host and a port, such as 0.0.0.0:8081',
   }),

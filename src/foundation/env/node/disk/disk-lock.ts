@@ -3,6 +3,8 @@
 // The lock file is an otherwise empty database with an open write transaction. Its `user_version` is the holder's
 // process id, which others can still read.
 
+import { accessSync, constants, existsSync } from 'node:fs'
+import { dirname } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { DiskError } from '../../disk.ts'
 import { toDiskError } from './disk-error.ts'
@@ -19,7 +21,7 @@ export function lockFile(path: string): { release(): void } {
     if (!begin(database)) throw new DiskError('LOCKED', 'lock', path, holderOf(database))
   } catch (error) {
     database.close()
-    throw toDiskError(error, 'lock', path)
+    throw lockError(error, path)
   }
   let held = true
   return {
@@ -36,8 +38,23 @@ function openDatabase(path: string): DatabaseSync {
   try {
     return new sqlite.DatabaseSync(path, { timeout: 0 })
   } catch (error) {
-    throw toDiskError(error, 'lock', path)
+    throw lockError(error, path)
   }
+}
+
+/**
+ * SQLite hides the system's error, so this asks whether the path is writable. It must not open the file, because
+ * closing any descriptor of it would release a lock that this process holds.
+ */
+function lockError(error: unknown, path: string): DiskError {
+  if (error instanceof DiskError) return error
+  const tested = existsSync(path) ? path : dirname(path)
+  try {
+    accessSync(tested, tested === path ? constants.W_OK : constants.W_OK | constants.X_OK)
+  } catch (cause) {
+    return toDiskError(cause, 'lock', tested)
+  }
+  return toDiskError(error, 'lock', path)
 }
 
 function begin(database: DatabaseSync): boolean {

@@ -14,13 +14,13 @@ import {
   type HttpRequest,
   type HttpResponse,
 } from '../../http.ts'
-import type { NetAddress, NetListener } from '../../network.ts'
+import type { ListenAddress, NetListener } from '../../network.ts'
 import { otherSideOf } from '../tls/handshakes.ts'
 import { peerCertificateOf } from '../tls/peer-certificate.ts'
 import { RequestBodies } from './http-bodies.ts'
 import { UnsentBodies } from './unsent-bodies.ts'
 import { listening } from '../network/node-sockets.ts'
-import { plainHost } from '../network/plain-host.ts'
+import { clientHostOf } from '../network/dual-stack.ts'
 
 const LIMITS = {
   /** A client that has not sent its whole request within this many milliseconds is disconnected. */
@@ -46,7 +46,7 @@ type TlsFacts = Pick<HttpRequest, 'encrypted' | 'certificate'>
 
 export class NodeHttp implements Http {
   async listen(
-    address: NetAddress,
+    address: ListenAddress,
     answer: AnswerHttp,
     { tls, bodyRules, memory }: HttpListenOptions = {},
   ): Promise<NetListener> {
@@ -76,12 +76,12 @@ export class NodeHttp implements Http {
     const onHttp = (socket: Socket): void => shortenIdleTimeout(socket, crowd)
     const both = tls && speakBoth?.(server, address, { tls, onHttp })
     const bound = await listening(server, address)
-    const close = (): Promise<void> => {
-      const closed = closeServer(server)
+    const close = async (): Promise<void> => {
+      const closed = [closeServer(server), bound.close()]
       both?.endAll()
-      return closed
+      await Promise.all(closed)
     }
-    return { address: bound.address, close, ...(both && { renew: both.renew }) }
+    return { ...bound, close, ...(both && { renew: both.renew }) }
   }
 }
 
@@ -91,6 +91,8 @@ function boundConnections(server: Server): ReadonlySet<string> {
   server.maxConnections = HTTP_CONNECTIONS_MAX + OVERFLOW_CONNECTIONS_MAX
   let open = 0
   server.on('connection', (socket) => {
+    // `maxConnections` does not count the second socket of a dual-stack listener.
+    if (open >= server.maxConnections) return void socket.destroy()
     const key = otherSideOf(socket)
     open++
     socket.on('close', () => {
@@ -131,7 +133,7 @@ async function serve(
   const body = await bodies.read(request, path)
   if (body === 'gone') return
   if ('status' in body) return await send(response, method, body)
-  const remoteHost = plainHost(request.socket.remoteAddress)
+  const remoteHost = clientHostOf(request.socket)
   const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
   const asked = { method, path, query: query.join('?'), headers, body: body.text, remoteHost }
   const watch = new ExchangeWatch(request.socket, response)

@@ -13,6 +13,7 @@ import { copyOf } from '#foundation/base/copy-bytes.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../../network.ts'
 import { acceptBursts } from './accept-bursts.ts'
 import { dropBytes } from '../disk/node-file.ts'
+import { clientHostOf } from './dual-stack.ts'
 import { plainHost } from './plain-host.ts'
 import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
 import { streamedBytesOf } from './streamed-bytes.ts'
@@ -54,7 +55,7 @@ export class NodeConnection implements Connection {
     this.#descriptor = plaintextDescriptorOf(socket)
     this.peerCertificate = proven.peerCertificate
     this.hasSharedKey = proven.hasSharedKey === true
-    this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 }
+    this.remote = { host: clientHostOf(socket), port: socket.remotePort ?? 0 }
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 }
     socket.pause()
     socket.on('error', (error) => {

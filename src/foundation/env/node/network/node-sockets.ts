@@ -1,9 +1,10 @@
 // The listen, connect and error handling that plaintext and TLS sockets share.
 
-import type { Server, Socket } from 'node:net'
-import { hostPort } from '#foundation/base/hosts.ts'
-import { NetError, type Connection, type NetAddress, type NetListener } from '../../network.ts'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import { hostPort, isIpAddress } from '#foundation/base/hosts.ts'
+import { NetError, type Connection, type ListenAddress, type NetAddress, type NetListener } from '../../network.ts'
 import { acceptBursts } from './accept-bursts.ts'
+import { otherFamilyOf, serverFeeding } from './dual-stack.ts'
 import { realTime } from '../real-time.ts'
 
 export const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 } as const
@@ -13,16 +14,39 @@ export const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitial
  */
 const BACKLOG = 65_535
 
+/** The errors of a machine that lacks an address family. */
+const NO_SUCH_FAMILY: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT'])
+
 /** Resolves once the server is bound to its port. Fails with `NetError`. */
-export function listening(server: Server, address: NetAddress): Promise<NetListener> {
+export async function listening(server: Server, address: ListenAddress): Promise<NetListener> {
+  const { host, dualStack = ['127.0.0.1', 'localhost'].includes(host.toLowerCase()) } = address
+  acceptBursts.watch(server)
+  const bound = await bind(server, address).catch((error: unknown) => {
+    const failedOnIpv6 = error instanceof NetError && error.message.includes(' ::1:')
+    if (!dualStack || isIpAddress(host) || !failedOnIpv6) throw error
+    // `localhost` resolved to ::1, which is missing or taken. If 127.0.0.1 fails too, the first error names the host.
+    return bind(server, { host: '127.0.0.1', port: address.port }).catch(() => Promise.reject(error))
+  })
+  const listener = { address: { host, port: bound.port }, close: () => closeServer(server) }
+  const other = dualStack ? otherFamilyOf(bound.address) : undefined
+  if (other === undefined) return listener
+  const second = serverFeeding(server, bound.address)
+  try {
+    await bind(second, { host: other, port: bound.port }, { ipv6Only: other.includes(':') })
+  } catch (error) {
+    if (!(error instanceof NetError)) throw error
+    if (NO_SUCH_FAMILY.has(error.code)) return listener
+    const [has, lacks] = [bound.address, other].map((at) => hostPort({ host: at, port: bound.port }))
+    const warning = `listening on ${has}, but not on ${lacks} (${error.code}); clients of localhost may reach another program`
+    return { ...listener, warning }
+  }
+  return { ...listener, close: async () => void (await Promise.all([closeServer(second), closeServer(server)])) }
+}
+
+function bind(server: Server, { host, port }: NetAddress, { ipv6Only = false } = {}): Promise<AddressInfo> {
   return new Promise((resolve, reject) => {
-    acceptBursts.watch(server)
-    server.on('error', (error) => reject(toNetError(error, `listen on ${hostPort(address)}`)))
-    server.listen({ host: address.host, port: address.port, backlog: BACKLOG }, () => {
-      const bound = server.address()
-      const port = bound !== null && typeof bound === 'object' ? bound.port : address.port
-      resolve({ address: { host: address.host, port }, close: () => closeServer(server) })
-    })
+    server.on('error', (error) => reject(toNetError(error, `listen on ${hostPort({ host, port })}`)))
+    server.listen({ host, port, ipv6Only, backlog: BACKLOG }, () => resolve(server.address() as AddressInfo))
   })
 }
 

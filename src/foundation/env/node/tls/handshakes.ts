@@ -1,7 +1,6 @@
 // Limits the number of pending TLS handshakes. This is done here because higher layers see only completed connections.
 
 import type { Server, Socket } from 'node:net'
-import { plainHost } from '../network/plain-host.ts'
 
 /**
  * Keeps at most `max` handshakes pending by closing the oldest one. Idle connections therefore cannot lock out real
@@ -36,14 +35,6 @@ export function boundHandshakes(server: Server, max: number): (socket: Socket) =
  */
 export const otherSideOf = ({ remoteAddress, remotePort }: Pick<Socket, 'remoteAddress' | 'remotePort'>): string =>
   `${remoteAddress} ${remotePort}`
-
-/**
- * The IP address of a TLS client. After a connection reset the kernel no longer reports the address, so this falls back
- * to the value cached on the underlying TCP socket (Node's private `_parent`) when `boundHandshakes` read it.
- */
-export function clientHostOf(socket: Socket & { readonly _parent?: Socket | null }): string {
-  return plainHost(socket.remoteAddress ?? socket['_parent']?.remoteAddress)
-}
 
 /**
  * Whether these first bytes start a TLS handshake. Neither an HTTP method nor a node's plaintext protocol starts with

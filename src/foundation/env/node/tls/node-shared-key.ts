@@ -21,7 +21,7 @@ import type { Destination } from '../network/host-names.ts'
 import { beginsTls, boundHandshakes } from './handshakes.ts'
 import { NodeConnection } from '../network/node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS } from '../network/node-sockets.ts'
-import { plainHost } from '../network/plain-host.ts'
+import { clientHostOf } from '../network/dual-stack.ts'
 
 /** TLS 1.3 with one SHA-256 cipher suite, because OpenSSL accepts only SHA-256 suites for a pre-shared key. */
 const PROTOCOL = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
@@ -68,7 +68,7 @@ export function listenWithKey(
     const { code = 'OTHER', message, reason = message } = error
     if (code === 'ECONNRESET') return
     const isOther = code === 'ERR_SSL_BINDER_DOES_NOT_VERIFY'
-    onRefused?.(plainHost(socket.remoteAddress), new NetError(isOther ? OTHER_KEY : code, reason))
+    onRefused?.(clientHostOf(socket), new NetError(isOther ? OTHER_KEY : code, reason))
   })
   // Destroy the socket explicitly, because Node leaves it open after a handshake timeout.
   encrypting.on('tlsClientError', (_, socket) => void socket.destroy())
