@@ -102,17 +102,23 @@ async function runClient(port: number, topic: string, startMs: number): Promise<
   cluster.close()
 }
 
+/** Both nodes go on serving the clients, which is no cost of the timed request. */
+async function cpuMsOverLoad(): Promise<number> {
+  const [on, off] = await Promise.all([nodes[0].usage(false), nodes[1].usage(false)])
+  return on.cpuMs - off.cpuMs
+}
+
 async function time(what: string, action: () => Promise<unknown>): Promise<void> {
   const durations: number[] = []
   const cpuTimes: number[] = []
   while (durations.length < 5) {
-    const before = await nodes[0].usage(false)
+    const before = await cpuMsOverLoad()
     const startMs = performance.now()
     await action()
     durations.push(Math.round(performance.now() - startMs))
-    cpuTimes.push(Math.round((await nodes[0].usage(false)).cpuMs - before.cpuMs))
+    cpuTimes.push(Math.round((await cpuMsOverLoad()) - before))
   }
-  console.log(`${what}: ${durations.join(', ')} ms; the node's CPU time meanwhile: ${cpuTimes.join(', ')} ms`)
+  console.log(`${what}: ${durations.join(', ')} ms; CPU time beyond the other node's: ${cpuTimes.join(', ')} ms`)
 }
 
 const nodes = await Promise.all([startNode('on'), startNode('off')])

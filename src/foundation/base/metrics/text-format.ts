@@ -16,16 +16,20 @@ export type SeriesFilter = (label: string, value: string) => boolean
  * empty.
  */
 export function* renderPrometheusText(metrics: Metrics, characters: number, shows?: SeriesFilter): Iterable<string> {
-  let piece = ''
+  // `join` makes a flat string. Concatenation would keep every line's parts alive until the page is written.
+  let piece: string[] = []
+  let length = 0
   for (const family of metrics.families()) {
     for (const lines of metricFamilyLines(family, shows)) {
-      piece += lines
-      if (lines !== PAUSE && piece.length < characters) continue
-      yield piece
-      piece = ''
+      piece.push(lines)
+      length += lines.length
+      if (lines !== PAUSE && length < characters) continue
+      yield piece.join('')
+      piece = []
+      length = 0
     }
   }
-  yield piece
+  yield piece.join('')
 }
 
 /**
@@ -38,6 +42,8 @@ export function* metricFamilyLines(
   extra: readonly string[] = [],
 ): Iterable<string> {
   const { name, help, type } = family
+  const openings = family.labels.map((label, i) => `${i === 0 ? '' : ','}${label}="`)
+  const extraPairs = extra.join(',')
   let begun = false
   for (const series of family.series()) {
     if (series === undefined) {
@@ -50,10 +56,9 @@ export function* metricFamilyLines(
     if (shows !== undefined && !labels.every((label, i) => shows(family.labels[i]!, label))) continue
     if (!begun) yield `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`
     begun = true
-    const pairs = labels
-      .map((label, i) => `${family.labels[i]}="${escapeLabel(label)}"`)
-      .concat(extra)
-      .join(',')
+    let pairs = ''
+    for (let i = 0; i < labels.length; i++) pairs += `${openings[i]}${escapeLabel(labels[i]!)}"`
+    if (extraPairs !== '') pairs += pairs === '' ? extraPairs : `,${extraPairs}`
     if (typeof value === 'number') yield `${name}${braced(pairs)} ${numberText(value)}\n`
     else yield histogramLines(name, pairs, value)
   }

@@ -4,7 +4,6 @@
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { ReportedGroups } from '#kafka/groups/reported-groups.ts'
-import type { Group } from '#kafka/groups/group.ts'
 
 /** The number of offsets and topics to process before yielding to the event loop. */
 const LOOKUPS_PER_TURN = 5_000
@@ -28,9 +27,9 @@ export function declareUncommittedPartitionGauge(
       let lookups = 0
       for (const { group, committed } of groups.all()) {
         const commits = new Map<string, number>()
-        if (hasKnownSubscription(group)) {
-          for (const topic of topics.keys()) if (group.isSubscribedTo(topic)) commits.set(topic, 0)
-          lookups += topics.size
+        if (group.type !== 'share' && group.memberCount > 0) {
+          for (const topic of group.subscribedTopics()) commits.set(topic, 0)
+          lookups += commits.size
         }
         for (const { topic, partition } of committed) {
           const exists = partition < (topics.get(topic)?.partitions.length ?? 0)
@@ -47,12 +46,4 @@ export function declareUncommittedPartitionGauge(
       }
     },
   )
-}
-
-/**
- * Whether the group's subscription is known. A classic group with unparseable subscriptions matches every topic name,
- * which the test for the empty name detects.
- */
-function hasKnownSubscription(group: Group): boolean {
-  return group.type !== 'share' && group.memberCount > 0 && !group.isSubscribedTo('')
 }
