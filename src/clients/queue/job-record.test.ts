@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { jobIdOfSchedule, jobRecordOf, windowEndOf } from './job-record.ts'
+import { jobIdOfSchedule, jobOfRecord, jobRecordOf, windowEndOf } from './job-record.ts'
 
 const FILE = new URL('fixtures/jobs-v0.json', import.meta.url)
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString()
@@ -51,4 +51,14 @@ test('a jobId that is due at once but is not unique causes a warning, and a bad 
   ])
     assert.equal(recordOf(options).warning, undefined)
   assert.throws(() => recordOf({ deduplication: { id: 'd', ttl: 0 } }), /by default 366 days/)
+})
+
+test('a job has the bytes of its key and headers, which its JSON leaves out', () => {
+  const key = Uint8Array.of(0xff)
+  const headers = [Uint8Array.of(0xc3, 0x28), null].map((value) => ({ key: Buffer.from('trace'), value }))
+  const record = { topic: 'jobs', partition: 0, offset: 0, timestampMs: 0, deliveryCount: 1, key, headers }
+  const job = jobOfRecord(record as unknown as Parameters<typeof jobOfRecord>[0], 1, new AbortController().signal)
+  assert.deepEqual(job.raw, { key, headers })
+  assert.deepEqual([job.key, job.headers], ['\uFFFD', { trace: '' }])
+  assert.equal('raw' in JSON.parse(JSON.stringify(job)), false)
 })

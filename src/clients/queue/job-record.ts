@@ -234,7 +234,7 @@ export const jobIdOfRecord = (record: JobPlace & Pick<JobRecord, 'headers'>): st
 
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
   const headers = textHeadersOf(record.headers)
-  return {
+  const job = {
     id: jobIdOf(record, headers),
     name: headers[NAME_HEADER],
     repeatJobKey: REPEAT_COUNT_HEADER in headers ? headers[SCHEDULE_ID_HEADER] : undefined,
@@ -248,6 +248,8 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
     offset: record.offset,
     signal,
   }
+  // Programs log and compare their jobs.
+  return Object.defineProperty(job, 'raw', { value: { key: record.key, headers: record.headers } })
 }
 
 /** Throws UnrecoverableError. */

@@ -190,6 +190,11 @@ export interface Job<Data = unknown> extends AddedJob<Data> {
   readonly queueName: string
   readonly key: string | undefined
   readonly headers: Readonly<Record<string, string>>
+  /** The key and all headers as bytes, for those that are not UTF-8, repeat a name or have no value. Not enumerable. */
+  readonly raw?: {
+    readonly key: Uint8Array | null
+    readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
+  }
   /** The earlier deliveries of this job: 0 at the first. */
   readonly attemptsMade: number
   /** When the job was added or, if it was scheduled, became due. */
