@@ -2,22 +2,13 @@
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { OffsetEntry, OffsetRecord } from './group-records.ts'
+import { type ObservedReset, UnseenResets } from './unseen-resets.ts'
 
 export interface CommittedOffsetEntry {
   readonly topic: string
   readonly partition: number
   readonly entry: OffsetEntry
 }
-
-/** A tool has moved a committed offset. */
-export interface ObservedReset {
-  readonly topic: string
-  readonly partition: number
-  readonly from: number
-  readonly to: number
-}
-
-const keyOf = (topic: string, partition: number): string => `${partition} ${topic}`
 
 /** Whether an offset's topic has been deleted. `id` is the topic id at commit time, or undefined if unknown. */
 export type IsTopicDeleted = (topic: string, id: string | undefined) => boolean
@@ -47,8 +38,7 @@ interface CommitTimes {
   previousRepeatMs?: number | undefined
   /** By topic and partition: when an offset that was committed again was first committed. */
   firstMs?: Map<string, Map<number, number>>
-  /** The resets that the lag monitor has not seen yet. Only the coordinator has them. */
-  resets?: Map<string, ObservedReset>
+  resets?: UnseenResets
 }
 
 export class CommittedOffsets {
@@ -76,7 +66,7 @@ export class CommittedOffsets {
       this.#groups.set(group, topics)
     } else {
       this.#noteRepeat({ group, topic, partition, entry }, undefined)
-      this.#commitTimes.get(group)?.resets?.delete(keyOf(topic, partition))
+      this.#commitTimes.get(group)?.resets?.delete(topic, partition)
       partitions.delete(partition)
       if (partitions.size === 0) topics.delete(topic)
       if (topics.size === 0 && this.#groups.delete(group)) this.#commitTimes.delete(group)
@@ -130,35 +120,29 @@ export class CommittedOffsets {
     return firstMs ?? this.get(group, topic, partition)?.commitTimestampMs
   }
 
-  /** What these offsets would skip. A consumer's commit has a leader epoch, and a link's has a mark in its place. */
-  resetsBy(group: string, offsets: readonly CommittedOffsetEntry[]): ObservedReset[] {
+  /** What these offsets would skip. A link's commit has a mark for a leader epoch, and most consumers' have an epoch. */
+  resetsBy(group: string, offsets: readonly CommittedOffsetEntry[], isOfTool: boolean): ObservedReset[] {
     return offsets.flatMap(({ topic, partition, entry }) => {
       const from = this.get(group, topic, partition)?.offset ?? -1
-      return entry.leaderEpoch === -1 && from >= 0 && from !== entry.offset
-        ? [{ topic, partition, from, to: entry.offset }]
+      const isReset = entry.leaderEpoch === -1 || (isOfTool && entry.leaderEpoch >= 0)
+      return isReset && from >= 0 && from !== entry.offset
+        ? [{ topic, partition, from, to: entry.offset, isOfTool }]
         : []
     })
   }
 
-  /** Call when the write has ended. A reset that follows an unseen one continues it. */
+  /** Call when the write has ended. */
   noteResets(group: string, resets: readonly ObservedReset[]): void {
     const times = this.#commitTimes.get(group)
     for (const reset of resets) {
       if (times === undefined || this.get(group, reset.topic, reset.partition)?.offset !== reset.to) continue
-      const key = keyOf(reset.topic, reset.partition)
-      const unseen = times.resets?.get(key)
-      times.resets ??= new Map()
-      times.resets.set(key, unseen?.to === reset.from ? { ...reset, from: unseen.from } : reset)
+      times.resets ??= new UnseenResets()
+      times.resets.add(reset)
     }
   }
 
-  resetOf(group: string, topic: string, partition: number): ObservedReset | undefined {
-    return this.#commitTimes.get(group)?.resets?.get(keyOf(topic, partition))
-  }
-
-  forgetReset(group: string, reset: ObservedReset): void {
-    if (this.resetOf(group, reset.topic, reset.partition) === reset)
-      this.#commitTimes.get(group)!.resets!.delete(keyOf(reset.topic, reset.partition))
+  resetsOf(group: string): UnseenResets | undefined {
+    return this.#commitTimes.get(group)?.resets
   }
 
   clear(): void {

@@ -20,6 +20,7 @@ import type {
 import type { OffsetAdmission } from './group-limits.ts'
 import { LINKED_OFFSET_EPOCH } from './group-records.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
+import { isToolClientId } from './unseen-resets.ts'
 
 /** The first version of OffsetCommit that names topics by id. */
 const TOPIC_IDS_SINCE = 10
@@ -134,7 +135,8 @@ export async function appendOffsets(
     return { name: topic.name, topicId: topic.topicId, partitions }
   })
   const { apiVersion, isOfRestore = false } = context
-  const outcome = await append({ ...request, offsets, apiVersion, isOfRestore, isTransactional })
+  const isOfTool = isToolClientId(context.clientId)
+  const outcome = await append({ ...request, offsets, apiVersion, isOfRestore, isOfTool, isTransactional })
   if (outcome === ErrorCode.NONE) return { topics: answers }
   const topics = answers.map((topic) => ({
     ...topic,

@@ -38,6 +38,7 @@ export interface OffsetCommit extends CommitterIdentity {
   readonly offsets: readonly CommittedOffsetEntry[]
   /** A restore's commit skips the membership check. */
   readonly isOfRestore: boolean
+  readonly isOfTool: boolean
   readonly transaction?: CoordinatorWriteOptions['transaction']
 }
 
@@ -166,9 +167,10 @@ export class OffsetsPartition {
     }
     if (!commit.isOfRestore) this.mender?.warnIfUnproven(commit, offsets)
     if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
-    // A commit from outside a group that has had members is a reset.
-    const isReset = commit.generationIdOrMemberEpoch < 0 && !commit.isTransactional && !commit.isOfRestore
-    const resets = isReset && this.group(groupId)?.protocolType ? this.offsets.committed.resetsBy(groupId, offsets) : []
+    // A commit from outside a group is a reset if a tool sends it, or if the group has had members.
+    const isOutside = commit.generationIdOrMemberEpoch < 0 && !commit.isTransactional && !commit.isOfRestore
+    const isReset = isOutside && (commit.isOfTool || Boolean(this.group(groupId)?.protocolType))
+    const resets = isReset ? this.offsets.committed.resetsBy(groupId, offsets, commit.isOfTool) : []
     const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
     const { settled, ended } = this.#partition.append(records, {
       tooLargeError: ErrorCode.INVALID_COMMIT_OFFSET_SIZE,

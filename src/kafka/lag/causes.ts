@@ -3,6 +3,7 @@
 import { type LagCause, NOT_READY_CAUSE, secondsText } from '#foundation/base/features/group-progress.ts'
 import type { Group } from '#kafka/groups/group.ts'
 import { type RebalanceEvent, shortenClientText } from '#kafka/groups/rebalance-log.ts'
+import type { ShareCounts } from './positions.ts'
 
 export const CAUSES = {
   offline: { kind: 'offline', message: 'the partition is offline: it has no leader' },
@@ -47,6 +48,9 @@ export const CAUSES = {
   // Chronik can limit how many records a share group gets per period, and how many it holds at once.
   queueLimit: { kind: 'quota', message: "the share group's rate or concurrency limit holds records back" },
 } as const satisfies Record<string, LagCause>
+
+/** Why a share partition's leader holds records back. */
+export const shareCause = ({ isLimited }: ShareCounts): LagCause | null => (isLimited ? CAUSES.queueLimit : null)
 
 export const transactionCause = (offset: number): LagCause => ({
   kind: 'transaction',

@@ -1,11 +1,9 @@
 // Counts the jobs that a share group has archived in a partition since its last success. Such a group advances, and
 // has no lag, but gets nothing done.
 
-import type { PartitionPosition } from './positions.ts'
+import type { ShareCounts } from './positions.ts'
 import type { ProbedBacklog } from './probe-rpc.ts'
 import type { PartitionState } from './tracker-state.ts'
-
-type ShareCounts = NonNullable<PartitionPosition['share']>
 
 /** Returns whether one of the finished jobs has succeeded. A transaction's marker counts as finished too. */
 export function noteFailures(

@@ -17,10 +17,10 @@ import { shortenClientText } from '#kafka/groups/rebalance-log.ts'
 import type { CoordinatedGroup } from '#kafka/groups/group-coordinator.ts'
 import { CAUSES, quotaCause, rebalanceCause } from './causes.ts'
 import { CrashLoopWatch } from './crash-loop.ts'
-import { nextUsualMs, UNKNOWN_HABIT_MS } from './habits.ts'
+import type { GroupFacts } from './facts.ts'
+import { nextUsualMs, COMMIT_TIMER_MS_MAX, UNKNOWN_HABIT_MS } from './habits.ts'
 import type { PendingProbe } from './leader-probes.ts'
-import type { GroupFacts } from './partition-tracker.ts'
-import type { TopicPositions } from './positions.ts'
+import { type TopicPositions, unseenResetsOf } from './positions.ts'
 import { decodeSavedGroup, encodeSavedGroup, signatureOf } from './saved-progress.ts'
 import { type CauseFinder, TopicTracker } from './topic-tracker.ts'
 import type { GroupTrackerState } from './tracker-state.ts'
@@ -179,7 +179,7 @@ export class GroupTracker {
   }
 
   #update(topics: readonly TopicPositions[], probes: readonly (readonly PendingProbe[])[]): void {
-    const { group, offsets } = this.#source
+    const { group } = this.#source
     const facts = this.#factsOf(topics)
     const context = { group, facts, causeOf: this.#causeFinder() }
     let usualMs = -1
@@ -191,7 +191,7 @@ export class GroupTracker {
       this.#isSettled &&= tracker.isSettled
       this.#hasChangedSinceSave ||= usualMs >= 0 || tracker.history.last !== lagBefore
       for (const [partition, { reset }] of positions.positions.entries())
-        if (reset && tracker.partitions[partition]!.lag !== null) offsets.forgetReset(group.groupId, reset)
+        if (reset && tracker.partitions[partition]!.lag !== null) unseenResetsOf(this.#source)?.forget(reset)
     }
     if (usualMs >= 0) {
       this.#state.usualStallMs = nextUsualMs(this.#state.usualStallMs, usualMs)
@@ -239,6 +239,7 @@ export class GroupTracker {
     const lastCommitMs = offsets.lastCommitMsOf(group.groupId)
     if (group.memberCount > 0) state.memberlessCommits = 0
     else if (wasEmpty && lastCommitMs !== this.#lastCommitMs) state.memberlessCommits++
+    if (this.#lastCommitMs === 0 && lastCommitMs > 0) this.#noteFirstCommit(topics, lastCommitMs)
     this.#lastCommitMs = lastCommitMs
     // An idle consumer shows its commit interval before it has ever stalled.
     const repeatMs = this.#isSettled ? offsets.repeatIntervalMsOf(group.groupId) : 0
@@ -247,6 +248,13 @@ export class GroupTracker {
       group.protocolType !== null ||
       (offsets.commitIntervalMsOf(group.groupId) !== undefined &&
         topics.some(({ positions }) => positions.some(({ offset, isLinked }) => offset >= 0 && !isLinked)))
+  }
+
+  /** A new group that commits before it has read anything does so by a timer, which began with the group's clock. */
+  #noteFirstCommit(topics: readonly TopicPositions[], commitMs: number): void {
+    const timerMs = this.#nowMs - (this.#clock.nowMs() - commitMs)
+    if (timerMs <= COMMIT_TIMER_MS_MAX && topics.every(({ positions }) => positions.every(({ offset }) => offset <= 0)))
+      this.#state.usualStallMs = Math.max(this.#state.usualStallMs, timerMs)
   }
 
   #causeFinder(): CauseFinder {

@@ -6,7 +6,8 @@ import type { HabitState, RunsState } from './tracker-state.ts'
 export const STALL_MS_MIN = 60_000
 /** The longest commit interval that is allowed for before the real one is known. */
 export const UNKNOWN_HABIT_MS = 600_000
-const TIMER_MS_MAX = 200_000
+/** The longest period of a commit timer that is believed on little evidence. */
+export const COMMIT_TIMER_MS_MAX = 200_000
 const HABIT_MS_MAX = 3_600_000
 /** Each advance shrinks the usual stall by this factor. */
 const DECAY = 0.9
@@ -31,7 +32,7 @@ export function learnStall(
   habit.overdueMs = isOverdue && isProductive ? stallMs : 0
   const usualMs = Math.min(HABIT_MS_MAX, stallMs)
   // The first of two stalls between timed commits may be short, because its record came late.
-  const isTimed = previousMs > 0 && habit.overdueMs > 0 && stallMs <= TIMER_MS_MAX
+  const isTimed = previousMs > 0 && habit.overdueMs > 0 && stallMs <= COMMIT_TIMER_MS_MAX
   if (isOverdue && !isTimed && !areSimilar(previousMs, habit.overdueMs)) return 0
   habit.overdueMs = 0
   habit.usualMs = nextUsualMs(habit.usualMs, usualMs)
@@ -39,26 +40,38 @@ export function learnStall(
 }
 
 const PAUSE_MS = { min: 120_000, max: 26 * 3_600_000 }
+/** A group that has caught up, and goes on for this long without a stop, runs all the time. */
+const CONTINUOUS_MS = 3_600_000
+
+/** How many similar pauses in a row make a schedule: the first, or one that is slower than the group has been. */
+const PAUSES_MIN = { first: 2, slower: 5 }
 
 /**
- * A *periodic* group starts, catches up and stops, and pauses for longer than it runs. Two similar pauses in a row
- * establish that. Call it with each advance.
+ * A *periodic* group starts, catches up and stops, and pauses for longer than it runs. Similar pauses in a row establish
+ * that. Two outages can be similar too, so a group that has run more often, or all the time, needs more of them. Call
+ * it with each advance.
  */
 export function learnSchedule(known: RunsState | undefined, nowMs: number, hasCaughtUp: boolean): RunsState {
   const run = { runSinceMs: nowMs, advancedAtMs: nowMs, hasCaughtUp, hasStopped: false }
   if (known === undefined) return { ...run, lastPauseMs: 0, usualPauseMs: 0 }
   const pauseMs = nowMs - known.advancedAtMs
   if (!known.hasStopped || pauseMs < PAUSE_MS.min) {
+    if (known.hasCaughtUp && nowMs - known.runSinceMs >= CONTINUOUS_MS) known.provenPauseMs = 0
     known.advancedAtMs = nowMs
     known.hasCaughtUp ||= hasCaughtUp
     if (nowMs - known.runSinceMs > known.lastPauseMs) known.lastPauseMs = known.usualPauseMs = 0
     return known
   }
+  const { provenPauseMs, lastPauseMs } = known
   const isRegular = known.hasCaughtUp && known.advancedAtMs - known.runSinceMs < pauseMs && pauseMs <= PAUSE_MS.max
-  const usualPauseMs = areSimilar(pauseMs, known.lastPauseMs)
-    ? Math.min(pauseMs, known.lastPauseMs)
-    : known.usualPauseMs
-  return isRegular ? { ...run, lastPauseMs: pauseMs, usualPauseMs } : { ...run, lastPauseMs: 0, usualPauseMs: 0 }
+  if (!isRegular) return { ...run, lastPauseMs: 0, usualPauseMs: 0, provenPauseMs }
+  const similarPauses = areSimilar(pauseMs, lastPauseMs) ? (known.similarPauses ?? 1) + 1 : 1
+  const shorterMs = Math.min(pauseMs, lastPauseMs)
+  const isSlower = provenPauseMs !== undefined && shorterMs > provenPauseMs && !areSimilar(provenPauseMs, shorterMs)
+  const next = { ...run, lastPauseMs: pauseMs, similarPauses }
+  return similarPauses >= (isSlower ? PAUSES_MIN.slower : PAUSES_MIN.first)
+    ? { ...next, usualPauseMs: shorterMs, provenPauseMs: shorterMs }
+    : { ...next, usualPauseMs: known.usualPauseMs, provenPauseMs }
 }
 
 /** The time until a periodic group's next run is overdue. Not positive if it is, or if the group is not periodic. */

@@ -31,6 +31,13 @@ export const isGrowing = ({ rises, higherPeaks }: TrendState): boolean => rises 
 
 export const hasFallen = ({ valleyLag, peakLag }: TrendState): boolean => valleyLag < peakLag
 
+/** Deleted records shorten the lag, but are no progress. So the earlier lags lose them too. */
+export function discountDeleted(trend: TrendState, logStart: number): void {
+  const deleted = Math.min(trend.lag, logStart - (trend.end - trend.lag))
+  if (deleted <= 0) return
+  for (const lag of ['lag', 'peakLag', 'valleyLag', 'floorLag'] as const) trend[lag] = Math.max(0, trend[lag] - deleted)
+}
+
 export function addToTrend(trend: TrendState, nowMs: number, lag: number, end: number): void {
   if (nowMs - trend.atMs < STEP_MS) return
   const produced = end - trend.end
@@ -51,7 +58,9 @@ function notePeak(trend: TrendState, nowMs: number, lag: number, end: number): v
   const lowerLag = trend.higherPeaks >= PEAKS.min ? 0.9 * peakLag : peakLag
   const wasLower = lag < trend.lag && trend.lag < lowerLag && trend.lag - valleyLag > 0.05 * peakLag
   const isOver = trend.higherPeaks > 0 && (nowMs > trend.untilMs || lag < 0.9 * trend.floorLag)
-  if (hasEmptied || wasLower || isOver) trend.higherPeaks = 0
+  // The peak stays, because the next one must be compared with a real peak, and not with a point of the fall.
+  if (isOver) trend.higherPeaks = 0
+  if (hasEmptied || wasLower) trend.higherPeaks = 0
   else if (hasFallen(trend) && isHigher) {
     const apartMs = nowMs - trend.peakAtMs
     // A ripple on top of a batch must not shorten what the batches have established.
@@ -59,7 +68,9 @@ function notePeak(trend: TrendState, nowMs: number, lag: number, end: number): v
       trend.untilMs = nowMs + Math.max(PEAKS.heldMsMin, 2 * apartMs)
       trend.floorLag = valleyLag
     }
-    trend.higherPeaks += apartMs >= PEAKS.farApartMs ? PEAKS.min : 1
+    // One burst after a long calm is far from the last peak too, but finds the records of that peak read.
+    const isUnfinished = end - lag < trend.peakEnd
+    trend.higherPeaks += apartMs >= PEAKS.farApartMs && isUnfinished ? PEAKS.min : 1
   } else if (hasFallen(trend) || lag < peakLag) {
     trend.valleyLag = Math.min(valleyLag, lag)
     return

@@ -38,7 +38,13 @@ export interface Jump {
 }
 
 export function resetJumpOf({ reset }: PartitionPosition, { start, end }: ProbedBacklog): Jump | undefined {
-  return reset && { from: Math.max(start, reset.from), to: Math.min(end, reset.to), by: 'reset', isCertain: true }
+  if (reset === undefined) return undefined
+  return {
+    from: Math.max(start, reset.from),
+    to: Math.min(end, reset.to),
+    by: 'reset',
+    isCertain: !reset.hasFinishedSome,
+  }
 }
 
 /**

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { explainVerdict, type PartitionVerdict } from '#foundation/base/features/group-progress.ts'
-import { type GroupFacts, PartitionTracker, type TopicFacts } from './partition-tracker.ts'
+import type { GroupFacts, TopicFacts } from './facts.ts'
+import { PartitionTracker } from './partition-tracker.ts'
 import type { ProbedBacklog } from './probe-rpc.ts'
 
 type Changes = Partial<
@@ -11,8 +12,10 @@ type Changes = Partial<
 >
 
 /** By default, the group has a member and is at offset 1 of ten records, all since second 0. */
-function sampler(lasting: Changes = {}): (second: number, changes?: Changes) => PartitionVerdict {
-  const tracker = new PartitionTracker()
+function sampler(
+  lasting: Changes = {},
+  tracker = new PartitionTracker(),
+): (second: number, changes?: Changes) => PartitionVerdict {
   return (second, changes) => {
     const { offset = 1, leaderEpoch = 1, fails, ...rest } = { ...lasting, ...changes }
     const nowMs = second * 1000
@@ -145,5 +148,25 @@ test('a jump is certain only if no other consumer may have made it', () => {
     const sample = sampler()
     sample(0, { deleted: 4 })
     assert.equal(sample(10, { offset: 10, start: 5, skipped: 4, resumes }).skipped?.isUpperBound, isUpperBound)
+  }
+})
+
+test('a group that is missing records is warned of retention, however young its oldest stored record is', () => {
+  assert.equal(sampler({ retention })(10).retentionRisk, null)
+  assert.deepEqual(sampler({ retention })(10, { deleted: 3 }).retentionRisk, retention)
+})
+
+test("an added partition's first records count as skipped only if the coordinator has seen a consumer start late", () => {
+  const cases: [Changes, [records: number, isUpperBound: boolean] | null][] = [
+    [{}, [6, false]],
+    [{ memberSinceMs: 1 }, [8, true]],
+    [{ memberSinceMs: 1, lowestFetched: 0 }, null],
+    [{ inheritedMs: 0 }, null],
+    [{ wasEmpty: true }, null],
+  ]
+  for (const [changes, expected] of cases) {
+    const sample = sampler({ offset: 8, lowestFetched: 6, ...changes }, new PartitionTracker({ addedAtMs: 0 }))
+    const { skipped } = sample(0)
+    assert.deepEqual(skipped && [skipped.records, skipped.isUpperBound], expected)
   }
 })

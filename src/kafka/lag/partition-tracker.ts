@@ -12,10 +12,11 @@ import {
   UNKNOWN_VERDICT,
 } from '#foundation/base/features/group-progress.ts'
 import { RESTART_BACKOFF_MS_MAX } from '#kafka/groups/rebalance-log.ts'
-import { CAUSES, transactionCause } from './causes.ts'
+import { CAUSES, shareCause, transactionCause } from './causes.ts'
+import type { TopicFacts } from './facts.ts'
 import { noteFailures } from './failed-jobs.ts'
 import { learnStall, overdueMsOf, STALL_MS_MIN, UNKNOWN_HABIT_MS } from './habits.ts'
-import { addToTrend, hasFallen, isGrowing, newTrend } from './lag-trend.ts'
+import { addToTrend, discountDeleted, hasFallen, isGrowing, newTrend } from './lag-trend.ts'
 import type { ProbeFailure } from './leader-probes.ts'
 import {
   autoResetJumpOf,
@@ -48,43 +49,6 @@ const RETENTION_WARNING_SECONDS = { min: 3_600, max: 86_400 }
 const LASTING_GROWTH_MS = 300_000
 
 type StatusAndCause = [ProgressStatus, LagCause | null]
-
-/** What is known about the whole group. */
-export interface GroupFacts {
-  /** On the group's clock (`tracker-state.ts`). */
-  readonly nowMs: number
-  readonly unixMs: number
-  readonly id: string
-  readonly hasClient: (clientId: string) => boolean
-  /** The group has had no member since the last sample. */
-  readonly wasEmpty: boolean
-  /** The group's offsets are committed without membership: by consumers that assign partitions themselves, or a tool. */
-  readonly isStandalone: boolean
-  readonly hasCommitter: boolean
-  readonly hasOffsets: boolean
-  readonly isInCrashLoop: boolean
-  /** How long a streams group has been NotReady, and so has given its members no tasks. Otherwise 0. */
-  readonly notReadyMs: number
-  /** How long ago this coordinator took the group over. Infinity if the group began here. */
-  readonly inheritedMs: number
-  /** The commit interval to allow for, if the last coordinator saved nothing and this one has seen little. Otherwise 0. */
-  readonly assumedStallMs: number
-  readonly usualStallMs: number
-}
-
-/** What is known about the group in the partition's topic. */
-export interface TopicFacts {
-  readonly group: GroupFacts
-  /** Undefined if no member reads the topic. */
-  readonly memberSinceMs: number | undefined
-  readonly isUnsubscribed: boolean
-  /** Positive while a periodic group is between two runs. */
-  readonly pauseLeftMs: number
-  /** Every job that the share group has finished lately has failed. */
-  readonly isFailing: boolean
-  /** Retention waits for this group. */
-  readonly holdsRetention: boolean
-}
 
 export interface ProbeResult {
   readonly backlog: ProbedBacklog
@@ -225,6 +189,7 @@ export class PartitionTracker {
     const readable =
       share === undefined ? unread : Math.min(unread, share.waiting - (share.hasDueRetries ? 0 : share.retrying))
     this.#noteStall(readable, waitMs, facts)
+    if (state.trend) discountDeleted(state.trend, backlog.start)
     if (readable <= 0 || isRewound) state.trend = undefined
     else if (state.trend === undefined) state.trend = newTrend(nowMs, readable, backlog.end)
     else if (advance !== undefined) addToTrend(state.trend, nowMs, readable, backlog.end)
@@ -239,7 +204,7 @@ export class PartitionTracker {
     const isHeld = backlog.isHeld === true && status !== 'stopped' && waitMs >= TRANSACTION_SHOWN_AFTER_MS
     if (isHeld) cause = transactionCause(backlog.next)
     else if (cause !== CAUSES.failing && cause !== CAUSES.alsoBehind)
-      cause = share?.isLimited ? CAUSES.queueLimit : (groupCause(status) ?? cause)
+      cause = (share && shareCause(share)) ?? groupCause(status) ?? cause
 
     this.lag = offset < 0 ? 0 : (share?.lag ?? unread + deleted)
     this.#offlineSinceMs = this.#failed = undefined
@@ -344,7 +309,7 @@ export class PartitionTracker {
     const deleted = offset < 0 ? 0 : (share?.deleted ?? backlog.deleted ?? 0)
     this.#deletedShareFrom = share?.deleted ? offset - share.deleted : undefined
     const isNewLeader = leaderEpoch !== state.leaderEpoch
-    const reset = isStandalone ? undefined : resetJumpOf(position, backlog)
+    const reset = isStandalone && !position.reset?.isOfTool ? undefined : resetJumpOf(position, backlog)
     const isIntended = facts.holdsRetention || reset !== undefined || (wasEmpty && !(isStandalone && isNewLeader))
     // Another group may have asked for the same deleted offsets.
     state.missed = nextMissed(state.missed, reset ? { ...backlog, skipped: 0 } : backlog, {
@@ -353,7 +318,7 @@ export class PartitionTracker {
       isNewLeader,
       isIntended,
     })
-    const lateStart = this.#lateStartOf(offset, result)
+    const lateStart = this.#lateStartOf(offset, result, facts)
     const jump = reset ?? (share ? undefined : (lateStart ?? autoResetJumpOf(backlog, facts.group)))
     state.skipped = nextSkipped(state.skipped, jump, { nowMs, offset, isRewound, hasGaps: backlog.hasGaps === true })
     state.leaderEpoch = leaderEpoch
@@ -361,14 +326,20 @@ export class PartitionTracker {
   }
 
   /** The group commits in an added partition, whose only leader has sent its first records to nobody. */
-  #lateStartOf(offset: number, { backlog, leaderEpoch }: ProbeResult): Jump | undefined {
+  #lateStartOf(offset: number, { backlog, leaderEpoch }: ProbeResult, facts: TopicFacts): Jump | undefined {
     const { state } = this
-    if (state.addedAtMs === undefined) return undefined
-    const isOnlyLeader = state.leaderEpoch === -1 || state.leaderEpoch === leaderEpoch
+    const { addedAtMs } = state
+    if (addedAtMs === undefined) return undefined
+    const { inheritedMs, wasEmpty, isStandalone } = facts.group
+    // A partition that the saved progress lacks may be much older than this coordinator, and than its leader.
+    const isOnlyLeader = state.leaderEpoch === -1 ? inheritedMs >= RECONNECT_MS : state.leaderEpoch === leaderEpoch
     if (offset >= 0 || !isOnlyLeader) state.addedAtMs = undefined
     const { start, lowestFetched = start } = backlog
-    if (offset < 0 || !isOnlyLeader) return undefined
-    return { from: start, to: Math.min(offset, lowestFetched), by: 'auto.offset.reset', isCertain: true }
+    const isOfTool = wasEmpty && !isStandalone
+    if (offset < 0 || !isOnlyLeader || isOfTool || lowestFetched <= start) return undefined
+    // A consumer that was restarted before its first commit may have jumped again.
+    const isCertain = (facts.memberSinceMs ?? addedAtMs) <= addedAtMs
+    return { from: start, to: isCertain ? Math.min(offset, lowestFetched) : offset, by: 'auto.offset.reset', isCertain }
   }
 
   #hasLostLately(nowMs: number): boolean {

@@ -3,10 +3,10 @@
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { MetadataImage, TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
-import type { ObservedReset } from '#kafka/groups/committed-offsets.ts'
 import { LINKED_OFFSET_EPOCH } from '#kafka/groups/group-records.ts'
 import type { CoordinatedGroup } from '#kafka/groups/group-coordinator.ts'
 import { ShareGroup } from '#kafka/groups/share/share-group.ts'
+import type { ObservedReset, UnseenResets } from '#kafka/groups/unseen-resets.ts'
 import type { SharePartitionStats } from '#kafka/share/share-stats.ts'
 import type { ShareManager } from '#kafka/share/share.ts'
 
@@ -41,6 +41,8 @@ export interface PartitionPosition {
   readonly isUnavailable?: boolean
 }
 
+export type ShareCounts = NonNullable<PartitionPosition['share']>
+
 export interface TopicPositions {
   readonly topic: TopicImage
   /** By partition. */
@@ -61,6 +63,9 @@ export function topicsReadBy({ group, offsets }: CoordinatedGroup, { topics }: M
   return [...names].toSorted().flatMap((name) => topics.get(name) ?? [])
 }
 
+export const unseenResetsOf = ({ group, offsets }: CoordinatedGroup): UnseenResets | undefined =>
+  group instanceof ShareGroup ? group.resets : offsets.resetsOf(group.groupId)
+
 export async function positionsOf(
   { group, offsets }: CoordinatedGroup,
   topics: readonly TopicImage[],
@@ -75,7 +80,7 @@ export async function positionsOf(
         offset: Math.max(-1, entry?.offset ?? -1),
         movedAtMs: offsets.movedAtMsOf(group.groupId, topic.name, index),
         isLinked: entry?.leaderEpoch === LINKED_OFFSET_EPOCH,
-        reset: offsets.resetOf(group.groupId, topic.name, index),
+        reset: offsets.resetsOf(group.groupId)?.get(topic.name, index),
       }
     }),
   }))
@@ -97,7 +102,10 @@ async function sharePositionsOf(
       const share = stats.get(`${topic.id} ${index}`)
       if (share === undefined || share.startOffset < 0)
         return { offset: -1, isUnavailable: errorCode !== ErrorCode.NONE }
-      return { offset: share.startOffset, share, isUnavailable: share.lag < 0 }
+      const reset = group.resets.get(topic.name, index)
+      // The response may be older than the reset.
+      const isSeen = reset !== undefined && share.startOffset >= Math.min(reset.to, share.endOffset)
+      return { offset: share.startOffset, share, isUnavailable: share.lag < 0, reset: isSeen ? reset : undefined }
     })
     return { topic, positions }
   })

@@ -2,12 +2,13 @@
 
 import { isAlarm, type LagCause, type ProgressStatus } from '#foundation/base/features/group-progress.ts'
 import type { Group } from '#kafka/groups/group.ts'
-import { learnSchedule, pauseLeftMsOf } from './habits.ts'
+import type { GroupFacts, TopicFacts } from './facts.ts'
+import { learnSchedule, pauseLeftMsOf, STALL_MS_MIN } from './habits.ts'
 import { LagHistory } from './lag-history.ts'
 import type { PendingProbe } from './leader-probes.ts'
-import { type GroupFacts, PartitionTracker, type TopicFacts } from './partition-tracker.ts'
+import { PartitionTracker } from './partition-tracker.ts'
 import type { TopicPositions } from './positions.ts'
-import type { SavedTopic, TopicState } from './tracker-state.ts'
+import type { RunsState, SavedTopic, TopicState } from './tracker-state.ts'
 
 /** A topic counts as having a member for this long after its last one has left, so that a restart is no alarm. */
 const RESTART_MS = 30_000
@@ -97,8 +98,10 @@ export class TopicTracker {
       lag = lag === null || tracker.lag === null ? null : lag + tracker.lag
     }
     if (usualMs >= 0) state.schedule = learnSchedule(state.schedule, nowMs, hasCaughtUp)
-    if (state.schedule && this.partitions.some((tracker) => tracker.state.status === 'stopped'))
-      state.schedule.hasStopped = true
+    if (this.partitions.some((tracker) => tracker.state.status === 'stopped')) {
+      state.schedule ??= this.#lastRunOf(positions, groupFacts)
+      if (state.schedule) state.schedule.hasStopped = true
+    }
     if (group.type === 'share') this.#noteFailures(hasSucceeded, nowMs)
     this.history.add(nowMs, lag)
     return usualMs
@@ -110,6 +113,15 @@ export class TopicTracker {
     const hasHabit = habit.overdueMs > 0 || habit.usualMs > 20_000
     const hasPast = Boolean(alarm ?? marks ?? missed ?? skipped ?? failures) || addedAtMs !== undefined
     return hasPast || hasHabit || isAlarm(verdict.status) || firstFetch === 'seen'
+  }
+
+  /** A run that ended before the first sample is known by its commit. */
+  #lastRunOf(positions: TopicPositions['positions'], { nowMs, unixMs }: GroupFacts): RunsState | undefined {
+    const movedAtMs = positions.reduce((last, position) => Math.max(last, position.movedAtMs ?? 0), 0)
+    if (movedAtMs === 0) return undefined
+    const atMs = nowMs - Math.max(0, unixMs - movedAtMs)
+    const hasCaughtUp = this.partitions.every(({ state }) => atMs - (state.waitingSinceMs ?? atMs) < STALL_MS_MIN)
+    return learnSchedule(undefined, atMs, hasCaughtUp)
   }
 
   #noteMembers(group: Group, { nowMs, isStandalone }: GroupFacts): void {

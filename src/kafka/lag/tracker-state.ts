@@ -102,6 +102,10 @@ const schedule = json.object({
   /** The last pause between two runs, and the pause to expect. Both are 0 unless the group runs periodically. */
   lastPauseMs: number,
   usualPauseMs: number,
+  /** How many pauses in a row, up to the last, were similar. */
+  similarPauses: optional(number),
+  /** The last usual pause, which an irregular run does not erase. 0 if the group has run all the time since. */
+  provenPauseMs: optional(number),
 })
 
 const topic = json.object({

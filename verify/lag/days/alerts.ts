@@ -49,6 +49,8 @@ export async function checkAlerts(series: Outcome['series'], rulesText: string, 
     await writeFile(path.join(directory, 'test.json'), JSON.stringify(tests))
     const { stdout, stderr } = await run('promtool', ['test', 'rules', 'test.json'], {
       cwd: directory,
+      // Most of promtool's time would go into garbage collection.
+      env: { GOGC: '400' },
       timeoutMs: 3_600_000,
     })
     const result = /got:(.*)/s.exec(stdout + stderr)?.[1]?.replaceAll('\\"', '"') ?? assert.fail(stdout + stderr)

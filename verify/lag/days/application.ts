@@ -5,6 +5,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { Group } from '#kafka/groups/group.ts'
 import { RebalanceLog } from '#kafka/groups/rebalance-log.ts'
 import { ShareGroup } from '#kafka/groups/share/share-group.ts'
+import { UnseenResets } from '#kafka/groups/unseen-resets.ts'
 import type { ModelCluster } from './model-cluster.ts'
 import { ModelLog } from './model-log.ts'
 import { type ApplicationPlan, GROWTH, type Incident, MINUTE, RECORD_BYTES, STEP, type TopicEvent } from './plan.ts'
@@ -32,6 +33,8 @@ export interface Omission {
   readonly deleted: number
   readonly skipped: number
   readonly by: 'reset' | 'auto.offset.reset'
+  /** When the group's offset passed them. Infinity if the consumer was restarted first, and so went back. */
+  committedAt: number | undefined
 }
 
 export class Application {
@@ -51,6 +54,7 @@ export class Application {
   readonly #cluster: ModelCluster
   readonly #connection = {}
   #rebalances = new RebalanceLog()
+  #shareResets = new UnseenResets()
   #memberId: string | undefined
   #epoch = 0
   #isRunning = false
@@ -81,6 +85,7 @@ export class Application {
   onStart(keepsLogs: boolean, isInherited: boolean): void {
     if (!keepsLogs) for (const log of this.logs) log.open(this.topicId, this.#cluster.time.monotonicMs())
     this.#rebalances = Object.assign(new RebalanceLog(), { isInherited })
+    this.#shareResets = new UnseenResets()
     const { name, client } = this.plan
     const topics = (): string[] => (this.#memberId === undefined ? [] : [this.#isSubscribed ? name : 'another'])
     const fields: Partial<Record<keyof ShareGroup, () => unknown>> = {
@@ -92,6 +97,7 @@ export class Application {
       isEmpty: () => this.#memberId === undefined,
       epoch: () => this.#epoch,
       rebalances: () => this.#rebalances,
+      resets: () => this.#shareResets,
       subscribedTopics: () => topics,
       isSubscribedTo: () => (topic: string) => topics().includes(topic),
       clients: () => () => (this.#memberId === undefined ? [] : [{ memberId: this.#memberId, clientId: name }]),
@@ -172,7 +178,6 @@ export class Application {
   /** Returns whether the event has taken place. */
   apply(event: TopicEvent, now: number): boolean {
     const { client } = this.plan
-    const isMember = client === 'java' || client === 'librdkafka'
     const isHealthy = this.incident === undefined && this.#isSubscribed
     if (event === 'move-leader') for (const log of this.logs) log.moveLeader()
     else if (event === 'trim') for (const log of this.logs) log.trim(Math.floor((log.start + 3 * log.end) / 4))
@@ -182,7 +187,7 @@ export class Application {
     else if (event === 'deploy' && isHealthy && client !== 'periodic') {
       this.#stop(now, true)
       this.#startsAt = now + 4 * STEP
-    } else if (event === 'reset' && isHealthy && isMember) this.#resetToLatest(now)
+    } else if (event === 'reset' && isHealthy && client !== 'periodic') this.#resetToLatest(now)
     else if (event === 'recreate' && isHealthy) {
       this.#stop(now, false)
       for (const partition of this.cursors.keys())
@@ -249,6 +254,7 @@ export class Application {
     this.#isRunning = true
     this.#startedAt = this.#committedAt = now
     this.#blockedAt = undefined
+    for (const omission of this.omissions) omission.committedAt ??= Infinity
     for (const cursor of this.cursors) Object.assign(cursor, { position: cursor.committed, blocker: undefined })
     if (this.plan.client === 'assign') return
     this.#memberId = `member-${++this.#epoch}`
@@ -288,9 +294,10 @@ export class Application {
       if (isPlaced) activity.onSkipped(leader, cursor.position, log.start)
       const resumed = this.plan.autoOffsetReset === 'latest' ? log.end : log.start
       const counts = { deleted: isPlaced ? log.start - cursor.position : 0, skipped: resumed - log.start }
+      const committedAt = this.plan.client === 'share' ? now : undefined
       // Where a new group starts is its own choice.
       if ((isPlaced || index > 0) && counts.deleted + counts.skipped > 0)
-        this.omissions.push({ at: now, partition: index, ...counts, by: 'auto.offset.reset' })
+        this.omissions.push({ at: now, partition: index, ...counts, by: 'auto.offset.reset', committedAt })
       cursor.position = resumed
       if (this.plan.client === 'share') cursor.committed = resumed
     }
@@ -329,6 +336,7 @@ export class Application {
   #commit(now: number): void {
     this.#committedAt = now
     if (this.#memberId === undefined && this.plan.client !== 'assign') return
+    for (const omission of this.omissions) omission.committedAt ??= now
     // Only the Java consumer repeats an offset.
     const repeats = this.plan.client === 'java' || this.plan.client === 'assign'
     for (const [index, { position, committed }] of this.cursors.entries())
@@ -342,7 +350,7 @@ export class Application {
     const { offsets, time } = this.#cluster
     const times = { commitTimestampMs: time.nowMs(), expireTimestampMs: -1 }
     const committed = { topic: name, partition, entry: { offset, leaderEpoch, metadata: '', topicId: '', ...times } }
-    const resets = leaderEpoch < 0 ? offsets.resetsBy(name, [committed]) : []
+    const resets = leaderEpoch < 0 ? offsets.resetsBy(name, [committed], true) : []
     offsets.apply({ type: 'offset', group: name, ...committed })
     offsets.noteResets(name, resets)
   }
@@ -354,7 +362,9 @@ export class Application {
       const { committed } = this.cursors[partition]!
       if (committed < start) continue
       if (committed < end)
-        this.omissions.push({ at: now, partition, deleted: 0, skipped: end - committed, by: 'reset' })
+        this.omissions.push({ at: now, partition, deleted: 0, skipped: end - committed, by: 'reset', committedAt: now })
+      if (this.plan.client === 'share')
+        this.#shareResets.add({ topic: this.plan.name, partition, from: committed, to: end, isOfTool: true })
       this.#store(partition, end, -1)
     }
   }

@@ -39,6 +39,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     'state.stallMs >= allowedMs',
     'false',
   ]),
+  'outages-become-a-schedule': bug({ seed: 8, hours: 24 }, SILENCE, ['habits.ts', 'slower: 5', 'slower: 2']),
   'restart-forgets': bug({ seed: 136, hours: 7 }, /lag in time|chart/, [
     'group-tracker.ts',
     'source.progress.get(group.groupId)',

@@ -64,6 +64,14 @@ export class Judge {
     this.#forecasts.clear()
   }
 
+  /** A slow consumer that is left with less than a batch may catch up before the next, as a healthy one does. */
+  noteTrim(now: number): void {
+    const { incident, plan, logs, cursors } = this.#application
+    const batch = plan.producer.rate * plan.producer.period
+    const isRelieved = logs.every(({ start, end }, index) => start > cursors[index]!.position && end - start < batch)
+    if (incident?.trouble === 'slow' && isRelieved) this.noteUpheaval(now)
+  }
+
   /** Undefined while the alerts may do either. */
   duty(now: number): number | undefined {
     const { plan, incident, logs, cursors, omissions, runs, hasOnlyFailed } = this.#application
@@ -83,9 +91,6 @@ export class Judge {
     if (incident !== undefined) return this.#dutyIn(incident, now)
     // A periodic job looks stopped until it has shown its schedule.
     this.#isRecovering ||= plan.client === 'periodic' && runs < 4
-    // librdkafka repeats no commit, so under a batch producer only its first stalls show that it commits rarely.
-    const isRare = plan.client === 'librdkafka' && plan.interval > MINUTE && plan.producer.period > 0
-    this.#isRecovering ||= isRare && this.#application.batches.length < 3
     if (this.#isRecovering) {
       this.#silentFrom = Math.max(this.#silentFrom, now + AFTERMATH.recovery)
       this.#isRecovering = hasOnlyFailed || cursors.some(({ position }, index) => position < logs[index]!.end)
@@ -213,20 +218,21 @@ export class Judge {
     for (const { partition, skipped } of rows) {
       if (skipped === null) continue
       const real = omissions.filter((one) => one.partition === partition && one.by === skipped.by)
-      if (skipped.records > real.reduce((sum, one) => sum + one.skipped, 0))
+      // No broker sees which of its fetches a consumer had processed before it was restarted.
+      const isBound = skipped.isUpperBound && real.some(({ committedAt }) => committedAt === Infinity)
+      if (!isBound && skipped.records > real.reduce((sum, one) => sum + one.skipped, 0))
         this.#report(`${skipped.by} has not skipped ${skipped.records} records`)
     }
     const omission = omissions[this.#judgedOmissions]
-    const due = plan.client === 'periodic' ? STALE : plan.interval + 2 * STALE
-    if (omission === undefined || now < omission.at + due) return
+    if (omission?.committedAt === undefined) return
+    if (omission.committedAt < Infinity && now < omission.committedAt + 2 * STALE) return
     this.#judgedOmissions++
-    const { at, partition, deleted, skipped, by } = omission
+    const { at, committedAt, partition, deleted, skipped, by } = omission
     const row = rows[partition]
     // Only the leader has seen the fetches, and only a commit shows where the consumer is.
     const since = deleted > 0 || by === 'reset' ? at : (cursors[partition]?.addedAt ?? 0)
     const isForgotten = Math.max(this.#outageAt, this.#lostAt) >= since - STEP
-    const isTroubled = plan.incidents.some(({ from, to }) => from <= now && at < to)
-    const isCommitted = !isTroubled && (cursors[partition]?.committed ?? -1) >= 0
+    const isCommitted = committedAt < Infinity && (cursors[partition]?.committed ?? -1) >= 0
     if (row === undefined || isForgotten || !isCommitted || now >= plan.unsubscribesAt) return
     this.#tally.omissions++
     if (skipped > 0 && (row.skipped?.by !== by || row.skipped.records < skipped))

@@ -50,6 +50,9 @@ async function search(from: number, count: number, end: number, editRules = (tex
 
 await install('prometheus')
 if (values.bugs === true) {
+  const controls = new Map(Object.values(BUGS).map(({ seed, hours }) => [`${seed} ${hours}`, { seed, hours }]))
+  for (const { seed, hours } of controls.values())
+    assert.deepEqual(await search(seed, 1, hours * HOUR), [], `seed ${seed} has problems without a bug`)
   for (const name of Object.keys(BUGS)) {
     await runOrThrow(process.execPath, [import.meta.filename, '--plant', name], { timeoutMs: 600_000 })
     console.log(`found ${name}`)

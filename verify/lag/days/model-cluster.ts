@@ -1,6 +1,7 @@
 // The real lag monitor, with its probes, stored offsets, saved progress and metrics, on top of modelled logs and
 // groups. A restart keeps only what a node would find on its disk, and compaction has left the least that it can.
 
+import assert from 'node:assert/strict'
 import { asNodeId } from '#foundation/base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
@@ -15,6 +16,7 @@ import { declareLagMetrics } from '#kafka/lag/lag-metrics.ts'
 import { LagMonitor, type LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
 import { LeaderProbes, type LeaderProbesOptions } from '#kafka/lag/leader-probes.ts'
 import { PartitionActivity } from '#kafka/lag/partition-activity.ts'
+import { decodeSavedGroup } from '#kafka/lag/saved-progress.ts'
 import type { Application } from './application.ts'
 import type { ClusterEvent } from './plan.ts'
 
@@ -41,6 +43,7 @@ export class ModelCluster {
 
   constructor() {
     const appendSplitting = ([record]: readonly ProgressRecord[]) => {
+      assert.ok(decodeSavedGroup(record!.saved!), 'the saved progress does not parse')
       this.#progress.apply(record!)
       return { accepted: true, settled: Promise.resolve(ErrorCode.NONE) }
     }

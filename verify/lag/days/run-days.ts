@@ -103,7 +103,7 @@ function step(application: Application, judge: Judge, cluster: ModelCluster, now
   if (event !== undefined && application.apply(event, now)) {
     if (event === 'move-leader') judge.noteOutage(now, 0)
     if (event === 'recreate' || event === 'accept-loss') judge.noteUpheaval(now)
-    if (event === 'trim' && application.incident?.trouble === 'slow') judge.noteUpheaval(now)
+    if (event === 'trim') judge.noteTrim(now)
     if (name === trace) console.log(now, event)
   }
   if (now === producer.growsAt) judge.noteGrowth()

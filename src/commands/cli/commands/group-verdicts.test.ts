@@ -5,6 +5,8 @@ import { test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { fetchGroupProgress } from '#clients/client/admin/group-progress.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '#clients/client/consumer/group-offsets.ts'
+import { Coordinator } from '#clients/client/coordinator.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import type { PartitionVerdict } from '#foundation/base/features/group-progress.ts'
@@ -277,6 +279,40 @@ test('a jump to the end is told from a reset, and both say what they skipped', a
     missedRecords: 8,
     skipped: { records: 90, by: 'auto.offset.reset', fromOffset: 10 },
   })
+})
+
+test("a tool's reset of a share group or of a group without members is reported, but no consumer's commit", async () => {
+  const { cluster, chronik, client, produce, verdictOf } = await open()
+  await produce('orders', 100)
+  await chronik.out('group reset-offsets workers --share --topic orders --to-offset 2 --execute')
+  const coordinator = new Coordinator(client, 'assigned')
+  for (const offset of [1, 2]) {
+    const offsets = [{ topic: 'orders', partition: 0, offset }]
+    await cluster.settle(commitOffsets(coordinator, 'assigned', offsets, NON_MEMBER_COMMITTER, 5_000))
+  }
+  for (const group of ['workers', 'assigned']) {
+    assert.equal((await verdictOf(group)).skipped, null)
+    await chronik.out(`group reset-offsets ${group} --topic orders --to-offset 50 --execute`)
+    assert.deepEqual((await verdictOf(group)).skipped, { records: 48, isUpperBound: false, by: 'reset', fromOffset: 2 })
+    await chronik.out(`group reset-offsets ${group} --topic orders --to-offset 2 --execute`)
+    assert.equal((await verdictOf(group)).skipped, null)
+  }
+})
+
+test('an offset of any size leaves the verdicts and the saved progress intact', async () => {
+  const { cluster, chronik, client, produce, verdictOf } = await open()
+  await produce('orders', 10)
+  await chronik.out('consume orders --group billing --max 2')
+  const offsets = [{ topic: 'orders', partition: 0, offset: Number.MAX_SAFE_INTEGER }]
+  await cluster.settle(
+    commitOffsets(new Coordinator(client, 'billing'), 'billing', offsets, NON_MEMBER_COMMITTER, 5_000),
+  )
+  const expected = { status: 'unknown', cause: { kind: 'beyond-end' }, skipped: { records: 8 } }
+  assert.partialDeepStrictEqual(await verdictOf('billing'), expected)
+  await cluster.stop(1)
+  await cluster.boot(1)
+  await cluster.pass(5_000)
+  assert.partialDeepStrictEqual(await verdictOf('billing'), expected)
 })
 
 test('a restart keeps the chart and a skip, and the saved progress goes with its group', async (t) => {

@@ -25,7 +25,7 @@ export async function alterShareOffsets(
   host: CoordinatedGroups,
   groupId: string,
   topics: readonly TopicStartOffsets[],
-  { isOfRestore }: { readonly isOfRestore: boolean },
+  { isOfRestore, isOfLink = false }: { readonly isOfRestore: boolean; readonly isOfLink?: boolean },
 ): Promise<TopicErrors | GroupError> {
   const refusalOf = (group: ShareGroup): GroupError | undefined => (isOfRestore ? undefined : nonEmptyGroupError(group))
   const group = await host.write(groupId, (batch) => {
@@ -55,6 +55,13 @@ export async function alterShareOffsets(
       shareStateOf: ({ topicId, partition }) => offsets.get(topicId)!.shareStates?.get(partition),
       replaces: true,
       refusal: () => refusalOf(group),
+      onReplaced: ({ topicId, partition, startOffset: from, deliveryCompleteCount }) => {
+        const { topicName: topic, startOffsets } = offsets.get(topicId)!
+        // A restore and a link copy what the group has finished elsewhere.
+        if (isOfRestore || isOfLink || from < 0) return
+        const to = startOffsets.get(partition)!
+        group.resets.add({ topic, partition, from, to, isOfTool: true, hasFinishedSome: deliveryCompleteCount !== 0 })
+      },
     })
   })
 }

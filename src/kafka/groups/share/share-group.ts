@@ -10,6 +10,7 @@ import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { buildAssignmentLookup } from '../heartbeat/assignment.ts'
 import { asMemberTargets, type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
+import { UnseenResets } from '../unseen-resets.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { assignSharePartitions } from './simple-assignor.ts'
 import { firstShareStateError, ShareStateReconciler } from './state-reconciler.ts'
@@ -28,6 +29,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   readonly isExpirable = false
   /** Creates and deletes the group's state in the share coordinator, one operation at a time. */
   readonly keeper: ShareStateReconciler = new ShareStateReconciler(this)
+  readonly resets = new UnseenResets()
   /** The number of DeleteGroups requests in progress. */
   #deletions = 0
 

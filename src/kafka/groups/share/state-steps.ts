@@ -11,6 +11,7 @@ import type {
   CopiedShareState,
   ShareStatePort,
   ShareStateResult,
+  ShareStateSummary,
   ShareTopicPartition,
 } from '#foundation/protocol/share-state-port.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
@@ -42,6 +43,8 @@ export interface ShareStateInitialization {
    * initializing.
    */
   readonly refusal?: () => GroupError | undefined
+  /** Called with the earlier state of each partition that has been initialized. */
+  readonly onReplaced?: (earlier: ShareStateSummary) => void
 }
 
 /**
@@ -50,7 +53,7 @@ export interface ShareStateInitialization {
  */
 export async function initializeShareState(
   group: ShareGroup,
-  { topics: wanted, startOffsetOf, shareStateOf, replaces, refusal }: ShareStateInitialization,
+  { topics: wanted, startOffsetOf, shareStateOf, replaces, refusal, onReplaced }: ShareStateInitialization,
 ): Promise<TopicErrors | GroupError> {
   const port = portOf(group)
   const summaries = await port.summarize(group.groupId, partitionsOf(wanted))
@@ -74,6 +77,7 @@ export async function initializeShareState(
     .map((observed) => ({ ...observed, startOffset: startOffsetOf(observed), shareState: shareStateOf?.(observed) }))
   const results = await port.initialize(group.groupId, stateEpoch, partitions)
   for (const [topicId, error] of errorsOf(results)) errors.set(topicId, error)
+  for (const summary of summaries) if (!errors.has(summary.topicId)) onReplaced?.(summary)
   // Mark a topic as initialized only if all its partitions succeeded. Otherwise the failed ones would later be mistaken
   // for newly added partitions and start at offset 0.
   const done = topics.filter(({ topicId }) => !errors.has(topicId))

@@ -118,7 +118,7 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
       }),
     )
     const outcome = await callShareGroupCoordinator(this.services, groupId, (host) =>
-      alterShareOffsets(host, groupId, topics, { isOfRestore: false }),
+      alterShareOffsets(host, groupId, topics, { isOfRestore: false, isOfLink: true }),
     )
     return offsets.map(
       ({ topicId }) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))?.errorCode ?? ErrorCode.NONE,
