@@ -127,6 +127,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/jobs/job-limits.test.ts',
   'test/integration/jobs/job-options.test.ts',
   'test/integration/jobs/job-state-elsewhere.test.ts',
+  'test/integration/jobs/ordered-queue.test.ts',
   'test/integration/jobs/queue-library.test.ts',
   'test/integration/jobs/reused-ids.test.ts',
   'test/integration/jobs/serializers.test.ts',

@@ -43,6 +43,7 @@ import type { Job } from './types.ts'
 /** What only some clusters and topics support. */
 export type JobFeature =
   | 'retries'
+  | 'ordering'
   | 'repeat'
   | 'deduplication'
   | 'skipIfWaiting'

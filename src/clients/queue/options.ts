@@ -33,6 +33,7 @@ export interface CommonQueueSettings {
   readonly serializer: JobSerializer | undefined
   readonly deserializer: JobDeserializer | undefined
   readonly isLikeBullMq: boolean
+  readonly isOrdered: boolean
   readonly topicConfig: Readonly<Record<string, string>>
 }
 
@@ -71,6 +72,7 @@ const COMMON = [
   'deserializer',
   'timeout',
   'topicConfig',
+  'ordering',
   'compatibility',
 ]
 const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
@@ -171,11 +173,13 @@ export function optionsArgument(name: string, value: unknown, known: readonly st
 }
 
 function commonSettingsOf(name: unknown, fields: Record<string, unknown>): CommonQueueSettings {
-  const { encoding = 'json', clientId = 'chronik-queue', compatibility } = fields
+  const { encoding = 'json', clientId = 'chronik-queue', compatibility, ordering } = fields
+  if (ordering !== undefined && ordering !== 'key') refuseArgument('ordering', ordering, "'key'")
   if (compatibility !== undefined && compatibility !== 'bullmq')
     refuseArgument('compatibility', compatibility, "'bullmq'")
   return {
     isLikeBullMq: compatibility === 'bullmq',
+    isOrdered: ordering === 'key',
     topic: topicArgument("the queue's name", name),
     connection: {
       bootstrap: bootstrapOf(fields['bootstrap']),

@@ -4,6 +4,7 @@
 // jobs with a back-off, and retention spares unfinished ones.
 
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
+import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   defaultDeadLetterTopic,
@@ -23,7 +24,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import { groupByLeader } from '#clients/client/partition-offsets.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { isMissingAcl, needingAcls } from './errors.ts'
+import { isMissingAcl, needingAcls, QueueError } from './errors.ts'
 import type { JobFeature } from './job-record.ts'
 import { collisionWarning, isRedriveTopic, refuseCompanionTopic } from './name-collisions.ts'
 import type { CommonQueueSettings } from './options.ts'
@@ -55,6 +56,7 @@ export interface JobTopic {
   readonly jobBytesMax: number | undefined
 }
 
+const ORDERED = { [SHARE_ORDERING_CONFIG]: 'key' }
 const JOB_BYTES_CONFIG = 'max.message.bytes'
 const JOB_BYTES_DEFAULT = 1_048_588
 const jobBytesMaxIn = (configs: TopicConfig): number | undefined => Number(configs[JOB_BYTES_CONFIG]) || undefined
@@ -62,6 +64,7 @@ const jobBytesMaxIn = (configs: TopicConfig): number | undefined => Number(confi
 /** The feature level from which the brokers support each job option. `QUEUES` also introduces the queue property. */
 const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
   retries: FeatureLevel.QUEUES,
+  ordering: FeatureLevel.KEY_ORDER,
   repeat: FeatureLevel.REPEATING_JOBS,
   deduplication: FeatureLevel.REPEATING_JOBS,
   skipIfWaiting: FeatureLevel.JOB_RULES,
@@ -73,7 +76,7 @@ const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
 /** `operation` is the ACL that the client needs on the topic anyway. Throws QueueError. */
 export async function ensureJobTopic(
   context: QueueSetupContext,
-  { topic, topicConfig }: CommonQueueSettings,
+  { topic, topicConfig, isOrdered }: CommonQueueSettings,
   operation: 'Read' | 'Write',
 ): Promise<JobTopic> {
   const { cluster } = context
@@ -82,11 +85,13 @@ export async function ensureJobTopic(
   )
   const level = isChronik ? await fetchClusterFeatureLevel(cluster) : 0
   const warn = (message: string | undefined): void => void (message !== undefined && context.warn(message))
+  const levelProblem = isOrdered ? unsupportedFeatureProblem(topic, { level }, 'ordering') : undefined
+  if (levelProblem !== undefined) throw new QueueError('unsupported', levelProblem)
   const wantsQueue = level >= FeatureLevel.QUEUES && allowsQueue(topicConfig)
   // The reader of another queue's dead letters may start before that queue's workers.
   const letters = topic.startsWith('dlq.') && QUEUE_DEAD_LETTER_TOPIC_CONFIGS
   const defaults = wantsQueue ? { ...newQueueDefaults(topicConfig), ...letters } : KEEP_RECORDS
-  if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig }, operation)) {
+  if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig, ...(isOrdered && ORDERED) }, operation)) {
     warn(collisionWarning(topic, topicConfig))
     if (wantsQueue) warn((letters ? queueWarning : newQueueWarning)(topic, topicConfig))
     return {
@@ -99,6 +104,7 @@ export async function ensureJobTopic(
   const configs = await topicConfigsOf(cluster, topic)
   await refuseCompanionTopic(cluster, topic, level, configs)
   warn(collisionWarning(topic, topicConfig, configs))
+  if (isOrdered) await ensureOrdered(context, topic, configs)
   if (configs === undefined) {
     const risk = `can't check that the retention of topic ${topic} keeps waiting jobs`
     context.warn(`${risk}; this needs the ACL DescribeConfigs on the topic`)
@@ -124,11 +130,12 @@ export async function ensureJobTopic(
 /** Why a job with this feature would not be treated as its options say. */
 export function unsupportedFeatureProblem(
   topic: string,
-  { level, isQueue }: JobTopic,
+  { level, isQueue }: Pick<JobTopic, 'level'> & Partial<JobTopic>,
   feature: JobFeature,
 ): string | undefined {
   const what = feature === 'retries' ? "a job's attempts and backoff need" : `${feature} needs`
   const needed = FEATURE_LEVELS[feature]
+  if (level === 0 && feature === 'ordering') return `${what} Chronik; this cluster's share groups have no order`
   if (level === 0) return `${what} Chronik; with this cluster, only the Worker's attempts apply`
   if (level < needed)
     return `${what} ${CHRONIK_FEATURE_NAME} ${needed}: upgrade all nodes, and run "chronik cluster upgrade"`
@@ -155,6 +162,29 @@ export async function untilLeadersAgree(
       throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `configs of ${resource.type} ${resource.name}`, reason)
     }
   })
+}
+
+/** A worker that started first may have created the topic, so an existing one gets the config too. Throws QueueError. */
+async function ensureOrdered(
+  { cluster, warn }: QueueSetupContext,
+  topic: string,
+  configs: TopicConfig | undefined,
+): Promise<void> {
+  if (configs === undefined)
+    return warn(`can't check that topic ${topic} is ordered by key; this needs the ACL DescribeConfigs on the topic`)
+  const resource = { type: 'topic', name: topic } as const
+  if (configs[SHARE_ORDERING_CONFIG] === 'none') {
+    const advice = `set it to key with "chronik topic alter", or leave out the option ordering`
+    throw new QueueError('refused', `topic ${topic} has ${SHARE_ORDERING_CONFIG}=none; ${advice}`)
+  }
+  if (configs[SHARE_ORDERING_CONFIG] === undefined)
+    await needingAcls(`AlterConfigs on topic ${topic}, to order it by key`, alterConfig(cluster, resource, ORDERED))
+  await untilLeadersAgree(
+    cluster,
+    topic,
+    resource,
+    ({ name, value }) => name === SHARE_ORDERING_CONFIG && value !== 'key',
+  )
 }
 
 async function makeQueue({ cluster, warn }: QueueSetupContext, topic: string): Promise<boolean> {
@@ -240,7 +270,7 @@ async function succeedsUnless(expected: KafkaError['error'], work: Promise<unkno
   }
 }
 
-/** Undefined if the client may not describe them. The queue property is left out unless it is set. */
+/** Undefined if the client may not describe them. The queue property and the ordering are left out unless they are set. */
 async function topicConfigsOf(cluster: Cluster, name: string): Promise<TopicConfig | undefined> {
   try {
     // Retry, because the responding node may not know a new topic yet.
@@ -248,7 +278,7 @@ async function topicConfigsOf(cluster: Cluster, name: string): Promise<TopicConf
     const entries = await retryKafkaRequest(cluster, limits, () => describeConfig(cluster, { type: 'topic', name }))
     return Object.fromEntries(
       entries
-        .filter((entry) => entry.name !== QUEUE_CONFIG || !entry.isDefault)
+        .filter(({ name, isDefault }) => !isDefault || (name !== QUEUE_CONFIG && name !== SHARE_ORDERING_CONFIG))
         .map((entry) => [entry.name, entry.value ?? '']),
     )
   } catch (error) {

@@ -59,6 +59,11 @@ export interface CommonQueueOptions {
    * Queue and the Worker.
    */
   readonly compatibility?: 'bullmq' | undefined
+  /**
+   * With `key`, a job starts only after all earlier jobs with its `key` have finished. It is a config of the topic,
+   * which this client sets if it is missing. Chronik only.
+   */
+  readonly ordering?: 'key' | undefined
   /** Configs for the queue's topic. They apply only if this client creates it. */
   readonly topicConfig?: Readonly<Record<string, string | number | boolean>> | undefined
 }
@@ -158,7 +163,7 @@ export interface JobScheduler<Data = unknown> extends Pick<
 export interface JobOptions extends DefaultJobOptions {
   /** Tells kinds of jobs apart within a queue. */
   readonly name?: string | undefined
-  /** The record's key. It chooses the partition, but does not order jobs. */
+  /** The record's key. It chooses the partition. In a queue with `ordering: 'key'`, it also orders jobs. */
   readonly key?: string | undefined
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** Runs the job this much later, counted from this machine's clock. Chronik only. */
