@@ -37,6 +37,7 @@ import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
 import { icebergDevSuite } from './suites/iceberg-dev.ts'
 import { jobKillsSuite } from './suites/job-kills.ts'
+import { keyOrderSuite } from './suites/key-order.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
 import { objectStoreSuites } from './suites/stores.ts'
@@ -62,6 +63,7 @@ export const suites: readonly Suite[] = [
   streamsGroupsSuite,
   schedulesSuite,
   jobKillsSuite,
+  keyOrderSuite,
   responseParitySuite,
   compactionSuite,
   debianIndexRoundTripSuite,

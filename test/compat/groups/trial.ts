@@ -8,11 +8,12 @@ import { ClusterProcesses, PORTS_PER_CLUSTER } from '#commands/testbed/processes
 import { sleep } from '#commands/testbed/processes/process.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { Cluster } from '#clients/client/cluster.ts'
-import { Consumer } from '#clients/client/consumer/consumer.ts'
+import { Consumer, type ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { describeGroupsAtCoordinator, type DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
+import { textHeadersOf } from '#clients/queue/job-record.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import type { SuiteContext } from '../suite.ts'
 import { buildWorkers, GroupWorkerPool } from './workers.ts'
@@ -30,6 +31,7 @@ const NODE_DOWN_MS = 3_000
 const SETTINGS = [
   'offsets.topic.num.partitions=3',
   'share.coordinator.state.topic.num.partitions=3',
+  'group.share.min.record.lock.duration.ms=1000',
   ...['consumer', 'share'].flatMap((type) => [
     `group.${type}.min.session.timeout.ms=15000`,
     `group.${type}.session.timeout.ms=15000`,
@@ -64,12 +66,17 @@ export class GroupFixture {
   }
 
   /** Starts the fixture, which is closed when the suite ends. */
-  static async open(context: SuiteContext, name: string, partitions: number): Promise<GroupFixture> {
+  static async open(
+    context: SuiteContext,
+    name: string,
+    partitions: number,
+    configs: Record<string, string> = {},
+  ): Promise<GroupFixture> {
     await buildWorkers()
     const trial = new GroupFixture(path.join(context.directory, name), await context.freePorts(PORTS_PER_CLUSTER))
     context.afterSuite(() => trial.#close())
     await trial.nodes.open()
-    await createTopic(trial.cluster, { name: TOPIC, partitions, replicationFactor: 3 })
+    await createTopic(trial.cluster, { name: TOPIC, partitions, replicationFactor: 3, configs })
     return trial
   }
 
@@ -127,29 +134,37 @@ export class GroupFixture {
     })
   }
 
-  /** Returns the headers of a partition's records, by `recordKey`. */
-  async readHeaders(partition: { topic: string; partition: number }): Promise<Map<string, Record<string, string>>> {
+  async readRecords(partition: { topic: string; partition: number }): Promise<ConsumedRecord[]> {
     const consumer = new Consumer(this.cluster)
     consumer.assign([{ ...partition, from: 'beginning' }])
-    const found = new Map<string, Record<string, string>>()
-    let next = 0
-    do {
-      for (const record of await consumer.poll(1_000)) {
-        const entries = record.headers.map(({ key, value }) =>
-          [key, value].map((one) => Buffer.from(one ?? []).toString()),
-        )
-        found.set(recordKey(record), Object.fromEntries(entries))
-        next = record.offset + 1
-      }
-    } while (next !== consumer.highWatermark(partition))
+    const found: ConsumedRecord[] = []
+    do found.push(...(await consumer.poll(1_000)))
+    while ((found.at(-1)?.offset ?? -1) + 1 !== consumer.highWatermark(partition))
     consumer.close()
     return found
   }
 
+  /** Returns the headers of a partition's records, by `recordKey`. */
+  async readHeaders(partition: { topic: string; partition: number }): Promise<Map<string, Record<string, string>>> {
+    return new Map(
+      (await this.readRecords(partition)).map((record) => [recordKey(record), textHeadersOf(record.headers)]),
+    )
+  }
+
+  /** Returns the timestamp of each record's first dead letter, by the record's `recordKey`. */
+  async readDeadLetterTimes(): Promise<Map<string, number>> {
+    const letters = await this.readRecords({ topic: DEAD_LETTERS, partition: 0 })
+    return new Map(
+      letters.toReversed().map(({ headers, timestampMs }) => {
+        const texts = textHeadersOf(headers)
+        return [`${texts['__dlq.errors.partition']}@${texts['__dlq.errors.offset']}`, timestampMs]
+      }),
+    )
+  }
+
   /** Returns the `recordKey` of each record that was dead-lettered. */
   async readDeadLetters(): Promise<Set<string>> {
-    const letters = await this.readHeaders({ topic: DEAD_LETTERS, partition: 0 })
-    return new Set([...letters.values()].map((one) => `${one['__dlq.errors.partition']}@${one['__dlq.errors.offset']}`))
+    return new Set((await this.readDeadLetterTimes()).keys())
   }
 
   /** Waits until `isDone` returns true. Fails early if a worker exits unexpectedly. */

@@ -82,6 +82,40 @@ export function countDeliveriesAfterAccept(events: readonly WorkerEvent[]): numb
   ).length
 }
 
+/**
+ * Finds records that started before the previous record of their key had finished. A record finishes no earlier than the attempt to
+ * accept it that was confirmed. If a kill has lost the confirmation, that is its dead letter, or else the first attempt to accept it.
+ */
+export function orderViolations(
+  records: readonly { readonly partition: number; readonly offset: number; readonly key: Uint8Array | null }[],
+  events: readonly WorkerEvent[],
+  deadLetterTimes: ReadonlyMap<string, number>,
+): string[] {
+  const inTime = events.toSorted((a, b) => a.timeMs - b.timeMs)
+  const eventsOf = Map.groupBy(inTime, recordKey)
+  const finishedMsOf = (id: string): number => {
+    const own = eventsOf.get(id) ?? []
+    const attempts = own.filter(({ type }) => type === 'accepting')
+    const confirmed = own.find(({ type }) => type === 'accepted')
+    if (confirmed === undefined) return deadLetterTimes.get(id) ?? attempts[0]?.timeMs ?? Infinity
+    return attempts.findLast(({ worker, timeMs }) => worker === confirmed.worker && timeMs <= confirmed.timeMs)!.timeMs
+  }
+  const violations: string[] = []
+  const previousOfKey = new Map<string, string>()
+  for (const record of records) {
+    if (record.key === null) continue
+    const [id, key] = [recordKey(record), `${record.partition} ${Buffer.from(record.key).toString()}`]
+    const previous = previousOfKey.get(key)
+    previousOfKey.set(key, id)
+    const start = eventsOf.get(id)?.find(({ type }) => type === 'read')
+    if (previous === undefined || start === undefined || start.timeMs >= finishedMsOf(previous)) continue
+    violations.push(
+      `${start.worker} started ${id} ${finishedMsOf(previous) - start.timeMs} ms before ${previous} had finished`,
+    )
+  }
+  return violations
+}
+
 export function assertNoViolations(violations: readonly string[]): void {
   if (violations.length === 0) return
   throw new Error(`${violations.length} violations:\n${violations.slice(0, 10).join('\n')}`)

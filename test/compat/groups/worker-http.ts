@@ -6,6 +6,7 @@ interface Received {
   readonly receipt: string
   readonly partition: number
   readonly offset: number
+  readonly deliveryCount: number
   readonly value: { readonly text: string }
 }
 
@@ -32,6 +33,11 @@ function report(event: string, { partition, offset }: Received): void {
   console.log(`${Date.now()} ${event} ${partition} ${offset}`)
 }
 
+function verdictOf({ value, deliveryCount }: Received): string {
+  if (value.text !== 'RETRY') return value.text.toLowerCase()
+  return deliveryCount === 1 ? 'release' : 'accept'
+}
+
 /** Returns undefined if the node does not respond. */
 async function post(operation: string, request: object): Promise<ResponseBody | undefined> {
   const url = `http://${nodes[requests++ % nodes.length]}/api/v1/groups/${group}/${operation}`
@@ -50,9 +56,9 @@ while (!isStopping) {
   for (const record of records) report('read', record)
   await sleep(WORK_MS)
   if (records.length === 0) continue
-  const accepted = records.filter(({ value }) => value.text === 'ACCEPT')
+  const accepted = records.filter((record) => verdictOf(record) === 'accept')
   for (const record of accepted) report('accepting', record)
-  const verdicts = [...Map.groupBy(records, ({ value }) => value.text.toLowerCase())]
+  const verdicts = [...Map.groupBy(records, verdictOf)]
   const request = Object.fromEntries(verdicts.map(([verdict, some]) => [verdict, some.map(({ receipt }) => receipt)]))
   const response = (await post('acknowledge', request)) ?? (await post('acknowledge', request))
   const done = (response?.results ?? response?.error?.results ?? []).filter(({ status }) => status === 'done')

@@ -14,7 +14,8 @@ function report(event: string, { partition, offset }: Job): void {
 async function handle(job: Job<string>): Promise<void> {
   report('read', job)
   await sleep(WORK_MS)
-  if (job.data !== 'ACCEPT') throw job.data === 'REJECT' ? new UnrecoverableError('rejected') : new Error('released')
+  if (job.data === 'REJECT') throw new UnrecoverableError('rejected')
+  if (job.data === 'RELEASE' || (job.data === 'RETRY' && job.attemptsMade === 0)) throw new Error('released')
   report('accepting', job)
 }
 

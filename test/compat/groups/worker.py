@@ -57,6 +57,12 @@ def consume():
     consumer.close()
 
 
+def verdict_of(record):
+    if record.value() != b"RETRY":
+        return record.value().decode()
+    return "RELEASE" if record.delivery_count() == 1 else "ACCEPT"
+
+
 def share():
     consumer = ShareConsumer({**config, "share.acknowledgement.mode": "explicit"})
     consumer.subscribe([topic])
@@ -68,12 +74,12 @@ def share():
             report("read", record.partition(), record.offset())
         time.sleep(WORK_S)
         for record in records:
-            if record.value() == b"ACCEPT":
+            if verdict_of(record) == "ACCEPT":
                 report("accepting", record.partition(), record.offset())
-            consumer.acknowledge(record, getattr(AcknowledgeType, record.value().decode()))
+            consumer.acknowledge(record, getattr(AcknowledgeType, verdict_of(record)))
         confirmed = {one.partition for one, error in consumer.commit_sync().items() if error is None}
         for record in records:
-            if record.value() == b"ACCEPT" and record.partition() in confirmed:
+            if verdict_of(record) == "ACCEPT" and record.partition() in confirmed:
                 report("accepted", record.partition(), record.offset())
     consumer.close()
 

@@ -2,10 +2,12 @@
 //
 // A worker's arguments are PROTOCOL BOOTSTRAP TOPIC GROUP. It leaves the group when its standard input ends, and prints one line
 // for each event: `TIME_MS TYPE PARTITION OFFSET`. A share consumer acknowledges a record as its value says: ACCEPT, RELEASE or REJECT.
+// It releases a RETRY at its first delivery, and then accepts it.
 
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { LineProtocolProcess } from '#commands/testbed/processes/line-protocol-process.ts'
+import { sleep } from '#commands/testbed/processes/process.ts'
 import { pythonWithNewestClients } from '../../../harness/install/provide.ts'
 import { javaClients } from '../needs.ts'
 
@@ -107,6 +109,14 @@ export class GroupWorkerPool {
     const killed = { type: 'killed', partition: -1, offset: -1 } as const
     this.events.push({ worker: worker.name, timeMs: Date.now(), ...killed })
     this.start(worker.library, worker.protocol)
+  }
+
+  /** Suspends the worker's process for a while, so that its locks expire. */
+  async pause(worker: Worker, forMs: number): Promise<void> {
+    const program = this.#programs.get(worker)!
+    program.signal('SIGSTOP')
+    await sleep(forMs)
+    program.signal('SIGCONT')
   }
 
   /** Stops the worker gracefully, so that it leaves its group. */

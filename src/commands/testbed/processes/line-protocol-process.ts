@@ -49,6 +49,10 @@ export class LineProtocolProcess {
     this.#said = (this.#said + text).slice(-SAID_LENGTH_MAX)
   }
 
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child.kill(signal)
+  }
+
   /** Closes the program's standard input and resolves when it has exited. */
   finish(): Promise<void> {
     this.#closing = true

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.TopicPartition;
@@ -60,6 +61,11 @@ public final class GroupWorker {
         }
     }
 
+    private static AcknowledgeType verdictOf(ConsumerRecord<String, String> record) {
+        if (!record.value().equals("RETRY")) return AcknowledgeType.valueOf(record.value());
+        return record.deliveryCount().orElseThrow() == 1 ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT;
+    }
+
     private static void share(Map<String, Object> config, String topic) throws InterruptedException {
         config.put("share.acknowledgement.mode", "explicit");
         try (var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
@@ -70,14 +76,14 @@ public final class GroupWorker {
                 for (var record : records) report("read", record.partition(), record.offset());
                 Thread.sleep(WORK_MS);
                 for (var record : records) {
-                    var type = AcknowledgeType.valueOf(record.value());
+                    var type = verdictOf(record);
                     if (type == AcknowledgeType.ACCEPT) report("accepting", record.partition(), record.offset());
                     consumer.acknowledge(record, type);
                 }
                 consumer.commitSync().forEach((partition, error) -> {
                     if (error.isPresent()) return;
                     for (var record : records.records(partition.topicPartition())) {
-                        if (record.value().equals("ACCEPT")) report("accepted", record.partition(), record.offset());
+                        if (verdictOf(record) == AcknowledgeType.ACCEPT) report("accepted", record.partition(), record.offset());
                     }
                 });
             }

@@ -87,6 +87,16 @@ func consume(ctx context.Context, group string, options []kgo.Opt) {
 	}
 }
 
+func verdictOf(record *kgo.Record) kgo.AckStatus {
+	if string(record.Value) != "RETRY" {
+		return statuses[string(record.Value)]
+	}
+	if record.DeliveryCount() == 1 {
+		return kgo.AckRelease
+	}
+	return kgo.AckAccept
+}
+
 func share(ctx context.Context, group string, options []kgo.Opt) {
 	// The acknowledgements of one poll may go out in several requests. A partition's are confirmed if all of those succeeded.
 	var lock sync.Mutex
@@ -104,10 +114,10 @@ func share(ctx context.Context, group string, options []kgo.Opt) {
 		records := poll(ctx, client)
 		time.Sleep(work)
 		for _, record := range records {
-			if string(record.Value) == "ACCEPT" {
+			if verdictOf(record) == kgo.AckAccept {
 				report("accepting", record.Partition, record.Offset)
 			}
-			record.Ack(statuses[string(record.Value)])
+			record.Ack(verdictOf(record))
 		}
 		if err := client.FlushAcks(ctx); err != nil {
 			log.Print(err)
@@ -115,7 +125,7 @@ func share(ctx context.Context, group string, options []kgo.Opt) {
 		}
 		lock.Lock()
 		for _, record := range records {
-			if string(record.Value) == "ACCEPT" && confirmed[record.Partition] {
+			if verdictOf(record) == kgo.AckAccept && confirmed[record.Partition] {
 				report("accepted", record.Partition, record.Offset)
 			}
 		}
