@@ -166,8 +166,6 @@ function addProgram(target, cpu) {
     're2js/build/index.umd.js',
     're2js/build/index.cjs',
     'yaml/browser',
-    'koffi/lib',
-    'koffi/vendor',
     `@koromix/koffi-linux-${cpu}/musl_${cpu}`,
     '@bufbuild/protobuf/dist/cjs',
   ]

@@ -287,8 +287,8 @@ const declared: Rule = {
       .flatMap((file) =>
         importsOf(file.text)
           .filter(({ specifier }) => !/^([.#]|node:)/.test(specifier))
-          // The build inlines it, so users do not install it (tools/build/bundle.mjs).
-          .filter(({ specifier }) => specifier !== 'commander')
+          // The build inlines them, so users do not install them (tools/build/bundle.mjs).
+          .filter(({ specifier }) => !['commander', 'koffi'].includes(specifier))
           .filter(({ specifier }) => !names.some((name) => specifier === name || specifier.startsWith(`${name}/`)))
           .map(({ specifier, line }) => ({
             rule: 'declared',
@@ -301,7 +301,7 @@ const declared: Rule = {
       .filter((file) => /^docs\/decisions\/\d{4}-.*\.md$/.test(file.path))
       .map((file) => file.text.split('\n')[0] ?? '')
     const undecided = names
-      .filter((name) => !titles.some((title) => title.includes(name)))
+      .filter((name) => !titles.some((title) => title.includes(name.replace(/^@koromix\/koffi-.*/, 'koffi'))))
       .map((name) => ({
         rule: 'declared',
         path: 'package.json',

@@ -105,8 +105,7 @@ describe('the image', () => {
     const programs = files.filter((file) => /^(usr\/)?s?bin\//.test(file))
     assert.deepEqual(programs.sort(), ['usr/bin/chronik', 'usr/bin/node'])
     assert.deepEqual(
-      // koffi keeps its JavaScript in folders named src.
-      files.filter((file) => /\.(ts|map|sh|cc)$|(^|\/)(npm|(?<!koffi\/)src)$/.test(file)),
+      files.filter((file) => /\.(ts|map|sh|cc)$|(^|\/)(npm|src)$/.test(file)),
       [],
     )
   })

@@ -12,7 +12,8 @@ import { planSharedChunk, sharedChunkPlugin } from './shared-chunk.mjs'
 
 /**
  * The runtime dependencies that are inlined into the bundle: only a small part of `zod` is used. `commander` is inlined as a development
- * dependency, because its `engines` would make Yarn 1 refuse the package on Node 20.
+ * dependency, because its `engines` would make Yarn 1 refuse the package on Node 20. So is the loader `koffi`, because
+ * pnpm refuses its install script. Its binaries, `@koromix/koffi-…`, have none, and must have the same version.
  */
 const TAKEN_IN = ['zod']
 

@@ -36,6 +36,13 @@ test('every platform gets the pinned Node, and its own native packages', () => {
   }
 })
 
+test('users run no install script, and the bundled loader of koffi has the version of its binaries', () => {
+  const installed = Object.entries(lock).filter(([folder, { dev }]) => folder !== '' && dev !== true)
+  assert.deepEqual(installed.filter(([, entry]) => 'hasInstallScript' in entry), [])
+  const versions = installed.filter(([folder]) => folder.includes('koffi')).map(([, { version }]) => version)
+  assert.deepEqual([...new Set(versions)], [lock['node_modules/koffi']!.version])
+})
+
 test('no relocated unit names the installation of npm', () => {
   const units = unitsFor(ROOT, { home: '/usr/lib/chronik', command: '/usr/bin/chronik' })
   assert.equal(units.size, 3)

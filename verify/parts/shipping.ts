@@ -4,6 +4,7 @@ import { type Command, node, type Part, scenarios, shares, slot, task, whole } f
 
 const HELM = node('test/helm/run.ts')
 
+const PACKAGE_MANAGERS = node('--test test/package/package-managers.suite.ts')
 const PACKAGE = [
   node('test/package/git-install.suite.ts'),
   node('--test test/package/alias.suite.ts'),
@@ -35,9 +36,9 @@ const kubernetes = (names: string): Command => scenarios('kubernetes', names)
 export const shippingParts = (): Part[] => [
   {
     name: 'package',
-    what: 'npm installs from git and by alias; `chronik/testing` works in three runners, `chronik/queue` on Node 20, the site in a browser',
-    gate: [slot(90, ...PACKAGE)],
-    soak: PACKAGE,
+    what: 'npm, pnpm, Yarn and Bun install it; `chronik/testing` works in three runners, `chronik/queue` on Node 20, the site in a browser',
+    gate: [slot(90, ...PACKAGE), slot(60, PACKAGE_MANAGERS)],
+    soak: [...PACKAGE, PACKAGE_MANAGERS],
     sample: [],
     runsManual: true,
   },
