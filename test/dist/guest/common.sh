@@ -23,10 +23,9 @@ serve() {
   done
 }
 
-# On a busy machine a server may cut its shutdown short. test/timing checks how long a shutdown takes.
 stop_server() {
   kill "$server"
-  wait "$server" || grep -q 'shutdown did not finish within' server.log || fail "the server failed: $(tail server.log)"
+  wait "$server" || fail "the server failed: $(tail server.log)"
 }
 
 produce_rides() { printf '{"city":"Lyon","fare":12}\n{"city":"Lyon","fare":30}\n' | "$chronik" produce rides; }

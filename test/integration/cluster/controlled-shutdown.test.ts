@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, produce } from '#kafka/broker/testing/requests.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
-import { HANDOVER_STALL_MS } from '#node/server/shutdown/handover.ts'
 import { SimCluster, type SimClusterOptions } from '#node/server/testing/sim-cluster.ts'
 
 const WAIT_MS = 60_000
@@ -318,9 +317,9 @@ test('without chronik.stop.wait.ms, a node stops at once, and names what goes of
   assert.equal(stopped.outage(1), 'count=1 partitions=t-0 reason="node 3 does not count for t-0, as the disk is full"')
 })
 
-for (const [name, options] of [
-  ['without', PLAIN],
-  ['with', {}],
+for (const [name, options, pauseMs] of [
+  ['without', PLAIN, 1_200],
+  ['with', {}, 8_000],
 ] as const) {
   test(`${name} chronik.stop.wait.ms, a leader stays until its late peers have taken over`, async () => {
     const stopped = await Stopped.start(options)
@@ -329,7 +328,7 @@ for (const [name, options] of [
     await cluster.until('node 1 leads', () => cluster.leaderOf('t') === 1)
     for (const id of [2, 3]) cluster.host(id).pause()
     stopped.tell(1)
-    await cluster.pass(8_000)
+    await cluster.pass(pauseMs)
     assert.deepEqual([stopped.gone, stopped.waitsFor(1)], [[], 'its peers are late'])
     for (const id of [2, 3]) cluster.host(id).resume()
     assert.ok((await stopped.until(1)) < 3_000)
@@ -337,7 +336,7 @@ for (const [name, options] of [
   })
 }
 
-test('a leader gives up on peers that stay silent, and does not wait for dead ones', async () => {
+test('by default, a leader soon gives up on peers that stay silent, and does not wait for dead ones', async () => {
   for (const isDead of [false, true]) {
     const stopped = await Stopped.start(PLAIN)
     const { cluster } = stopped
@@ -348,7 +347,7 @@ test('a leader gives up on peers that stay silent, and does not wait for dead on
     else cluster.host(3).pause()
     stopped.tell(1)
     const ms = await stopped.until(1)
-    assert.ok(isDead ? ms < 2_000 : ms >= HANDOVER_STALL_MS && ms < HANDOVER_STALL_MS + 3_000, `${ms} ms`)
+    assert.ok(ms < (isDead ? 2_000 : 3_000), `${ms} ms`)
   }
 })
 

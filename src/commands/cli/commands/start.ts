@@ -85,6 +85,8 @@ export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' |
   /** Delivers the end of standard input as if it were a signal. */
   readonly inputEnd: Signals
   readonly exitNow: ProcessExitFunction
+  /** Ends the process if abandoned work, such as a request to a silent object store, keeps it alive. */
+  readonly exitSoon?: () => void
   readonly print: (text: string) => void
   /** Prints a message for the user at the terminal, separately from the log. */
   readonly say: (text: string) => void
@@ -211,6 +213,7 @@ async function start(flags: Given, context: StartCliContext): Promise<void> {
     signs?.close()
   })
   context.say('stopped')
+  context.exitSoon?.()
 }
 
 /** Starts a single node, or one node per shard if the options or the data directory call for several shards. */

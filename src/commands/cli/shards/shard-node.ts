@@ -21,7 +21,7 @@ import { type ShardContext, ShutdownStage } from '#node/server/host/shard.ts'
 import { bannerListeners } from '../start/banner.ts'
 import { toChronikOptions } from '../options/start.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
-import { shutdownTimeoutMs } from '../start/stopping.ts'
+import { lateShutdownText, shutdownTimeoutMs } from '../start/stopping.ts'
 import {
   type MessageFromShard,
   notReady,
@@ -183,9 +183,10 @@ export class ShardNode implements ShardContext {
 
   async #stop(): Promise<void> {
     const timeoutMs = shutdownTimeoutMs(this.#countReplicas())
-    this.#env.timers.after(timeoutMs, () =>
-      this.#fail(new Failure(`shutdown did not finish within ${timeoutMs} ms; acknowledged data is safe`)),
-    )
+    this.#env.timers.after(timeoutMs, () => {
+      this.#env.log.warn(lateShutdownText(timeoutMs))
+      this.#link.exit(0)
+    })
     await this.#node?.stop()
     this.#link.exit(0)
   }

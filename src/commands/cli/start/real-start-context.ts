@@ -4,6 +4,7 @@
 import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
+import { realTime } from '#foundation/env/node/real-time.ts'
 import { flushCompileCache, disabledOptimizationsWarning } from '#foundation/env/node/host/runtime.ts'
 import {
   afterAccepting,
@@ -20,6 +21,9 @@ import { createYesNoPrompt } from '#commands/cli-common/terminal/ask.ts'
 import { bannerListeners } from './banner.ts'
 import { detectContainer } from './container.ts'
 import { toChronikOptions } from '../options/start.ts'
+
+/** How long a stopped node's process may stay, to write its last lines. */
+const LINGER_MS_MAX = 200
 
 /**
  * How long after startup to flush the compile cache and tune the garbage collector. Doing so earlier would slow
@@ -102,6 +106,7 @@ export function realStartCliContext(): StartCliContext {
     signals: { on: (listener) => onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], listener) },
     inputEnd: { on: (listener) => onInputEnd(() => listener('end of input')) },
     exitNow: (code) => process.exit(code),
+    exitSoon: () => void realTime.setTimeout(() => process.exit(), LINGER_MS_MAX).unref(),
     print: (text) => void process.stdout.write(`${text}\n`),
     say: (text) => void process.stderr.write(`chronik: ${text}\n`),
     ask: createYesNoPrompt(),

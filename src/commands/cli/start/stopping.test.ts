@@ -70,7 +70,18 @@ test('a node with many replicas gets longer to stop', async () => {
   await told.time.advance(4_799)
   assert.equal(told.exitCode, undefined)
   await told.time.advance(1)
+  assert.equal(told.exitCode, 0)
+  assert.match(told.said.join(), /shutdown did not finish within 4800 ms/)
+})
+
+test('a late stop after a failure still reports the failure', async () => {
+  const told = await Told.now()
+  Object.assign(told.node, { stop: () => new Promise(() => {}) })
+  told.failed.resolve(new Error('no use'))
+  await told.time.advance(0)
+  await told.time.advance(CLEAN_SHUTDOWN_TIMEOUT_MS)
   assert.equal(told.exitCode, 1)
+  assert.match(told.said.join(), /no use/)
 })
 
 test('a second signal exits during the controlled shutdown', async () => {

@@ -12,7 +12,7 @@ export interface Signals {
 /** Exits the process. In tests it throws instead. */
 export type ProcessExitFunction = (code: 0 | 1) => never
 
-/** The time limit for a clean stop, after which the process exits anyway. */
+/** The time limit for a clean stop, after which the process exits anyway. That loses nothing, so it is no failure. */
 export const CLEAN_SHUTDOWN_TIMEOUT_MS = 1_800
 /** A stop closes and checkpoints every replica. The maximum stays within the 30 s that supervisors commonly allow. */
 const SHUTDOWN_MS_PER_1000_REPLICAS = 300
@@ -22,6 +22,9 @@ export function shutdownTimeoutMs(replicas: number): number {
   const graceMs = Math.floor(replicas / 1000) * SHUTDOWN_MS_PER_1000_REPLICAS
   return Math.min(CLEAN_SHUTDOWN_TIMEOUT_MS + graceMs, SHUTDOWN_TIMEOUT_MS_MAX)
 }
+
+export const lateShutdownText = (timeoutMs: number): string =>
+  `shutdown did not finish within ${timeoutMs} ms, so the process exits; acknowledged data is safe`
 
 export interface Stoppable {
   /**
@@ -67,8 +70,9 @@ export async function runUntilStopped(
     }
     const timeoutMs = shutdownTimeoutMs(node.countReplicas?.() ?? 0)
     const deadline = env.timers.after(timeoutMs, () => {
-      context.say(`shutdown did not finish within ${timeoutMs} ms, so the process exits; acknowledged data is safe`)
-      context.exitNow(1)
+      if (typeof reason !== 'string') context.say(reason.message)
+      context.say(lateShutdownText(timeoutMs))
+      context.exitNow(typeof reason === 'string' ? 0 : 1)
     })
     await node.stop()
     deadline.cancel()

@@ -30,8 +30,11 @@ const AT_ONCE = 4
 /** This many failures in a row are not logged, because the metadata quorum may briefly have no leader. */
 const UNLOGGED_FAILURES = 3
 const LOG_INTERVAL_MS = 3_600_000
-/** How long `close` waits. Store requests still pending after that are abandoned, which is harmless. */
-const CLOSE_MS = 2000
+/**
+ * How long `close` waits, which must leave a stopping node the time to close its files. Uploads still pending after
+ * that are abandoned, which is harmless.
+ */
+const CLOSE_MS = 200
 
 /** A replica on this node, of a topic with remote.storage.enable. */
 export interface UploadablePartition {

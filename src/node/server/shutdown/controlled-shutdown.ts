@@ -10,7 +10,7 @@ import { sleepFor } from '#foundation/env/retry.ts'
 import type { MultiRaft } from '#log/replication/multiraft.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
 import { type ShardShutdownCoordinator, ShutdownStage } from '../host/shard.ts'
-import { Handover } from './handover.ts'
+import { Handover, HANDOVER_PATIENCE } from './handover.ts'
 import { clusterShutdownDelayMs, shutdownDelayMs, type ShutdownPeers } from './replica-need.ts'
 import { StopAssessment } from './stop-assessment.ts'
 
@@ -87,7 +87,8 @@ export class ControlledShutdown {
   async #run(): Promise<void> {
     const { env, node, waitMs } = this.#options
     this.#beganMs = this.#nowMs
-    const handover = new Handover({ env, node, signal: this.#closing.signal })
+    const patience = waitMs > 0 ? HANDOVER_PATIENCE.waiting : HANDOVER_PATIENCE.plain
+    const handover = new Handover({ env, node, signal: this.#closing.signal, patience })
     if (waitMs > 0) return this.#warnOfOutage(await this.#waitUntilSpare(handover))
     await this.#handOver(handover, Infinity)
     if (this.#isOutageExpected) return

@@ -9,17 +9,26 @@ import { filterInTurns } from '#foundation/env/turns.ts'
 import type { RaftGroup } from '#log/replication/group/group.ts'
 import type { MultiRaft } from '#log/replication/multiraft.ts'
 
-/**
- * The handover ends when no leadership has moved for this long. A peer that has been silent for longer is no longer
- * late.
- */
-export const HANDOVER_STALL_MS = 15_000
+export interface HandoverPatience {
+  /** The handover ends when no leadership has moved for this long. */
+  readonly stallMs: number
+  /** A peer that this node lost longer ago is no longer late. */
+  readonly lateMs: number
+}
+
+export const HANDOVER_PATIENCE = {
+  /** Fits into the 10 s after which Docker and supervisord kill. A node that is cut off can't hand over anyway. */
+  plain: { stallMs: 6_000, lateMs: 1_000 },
+  /** An operator who sets `chronik.stop.wait.ms` has given the supervisor a longer timeout. */
+  waiting: { stallMs: 15_000, lateMs: 15_000 },
+} as const satisfies Record<string, HandoverPatience>
 const RETRY_MS = 50
 
 export interface HandoverOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly node: MultiRaft
   readonly signal: AbortSignal
+  readonly patience: HandoverPatience
 }
 
 export class Handover {
@@ -40,8 +49,8 @@ export class Handover {
    * that leaves some.
    */
   async run(untilMs: number, onWaiting: (groups: number) => void): Promise<number> {
-    const { env, node, signal } = this.#options
-    const loop = new RetryLoop(env, { delay: RETRY_MS, timeoutMs: HANDOVER_STALL_MS, signal })
+    const { env, node, signal, patience } = this.#options
+    const loop = new RetryLoop(env, { delay: RETRY_MS, timeoutMs: patience.stallMs, signal })
     const leftMs = (): number => Math.max(0, untilMs - env.clock.monotonicMs())
     for (let fewest = Infinity; ;) {
       for (const group of node.services.led) this.#led.add(group)
@@ -72,6 +81,6 @@ export class Handover {
     const { stopOrder, doubts } = cluster
     if (peer === nodeId || (stopOrder.isStopRequested(peer) && stopOrder.goesFirst(peer))) return false
     if (cluster.isUp(peer)) return true
-    return !cluster.refusesConnections(peer) && (doubts.lostForMs(peer) ?? Infinity) < HANDOVER_STALL_MS
+    return !cluster.refusesConnections(peer) && (doubts.lostForMs(peer) ?? Infinity) < this.#options.patience.lateMs
   }
 }

@@ -399,7 +399,7 @@ export const brokerConfigs = {
     documentation:
       'How long a node keeps serving after a stop signal, waiting until it can stop without making partitions unavailable ' +
       '(controlled shutdown). With 0, the node waits only for its peers to take over its leaderships, until none has ' +
-      'moved for 15 s, and logs which partitions go offline. With a higher value, the stop timeout of the process supervisor must be at ' +
+      'moved for 6 s, and logs which partitions go offline. With a higher value, the stop timeout of the process supervisor must be at ' +
       'least 5 s longer than chronik.stop.wait.ms, or 25 s if the node has more than 10,000 replicas.',
   }),
   ...foundingConfigs,
