@@ -1,5 +1,5 @@
 // Installs the packed package with npm, pnpm, Yarn and Bun on their default settings, and uses what each has installed.
-// The dependencies come from the registry.
+// The dependencies come from the registry. Yarn 1 is in node-versions.suite.ts, because it would download DuckDB for every platform.
 //
 //   node --test test/package/package-managers.suite.ts
 
@@ -30,20 +30,21 @@ const { platform, arch } = process
 const MANAGERS: Readonly<Record<string, () => Promise<readonly [string, ...string[]]>>> = {
   npm: async () => ['npm', 'install', '--no-audit', '--no-fund'],
   pnpm: async () => [await tool(`@pnpm/exe.${platform}-${arch}`, '12.31.0', 'pnpm'), 'install', '--registry', registry],
-  'Yarn 1': async () => [process.execPath, await tool('yarn', '1.22.22', 'bin/yarn.js'), '--registry', registry],
-  'Yarn 4': async () => [process.execPath, await tool('@yarnpkg/cli-dist', '4.19.0', 'bin/yarn.js'), 'install'],
-  Bun: async () => [await tool(`@oven/bun-${platform}-${arch.replace('arm64', 'aarch64')}`, '1.5.0', 'bin/bun'), 'install'],
+  Yarn: async () => [process.execPath, await tool('@yarnpkg/cli-dist', '4.19.0', 'bin/yarn.js'), 'install'],
+  Bun: async () => [
+    await tool(`@oven/bun-${platform}-${arch.replace('arm64', 'aarch64')}`, '1.5.0', 'bin/bun'),
+    'install',
+  ],
 }
 
 /** These only name the registry, switch off reports and update checks, and keep the caches in the test's folder. */
 const SETTINGS = {
-  '.yarnrc': `disable-self-update-check true\ncache-folder "${join(folder, 'yarn-1')}"\n`,
   // The command needs the installed files on disk, so Plug'n'Play is off.
   '.yarnrc.yml': JSON.stringify({
     nodeLinker: 'node-modules',
     enableTelemetry: false,
     enableImmutableInstalls: false,
-    globalFolder: join(folder, 'yarn-4'),
+    globalFolder: join(folder, 'yarn'),
     npmRegistryServer: registry,
     unsafeHttpWhitelist: [new URL(registry).hostname],
   }),
@@ -65,7 +66,7 @@ console.log(typeof (await import(process.argv[2])).default.load)
 
 for (const [name, commandOf] of Object.entries(MANAGERS)) {
   test(`${name} installs the package, whose command, node, queue and binary for Kerberos work`, async () => {
-    const app = join(folder, `app-${name.replace(' ', '-')}`)
+    const app = join(folder, `app-${name}`)
     mkdirSync(app)
     const manifest = { private: true, type: 'module', dependencies: { chronik: `file:${tarball}` } }
     const files = { ...SETTINGS, 'package.json': JSON.stringify(manifest), 'program.js': PROGRAM }

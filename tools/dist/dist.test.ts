@@ -38,7 +38,10 @@ test('every platform gets the pinned Node, and its own native packages', () => {
 
 test('users run no install script, and the bundled loader of koffi has the version of its binaries', () => {
   const installed = Object.entries(lock).filter(([folder, { dev }]) => folder !== '' && dev !== true)
-  assert.deepEqual(installed.filter(([, entry]) => 'hasInstallScript' in entry), [])
+  assert.deepEqual(
+    installed.filter(([, entry]) => 'hasInstallScript' in entry),
+    [],
+  )
   const versions = installed.filter(([folder]) => folder.includes('koffi')).map(([, { version }]) => version)
   assert.deepEqual([...new Set(versions)], [lock['node_modules/koffi']!.version])
 })

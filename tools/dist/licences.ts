@@ -32,7 +32,8 @@ export function withLicence(component: Component, root: string): LicensedCompone
 function licenceElsewhere({ name, folder }: Component, root: string, read: (folder: string) => string): string {
   if (name.startsWith('@node-rs/crc32-')) return read('node_modules/@node-rs/crc32')
   // The loader is bundled, so only the checkout has its licence file.
-  if (name.startsWith('@koromix/koffi-')) return readFileSync(path.join(ROOT, 'node_modules/koffi/LICENSE.txt'), 'utf8').trim()
+  if (name.startsWith('@koromix/koffi-'))
+    return readFileSync(path.join(ROOT, 'node_modules/koffi/LICENSE.txt'), 'utf8').trim()
   if (name !== '@bufbuild/protobuf') return ''
   // Its two licences are in the headers of its sources, and Apache's full text is that of our own licence.
   const headerOf = (file: string): string => {
