@@ -40,7 +40,11 @@ async function withQueue(
   } finally {
     await queue.close()
   }
-  assert.deepEqual(warnings, [])
+  // The jobs' data are strings, which has a warning of its own.
+  assert.deepEqual(
+    warnings.filter((text) => !text.includes('add takes a string')),
+    [],
+  )
 }
 
 /** Takes jobs until `isDone`, rejects those that are named as failed, and returns the data of all. */

@@ -36,7 +36,9 @@ async function buildOf(release: Release): Promise<typeof TODAY> {
 /** What a program can do with the queue `name`. */
 function stageOf(build: typeof TODAY, cluster: SimCluster, name: string) {
   const warnings: string[] = []
-  const env = { ...cluster.simulation.host(name).boot(), warn: (text: string) => void warnings.push(text) }
+  // The jobs' data are strings, which has a warning of its own.
+  const warn = (text: string): void => void (text.includes('add takes a string') || warnings.push(text))
+  const env = { ...cluster.simulation.host(name).boot(), warn }
   const bootstrap = 'node-1:9092'
   const admin = new Cluster(env, { bootstrap: [{ host: 'node-1', port: 9092 }] })
   return {

@@ -35,7 +35,8 @@ export function connectionTo(site: Site): QueueOptions {
 /** Returns a listener that passes on every warning but two, about defaults in which the releases differ. */
 export function unexpectedWarningsTo(note: (warning: string) => void): (warning: string) => void {
   return (warning) => {
-    if (!/was created without a retention|upsertJobScheduler got no name/.test(warning)) note(warning)
+    if (!/was created without a retention|upsertJobScheduler got no name|add takes a string/.test(warning))
+      note(warning)
   }
 }
 
