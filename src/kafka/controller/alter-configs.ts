@@ -60,7 +60,7 @@ import { ProtectedCompanions } from './topic-rules/protected-companions.ts'
 import {
   checkProtectedDefaultsChange,
   checkProtectedTopicChange,
-  PROTECTION_KEPT,
+  checkProtectionDeletion,
   protectedDefaultsChange,
 } from './topic-rules/protection.ts'
 import { featureLevelProblem, topicConfigProblem } from './topic-rules/validate.ts'
@@ -163,7 +163,7 @@ function decideIncrementalAlterConfigs(
       if (typeof result === 'object' && result !== null) return result
       wanted.set(change.name, result)
     }
-    return wanted
+    return checkProtectionDeletion(target.current, wanted, resource.keepsProtection === true) ?? wanted
   })
 }
 
@@ -193,7 +193,6 @@ function changed(
 interface NamedResource {
   readonly resourceType: number
   readonly resourceName: string
-  readonly keepsProtection?: boolean | undefined
   readonly configs: readonly { readonly name: string }[]
 }
 
@@ -224,9 +223,6 @@ function decideEach<R extends NamedResource>(
     // This config records the broker's retention defaults from when the topic was protected. Only the cluster removes
     // it, together with the protection.
     const asked = new Map([...wanted].filter(([name, value]) => name !== PROTECTED_DEFAULTS_CONFIG || value !== null))
-    const isKept =
-      resource.keepsProtection === true && asked.get(PROTECTION_CONFIG) === null && asksForProtection(target.current)
-    if (isKept) asked.delete(PROTECTION_CONFIG)
     const differences = new Map([...asked].filter(([name, value]) => (target.current.get(name) ?? null) !== value))
     const error =
       checkWanted(target, asked) ?? checkProtection({ state, tip, companions }, resource, differences, context)
@@ -253,7 +249,7 @@ function decideEach<R extends NamedResource>(
       newTables += tables.length
       changes.push(...tables)
     }
-    return isKept ? { ...COMMAND_OK, errorMessage: PROTECTION_KEPT } : COMMAND_OK
+    return COMMAND_OK
   }
   const response = resources.map((resource) => ({
     ...decideOne(resource),

@@ -52,15 +52,14 @@ async function start(nodes: number, level?: number) {
   }
 }
 
-test('a tool that deletes unknown overrides makes its other changes, and only a deliberate request lifts the protection', async () => {
+test('a tool that deletes unknown overrides is refused, and only a deliberate request lifts the protection', async () => {
   const { app, shell, alterAsTool } = await start(3)
   const valueOf = async (config: string) =>
     (await app.settle(describeConfig(app.admin, QUEUE))).find(({ name }) => name === config)?.value
   const removal = { [PROTECTION_CONFIG]: null, [`${PROTECTION_CONFIG}.defaults`]: null }
-  for (const node of app.cluster.ids) assert.equal(await alterAsTool(QUEUE, removal, node), 'NONE')
-  assert.equal(await alterAsTool(QUEUE, { ...removal, 'retention.ms': '2000' }), 'NONE')
-  assert.equal(await alterAsTool(QUEUE, { ...removal, 'retention.ms': '1' }), REFUSED.error)
-  assert.deepEqual([await valueOf(PROTECTION_CONFIG), await valueOf('retention.ms')], ['true', '2000'])
+  for (const node of app.cluster.ids) assert.equal(await alterAsTool(QUEUE, removal, node), REFUSED.error)
+  assert.equal(await alterAsTool(QUEUE, { ...removal, 'retention.ms': '2000' }), REFUSED.error)
+  assert.deepEqual([await valueOf(PROTECTION_CONFIG), await valueOf('retention.ms')], ['true', '1000'])
   await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'false' })
   await alterAsTool(QUEUE, removal)
   assert.equal(await valueOf(PROTECTION_CONFIG), undefined)
@@ -71,7 +70,7 @@ test('a tool that deletes unknown overrides makes its other changes, and only a 
 
 test('the protection also stays during an upgrade, when the controller gets no word of the intent', async () => {
   const { app, shell, alterAsTool } = await start(1, FeatureLevel.PROTECTION_INTENT - 1)
-  assert.equal(await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: null }), 'NONE')
+  assert.equal(await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: null }), REFUSED.error)
   assert.match((await shell.run('topic delete pay --yes')).said, /first set chronik.deletion.protection=false/)
   for (const value of ['false', null]) await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: value })
   assert.ok((await app.settle(describeConfig(app.admin, QUEUE))).every(({ name }) => name !== PROTECTION_CONFIG))
@@ -179,7 +178,8 @@ test("Chronik's programs lift the protection by deleting it only if their versio
     ['0.10.0', false],
   ] as const) {
     await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'true' })
-    assert.equal(await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: null }, 1, [version, 'feature-level']), 'NONE')
+    const error = await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: null }, 1, [version, 'feature-level'])
+    assert.equal(error, stays ? REFUSED.error : 'NONE')
     const configs = await app.settle(describeConfig(app.admin, QUEUE))
     assert.equal(
       configs.some(({ name }) => name === PROTECTION_CONFIG),

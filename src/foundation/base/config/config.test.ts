@@ -237,12 +237,14 @@ test('applying topic overrides to the resolved defaults gives the same result as
   }
 })
 
-test('an unset broker config shows the value that its synonym sets, or none', () => {
+test('an unset broker config shows the value that its synonym sets, as a whole number of its type', () => {
   for (const [name, value, other, shown] of [
     ['log.retention.hours', '24', 'log.retention.ms', '86400000'],
     ['log.retention.hours', '24', 'log.retention.minutes', '1440'],
     ['log.retention.ms', '-1', 'log.retention.hours', '-1'],
-    ['log.retention.minutes', '90', 'log.retention.hours', null],
+    ['log.retention.minutes', '90', 'log.retention.hours', '2'],
+    ['log.retention.ms', '1', 'log.retention.minutes', '1'],
+    ['log.retention.ms', '9223372036854775807', 'log.retention.hours', '2147483647'],
     ['log.roll.ms', '7200000', 'log.roll.hours', '2'],
   ] as const) {
     const [config] = describeBrokerConfigs({ staticBroker: map({ [name]: value }) }, [other])

@@ -62,7 +62,7 @@ interface SourcedConfig {
 
 /** A config as reported to clients, with secrets hidden. */
 interface ShownConfig extends Omit<SourcedConfig, 'value'> {
-  /** Null for a password, and if a synonym sets a value that this config's unit can't express. */
+  /** Null for a password. */
   readonly value: string | null
 }
 
@@ -183,15 +183,19 @@ function withSynonymInForce(config: DescribedConfig, layers: ConfigLayers): Desc
   const documentation = `${config.definition.documentation} On this node, ${inForce.name}=${inForce.value} applies instead.`
   const explained = { ...config, definition: { ...config.definition, documentation } }
   if (config.source !== ConfigSource.default) return explained
-  const value = textInUnit(scaledText(inForce), synonyms.find(({ name }) => name === config.name)!.scale)
+  const { scale } = synonyms.find(({ name }) => name === config.name)!
+  const value = textInUnit(scaledText(inForce), scale, config.definition)
   return { ...explained, value, synonyms: config.synonyms.map((synonym) => ({ ...synonym, value })) }
 }
 
-/** Null if the value is not a whole number of that unit. A negative value means "unlimited" in every unit. */
-function textInUnit(text: string, scale: number): string | null {
+/**
+ * Programs parse the value as its type, so it is rounded up to a whole number, and limited to the type's range. A
+ * negative value means "unlimited" in every unit.
+ */
+function textInUnit(text: string, scale: number, { type }: AnyConfigDefinition): string {
   const value = Number(text)
   if (scale === 1 || value < 0) return text
-  return value % scale === 0 ? String(value / scale) : null
+  return String(Math.min(Math.ceil(value / scale), type === 'int' ? 2 ** 31 - 1 : Infinity))
 }
 
 type ChainEntry = SourcedConfig & { readonly scale: number }

@@ -3,10 +3,8 @@
 // *Deletion protection* is a topic config that blocks deletions. On a *queue*, a topic that keeps its records (*jobs*)
 // until every share group has finished them, it also blocks group configs that would let retention delete such jobs.
 
-import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { ResourceType } from '#kafka/controller/commands.ts'
-import { PROTECTION_KEPT } from '#kafka/controller/topic-rules/protection.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { alterConfigs } from '#foundation/protocol/messages/alter-configs.ts'
@@ -58,39 +56,13 @@ export async function changeConfigs<Changed extends Resource>(
     },
   })
   if (!validateOnly) {
-    logChanges(services, context, resources, results)
+    auditConfigChange(services, context, resources, results)
     // The response does not wait for this, because a share coordinator may be unavailable.
     logExposures(services, context, resources, results).catch((error: unknown) =>
       services.env.log.error('the dead letters of a group could not be checked', { cause: stackOfError(error) }),
     )
   }
-  // Some clients take any message for an error.
-  const responses = results.map((result) => (isProtectionKept(result) ? { ...result, errorMessage: null } : result))
-  return { throttleTimeMs: 0, responses }
-}
-
-/** Whether the request deleted the protection's config, but the topic stays protected. */
-const isProtectionKept = (result: Result): boolean => result.errorMessage === PROTECTION_KEPT
-
-/** The audit log must not say that a protection was removed when it was kept. */
-function logChanges(
-  services: Services,
-  context: RequestContext,
-  resources: readonly Resource[],
-  results: readonly Result[],
-): void {
-  const kept = new Set(results.filter(isProtectionKept).map(({ resourceName }) => resourceName))
-  const [topic] = kept
-  if (topic !== undefined) {
-    const fields = { topic, topics: kept.size, clientHost: context.clientHost }
-    services.env.log.warn(`a client asked to delete ${PROTECTION_CONFIG}, but ${PROTECTION_KEPT}`, fields)
-  }
-  const applied = resources.flatMap((resource) => {
-    if (resource.resourceType !== ResourceType.topic || !kept.has(resource.resourceName)) return [resource]
-    const configs = resource.configs.filter(({ name }) => name !== PROTECTION_CONFIG)
-    return configs.length === 0 ? [] : [{ ...resource, configs }]
-  })
-  auditConfigChange(services, context, applied, results)
+  return { throttleTimeMs: 0, responses: results }
 }
 
 /**

@@ -11,6 +11,7 @@ import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts
 import type { incrementalAlterConfigs } from '#foundation/protocol/messages/incremental-alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { BROKER_LOGGER } from './broker-loggers.ts'
 import { changeConfigs, alterConfigsErrorResponse } from './change-configs.ts'
@@ -24,7 +25,7 @@ export class IncrementalAlterConfigsHandler extends BrokerHandler<Request, Respo
     'The operations SET, DELETE, APPEND and SUBTRACT, and `validateOnly`, are supported. ' +
     "Setting a group's `errors.deadletterqueue.topic.name` also needs Write on that topic. " +
     'Unlike in Kafka, that name must be a legal topic name with the dead-letter prefix. ' +
-    'DELETE does not remove [deletion protection](../operations/deletion-protection.md#removing-the-protection). ' +
+    'A DELETE of [deletion protection](../operations/deletion-protection.md#removing-the-protection) is refused. ' +
     "`BROKER_LOGGER` changes a node's [log level](../operations/production.md#logs) until it restarts."
 
   handle(context: RequestContext, request: Request): Promise<Response> {
@@ -48,7 +49,7 @@ const deletesProtection = ({ name, configOperation, value }: Resource['configs']
 
 /**
  * Since 0.6.0, Chronik's programs delete the protection only if their user names it, and `knowsProtection` marks them.
- * Other clients may delete every config that they do not know, so their deletion of the protection is ignored
+ * Other clients may delete every config that they do not know, so their deletion of the protection is refused
  * (decision 0193).
  */
 async function alterStoredConfigs(
@@ -58,21 +59,23 @@ async function alterStoredConfigs(
   options: { readonly validateOnly: boolean },
 ) {
   const { image } = controller
-  const kept = new Set<number>()
-  const sent = resources.map((resource, i) => {
-    const { resourceType, resourceName, configs } = resource
-    if (software?.knowsProtection === true || resourceType !== ResourceType.topic || !configs.some(deletesProtection))
-      return resource
-    // From this feature level on, the controller understands `keepsProtection`, and ignores the deletion itself.
-    if (activeFeatureLevelOf(image) >= FeatureLevel.PROTECTION_INTENT) return { ...resource, keepsProtection: true }
-    // The controller may be of an earlier version, so this node decides by its own metadata.
-    const topic = image.topics.get(resourceName)
-    if (topic === undefined || !asksForProtection(topic.configs)) return resource
-    kept.add(i)
-    return { ...resource, configs: configs.filter((config) => !deletesProtection(config)) }
+  const isDoubtful = ({ resourceType, configs }: Resource): boolean =>
+    software?.knowsProtection !== true && resourceType === ResourceType.topic && configs.some(deletesProtection)
+  // The controller refuses it too, in case this node's metadata lags. But one of an earlier version would not.
+  const knowsIntent = activeFeatureLevelOf(image) >= FeatureLevel.PROTECTION_INTENT
+  return handleAuthorizedItems(resources, {
+    refusalOf: (resource) => {
+      const topic = isDoubtful(resource) ? image.topics.get(resource.resourceName) : undefined
+      return topic !== undefined && asksForProtection(topic.configs) ? protectionKept(resource) : undefined
+    },
+    act: async (allowed) => {
+      const sent = allowed.map((one) => (knowsIntent && isDoubtful(one) ? { ...one, keepsProtection: true } : one))
+      const results = await controller.onBehalfOf(caller).incrementalAlterConfigs(sent, options)
+      return results.map((result) => (result.errorMessage === PROTECTION_KEPT ? protectionKept(result) : result))
+    },
   })
-  const results = await controller.onBehalfOf(caller).incrementalAlterConfigs(sent, options)
-  return results.map((result, i) =>
-    kept.has(i) && result.errorCode === ErrorCode.NONE ? { ...result, errorMessage: PROTECTION_KEPT } : result,
-  )
+}
+
+function protectionKept({ resourceType, resourceName }: Omit<Resource, 'configs'>): Response['responses'][number] {
+  return { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: PROTECTION_KEPT, resourceType, resourceName }
 }

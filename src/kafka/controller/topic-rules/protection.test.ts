@@ -170,6 +170,7 @@ test('the static defaults are recorded for as long as the protection lasts, and 
   assert.equal(errorsOf(await create('c', recorded)), 'INVALID_CONFIG')
   assert.equal(await alter([TOPIC, ON]), 'NONE')
   assert.equal(await alter([TOPIC, { [PROTECTED_DEFAULTS_CONFIG]: 'log.retention.ms=1' }]), 'INVALID_CONFIG')
+  assert.equal(await alter([TOPIC, { [PROTECTED_DEFAULTS_CONFIG]: null }]), REFUSED)
   assert.equal(await replace(ON), 'NONE')
   assert.deepEqual(overrides(), recorded)
   assert.equal(await alter([DEFAULTS, { 'log.retention.ms': String(700 * 3_600_000) }]), REFUSED)

@@ -6,6 +6,7 @@ import {
   asksForProtection,
   formatProtectedDefaults,
   isProtected,
+  liftsProtection,
   PROTECTED_DEFAULTS_CONFIG,
   PROTECTION_CONFIG,
   protectedDefaultsOf,
@@ -36,8 +37,25 @@ interface Owned {
 
 const NONE: ReadonlyMap<string, string> = new Map()
 
-/** The message of a successful result whose request deleted the override, although the protection stays. */
+/** Why a client may not delete the override. A controller of 0.7.0 reports a success with this message. */
 export const PROTECTION_KEPT = `the topic stays protected; to remove the protection, set ${PROTECTION_CONFIG}=false`
+
+/**
+ * Refuses to delete a config by name that would stay. With `keepsProtection`, the sender may be deleting every override
+ * that it does not know (decision 0193).
+ */
+export function checkProtectionDeletion(
+  current: RawConfigValues,
+  wanted: Changes,
+  keepsProtection: boolean,
+): CommandResult | undefined {
+  if (!asksForProtection(current)) return undefined
+  if (keepsProtection && wanted.get(PROTECTION_CONFIG) === null)
+    return commandError('POLICY_VIOLATION', PROTECTION_KEPT)
+  if (wanted.get(PROTECTED_DEFAULTS_CONFIG) !== null || !current.has(PROTECTED_DEFAULTS_CONFIG)) return undefined
+  if (liftsProtection(wanted)) return undefined
+  return commandError('POLICY_VIOLATION', `${PROTECTED_DEFAULTS_CONFIG} is deleted only with the protection itself.`)
+}
 
 /** `changes` has only the overrides that change. */
 export function checkProtectedTopicChange(
