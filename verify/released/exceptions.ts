@@ -3,8 +3,11 @@
 
 import type { ReleasedVersion } from '../../harness/released/releases.ts'
 
-/** What finds a difference: a release's own tests, the examples of its manual, or the seeded comparison. */
-export type Check = 'tests' | 'manual' | 'differential'
+/**
+ * What finds a difference: a release's own tests, the examples of its manual, or the seeded comparison. One that none
+ * of them reaches is only in the upgrade notes.
+ */
+export type Check = 'tests' | 'manual' | 'differential' | 'upgrade notes'
 
 export interface Exception {
   readonly check: Check
@@ -131,12 +134,24 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     check: 'differential',
     releases: ['0.6.0'],
-    names: [
-      "an export's defaults give way to a cluster in use",
-      "the registry's own compatibility level refuses a schema of an export",
-    ],
+    names: ['a copy of an export to another cluster skips its defaults'],
     kind: 'conflict',
-    reason: "In 0.5.0, an export never shortens the target's own topics, nor changes its registry (decision 0191).",
+    reason: 'In 0.5.0 and 0.7.0 it creates the topics, and leaves the other topics their retention (decision 0220).',
+  },
+  {
+    check: 'differential',
+    releases: ['0.7.0'],
+    names: ["an export's settings are compared and applied"],
+    kind: 'conflict',
+    reason:
+      '0.6.0 reports such drift, and repairs it or refuses. 0.7.0 skips the settings, and succeeds (decision 0220).',
+  },
+  {
+    check: 'differential',
+    releases: ['0.6.0'],
+    names: ['a commented-out file does not stop a harmless prune', 'a restore does not take integers for schema ids'],
+    kind: 'conflict',
+    reason: 'Only 0.6.0 refuses these, without evidence of harm (decision 0191).',
   },
   {
     check: 'differential',
@@ -171,8 +186,22 @@ export const EXCEPTIONS: readonly Exception[] = [
     check: 'differential',
     releases: ['0.6.0'],
     names: ['a protected queue refuses to abandon unfinished jobs'],
-    kind: 'corrected',
-    reason: 'A protected queue lost jobs that had never run when its group was reset or deleted (decision 0193).',
+    kind: 'conflict',
+    reason: '0.6.0 resets or deletes its group, and so loses jobs that have never run. 0.7.0 refuses (decision 0193).',
+  },
+  {
+    check: 'upgrade notes',
+    releases: ['0.6.0'],
+    names: ['a new cluster in racks such as a, a, a, b, c survives any two nodes'],
+    kind: 'conflict',
+    reason: 'It survives any rack in 0.6.0, and any two nodes in 0.7.0. `chronik.survival.priority` chooses.',
+  },
+  {
+    check: 'upgrade notes',
+    releases: ['0.6.0', '0.7.0'],
+    names: ["another Kafka client's deletion of `chronik.deletion.protection` is refused"],
+    kind: 'conflict',
+    reason: 'It lifts the protection in 0.6.0. In 0.7.0 it does not, but reports a success (decision 0193).',
   },
   {
     check: 'differential',
@@ -201,6 +230,13 @@ export const EXCEPTIONS: readonly Exception[] = [
     names: ['storage/new-disk:73'],
     kind: 'wording',
     reason: 'The hint for a second lost disk names only its own part of the id. The whole id is still accepted.',
+  },
+  {
+    check: 'tests',
+    releases: ['0.7.0'],
+    names: ['jobs/unique-jobs:137', 'jobs/unique-jobs:146', 'jobs/unique-jobs:149', 'jobs/waiting-count:87'],
+    kind: 'faulty-test',
+    reason: "It lists all of a queue's warnings, and `add` with a string and options has a new one.",
   },
 ]
 

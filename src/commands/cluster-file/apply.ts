@@ -14,7 +14,7 @@ import { poll } from '#foundation/env/retry.ts'
 import { SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acl-operations.ts'
 import { RegistryUnavailable } from '#commands/cli-common/schema/registry-client.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
-import { registryScopesInUse, skippableDefaults } from './exported-defaults.ts'
+import { copiesExport, skippableDefaults } from './exported-defaults.ts'
 import { planUsersAndAcls } from './plan-access.ts'
 import { planClusterDefaults } from './plan-cluster.ts'
 import { type ApplyRequest, openPlanContext, type PlanContext } from './plan-context.ts'
@@ -46,8 +46,8 @@ export async function prepareApply(request: ApplyRequest): Promise<PreparedApply
 }
 
 /**
- * Plans without the cluster-wide defaults of a file from `chronik export`, if only they block the plan. Otherwise the
- * plan shows all that a consent would allow.
+ * Plans without the cluster-wide defaults of another cluster's export, if only they block the plan. Otherwise the plan
+ * shows all that a consent would allow.
  */
 async function planWithFittingDefaults(request: ApplyRequest): Promise<PreparedApply> {
   const obstacleOf = ({ plan }: PreparedApply): string | undefined => {
@@ -57,25 +57,24 @@ async function planWithFittingDefaults(request: ApplyRequest): Promise<PreparedA
     return plan.problems[0] ?? (needed && `${needed.reason}; --allow ${needed.consent} changes the defaults`)
   }
   const whole = await planAll(request)
-  const [undeclared] = request.spec.exportedSections.has('cluster') ? whole.plan.shortenedUndeclared : []
-  const obstacle =
-    undeclared === undefined
-      ? obstacleOf(whole)
-      : `topic ${undeclared} is not in the export, and would delete more; "chronik cluster config" changes the defaults`
-  if (obstacle === undefined) return whole
-  let refused = whole
-  for (const skippedDefaults of skippableDefaults(request.spec)) {
+  const obstacle = request.checksDrift === true ? undefined : obstacleOf(whole)
+  for (const skippedDefaults of obstacle === undefined ? [] : skippableDefaults(request.spec, whole.plan)) {
     const partial = await planAll({ ...request, skippedDefaults })
-    // No consent lets an export shorten an undeclared topic's retention, so report the partial plan instead.
-    if (undeclared !== undefined) refused = partial
-    if (obstacleOf(partial) !== undefined) continue
+    if (obstacleOf(partial) !== undefined || !copiesExport(partial.plan)) continue
     partial.plan.warnings.add(
       `the cluster keeps its own ${skippedDefaults.join(', ')}, and the topics that this file creates get its ` +
-        `retention as overrides (${obstacle})`,
+        `retention as overrides; --check reports that as drift (${obstacle})`,
     )
     return partial
   }
-  return refused
+  const { shortenedUndeclared, warnings } = whole.plan
+  if (request.spec.exportedSections.has('cluster') && shortenedUndeclared.length > 0) {
+    warnings.add(
+      `the export's defaults also shorten ${plural(shortenedUndeclared.length, 'topic')} that it lacks, such as ` +
+        `${shortenedUndeclared[0]}; to leave the defaults out, export with --only`,
+    )
+  }
+  return whole
 }
 
 async function planAll(request: ApplyRequest): Promise<PreparedApply> {
@@ -126,12 +125,9 @@ async function planRegistry(
     return { opening: [], deletions: [], steps: [], closing: [] }
   }
   const registry = await context.openRegistry()
-  const fitted = { ...context, skippedScopes: await registryScopesInUse(context, registry) }
-  const planner = new SchemaPlanner(fitted, registry)
-  const earlierProblems = context.plan.problems.length
+  const planner = new SchemaPlanner(context, registry)
   await planner.plan()
-  const hasRefusedSchemas = context.plan.problems.length > earlierProblems
-  const settings = await planRegistrySettings(fitted, registry, { hasRefusedSchemas })
+  const settings = await planRegistrySettings(context, registry)
   return { ...settings, steps: planner.steps, deletions: await planSubjectDeletions(context, registry, topics) }
 }
 

@@ -11,6 +11,7 @@ import { describeConfig } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { readConfigValue } from './config-values.ts'
 import type { BrokerConfigEntries } from './plan-context.ts'
+import type { DeclaredConfigs } from './spec.ts'
 import type { YamlValue } from './yaml-value.ts'
 
 /** A throttle belongs to a running reassignment. */
@@ -95,6 +96,25 @@ export function commonStaticDefaults(brokers: readonly BrokerConfigEntries[]): M
     return values.size === 1 && value !== undefined ? [[name, value] as const] : []
   })
   return new Map(common)
+}
+
+/** For the declared defaults that do not apply everywhere, even once the cluster has them. */
+export function shadowedDefaultWarnings(declared: DeclaredConfigs, brokers: readonly BrokerConfigEntries[]): string[] {
+  return [...declared].flatMap(([name, { at, value }]) => {
+    if (brokers.some((broker) => broker.get(name)?.source === 'node'))
+      return `${at}: some nodes keep a value of their own for ${name}`
+    const chain = DEFAULT_CHAINS.find((chain) => chain.some((synonym) => synonym.name === name)) ?? []
+    const earlier = chain.slice(
+      0,
+      chain.findIndex((synonym) => synonym.name === name),
+    )
+    const winner = earlier.find((synonym) =>
+      declared.has(synonym.name)
+        ? declared.get(synonym.name)!.value !== null
+        : brokers.some((broker) => isSet(broker, synonym.name)),
+    )
+    return value === null || winner === undefined ? [] : `${at}: ${name} has no effect while ${winner.name} is set`
+  })
 }
 
 function isSet(broker: BrokerConfigEntries, name: string): boolean {

@@ -1,39 +1,34 @@
-// Lets `chronik apply` skip the cluster-wide defaults in an export, which is a file that `chronik export` wrote. A
-// cluster in use may be unable to take another cluster's defaults: its own topics would delete more records, or the
-// caller may not change them. `apply` then sets those values as overrides on the topics that it creates. A queue is a
-// topic with `chronik.queue.enable`. `prune` selects the undeclared resources that the run deletes.
+// Lets `chronik apply` copy an export to another cluster that can't take its defaults, because they would shorten that
+// cluster's topics or the caller may not change them. The new topics get those values as overrides instead. In every
+// other case, a default that differs is drift, and is changed or refused (decision 0220).
 
 import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
 import { cleanupPoliciesOf, topicPolicyOf } from '#foundation/base/config/topic/topic-policy.ts'
-import { GLOBAL_SCOPE } from '#kafka/schema-registry/subjects.ts'
-import type { RegistryClient } from '#commands/cli-common/schema/registry-client.ts'
-import { contextPrefixOf } from '#commands/cli-common/schema/registry-contents.ts'
 import { INHERITING_CONFIGS } from './cluster-configs.ts'
 import type { PlanContext } from './plan-context.ts'
+import type { ClusterPlan } from './plan.ts'
 import { inheritedValue } from './retention.ts'
 import type { ClusterSpec, DeclaredConfigs } from './spec.ts'
 
-/**
- * Recognizes an export of 0.6.0, which lacks `EXPORTED_DEFAULTS_MARK`, by its shape: it has these sections even if they
- * are empty, and a partition count for every topic.
- */
-const isExport = ({ sections, topics }: ClusterSpec): boolean =>
-  (['topics', 'acls', 'quotas'] as const).every((section) => sections.has(section)) &&
-  [...topics.values()].every(({ partitions }) => partitions !== undefined)
-
 /** The lists of broker configs that a plan may skip, the shortest first. */
-export function skippableDefaults(spec: ClusterSpec): string[][] {
-  const all = spec.exportedSections.has('cluster') || isExport(spec) ? [...spec.cluster.keys()] : []
+export function skippableDefaults({ exportedSections, cluster }: ClusterSpec, plan: ClusterPlan): string[][] {
+  // A dynamic default was set in this very cluster, and such drift is what a file is meant to undo.
+  if (!exportedSections.has('cluster') || plan.replacesDynamicDefault) return []
+  const all = [...cluster.keys()]
   const inherited = all.filter((name) => INHERITING_CONFIGS.has(name))
   return [inherited, ...(all.length > inherited.length ? [all] : [])].filter((names) => names.length > 0)
 }
+
+/** Whether the export is another cluster's: the plan creates its topics, or an earlier run has. */
+export const copiesExport = ({ changes, hasCopiedTopics }: ClusterPlan): boolean =>
+  hasCopiedTopics || changes.some(({ action, kind }) => action === 'create' && kind === 'topic')
 
 /**
  * Adds the skipped defaults that decide which records a topic accepts and keeps. `overrides` are those of an existing
  * topic, which only keeps what an earlier run has given it.
  */
 export function withSkippedDefaults(
-  { spec, brokers, skippedDefaults = [] }: PlanContext,
+  { spec, plan, brokers, skippedDefaults = [] }: PlanContext,
   declared: DeclaredConfigs,
   overrides?: ReadonlyMap<string, string>,
 ): DeclaredConfigs {
@@ -50,20 +45,9 @@ export function withSkippedDefaults(
     const inSource = topicConfigTexts((key) => (key === name ? text : declared.get(key)?.value))
     const value = name === 'cleanup.policy' ? cleanupPoliciesOf(inSource).join() : text
     const isInherited = brokers.length > 0 && brokers.every((broker) => inheritedValue(name, broker) === value)
-    if (overrides === undefined ? !isInherited : overrides.get(name) === value) configs.set(name, { at, value })
+    if (overrides === undefined ? isInherited : overrides.get(name) !== value) continue
+    configs.set(name, { at, value })
+    if (overrides !== undefined) plan.hasCopiedTopics = true
   }
   return configs
-}
-
-/**
- * The scopes, which are the whole registry and its contexts, in which an export's settings would reach other subjects.
- */
-export async function registryScopesInUse(
-  { spec, prune }: PlanContext,
-  registry: RegistryClient,
-): Promise<Set<string>> {
-  if (!spec.exportedSections.has('registry')) return new Set()
-  const subjects = await registry.get<string[]>('/subjects')
-  const others = subjects.filter((subject) => !spec.schemas.has(subject) && !prune.covers('schemas', subject))
-  return new Set(others.flatMap((subject) => [GLOBAL_SCOPE, contextPrefixOf(subject)]))
 }

@@ -8,7 +8,13 @@ import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms
 import { aclReachChangeWarnings } from '#clients/client/admin/acl-reach-notes.ts'
 import { alterConfig, describeConfigWithSynonyms } from '#clients/client/admin/configs.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
-import { clusterConfigs, commonStaticDefaults, INHERITING_CONFIGS, readClusterDefaults } from './cluster-configs.ts'
+import {
+  clusterConfigs,
+  commonStaticDefaults,
+  INHERITING_CONFIGS,
+  readClusterDefaults,
+  shadowedDefaultWarnings,
+} from './cluster-configs.ts'
 import { configDifferences, locatedRefusal } from './config-values.ts'
 import { type BrokerConfigEntries, type PlanContext, unlessClusterDenies } from './plan-context.ts'
 import type { ApplyStep } from './plan.ts'
@@ -83,16 +89,14 @@ async function planChanges({ cluster, spec, plan, brokers, skippedDefaults = [] 
   for (const [name, { value }] of declared) if (value === null) present.delete(name)
   for (const [name, value] of read) present.set(name, value ?? '')
   const changes = configDifferences(clusterConfigs, present, declared, () => false)
+  for (const warning of shadowedDefaultWarnings(declared, brokers)) plan.warnings.add(warning)
   if (changes.size === 0) return changes
+  plan.replacesDynamicDefault = [...changes.keys()].some((name) => read.has(name))
   const details = Array.from(changes, ([name, value]) => {
     const before = brokers[0]!.get(name)?.value ?? 'default'
     return `${name}: ${before || "''"} -> ${value === null ? 'default' : value || "''"}`
   })
   plan.add('update', 'cluster', 'config', details)
-  for (const name of changes.keys()) {
-    if (!brokers.some((broker) => broker.get(name)?.source === 'node')) continue
-    plan.warnings.add(`${spec.cluster.get(name)!.at}: some nodes keep a value of their own for ${name}`)
-  }
   try {
     await alterConfig(cluster, ALL_BROKERS, Object.fromEntries(changes), { validateOnly: true })
     // The reach is a config that says what ACLs deny beyond the resources and principals that they name.

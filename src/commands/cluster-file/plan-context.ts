@@ -24,8 +24,8 @@ export interface ApplyRequest {
   readonly consents?: readonly ApplyConsent[]
   /** The configs of the section `cluster` that stay as they are. `prepareApply` chooses them. */
   readonly skippedDefaults?: readonly string[]
-  /** The parts of the section `registry` that stay as they are: the whole registry, or some contexts. */
-  readonly skippedScopes?: ReadonlySet<string>
+  /** With `--check`, no default is skipped. */
+  readonly checksDrift?: boolean
   /** Fits the files to a development cluster, with a warning for each difference. */
   readonly isDevelopment: boolean
   /**

@@ -40,6 +40,10 @@ export class ClusterPlan {
   readonly problems: string[] = []
   /** The topics that no file declares, and that may delete more because a default changes. */
   readonly shortenedUndeclared: string[] = []
+  /** Whether the plan changes a default that was set dynamically. */
+  replacesDynamicDefault = false
+  /** Whether a topic has a skipped default of an export as an override, as if an earlier run had created it. */
+  hasCopiedTopics = false
 
   add(
     action: PlannedChange['action'],

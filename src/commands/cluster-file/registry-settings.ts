@@ -134,11 +134,9 @@ export interface RegistrySettingSteps {
   readonly closing: ApplyStep[]
 }
 
-/** `skippedScopes` keep their settings, because those of an exported file would affect subjects that it lacks. */
 export async function planRegistrySettings(
-  { spec, plan, skippedScopes }: PlanContext,
+  { spec, plan, prune }: PlanContext,
   registry: RegistryClient,
-  { hasRefusedSchemas }: { readonly hasRefusedSchemas: boolean },
 ): Promise<RegistrySettingSteps> {
   const phases: Record<'unlock' | 'level' | 'config' | 'lock', ApplyStep[]> = {
     unlock: [],
@@ -158,10 +156,9 @@ export async function planRegistrySettings(
       ([name, value]) => !isDeepStrictEqual(JSON.parse(JSON.stringify(value)), stored?.[name]),
     )
     const details: string[] = []
-    const isSkipped = skippedScopes?.has(scope) === true
     const put = (phase: keyof typeof phases, path: string, body: object, detail: string): void => {
       details.push(detail)
-      if (!isSkipped) phases[phase].push(async () => void (await registry.send('PUT', path, body)))
+      phases[phase].push(async () => void (await registry.send('PUT', path, body)))
     }
     if (compatibility !== undefined && compatibility !== stored?.['compatibilityLevel']) {
       put(
@@ -184,13 +181,19 @@ export async function planRegistrySettings(
       )
     }
     if (details.length === 0) return
-    if (!isSkipped) return plan.add('update', 'registry', scope || 'settings', details)
-    const advice =
-      `${scope || 'the registry'} has subjects that are not in the export, so it keeps its settings; ` +
-      `to change them (${details.join('; ')}), remove the comment "Exported defaults" from the file`
-    // The kept settings may be why a schema is refused, and a refused plan shows no warnings.
-    if (hasRefusedSchemas) plan.problems.push(advice)
-    else plan.warnings.add(advice)
+    plan.add('update', 'registry', scope || 'settings', details)
+    if (!spec.exportedSections.has('registry')) return
+    const other = (await registry.get<string[]>('/subjects')).find(
+      (subject) =>
+        [GLOBAL_SCOPE, contextPrefixOf(subject)].includes(scope) &&
+        !spec.schemas.has(subject) &&
+        !prune.covers('schemas', subject),
+    )
+    if (other === undefined) return
+    plan.warnings.add(
+      `the export's settings for ${scope || 'the registry'} also apply to subjects that it lacks, such as ${other}; ` +
+        'to leave them out, export with --only',
+    )
   }
   for (const entry of spec.registry) {
     await planScope(entry).catch((error: unknown) => {
@@ -205,14 +208,12 @@ export async function planRegistrySettings(
  * The level that a subject without its own inherits from the files. Undefined if it inherits one that they leave alone.
  */
 export async function declaredInheritedLevel(
-  { spec, skippedScopes }: PlanContext,
+  { spec }: PlanContext,
   registry: RegistryClient,
   subject: string,
 ): Promise<CompatibilityLevel | undefined> {
   const context = contextPrefixOf(subject)
-  const [near, far] = [context, GLOBAL_SCOPE].map((scope) =>
-    skippedScopes?.has(scope) === true ? undefined : spec.registry.get(scope)?.compatibility,
-  )
+  const [near, far] = [context, GLOBAL_SCOPE].map((scope) => spec.registry.get(scope)?.compatibility)
   if (near !== undefined || far === undefined) return near
   return (await registry.find<RegistryConfig>(registryConfigUrlPath(context)))?.compatibilityLevel ?? far
 }

@@ -77,7 +77,7 @@ export interface DeclaredRegistrySettings extends Declared {
   readonly mode: RegistryMode | undefined
 }
 
-/** The line that `export` writes above the sections with defaults (decision 0191). */
+/** The line that `export` writes above the sections with defaults (decision 0220). */
 export const EXPORTED_DEFAULTS_MARK = '# Exported defaults: a cluster in use may keep its own.'
 
 export class ClusterSpec {

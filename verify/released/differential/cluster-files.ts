@@ -145,6 +145,34 @@ function drawExport(comparison: Comparison, isStagingEmpty = false): Step[] {
   ]
 }
 
+/** Exports production, changes it by hand, and then checks and repairs it with that file. */
+function drawDrift(comparison: Comparison): Step[] {
+  const { random } = comparison
+  const change = (): Step => {
+    const sections = [...subsetOf(random, sectionsOf(comparison), 0.3), random.pick(sectionsOf(comparison))]
+    const contents = Object.fromEntries(sections.map(([name, { draw }]) => [name, draw(random)]))
+    return { line: 'apply hand.yaml --execute --allow shorter-retention', files: { 'hand.yaml': stringify(contents) } }
+  }
+  const defaults = (): Step[] =>
+    comparison.release.level < RELEASE_0_6.level
+      ? []
+      : [{ line: `cluster config set log.retention.ms=${random.pick(BROKER_CONFIGS['log.retention.ms']!)} --yes` }]
+  const readsReleasedFiles = random.chance(0.2)
+  const apply = (options: string): Step => ({
+    line: `apply export.yaml ${options}`,
+    readsReleasedFiles,
+    note: 'drifted',
+  })
+  return [
+    ...defaults(),
+    { line: 'export', redirect: 'export.yaml' },
+    ...subsetOf(random, [change(), change(), ...defaults()], 0.6),
+    apply('--check'),
+    apply(`--execute ${optional(random, '--allow shorter-retention')}`),
+    apply('--check'),
+  ]
+}
+
 export function drawClusterFileScript(comparison: Comparison): Script {
   const { random } = comparison
   // An export has no passwords, so it applies only where its users exist.
@@ -156,8 +184,9 @@ export function drawClusterFileScript(comparison: Comparison): Script {
   return {
     setup: [...drawSetup(random, subsetOf(random, TOPICS, 0.8)), ...drawProtection(comparison), ...staging, ...users],
     steps: [
+      ...(random.chance(0.4) ? drawDrift(comparison) : []),
       ...(random.chance(0.6) ? drawExport(comparison, staging.length === 0) : []),
-      ...repeat(12, () => (random.chance(0.15) ? drawExport(comparison) : [drawApply(comparison)])).flat(),
+      ...repeat(10, () => (random.chance(0.15) ? drawExport(comparison) : [drawApply(comparison)])).flat(),
     ],
   }
 }

@@ -1,5 +1,7 @@
-// Gives names to the differences that are known: the accepted ones, and the breaks that 0.6.0 was released with.
+// Gives names to the differences that are known: the accepted ones, and the breaks that 0.6.0 and 0.7.0 were released with.
 
+import type { ReleasedVersion } from '../../../harness/released/releases.ts'
+import { judgeDifferences } from '../exceptions.ts'
 import type { Difference } from './comparison.ts'
 
 interface Pattern {
@@ -19,22 +21,35 @@ function isExportedDefault(symptom: string): boolean {
 
 /** An unset config that shows its synonym's value. No later command depends on it, so a script continues after it. */
 export const SYNONYM_SYMPTOM =
-  /^cluster: log\.(retention|roll)\.(ms|minutes|hours) is "\S+ \(default\)", not "\d+ \(default\)"$/
+  /^cluster: log\.(retention|roll)\.(ms|minutes|hours) is "-?\d+ \(default\)", not "\d+ \(default\)"$/
+
+/** How 0.7.0 says that it has skipped settings of an export. */
+export const KEPT_SETTINGS = /the cluster keeps its own |so it keeps its settings/
 
 /** A name here accepts nothing by itself. It must also be in `../exceptions.ts`, with its releases and its reason. */
-export const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
+const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   "an unset config shows its synonym's value": { subject: /^the configs of /, symptom: SYNONYM_SYMPTOM },
   "an export carries the cluster's defaults": {
     subject: /^apply export\.yaml .*\[staging(?!.*the release's file)/,
     symptom: { test: isExportedDefault },
   },
-  "an export's defaults give way to a cluster in use": {
-    subject: /^apply export\.yaml .*\[staging(?!.*(the release's file|empty staging))/,
-    symptom: /^(cluster|topic \S+): .*, not "\S+ \(dynamic\)"$|^(registry|subject .*): compatibilityLevel is /,
+  'a copy of an export to another cluster skips its defaults': {
+    subject: /^apply export\.yaml (?!.*--check).*\[staging(?!.*the release's file)/,
+    symptom:
+      /^exits with 0, where the release exits with 2: [^]*\nnow: [^]*keeps its own .*--check reports that as drift/,
   },
-  "the registry's own compatibility level refuses a schema of an export": {
-    subject: /^apply export\.yaml .*\[staging(?!.*(the release's file|empty staging))/,
-    symptom: /^exits with 2: [^]*problems:(\n.* is not \w+ compatible: .*)+\n.*keeps its settings.*compatibility: .*$/,
+  "an export's settings are compared and applied": {
+    subject: /^apply export\.yaml .*the release keeps settings/,
+    symptom: /^exits with [12]: |^(cluster|registry|topic \S+|subject .*): /,
+  },
+  'a commented-out file does not stop a harmless prune': {
+    subject: /^apply .*--prune/,
+    symptom:
+      /^exits with 0, where the release exits with 2: [^]*problems?:(\n.*except for comments; if that is intended.*)+\nnow: /,
+  },
+  'a restore does not take integers for schema ids': {
+    subject: /^restore .*\[staging(?!.*topics with schemas)/,
+    symptom: /^exits with 0, where the release exits with 1: [^]*have schema id/,
   },
   "a declared dead-letter topic gets the broker's configs": {
     subject: /^apply /,
@@ -62,8 +77,10 @@ export const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   },
 }
 
-/** What a comparison of 0.5.0 with 0.6.0 must find, and in which kind of case. The generators know nothing of it. */
-export const BREAKS_OF_0_6: Readonly<Record<string, Pattern & { readonly kind: string }>> = {
+/** What a comparison of a release with the next must find, and in which kind of case. The generators know nothing of it. */
+export type Breaks = Readonly<Record<string, Pattern & { readonly kind: string }>>
+
+export const BREAKS_OF_0_6: Breaks = {
   'a service without groups loses its access': {
     kind: 'access',
     subject: /^service with no groups claim \[finalized/,
@@ -99,6 +116,27 @@ export const BREAKS_OF_0_6: Readonly<Record<string, Pattern & { readonly kind: s
     subject: /^restore .*--topic int64/,
     symptom: /^exits with 1: [^]*have schema id/,
   },
+}
+
+export const BREAKS_OF_0_7: Breaks = {
+  'a check overlooks a default that has drifted': {
+    kind: 'files',
+    subject: /^apply export\.yaml --check \[production/,
+    symptom: /^exits with 0, where the release exits with 1: /,
+  },
+  'an execution drops a default, and succeeds': {
+    kind: 'files',
+    subject: /^apply export\.yaml .*--execute.*\[production/,
+    symptom:
+      /^exits with 0, where the release exits with 2: [^]*shorter-retention\n|^cluster: log\.retention\.ms is .*\(dynamic\)"$/,
+  },
+}
+
+/** The name of an exception for this release. Those of other releases must hide nothing. */
+export function exceptionOf(difference: Difference, release: ReleasedVersion): string | undefined {
+  const { unlisted } = judgeDifferences({ check: 'differential', release }, Object.keys(EXCEPTED_DIFFERENCES))
+  const listed = Object.entries(EXCEPTED_DIFFERENCES).filter(([name]) => !unlisted.includes(name))
+  return nameOf(difference, Object.fromEntries(listed))
 }
 
 export function nameOf(

@@ -1,4 +1,5 @@
-// Compares releases with the build under test on random cases: what succeeded must succeed with the same effect.
+// Compares releases with the build under test on random cases: what succeeded must succeed with the same effect,
+// and what failed must fail.
 //
 //   node verify/released/differential/main.ts [--from SEED] [--seeds COUNT] [--release VERSION] [--build VERSION]
 //                                             [--kind access|files|commands|backups] [--verbose] [--stale] [--bugs]
@@ -7,10 +8,10 @@
 //   --build    tests a release instead of this checkout
 //   --verbose  prints each step, and all differences
 //   --stale    also fails if an exception did not occur, which takes about 500 seeds
-//   --bugs     the canary: compares 0.5.0 with 0.6.0, and fails unless the seeds find each of the known breaks
+//   --bugs     the canary: compares 0.5.0 with 0.6.0, and that with 0.7.0, and fails unless the seeds find each known break
 
 import { choiceOf, exitOnUsageError, parseProgramArguments, UsageError } from '../../../harness/command-line.ts'
-import { findRelease, RELEASE_0_5, RELEASE_0_6, RELEASES } from '../../../harness/released/releases.ts'
+import { findRelease, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASES } from '../../../harness/released/releases.ts'
 import { formatSeedRange, seedRangeOf, seedsIn } from '../../../harness/seed-range.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
@@ -20,7 +21,7 @@ import { CURRENT_BUILD, loadReleasedBuild } from './builds.ts'
 import { drawClusterFileScript } from './cluster-files.ts'
 import { drawBackupScript, drawCommandScript } from './command-lines.ts'
 import type { Comparison, Difference } from './comparison.ts'
-import { BREAKS_OF_0_6, EXCEPTED_DIFFERENCES, nameOf } from './known-differences.ts'
+import { type Breaks, BREAKS_OF_0_6, BREAKS_OF_0_7, exceptionOf, nameOf } from './known-differences.ts'
 import { compareScript } from './scripts.ts'
 import { confineToSimulation } from './simulated-http.ts'
 
@@ -98,7 +99,7 @@ async function compareWith(release: KnownRelease): Promise<void> {
   counts.clear()
   for (const testCase of casesOf(release, options.build)) {
     const names = (await runCase(testCase)).map(
-      (difference) => nameOf(difference, EXCEPTED_DIFFERENCES) ?? `${difference.subject} ${difference.symptom}`,
+      (difference) => exceptionOf(difference, release.version) ?? `${difference.subject} ${difference.symptom}`,
     )
     const { unlisted } = judgeDifferences(scope, names)
     for (const name of new Set(names)) {
@@ -116,13 +117,13 @@ async function compareWith(release: KnownRelease): Promise<void> {
   for (const name of judgeDifferences(scope, [...found]).stale) fail(`this exception did not occur: ${name}`)
 }
 
-async function runCanary(): Promise<void> {
-  const missing = new Map(Object.entries(BREAKS_OF_0_6))
-  for (const testCase of casesOf(RELEASE_0_5, RELEASE_0_6)) {
+async function runCanary(release: KnownRelease, build: KnownRelease, breaks: Breaks): Promise<void> {
+  const missing = new Map(Object.entries(breaks))
+  for (const testCase of casesOf(release, build)) {
     if (![...missing.values()].some(({ kind }) => kind === testCase.kind)) continue
     for (const difference of await runCase(testCase)) {
       // A break that an exception would hide does not count as found.
-      const name = nameOf(difference, EXCEPTED_DIFFERENCES) ?? nameOf(difference, BREAKS_OF_0_6)
+      const name = exceptionOf(difference, release.version) ?? nameOf(difference, breaks)
       if (name !== undefined && missing.delete(name)) console.log(`found: ${name}\n  ${reproductionOf(testCase)}`)
     }
   }
@@ -130,5 +131,7 @@ async function runCanary(): Promise<void> {
 }
 
 confineToSimulation()
-if (values.bugs) await runCanary()
-else for (const release of options.releases) await compareWith(release)
+if (values.bugs) {
+  await runCanary(RELEASE_0_5, RELEASE_0_6, BREAKS_OF_0_6)
+  await runCanary(RELEASE_0_6, RELEASE_0_7, BREAKS_OF_0_7)
+} else for (const release of options.releases) await compareWith(release)

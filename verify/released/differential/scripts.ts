@@ -4,7 +4,7 @@ import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { breaksOfShape } from '../loaded/outputs.ts'
 import type { Build } from './builds.ts'
 import type { Comparison, Difference } from './comparison.ts'
-import { SYNONYM_SYMPTOM } from './known-differences.ts'
+import { KEPT_SETTINGS, SYNONYM_SYMPTOM } from './known-differences.ts'
 import { type Configs, Deployment } from './deployment.ts'
 import { drawNodeConfigs } from './draw.ts'
 import { type Invocation, type Outcome, runCommand } from './shell.ts'
@@ -82,6 +82,11 @@ function parseOutput(stdout: string): unknown[] {
 }
 
 function compareOutcomes({ line }: Step, expected: Outcome, actual: Outcome): string[] {
+  // A refusal is a guard, and the exit code of a check is an alarm. Programs rely on both.
+  if (expected.exit !== 0)
+    return actual.exit === 0
+      ? [`exits with 0, where the release exits with ${expected.exit}: ${expected.stderr}\nnow: ${actual.stderr}`]
+      : []
   if (actual.exit !== 0) return [`${actual.exit === 'hangs' ? 'hangs' : `exits with ${actual.exit}`}: ${actual.stderr}`]
   if (!line.includes('--json') || expected.stdout === '') return []
   return breaksOfShape(parseOutput(expected.stdout), parseOutput(actual.stdout), 'the JSON output')
@@ -101,20 +106,21 @@ export async function compareScript(comparison: Comparison, { setup, steps }: Sc
   const logOutcome = (side: string, { exit, stdout, stderr }: Outcome): void =>
     log(`  ${side}: ${exit}\n${stdout}${stderr}`.trimEnd().replaceAll('\n', '\n    '))
 
-  /** Returns the symptoms, or undefined if the release fails. */
-  const runStep = async (build: Build, step: Step): Promise<string[] | undefined> => {
+  /** Returns the subject for a difference of the states. Undefined if the release hangs, or the outcomes differ. */
+  const runStep = async (build: Build, step: Step): Promise<string | undefined> => {
     log(`$ chronik ${describeStep(step)} ${JSON.stringify(step.files) ?? ''}`)
     const expected = await reference.run(released, step)
     logOutcome('release', expected)
-    // The tested build may accept what the release refuses. Skipping the step keeps the states equal.
-    if (expected.exit === 2 || expected.exit === 'hangs') return undefined
+    if (expected.exit === 'hangs') return undefined
     const actual = await candidate.run(build, step, step.readsReleasedFiles ? reference.files : candidate.files)
     logOutcome('tested', actual)
-    if (expected.exit !== 0) return undefined
-    if (build === tested) count(`chronik ${step.line.split(' ')[0]}`)
+    if (build === tested)
+      count(`chronik ${step.line.split(' ')[0]}${expected.exit === 0 ? '' : ', which the release fails'}`)
     const symptoms = compareOutcomes(step, expected, actual)
-    report(describeStep(step), symptoms)
-    return symptoms
+    const subject =
+      describeStep(step) + (KEPT_SETTINGS.test(expected.stderr) ? ', where the release keeps settings' : '')
+    report(subject, symptoms)
+    return symptoms.length === 0 ? subject : undefined
   }
   const divergenceOf = async (cluster: ClusterName): Promise<string[]> => {
     const symptoms = compareStates(await reference.state(cluster), await candidate.state(cluster))
@@ -139,9 +145,9 @@ export async function compareScript(comparison: Comparison, { setup, steps }: Sc
   }
   if (differences.some(({ symptom }) => !SYNONYM_SYMPTOM.test(symptom))) return differences
   for (const step of steps) {
-    const symptoms = await runStep(tested, step)
+    const subject = await runStep(tested, step)
     const divergence = await divergenceOf(clusterOf(step))
-    if (symptoms?.length === 0) report(describeStep(step), divergence)
+    if (subject !== undefined) report(subject, divergence)
     if (divergence.length > 0) return differences
   }
   count('scripts that ran to their end')

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { EXPORTED_DEFAULTS_MARK } from '#commands/cluster-file/spec.ts'
 import { DEAD_LETTER_TOPICS_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { describeRequester } from '#clients/client/admin/requester.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -360,18 +361,39 @@ test('an export applies to a cluster in use, whose topics keep their retention',
   const text = await source.exported()
   const { run, applies, refuses, exported } = await start()
   await applies('topics: { trial: {}, both: {} }')
-  assert.match(await applies(text), /keeps its own log.cleanup.policy, log.retention.ms.*trial is not in the export/)
+  assert.match(await applies(text), /keeps its own log.cleanup.policy, log.retention.ms.*--check reports that as drift/)
   const after = await exported()
   assert.match(after, /orders:\n.*\n.*\n +config:\n +cleanup.policy: compact,delete\n +retention.ms: 259200000\n/)
   assert.doesNotMatch(after, /^cluster:|(trial|both):\n.*\n.*\n +config/m)
-  assert.equal((await run('apply a.yaml --check --prune topic-configs', text)).code, 0)
-  await refuses('topics: { orders: }\ncluster: { config: { log.retention.ms: 1 } }', /topic trial: retention.ms/)
-  await applies(text, '--allow shorter-retention')
+  assert.match(await applies(text, '--prune topic-configs'), /keeps its own/)
   assert.equal(await exported(), after)
-  const unmarked = text.replace(/^#.*\n/m, '')
-  assert.match(await applies(unmarked), /keeps its own .*--allow shorter-retention/)
-  await applies(unmarked, '--allow shorter-retention')
-  assert.match(await exported(), /log.retention.ms: 259200000/)
+  assert.equal((await run('apply a.yaml --check', text)).code, 1)
+  await refuses(text.replace(/^#.*\n/m, ''), /topic trial: retention.ms/)
+  assert.match(await applies(text, '--allow shorter-retention'), /also shorten 1 topic that it lacks, such as trial/)
+  assert.equal((await run('apply a.yaml --check', text)).code, 0)
+})
+
+test("a default that has drifted from the cluster's own export is reported, and restored only with consent", async () => {
+  const { run, applies, refuses, exported } = await start()
+  const setDefault = (ms: number | null) =>
+    applies(`cluster: { config: { log.retention.ms: ${ms} } }`, '--allow shorter-retention')
+  await setDefault(3_600_000)
+  await applies('topics: { orders: {} }')
+  const text = await exported()
+  await applies('topics: { clicks: {} }')
+  // With a dynamic default, even a topic that must be created again does not make the file another cluster's.
+  for (const [ms, file] of [
+    [-1, text.replace('topics:\n', 'topics:\n  gone: { partitions: 1 }\n')],
+    [null, text],
+  ] as const) {
+    await setDefault(ms)
+    assert.equal((await run('apply a.yaml --check', text)).code, 1)
+    await refuses(file, /topic orders: retention.ms[^]*--allow shorter-retention/)
+    await applies(file, '--allow shorter-retention')
+    assert.match(await exported(), /log.retention.ms: 3600000/)
+  }
+  const { said } = await run('apply a.yaml', 'cluster: { config: { log.retention.hours: 5 } }')
+  assert.match(said, /log.retention.hours has no effect while log.retention.ms is set/)
 })
 
 test("a plan warns if a group's own dead-letter topic will lack the protection of a queue", async () => {
@@ -386,27 +408,15 @@ test("a plan warns if a group's own dead-letter topic will lack the protection o
   assert.deepEqual([await warns(''), await warns(letters)], [true, false])
 })
 
-test('an export leaves the settings of a registry with other subjects alone', async () => {
+test('an export changes the settings of a registry with other subjects, with a warning', async () => {
   const source = await start()
   await source.applies(`registry: { compatibility: NONE, mode: READONLY }
 schemas: { r: { versions: [{ schema: ${record('R', 'int')} }, { schema: ${record('R', 'string')} }] } }`)
   const text = await source.exported()
   const { applies, exported } = await start()
   await applies(`schemas: { own: { schema: ${record('Own', 'int')} } }`)
-  assert.match(await applies(text), /keeps its settings.*BACKWARD -> NONE[^]*applied 1 change/)
-  assert.doesNotMatch(await exported(), /^registry:/m)
-  await applies(text.replace(/^#.*\n/m, ''))
+  assert.match(await applies(text), /also apply to subjects that it lacks, such as own[^]*applied 2 changes/)
   assert.match(await exported(), /^registry:\n.*NONE\n.*READONLY/m)
-})
-
-test('a schema of an export that the kept settings refuse comes with the way to change them', async () => {
-  const source = await start()
-  await source.applies(`registry: { compatibility: NONE }\nschemas: { r: { schema: ${record('R', 'string')} } }`)
-  const text = await source.exported()
-  const { refuses, applies } = await start()
-  await applies(`schemas: { own: { schema: ${record('Own', 'int')} }, r: { schema: ${record('R', 'int')} } }`)
-  await refuses(text, /not BACKWARD compatible.*\n.*keeps its settings.*BACKWARD -> NONE.*remove the comment/)
-  assert.match(await applies(text.replace(/^#.*\n/m, '')), /applied 2 changes/)
 })
 
 test('an export applies for a user who may not change the defaults', async () => {
@@ -414,7 +424,7 @@ test('an export applies for a user who may not change the defaults', async () =>
   await applies("users: { ops: { passwordEnv: FIRST } }\nacls: [{ principal: User:ops, allow: all, topic: '*' }]")
   const text = `topics: { orders: { partitions: 1 } }
 acls: []
-quotas: []
+${EXPORTED_DEFAULTS_MARK}
 cluster: { config: { log.retention.ms: -1, errors.deadletterqueue.topic.name.prefix: failed. } }`
   assert.match(await applies(text, '', 'ops'), /keeps its own .*needs the ACL describeConfigs/)
   assert.match(await exported(), / retention.ms: -1/)

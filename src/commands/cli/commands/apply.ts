@@ -116,6 +116,7 @@ async function apply(context: ClusterFileCliContext, paths: readonly string[], o
       isDevelopment,
       passwords,
       claimsSuperuser,
+      checksDrift: options.check === true,
     })
     const { plan } = prepared
     await context.output.write(options.json === true ? plan.json() : plan.text())
