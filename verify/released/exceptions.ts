@@ -149,7 +149,11 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     check: 'differential',
     releases: ['0.6.0'],
-    names: ['a commented-out file does not stop a harmless prune', 'a restore does not take integers for schema ids'],
+    names: [
+      'a commented-out file does not stop a harmless prune',
+      'a harmless prune needs no consent',
+      'a restore does not take integers for schema ids',
+    ],
     kind: 'conflict',
     reason: 'Only 0.6.0 refuses these, without evidence of harm (decision 0191).',
   },

@@ -19,6 +19,17 @@ function isExportedDefault(symptom: string): boolean {
   return owner !== 'topic trial' || !name.startsWith('retention.') || limitOf(value) >= limitOf(former)
 }
 
+/** The consents that only 0.6.0 asks for on a doubt, each with the sign that it was one (decision 0191). */
+const DOUBTS: Readonly<Record<string, RegExp>> = {
+  'deny-removal': /\nnow: [^]*warning: pruning the Deny /,
+  'superuser-deletion': /super\.users can't be read[^]*\nnow: /,
+}
+
+function isHarmlessPrune(symptom: string): boolean {
+  const [, consents] = /^exits with 0, where the release exits with 2: [^]*add --allow (\S+)\nnow: /.exec(symptom) ?? []
+  return consents?.split(',').every((consent) => DOUBTS[consent]?.test(symptom)) === true
+}
+
 /** An unset config that shows its synonym's value. No later command depends on it, so a script continues after it. */
 export const SYNONYM_SYMPTOM =
   /^cluster: log\.(retention|roll)\.(ms|minutes|hours) is "-?\d+ \(default\)", not "\d+ \(default\)"$/
@@ -46,6 +57,10 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
     subject: /^apply .*--prune/,
     symptom:
       /^exits with 0, where the release exits with 2: [^]*problems?:(\n.*except for comments; if that is intended.*)+\nnow: /,
+  },
+  'a harmless prune needs no consent': {
+    subject: /^apply .*--prune (acls|users|schemas)/,
+    symptom: { test: isHarmlessPrune },
   },
   'a restore does not take integers for schema ids': {
     subject: /^restore .*\[staging(?!.*topics with schemas)/,

@@ -32,7 +32,7 @@ export function connectionTo(site: Site): QueueOptions {
   }
 }
 
-/** Returns a listener that passes on every warning but two, about defaults in which the releases differ. */
+/** Returns a listener that passes on every warning but those about string data, and defaults in which the releases differ. */
 export function unexpectedWarningsTo(note: (warning: string) => void): (warning: string) => void {
   return (warning) => {
     if (!/was created without a retention|upsertJobScheduler got no name|add takes a string/.test(warning))
