@@ -190,11 +190,16 @@ const realTime = lineRule(
 const mutableGlobal = /^(export\s+)?(let|var)\s/
 const globalCollection =
   /^(?:export\s+)?const\s+\w+(\s*:\s*[^=]+)?\s*=\s*(?:new\s+(?:Map|Set|WeakMap|WeakSet)\b|\[\]|\{\})/
+const OWNERLESS_STATE: readonly string[] = [
+  // An assertion has no owner through which the simulator could observe it.
+  'src/foundation/base/assert.ts',
+  // All clients of a program share one Kerberos helper process, and know nothing of each other.
+  'src/foundation/env/node/gssapi/client-process.ts',
+]
 const moduleState = lineRule(
   'module-state',
   'state has an owner: nothing mutable at module level',
-  // An assertion has no owner through which the simulator could observe it.
-  (path) => (isSource(path) || isConsole(path)) && !isTest(path) && path !== 'src/foundation/base/assert.ts',
+  (path) => (isSource(path) || isConsole(path)) && !isTest(path) && !OWNERLESS_STATE.includes(path),
   (line) => {
     if (mutableGlobal.test(line)) return 'a module-level variable'
     const collection = globalCollection.exec(line)

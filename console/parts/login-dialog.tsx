@@ -24,6 +24,10 @@ const SECRET_HELP = {
   oauth: 'An access token of your identity provider. This tab keeps it until you close it.',
 } as const
 
+const NO_WAY =
+  "This node accepts no password, token or single sign-on, and the console can't use a Kerberos ticket. If the node " +
+  'uses mTLS, present a client certificate. Otherwise set http.token.file, or create a user with "chronik user add".'
+
 /** Pasting an access token is offered only where the console can't get one itself. */
 const offeredWays = (ways: readonly Way[]): Way[] =>
   (Object.keys(LABELS) as Way[]).filter((way) => ways.includes(way) && !(way === 'oauth' && ways.includes('oidc')))
@@ -71,7 +75,7 @@ export function LoginDialog({ onClose, continues }: { readonly onClose?: () => v
       onClose={onClose}
     >
       <h2>{way === 'token' ? 'This node requires a token' : 'Log in'}</h2>
-      {way === undefined && <p>This node requires a client certificate (mTLS).</p>}
+      {way === undefined && <p>{NO_WAY}</p>}
       <form
         onSubmit={(event) => {
           event.preventDefault()

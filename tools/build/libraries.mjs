@@ -12,6 +12,9 @@ export const LIBRARIES = [
   { name: 'queue', source: 'src/clients/queue/library.ts' },
 ]
 
+/** The helper process of Kerberos logins. It is no export, but `chronik/queue` starts it, so it must run on Node 20 too. */
+const KERBEROS_HELPER = { in: 'src/foundation/env/node/gssapi/client-program.ts', out: 'kerberos-helper' }
+
 /** In a program's own ESM bundle, there is no `__filename`. */
 const BANNER =
   '"use strict"; const moduleUrl = typeof __filename === "string" ? require("node:url").pathToFileURL(__filename).href : process.argv[1];'
@@ -39,6 +42,7 @@ export async function bundleLibraries(build, outDir, external) {
   }
   await build({
     ...options,
+    entryPoints: [...options.entryPoints, KERBEROS_HELPER],
     format: 'cjs',
     outExtension: { '.js': '.cjs' },
     define: {

@@ -44,6 +44,11 @@ export class Kdc {
       const trust = `krbtgt/${REALM}@${foreign}`
       for (const realm of [REALM, foreign]) await this.#admin(realm, 'addprinc', '-pw', 'trust', trust)
     }
+    await this.resume()
+  }
+
+  /** Starts the KDC's process, also after `stop`. */
+  async resume(): Promise<void> {
     const args = ['-n', ...REALMS.flatMap((realm) => ['-r', realm])]
     this.#program = new Program('/usr/sbin/krb5kdc', args, { env: childProcessEnvironment(this.#env) })
     await this.#program.says(/commencing operation/)
@@ -64,6 +69,20 @@ export class Kdc {
     return this.#admin(realmOf(principal), 'ktadd', '-k', keytab, principal)
   }
 
+  /** Derives the principal's key from a password, which raises the key version. */
+  setPassword(principal: string, password: string): Promise<void> {
+    return this.#admin(realmOf(principal), 'cpw', '-pw', password, principal)
+  }
+
+  /** Adds a key to a keytab without asking the KDC, as is usual with Active Directory. */
+  async addKeyFromPassword(
+    keytab: string,
+    key: { principal: string; password: string; version: number },
+  ): Promise<void> {
+    const entry = `addent -password -p ${key.principal} -k ${key.version} -e aes256-cts-hmac-sha1-96`
+    await runOrThrow('ktutil', [], { env: this.#env, input: `${entry}\n${key.password}\nwkt ${keytab}\nquit\n` })
+  }
+
   removeOldKeys(principal: string): Promise<void> {
     return this.#admin(realmOf(principal), 'ktremove', '-k', this.keytabOf(principal), principal, 'old')
   }
@@ -73,9 +92,9 @@ export class Kdc {
   }
 
   /** Runs kinit, which replaces the principal's tickets. Returns the environment of a program that uses them. */
-  async kinit(principal: string): Promise<Record<string, string>> {
+  async kinit(principal: string, ...options: string[]): Promise<Record<string, string>> {
     const env = { KRB5_CONFIG: this.configFile, KRB5CCNAME: `FILE:${this.keytabOf(principal)}.tickets` }
-    await runOrThrow('kinit', ['-k', '-t', this.keytabOf(principal), principal], { env })
+    await runOrThrow('kinit', [...options, '-k', '-t', this.keytabOf(principal), principal], { env })
     return env
   }
 
@@ -89,6 +108,7 @@ export class Kdc {
   kdc = ${address}
   kdc_listen = ${address}
   kdc_tcp_listen = ${address}
+  max_renewable_life = 1d
   database_name = ${this.#directory}/${realm}
   key_stash_file = ${this.#directory}/${realm}.stash
 }`,

@@ -3,20 +3,16 @@
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { after, before, test, type TestContext } from 'node:test'
+import { after, before, test } from 'node:test'
 import { parseArgs } from 'node:util'
 import fc from 'fast-check'
-import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { temporaryFolder } from '#foundation/env/node/testing/temporary-folder.ts'
 import { parseKerberosNameRules } from '#foundation/security/kerberos-names.ts'
 import { ROOT } from '../../harness/paths.ts'
-import { childProcessEnvironment, Program } from '../../harness/program.ts'
 import { REALM } from './kdc.ts'
 import { ALICE, KerberosRig, SERVICE } from './rig.ts'
 
 const LOGINS = Number(parseArgs({ options: { logins: { type: 'string', default: '10000' } } }).values.logins)
-/** CHRONIK_BIN selects an installed Chronik. */
-const CHRONIK = process.env['CHRONIK_BIN'] ?? path.join(ROOT, 'bin/chronik')
 const GROWTH_MEGABYTES_MAX = 5
 /** Keeps garbage out of the measurement. Otherwise V8 grows and shrinks the heap by 70 MB, which would hide a leak. */
 const WITHOUT_GARBAGE = [
@@ -32,27 +28,8 @@ before(() => rig.start())
 
 const login = (port: number, manner = 'usual') => rig.java('login', port, ALICE, 'kafka', manner)
 
-/** Starts a node from the variables of Kafka's images, with `module` in its JAAS file. */
-async function startNode(t: TestContext, module: string, variables: NodeJS.ProcessEnv = {}) {
-  const directory = mkdtempSync(path.join(rig.directory, 'node-'))
-  const port = await freePorts(8)
-  writeFileSync(`${directory}.jaas`, `KafkaServer { ${module} };`)
-  const env = childProcessEnvironment({
-    CHRONIK_BIN: undefined,
-    CHRONIK_KAFKA_ENV: 'true',
-    KAFKA_LISTENERS: `SASL_PLAINTEXT://127.0.0.1:${port}`,
-    KAFKA_ADVERTISED_LISTENERS: `SASL_PLAINTEXT://localhost:${port}`,
-    KAFKA_OPTS: `-Djava.security.auth.login.config=${directory}.jaas -Djava.security.krb5.conf=${rig.kdc.configFile}`,
-    ...variables,
-  })
-  const addresses = ['--http', `127.0.0.1:${port + 2}`]
-  const node = new Program(CHRONIK, ['start', '--data-dir', directory, ...addresses], { env })
-  t.after(() => node.stop())
-  return { node, port }
-}
-
 test("every shard accepts tickets by Kafka's variables, and none accepts a replay from another", async (t) => {
-  const { node, port } = await startNode(t, rig.jaasOf(SERVICE), { CHRONIK_SHARDS: '2' })
+  const { node, port } = await rig.startNode(t, rig.jaasOf(SERVICE), { CHRONIK_SHARDS: '2' })
   await node.ready()
   for (const shardPort of [port, port + 1]) assert.equal(await login(shardPort), 'served')
   assert.equal(await rig.java('replay', port), 'closed')
@@ -60,7 +37,7 @@ test("every shard accepts tickets by Kafka's variables, and none accepts a repla
 })
 
 test('a node needs no krb5.conf, and lets clients retry while its keytab is missing', async (t) => {
-  const { node, port } = await startNode(t, rig.jaasOf(SERVICE), { CHRONIK_SASL_KERBEROS_CONFIG_FILE: '/dev/null' })
+  const { node, port } = await rig.startNode(t, rig.jaasOf(SERVICE), { CHRONIK_SASL_KERBEROS_CONFIG_FILE: '/dev/null' })
   await node.ready()
   const keytab = rig.kdc.keytabOf(SERVICE)
   renameSync(keytab, `${keytab}.away`)
@@ -68,6 +45,35 @@ test('a node needs no krb5.conf, and lets clients retry while its keytab is miss
   renameSync(`${keytab}.away`, keytab)
   assert.equal(outcome, 'closed')
   assert.equal(await login(port), 'served')
+})
+
+test('the right key serves under any version number, but only for its own principal, and only once', async (t) => {
+  const [principal, other] = [`versions/localhost@${REALM}`, `other/localhost@${REALM}`]
+  const keytab = path.join(rig.directory, 'versions.keytab')
+  for (const name of [principal, other]) {
+    await rig.kdc.add(name)
+    await rig.kdc.setPassword(name, 'current')
+  }
+  await rig.kdc.addKeyFromPassword(keytab, { principal: other, password: 'current', version: 1 })
+  await rig.kdc.addKeyFromPassword(keytab, { principal, password: 'outdated', version: 9 })
+  const { node, port } = await rig.startNode(t, rig.jaasOf(principal, keytab))
+  await node.ready()
+  const loginTo = (service: string, manner = 'usual') => rig.java('login', port, ALICE, service, manner)
+  assert.equal(await loginTo('versions'), 'refused')
+  await rig.kdc.addKeyFromPassword(keytab, { principal, password: 'current', version: 1 })
+  assert.deepEqual([await loginTo('other'), await loginTo('versions', 'mutual')], ['refused', 'served'])
+  assert.deepEqual([await loginTo('versions'), await rig.java('replay', port)], ['served', 'closed'])
+})
+
+test('empty name rules admit nobody', async (t) => {
+  const name = 'SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES'
+  for (const variable of [`KAFKA_${name}`, `KAFKA_LISTENER_NAME_SASL__PLAINTEXT_GSSAPI_${name}`, `CHRONIK_${name}`]) {
+    const { node, port } = await rig.startNode(t, rig.jaasOf(SERVICE), { [variable]: '' })
+    await node.ready()
+    assert.equal(await login(port), 'refused', variable)
+    assert.match(node.output, /refuses every Kerberos ticket/)
+    await node.stop()
+  }
 })
 
 test('a start fails with the name of what is unusable', async (t) => {
@@ -82,14 +88,14 @@ test('a start fails with the name of what is unusable', async (t) => {
     [valid, { CHRONIK_SASL_KERBEROS_CONFIG_FILE: '/no/krb5.conf' }, /there is no file \/no\/krb5\.conf/],
     [valid, { CHRONIK_SASL_KERBEROS_CONFIG_FILE: garbage }, /Kerberos: krb5\.conf is invalid: Improper format/],
   ] as const) {
-    const { node } = await startNode(t, module, variables)
+    const { node } = await rig.startNode(t, module, variables)
     await node.says(message)
     assert.equal(await node.endInput(), 1)
   }
 })
 
 test('a node without GSSAPI loads neither koffi nor the library', async (t) => {
-  const { node } = await startNode(t, 'org.apache.kafka.common.security.scram.ScramLoginModule required;')
+  const { node } = await rig.startNode(t, 'org.apache.kafka.common.security.scram.ScramLoginModule required;')
   await node.ready()
   const mapped = readFileSync(`/proc/${node.pid}/maps`, 'utf8')
   assert.match(mapped, /\/node$/m)

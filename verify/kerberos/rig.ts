@@ -1,15 +1,19 @@
 // What the Kerberos suites share: a KDC, a Java client, and a server that gets Kafka's own settings.
 
-import { writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import type { TestContext } from 'node:test'
 import { ChronikServer, type Server, type ServerOptions } from '#commands/testbed/processes/server.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { javaClasses } from '../../harness/install/compile.ts'
 import { install } from '../../harness/install/provide.ts'
 import { KafkaServer } from '../../harness/kafka/kafka-server.ts'
-import { Program } from '../../harness/program.ts'
+import { ROOT } from '../../harness/paths.ts'
+import { childProcessEnvironment, Program } from '../../harness/program.ts'
 import { Kdc, REALM } from './kdc.ts'
 
+/** CHRONIK_BIN selects an installed Chronik. */
+export const CHRONIK = process.env['CHRONIK_BIN'] ?? path.join(ROOT, 'bin/chronik')
 export const SERVICE = `kafka/localhost@${REALM}`
 export const ALICE = `alice@${REALM}`
 const NAME_RULES = 'RULE:[1:$1@$0](.*@PARTNER.TEST)s/@.*/-partner/L,DEFAULT'
@@ -62,6 +66,7 @@ export class KerberosRig {
   async startServer(
     kind: Server['kind'],
     options: Pick<ServerOptions, 'program'> = {},
+    moreSettings: readonly string[] = [],
   ): Promise<{ readonly server: Server; readonly port: number }> {
     const base = { ...options, directory: path.join(this.directory, kind), port: await freePorts(3) }
     const port = base.port + 2
@@ -71,6 +76,7 @@ export class KerberosRig {
       'sasl.kerberos.service.name=kafka',
       `sasl.kerberos.principal.to.local.rules=${NAME_RULES}`,
       'connection.failed.authentication.delay.ms=0',
+      ...moreSettings,
       'delegation.token.secret.key=shows the name of a user',
     ]
     const file = path.join(this.directory, 'server.properties')
@@ -82,6 +88,25 @@ export class KerberosRig {
     this.#stops.push(() => server.stop())
     await server.start()
     return { server, port }
+  }
+
+  /** Starts a node from the variables of Kafka's images, with `module` in its JAAS file. */
+  async startNode(t: TestContext, module: string, variables: NodeJS.ProcessEnv = {}) {
+    const directory = mkdtempSync(path.join(this.directory, 'node-'))
+    const port = await freePorts(8)
+    writeFileSync(`${directory}.jaas`, `KafkaServer { ${module} };`)
+    const env = childProcessEnvironment({
+      CHRONIK_BIN: undefined,
+      CHRONIK_KAFKA_ENV: 'true',
+      KAFKA_LISTENERS: `SASL_PLAINTEXT://127.0.0.1:${port}`,
+      KAFKA_ADVERTISED_LISTENERS: `SASL_PLAINTEXT://localhost:${port}`,
+      KAFKA_OPTS: `-Djava.security.auth.login.config=${directory}.jaas -Djava.security.krb5.conf=${this.kdc.configFile}`,
+      ...variables,
+    })
+    const addresses = ['--http', `127.0.0.1:${port + 2}`]
+    const node = new Program(CHRONIK, ['start', '--data-dir', directory, ...addresses], { env })
+    t.after(() => node.stop())
+    return { node, port, http: `127.0.0.1:${port + 2}` }
   }
 
   /** With a hosts file, the JVM asks no DNS server. */

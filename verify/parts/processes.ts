@@ -334,9 +334,16 @@ const kerberos = (args: string): Command => node(`verify/kerberos/${args}`)
 
 const KERBEROS: Part = {
   name: 'kerberos',
-  what: "kcat and Java log in with the tickets of MIT's KDC as they do on Kafka, and memory stays flat",
-  gate: [slot(45, kerberos('logins.suite.ts'), kerberos('node.suite.ts'))],
-  soak: ['logins.suite.ts', 'logins.suite.ts --kafka', 'node.suite.ts --logins 100000'].map(kerberos),
+  what: "kcat, Java and Chronik's client log in with the tickets of MIT's KDC as on Kafka, and memory stays flat",
+  gate: [slot(45, ...['logins', 'node', 'client', 'libraries'].map((name) => kerberos(`${name}.suite.ts`)))],
+  soak: [
+    'logins.suite.ts',
+    'logins.suite.ts --kafka',
+    'node.suite.ts --logins 100000',
+    'client.suite.ts',
+    'client.suite.ts --kafka',
+    'libraries.suite.ts',
+  ].map(kerberos),
   sample: [],
 }
 

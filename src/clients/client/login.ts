@@ -12,9 +12,10 @@ import { ScramClient } from '#foundation/security/sasl/scram-client.ts'
 import { SCRAM_MECHANISMS, type ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
 import { ClientError } from './client-error.ts'
 import type { BrokerConnection } from './connection.ts'
+import type { KerberosLogin } from './kerberos-login.ts'
 import type { TokenSource } from './oauth-tokens.ts'
 
-export type ClientLogin = PasswordLogin | OAuthLogin
+export type ClientLogin = PasswordLogin | OAuthLogin | KerberosLogin
 
 export interface PasswordLogin {
   readonly mechanism: 'PLAIN' | ScramMechanism
@@ -38,7 +39,11 @@ export const LOGIN_MECHANISMS: readonly PasswordLogin['mechanism'][] = [
   ...(Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]),
 ]
 
+export const isPasswordLogin = (login: ClientLogin | undefined): login is PasswordLogin =>
+  login !== undefined && 'password' in login
+
 const NONCE_BYTES = 24
+const CREDENTIALS = { OAUTHBEARER: 'the OAuth token', GSSAPI: 'the Kerberos ticket' }
 
 type SaslConnection = Pick<BrokerConnection, 'address' | 'request' | 'versionOf'>
 
@@ -53,14 +58,18 @@ export async function authenticateWithSasl(
 ): Promise<number> {
   await handshake(connection, login.mechanism)
   let lifetimeMs = 0
-  const exchange = async (message: Uint8Array | string): Promise<string> => {
-    const answer = await connection.request(saslAuthenticate, () => ({ authBytes: Buffer.from(message) }))
+  const exchangeBytes = async (message: Uint8Array): Promise<Uint8Array> => {
+    const answer = await connection.request(saslAuthenticate, () => ({ authBytes: message }))
     lifetimeMs = answer.sessionLifetimeMs
-    if (answer.errorCode === ErrorCode.NONE) return tryDecodeUtf8(answer.authBytes) ?? ''
-    const who = login.mechanism === 'OAUTHBEARER' ? 'the OAuth token' : `user ${login.user}`
+    if (answer.errorCode === ErrorCode.NONE) return Uint8Array.from(answer.authBytes)
+    const who = isPasswordLogin(login) ? `user ${login.user}` : CREDENTIALS[login.mechanism]
     throw new ClientError('refused', `${who}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`)
   }
-  if (login.mechanism === 'OAUTHBEARER') {
+  const exchange = async (message: Uint8Array | string): Promise<string> =>
+    tryDecodeUtf8(await exchangeBytes(Buffer.from(message))) ?? ''
+  if (login.mechanism === 'GSSAPI') {
+    await login.authenticate(connection.address.host, exchangeBytes)
+  } else if (login.mechanism === 'OAUTHBEARER') {
     login.checkBroker?.(connection.address)
     const parts = ['n,,', `auth=Bearer ${await login.token()}`, ...login.extensions, '', '']
     // RFC 7628: the server responds to an invalid token with a challenge that gives the reason.

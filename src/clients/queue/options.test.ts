@@ -23,7 +23,9 @@ test('options of a queue or a worker that are not valid are refused, without sho
     [{ tls: { ca: 'ca.pem' } }, /contents of a PEM file/],
     [{ tls: { key: 'hunter2' } }, /must be given together/],
     [{ sasl: 'alice:hunter2' }, /sasl must be an object/],
-    [{ sasl: { mechanism: 'gssapi', password: 'hunter2' } }, /SCRAM-SHA-512 or OAUTHBEARER/],
+    [{ sasl: { mechanism: 'aws', password: 'hunter2' } }, /SCRAM-SHA-512 or OAUTHBEARER/],
+    [{ sasl: { mechanism: 'gssapi', password: 'hunter2' } }, /unknown property "password"/],
+    [{ sasl: { mechanism: 'GSSAPI', keytab: 'file' } }, /needs sasl.principal/],
     [{ sasl: { mechanism: 'plain', username: 'alice' } }, /sasl.password/],
     [{ sasl: { mechanism: 'oauthbearer', token: 'hunter2' } }, /must be a function/],
   ]

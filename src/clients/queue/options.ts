@@ -19,9 +19,11 @@ import {
 } from '#foundation/base/features/queue-terms.ts'
 import { topicNameProblem } from '#foundation/base/topic-names.ts'
 import type { BootstrapOptions } from '#clients/client/cluster.ts'
+import { KERBEROS_SERVICE_DEFAULT, KerberosLogin } from '#clients/client/kerberos-login.ts'
 import { type ClientLogin, LOGIN_MECHANISMS } from '#clients/client/login.ts'
 import { certificatesIn } from '#foundation/env/certificates.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
+import { nodeGssClient } from '#foundation/env/node/gssapi/client-process.ts'
 import type { ConnectTls } from '#foundation/env/tls.ts'
 import { limiterArgument } from './limits.ts'
 import type { JobDeserializer, JobEncoding, JobSerializer } from './types.ts'
@@ -236,6 +238,8 @@ function pemOf(name: 'ca' | 'cert' | 'key', value: unknown): Uint8Array {
 
 function loginOf(value: unknown): ClientLogin | undefined {
   if (value === undefined) return undefined
+  if (/^gssapi$/i.test(String((value as { readonly mechanism?: unknown } | null)?.mechanism)))
+    return kerberosLoginOf(value)
   const fields = secretObjectOf('sasl', value, ['mechanism', 'username', 'password', 'token'])
   const { username, password, token } = fields
   const name = textArgument('sasl.mechanism', fields['mechanism']).toUpperCase()
@@ -244,10 +248,20 @@ function loginOf(value: unknown): ClientLogin | undefined {
     return { mechanism: name, token: async () => String(await token()), extensions: [] }
   }
   const mechanism = LOGIN_MECHANISMS.find((known) => known === name)
-  if (mechanism === undefined) refuseArgument('sasl.mechanism', name, `${LOGIN_MECHANISMS.join(', ')} or OAUTHBEARER`)
+  if (mechanism === undefined)
+    refuseArgument('sasl.mechanism', name, `GSSAPI, ${LOGIN_MECHANISMS.join(', ')} or OAUTHBEARER`)
   if (typeof password !== 'string' || password === '')
     throw new TypeError('sasl.password must be a string that is not empty')
   return { mechanism, user: textArgument('sasl.username', username), password }
+}
+
+function kerberosLoginOf(value: unknown): KerberosLogin {
+  const fields = secretObjectOf('sasl', value, ['mechanism', 'principal', 'keytab', 'ticketCache', 'serviceName'])
+  const text = (name: string): string => (fields[name] === undefined ? '' : textArgument(`sasl.${name}`, fields[name]))
+  const [principal, keytab, ticketCache] = [text('principal'), text('keytab'), text('ticketCache')]
+  if (keytab !== '' && principal === '') throw new TypeError('sasl.keytab needs sasl.principal')
+  const identity = { principal, keytab, ticketCache, usesTicketCache: keytab === '' || ticketCache !== '' }
+  return new KerberosLogin(nodeGssClient(''), identity, text('serviceName') || KERBEROS_SERVICE_DEFAULT)
 }
 
 function secretObjectOf(name: string, value: unknown, known: readonly string[]): Record<string, unknown> {

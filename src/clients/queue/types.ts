@@ -22,6 +22,18 @@ export type QueueSaslOptions =
       /** Returns a current token. It is called for each connection, and again before a session expires. */
       readonly token: () => string | Promise<string>
     }
+  | {
+      /** Kerberos. It needs Linux with MIT's library, which reads KRB5_CONFIG or /etc/krb5.conf. */
+      readonly mechanism: 'GSSAPI' | 'gssapi'
+      /** Default: the principal of the ticket cache. A keytab needs it. */
+      readonly principal?: string | undefined
+      /** The path of a keytab. Without one, the ticket comes from the ticket cache. */
+      readonly keytab?: string | undefined
+      /** Default: KRB5CCNAME, or the user's cache. If it is given beside a keytab, it is tried first. */
+      readonly ticketCache?: string | undefined
+      /** The first component of the brokers' principals. Default: `kafka`. */
+      readonly serviceName?: string | undefined
+    }
 
 /** How a job's data is stored: as JSON, as a UTF-8 string, or as a Uint8Array. */
 export type JobEncoding = 'json' | 'text' | 'bytes'

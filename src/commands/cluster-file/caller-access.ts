@@ -4,6 +4,7 @@
 // explains the caller's present operations on the cluster, and reports a loss if any of them has one. A caller with
 // more operations than the ACLs explain is a superuser.
 
+import { isPasswordLogin } from '#clients/client/login.ts'
 import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'
 import {
   ACL_WILDCARD,
@@ -66,7 +67,7 @@ export function presumedPrincipals({ requester, cluster }: PlanContext): readonl
   if (requester.principals !== undefined) return requester.principals
   const { login, tls } = cluster.connectionOptions
   if (login === undefined) return tls?.identity === undefined ? ['User:ANONYMOUS'] : undefined
-  return login.mechanism === 'OAUTHBEARER' || login.isToken === true ? undefined : [`User:${login.user}`]
+  return !isPasswordLogin(login) || login.isToken === true ? undefined : [`User:${login.user}`]
 }
 
 /** On Kafka, a superuser looks like any other caller whom the ACLs allow everything on the cluster. */

@@ -6,6 +6,7 @@
 // `chronik apply` makes a cluster match YAML files that declare its topics, users and ACLs. `isDevelopment` is set if
 // it fits those files to a development cluster.
 
+import { isPasswordLogin } from '#clients/client/login.ts'
 import { addAcls, removeAcls } from '#clients/client/admin/acls.ts'
 import { removeCredentials, setPassword } from '#clients/client/admin/users.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -93,7 +94,7 @@ export async function planUsersAndAcls(
 
 function mayRevokeCaller(context: PlanContext, { user, revoked, set }: CredentialChange): boolean {
   const { login } = context.cluster.connectionOptions
-  if (login === undefined || login.mechanism === 'OAUTHBEARER') return false
+  if (!isPasswordLogin(login)) return false
   if (login.isToken === true) return revoked.length > 0 && presumedPrincipals(context)?.[0] === `User:${user}`
   if (login.user !== user) return false
   // PLAIN is checked against whichever SCRAM password the user has.

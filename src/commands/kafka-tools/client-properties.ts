@@ -10,6 +10,7 @@ import {
   commandConfigFromProperties,
   propertiesIn,
 } from '#commands/cli-common/connect/command-config.ts'
+import { KERBEROS_PROPERTIES, usesKerberos } from '#commands/cli-common/connect/login-config.ts'
 import { textOfFile } from '#commands/cli-common/text-encoding.ts'
 import { readOptionalToolFile } from './files.ts'
 
@@ -37,6 +38,7 @@ const BROKER_ONLY = [
   /^ssl\.(client\.auth|principal\.mapping\.rules)$/,
   /^security\.inter\.broker\.protocol$/,
   /^sasl\.(enabled\.mechanisms|mechanism\.(inter\.broker|controller)\.protocol)$/,
+  /^sasl\.kerberos\.principal\.to\.local\.rules$/,
   /^sasl\.(server|oauthbearer\.(jwks|expected))\./,
 ]
 
@@ -84,17 +86,21 @@ export async function readClientProperties(
   const text = (name: string): string => properties.get(name)?.trim() ?? ''
   const unsupported = UNSUPPORTED.find((name) => !['', 'false'].includes(text(name)))
   if (unsupported !== undefined) throw usageError(`${place}: ${unsupported} is not supported by this image's tools`)
-  const usesKerberos = text('sasl.mechanism').toUpperCase() === 'GSSAPI'
-  for (const name of properties.keys()) {
-    if (!BROKER_ONLY.some((pattern) => pattern.test(name)) && (usesKerberos || !name.startsWith('sasl.kerberos.')))
-      continue
-    context.say(`warning: ${place}: as in Kafka, ${redactPropertyName(name)} has no effect on this client`)
-    properties.delete(name)
-  }
   const system = systemProperties(context)
   if (/^SASL/i.test(text('security.protocol')) && text(JAAS) + text('sasl.username') === '') {
     const path = system.get('java.security.auth.login.config')?.replace(/^=?(file:(\/\/)?)?/, '')
     if (path !== undefined) properties.set(JAAS, await clientLoginModule(context, path, text('sasl.mechanism')))
+  }
+  const isKerberos = usesKerberos(text)
+  for (const name of properties.keys()) {
+    if (!BROKER_ONLY.some((pattern) => pattern.test(name)) && (isKerberos || !name.startsWith('sasl.kerberos.')))
+      continue
+    context.say(`warning: ${place}: as in Kafka, ${redactPropertyName(name)} has no effect on this client`)
+    properties.delete(name)
+  }
+  const krb5Conf = system.get('java.security.krb5.conf')
+  if (krb5Conf !== undefined && text(KERBEROS_PROPERTIES.configFile) === '') {
+    properties.set(KERBEROS_PROPERTIES.configFile, krb5Conf)
   }
   if (!['ssl.truststore.location', 'ssl.truststore.certificates', 'ssl.ca.location', 'ssl.ca.pem'].some(text)) {
     for (const [suffix, name] of Object.entries({ '': 'location', Password: 'password', Type: 'type' })) {
@@ -127,7 +133,7 @@ async function clientLoginModule(context: Context, path: string, mechanism: stri
   if (sections === undefined)
     throw usageError(`${path} is not a valid JAAS file; look for a missing quote, semicolon or brace`)
   const modules = sections.get('KafkaClient') ?? []
-  const className = `.${mechanism.split('-')[0]}LoginModule`.toLowerCase()
+  const className = `.${/^(GSSAPI)?$/i.test(mechanism) ? 'Krb5' : mechanism.split('-')[0]}LoginModule`.toLowerCase()
   const module = modules.find((module) => parseJaas(module)?.module.toLowerCase().endsWith(className)) ?? modules[0]
   if (module === undefined) throw usageError(`${path} has no section KafkaClient; add one, or set ${JAAS}`)
   return module

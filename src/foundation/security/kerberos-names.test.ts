@@ -13,8 +13,11 @@ test('the first matching rule names the user, and a doubtful principal has no na
   assert.equal(parseKerberosNameRules(['RULE:[1:$1]s/.*//', 'DEFAULT'], 'A')('ann@A'), undefined)
 })
 
+test('without a rule, no principal has a name', () => {
+  assert.equal(parseKerberosNameRules([], 'A')('alice@A'), undefined)
+})
+
 test('a rule is refused if it is malformed, or if it would mean something else than in Java', () => {
-  assert.throws(() => parseKerberosNameRules([], 'A'), /at least one rule/)
   for (const [rule, message] of [
     ['default', /is not a rule/],
     ['RULE:[1:$2]', /can use \$0 to \$1/],

@@ -28,9 +28,8 @@ const AMBIGUOUS = /[\\\p{Cc}\p{Zl}\p{Zp}]/u
 /** A KDC may give a ticket with this name to anybody (RFC 8062). */
 const ANONYMOUS_PREFIX = 'WELLKNOWN/ANONYMOUS@'
 
-/** Throws SyntaxError for an invalid rule. */
+/** Without a rule, no principal has a name. Throws SyntaxError for an invalid rule. */
 export function parseKerberosNameRules(texts: readonly string[], defaultRealm: string): KerberosNameMapping {
-  if (texts.length === 0) throw new SyntaxError('give at least one rule, such as DEFAULT')
   const defaultRule: Rule = ([realm, primary]) => (realm === defaultRealm ? primary : undefined)
   const rules = texts.map((text) => (text === 'DEFAULT' ? defaultRule : parseRule(text)))
   return (principal) => {

@@ -5,7 +5,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { HealthMonitor } from './health-monitor.ts'
-import { HEALTH_CAUSES, HEALTHY } from './verdict.ts'
+import { REPORTED_CAUSES, HEALTHY } from './verdict.ts'
 
 export function declareHealthMetrics(metrics: Metrics, health: HealthMonitor, nodeId: NodeId): void {
   const verdict = () => health.verdictOf(nodeId) ?? HEALTHY
@@ -36,7 +36,7 @@ export function declareHealthMetrics(metrics: Metrics, health: HealthMonitor, no
       labels: ['cause'],
     },
     () =>
-      HEALTH_CAUSES.map((cause) => ({
+      REPORTED_CAUSES.map((cause) => ({
         labels: [cause],
         value: Number(verdict().causes.some((candidate) => candidate.cause === cause)),
       })),

@@ -36,6 +36,7 @@ import {
   describeCauses,
   faultsOfVerdict,
   type HealthVerdict,
+  type ServiceFinding,
   isSick,
   type NodeHealthView,
   type Staleness,
@@ -82,6 +83,7 @@ export interface HealthMonitorOptions {
   readonly onDistances: (distancesMs: ReadonlyMap<NodeId, number>) => void
   readonly damage: () => NodeDamage | undefined
   readonly bucket: () => BucketFindings | undefined
+  readonly serviceFindings: () => readonly ServiceFinding[]
   readonly rollback: () => NodeRollback | undefined
 }
 
@@ -144,7 +146,13 @@ export class HealthMonitor implements NodeHealthView {
 
   /** Undefined for a peer that is down, runs an older version, or has not reported yet. */
   verdictOf(node: NodeId): HealthVerdict | undefined {
-    return node === this.#options.cluster.nodeId ? this.#demotion.verdict : this.#reportOf(node)?.verdict
+    return node === this.#options.cluster.nodeId ? this.#reportedVerdict : this.#reportOf(node)?.verdict
+  }
+
+  get #reportedVerdict(): HealthVerdict {
+    const { verdict } = this.#demotion
+    const more = this.#options.serviceFindings()
+    return more.length === 0 ? verdict : { ...verdict, causes: [...verdict.causes, ...more] }
   }
 
   /** Whether this node's disk completes an fsync within a second. Only an idle disk gets an additional one for that. */
@@ -274,7 +282,7 @@ export class HealthMonitor implements NodeHealthView {
       current: this.#meter.current,
       // Don't ask for a demotion that is disabled here, because the request could keep a peer from being demoted.
       urgency: this.#options.mayDemote ? this.#demotion.urgency : Urgency.NONE,
-      verdict: this.#demotion.verdict,
+      verdict: this.#reportedVerdict,
       isStale: this.staleness()?.kind === 'behind',
       metadataOffset: Math.min(applied, committed),
       isController: isController && applied >= committed,

@@ -5,7 +5,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 
-export const HEALTH_CAUSES = [
+const HEALTH_CAUSES = [
   'disk-writes',
   'disk-reads',
   'metadata-lag',
@@ -15,13 +15,22 @@ export const HEALTH_CAUSES = [
   'flapping',
 ] as const
 
+/** The causes that other modules find. They never demote a node, because it still replicates and leads well. */
+const SERVICE_CAUSES = ['kerberos'] as const
+
+export const REPORTED_CAUSES = [...HEALTH_CAUSES, ...SERVICE_CAUSES] as const
+
 export type HealthCause = (typeof HEALTH_CAUSES)[number]
 
 export interface HealthFinding {
-  /** One of `HEALTH_CAUSES`, or a cause that only a later version knows. */
+  /** One of `REPORTED_CAUSES`, or a cause that only a later version knows. */
   readonly cause: string
   /** The measurement, for a person to read. */
   readonly detail: string
+}
+
+export interface ServiceFinding extends HealthFinding {
+  readonly cause: (typeof SERVICE_CAUSES)[number]
 }
 
 export interface HealthVerdict {

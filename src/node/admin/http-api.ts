@@ -181,7 +181,7 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   }
   const refusal = checkRequestGuard(request, api.guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
-  if (path === IDENTITY_PATH) return identityResponse(api)
+  if (path === IDENTITY_PATH) return identityResponse(request, api)
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
   const caller = await authenticateCaller(request, api, LOGIN_PATHS.includes(path))
@@ -209,12 +209,13 @@ function answerOidcCallback(request: HttpRequest, { guard, callers }: HttpApiOpt
   return callers.consoleLogin().finish(request)
 }
 
-function identityResponse(api: HttpApiOptions): HttpResponse {
+function identityResponse(request: HttpRequest, api: HttpApiOptions): HttpResponse {
   const fingerprint = api.fingerprint?.()
   const { sso } = api.callers
   if (fingerprint === undefined)
     throw new ApiError('NOT_READY', 'the node is starting', sso && { more: { oauth: true } })
-  return { status: 200, contentType: 'application/json', body: JSON.stringify({ fingerprint, oauth: sso?.describe() }) }
+  const identity = { fingerprint, oauth: sso?.describe(), kerberosPrincipal: api.callers.kerberosPrincipalFor(request) }
+  return { status: 200, contentType: 'application/json', body: JSON.stringify(identity) }
 }
 
 const LOGIN_PATHS: readonly string[] = [SESSION_PATH, OIDC_LOGIN_PATH]
@@ -249,21 +250,11 @@ async function authenticateCaller(
   try {
     const caller = await api.callers.identify(request)
     if (caller.principal !== undefined || isOptional) return caller
-    throw new ApiError('UNAUTHORIZED', `authentication is required: ${authenticationHint(api.callers)}`)
+    throw new ApiError('UNAUTHORIZED', `authentication is required: ${api.callers.hintFor(request)}`)
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 401 || 'www-authenticate' in error.headers) throw error
     throw unauthorized(request, api, error.message)
   }
-}
-
-function authenticationHint({ ways }: HttpAuthenticator): string {
-  const words = {
-    token: 'send the token of http.token.file as Authorization: Bearer TOKEN',
-    password: 'send the name and the password of a user as Authorization: Basic',
-    oauth: 'send an access token of the identity provider as Authorization: Bearer TOKEN',
-  }
-  const known = ways.flatMap((way) => (way === 'oidc' ? [] : words[way]))
-  return known.length === 0 ? 'present a client certificate' : known.join(', or ')
 }
 
 /**

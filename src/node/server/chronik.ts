@@ -71,7 +71,7 @@ import { withAdvertisedAddresses, type NodeListener, registerNode } from './meta
 import { logTwoReplicaWarnings } from './replication/two-replica-warnings.ts'
 import { openWarehouseCopyMark } from './iceberg/warehouse-copy-mark.ts'
 import type { NodeParts } from './node-parts.ts'
-import { openKerberos } from './security/open-kerberos.ts'
+import { type NodeKerberos, openKerberos } from './security/open-kerberos.ts'
 
 /** Re-exported for programs that embed a node. */
 export type { NodeListener }
@@ -236,12 +236,12 @@ interface StartBasis {
   readonly baseEnv: Env
   readonly dataDir: string
   readonly staticConfigs: RawConfigValues
-  readonly kerberos: BrokerOptions['kerberos']
+  readonly kerberos: NodeKerberos
 }
 
 /** The first half of startup: opens HTTP and storage, and founds or joins the cluster. */
 async function openMember(asked: ChronikOptions, basis: StartBasis, closing: CleanupStack) {
-  const { baseEnv, dataDir } = basis
+  const { baseEnv, dataDir, kerberos } = basis
   const { nodeId, options, file, isJoining } = await resolveNodeIdentity(asked, baseEnv, dataDir)
   const { listeners = DEFAULT_LISTENERS, levels = SUPPORTED_FEATURE_LEVELS } = options
   const metrics = new Metrics()
@@ -258,7 +258,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   closing.add('loop watch', monitorStalls(metrics, env, startConfig['chronik.stall.threshold.ms']))
   const image = () => known.metadata?.image
   const authorizer = options.authorizer ?? createAuthorizer(startConfig, env, () => known.metadata)
-  const early = { env, staticConfigs: fittedConfigs, metrics, closing }
+  const early = { env, staticConfigs: fittedConfigs, metrics, closing, kerberos }
   const certificates = await loadNodeCertificates({ ...early, listeners, http: options })
   const http = await AdminHttp.open({ ...options, listeners }, { ...early, memory, authorizer, image, certificates })
   known.http = http
@@ -347,7 +347,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
 
   await replication.markFounded(controller.image.clusterId)
   options.observer?.follows?.(controller)
-  const health = openHealth({ ...member, dataDir, node, controller, log, closing, bucket: () => objects?.findings() })
+  const health = openHealth({ ...basis, ...member, node, controller, log, closing, bucket: () => objects?.findings() })
 
   // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state
@@ -365,7 +365,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     dataCalls: calls.onDataLane,
     buildOf: (peer) => node.cluster.buildOf(peer),
     runsOnCopy,
-    kerberos,
+    kerberos: kerberos.logins,
     health,
     memory: member.memory,
   })

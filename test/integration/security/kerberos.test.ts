@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { reinstateUser, revokeUser } from '#clients/client/admin/revocations.ts'
+import { runClusterCommand } from '#commands/cli/testing/sim-cluster-command.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import { SIM_REALM, type SimTicket, simTicketToken, simWrap } from '#foundation/env/sim/sim-gssapi.ts'
@@ -157,6 +158,21 @@ test('a refused client is referred to the log, which names the default realm and
   assert.match(lines.join('\n'), /lacks the advertised host name/)
   const matching = await kerberosRig({ 'chronik.sasl.kerberos.principal': `kafka/node-1@${SIM_REALM}` })
   assert.doesNotMatch(matching.lines.join('\n'), /lacks the advertised host name/)
+})
+
+test("every node's status names a keytab that has vanished, and its node keeps leading", async () => {
+  const cluster = await SimCluster.start({ nodes: 3, asksForLogin: true, config: KERBEROS })
+  const operator = { cluster, env: cluster.simulation.host('user').boot(), may: () => true }
+  const statusAfter = async (hasKeytabs: boolean): Promise<string> => {
+    cluster.simulation.host('node-2').hasKeytabs = hasKeytabs
+    await cluster.pass(10_000)
+    return (await runClusterCommand(operator, 'status')).out
+  }
+  assert.match(
+    await statusAfter(false),
+    /^degraded +node 2, kerberos: listener SASL_PLAINTEXT .* \/keytab is missing$/m,
+  )
+  assert.doesNotMatch(await statusAfter(true), /kerberos/)
 })
 
 test('GSSAPI can not be enabled while a node runs', async () => {

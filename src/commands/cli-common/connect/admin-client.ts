@@ -394,7 +394,8 @@ export class AdminClient {
     const { method, base = CLUSTER_PATH, path, body, signal } = asked
     // `check` throws if a password would cross the network unencrypted, and `checkSecrets` if secrets in the response
     // would. `verify` throws unless an address that the cluster reported belongs to that cluster.
-    const { check, checkSecrets, verify, oauthHeaders, ...entry } = (await this.#locate()).entry
+    const { check, checkSecrets, verify, oauthHeaders, kerberosHeaders, ...entry } = (await this.#locate()).entry
+    const headerSource = oauthHeaders ?? kerberosHeaders
     const timeoutMs = Math.min(asked.timeoutMs ?? Infinity, this.#target.timeoutMs)
     check(address)
     if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
@@ -404,7 +405,7 @@ export class AdminClient {
         method,
         path: `${base}${path}`,
         ...entry,
-        ...(oauthHeaders && { headers: await oauthHeaders(address, { tls: entry.tls, timeoutMs }) }),
+        ...(headerSource && { headers: await headerSource(address, { tls: entry.tls, timeoutMs }) }),
         timeoutMs,
         signal,
         ...(body === undefined ? {} : { body }),
@@ -433,11 +434,15 @@ const METADATA_PATH = '/metadata'
 const ICEBERG_PATH = '/iceberg'
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
 
-function explained({ code, message }: ErrorBody, { headers, oauthHeaders }: HttpRequestCredentials): string {
+function explained(
+  { code, message }: ErrorBody,
+  { headers, oauthHeaders, kerberosHeaders }: HttpRequestCredentials,
+): string {
   if (code === 'HTTPS_REQUIRED') {
     return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL or SASL_SSL`
   }
   if (code === 'UNAUTHORIZED' && oauthHeaders !== undefined) return oauthRefusalText(message)
+  if (kerberosHeaders !== undefined) return message
   return code === 'UNAUTHORIZED' && headers?.['authorization'] === undefined ? LOGIN_HINT : message
 }
 

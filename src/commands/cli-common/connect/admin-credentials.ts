@@ -4,11 +4,12 @@
 import { type Address, parseAddresses } from '#foundation/base/parse-options.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
-import type { PasswordLogin } from '#clients/client/login.ts'
+import { isPasswordLogin, type PasswordLogin } from '#clients/client/login.ts'
 import { COMMAND_CONFIG_ENV_VAR, TOKEN_FILE_ENV_VAR } from './access-variables.ts'
 import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import type { CommandConfig } from './command-config.ts'
 import type { HttpRequestCredentials } from './http-route.ts'
+import { kerberosHeaderSource } from './kerberos-headers.ts'
 import { oauthHeaderSource } from './oauth-headers.ts'
 import { type ClusterLogin, loginTlsOf } from '../login/stored-logins.ts'
 import { absolutePath } from '../paths.ts'
@@ -46,7 +47,7 @@ export async function resolveHttpCredentials(
   { scheme, config, storedLogin }: CredentialSources,
 ): Promise<HttpRequestCredentials> {
   const { tls: trust, login: sasl } = config?.connection ?? {}
-  const login = sasl?.mechanism === 'OAUTHBEARER' ? undefined : sasl
+  const login = isPasswordLogin(sasl) ? sasl : undefined
   const encrypts = scheme === undefined ? trust !== undefined : scheme === 'https'
   const tls = encrypts
     ? { tls: { ...trust, ...(storedLogin && !config?.authorities && loginTlsOf(storedLogin.target)) } }
@@ -72,6 +73,9 @@ export async function resolveHttpCredentials(
     return { ...open, headers: { authorization: `Bearer ${token}` } }
   }
   if (login !== undefined) return { ...open, headers: { authorization: basic(login) }, check: guard('the password') }
+  if (sasl?.mechanism === 'GSSAPI') {
+    return { ...open, headers: {}, kerberosHeaders: kerberosHeaderSource(context, sasl, guard('the Kerberos ticket')) }
+  }
   const token = sasl?.mechanism === 'OAUTHBEARER' && config?.storedLogin === undefined ? sasl.token : storedLogin?.token
   if (token !== undefined) {
     const source = {

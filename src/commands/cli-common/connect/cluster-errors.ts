@@ -89,7 +89,7 @@ function requestText({ fault, message }: RequestError, attempt: ClientErrorConte
   }
   const ofRefresh = /can't refresh the login[^;]*/.exec(message)?.[0]
   if (ofRefresh !== undefined) return ofRefresh
-  if (fault !== 'not-sent' || message.includes('token endpoint')) return message
+  if (fault !== 'not-sent' || /token endpoint|Kerberos: /.test(message)) return message
   if (/ECONNREFUSED/.test(message)) {
     return isConnected
       ? `connected through ${where}, but a node that this command needs is down or advertises a wrong address: ${message}`

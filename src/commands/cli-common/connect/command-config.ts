@@ -21,7 +21,7 @@ import {
 import { tryDecodeTextFile } from '../text-encoding.ts'
 import type { ClusterLogin } from '../login/stored-logins.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
-import { passwordLoginFromProperties, OAUTH_PROPERTIES } from './login-config.ts'
+import { KERBEROS_PROPERTIES, OAUTH_PROPERTIES, passwordLoginFromProperties, usesKerberos } from './login-config.ts'
 import { nearestName } from '#foundation/base/text/nearest.ts'
 import { parseProperties } from '../properties.ts'
 import type { ConnectionOptions } from '#clients/client/connection-options.ts'
@@ -68,8 +68,9 @@ const LIBRDKAFKA_ALIASES: Readonly<Record<string, string>> = {
   'sasl.mechanisms': 'sasl.mechanism',
 }
 
-/** Java client properties for token refresh and login timeouts. They are accepted and ignored. */
-const LOGIN_TIMING = /^sasl\.login\.(refresh|retry|connect|read)\./
+/** Properties for login timeouts, and for how other clients refresh tokens and tickets. They are accepted and ignored. */
+const LOGIN_TIMING =
+  /^sasl\.(login\.(refresh|retry|connect|read)\.|kerberos\.(ticket\.renew\.|kinit\.cmd$|min\.time\.before\.relogin$))/
 
 const KNOWN: readonly string[] = [
   'security.protocol',
@@ -78,6 +79,7 @@ const KNOWN: readonly string[] = [
   'sasl.password',
   'sasl.username',
   ...Object.values(OAUTH_PROPERTIES).flat(),
+  ...Object.values(KERBEROS_PROPERTIES),
   'ssl.endpoint.identification.algorithm',
   'ssl.enabled.protocols',
   ...TLS_STORE_PROPERTIES,
@@ -162,12 +164,6 @@ function checkName(path: string, name: string): void {
   if (lookalike !== undefined) throw usageError(`${path}: the name ${meant} has ${lookalike}`)
   if (KNOWN.includes(name) || !/^(ssl|sasl|security|enable\.ssl)\./.test(name)) return
   if (JAVA_TLS_PROPERTIES.includes(name) || LOGIN_TIMING.test(name)) return
-  if (name.startsWith('sasl.kerberos.')) {
-    throw usageError(
-      `${path}: ${redactPropertyName(name)}: this client does not support it, because it can't use Kerberos; ` +
-        'authenticate with SCRAM, OAuth or a certificate (docs/operations/authentication.md#kerberos)',
-    )
-  }
   const near = nearestName(name, KNOWN)
   const hint = near === undefined ? 'this client does not support it' : `did you mean ${near}?`
   throw usageError(`${path}: ${redactPropertyName(name)}: ${hint}`)
@@ -182,6 +178,7 @@ function protocolIn(path: string, text: string): SecurityProtocol {
 }
 
 async function saslLogin(path: string, text: SettingLookup, read: FileReader): Promise<ClientLogin> {
+  if (usesKerberos(text)) return (await import('./kerberos-config.ts')).kerberosLoginFromProperties(path, text, read)
   if (text('sasl.mechanism').toUpperCase() !== 'OAUTHBEARER') return passwordLoginFromProperties(path, text)
   const { oauthLoginFromProperties } = await import('./oauth-config.ts')
   return oauthLoginFromProperties(path, text, read)

@@ -230,7 +230,7 @@ export class HttpDiscovery {
         error.code === 'ECONNREFUSED' ? 'nothing listens there' : error.message,
       )
     })
-    const { fingerprint, oauth, error } = (tryParseJson(body) ?? {}) as IdentityResponse
+    const { fingerprint, oauth, kerberosPrincipal, error } = (tryParseJson(body) ?? {}) as IdentityResponse
     if (error?.code === 'HTTPS_REQUIRED') throw new Unusable('needs-tls', address, HTTPS_REQUIRED)
     if (status !== 404 && typeof error?.message === 'string') {
       throw new Unusable(status >= 500 ? 'unreachable' : 'refused', address, error.message)
@@ -240,7 +240,9 @@ export class HttpDiscovery {
       throw new Unusable('unreachable', address, what)
     }
     const sendsOAuth = entry.oauthHeaders !== undefined && oauth !== undefined
-    const exposed = sendsOAuth ? exposedToken(address) : exposedCredential(address, entry, this.#options.config)
+    const sendsTicket = entry.kerberosHeaders !== undefined && kerberosPrincipal !== undefined
+    const exposed =
+      sendsOAuth || sendsTicket ? exposedToken(address) : exposedCredential(address, entry, this.#options.config)
     if (exposed === undefined || (tls !== undefined && this.#isTrustedName(address))) return
     if (tls !== undefined) {
       const advice = `if it belongs to the cluster, give it with --http https://${hostPort(address)}`
@@ -267,6 +269,7 @@ export class HttpDiscovery {
 interface IdentityResponse {
   readonly fingerprint?: unknown
   readonly oauth?: unknown
+  readonly kerberosPrincipal?: unknown
   readonly error?: { readonly code?: unknown; readonly message?: unknown } | null
 }
 

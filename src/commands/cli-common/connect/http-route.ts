@@ -10,16 +10,18 @@ export const DEFAULT_HTTP_ADDRESSES: readonly Address[] = [6092, 6093, 6094].map
   port,
 }))
 
+/** Await it before each request, and send its result instead of `headers`. Throws NetError, Failure. */
+export type HeaderSource = (
+  address: Address,
+  call: Pick<HttpCall, 'tls' | 'timeoutMs'>,
+) => Promise<Record<string, string>>
+
 /** The TLS settings and authentication headers for every HTTP request to the nodes. */
 export interface HttpRequestCredentials extends Pick<HttpCall, 'tls' | 'headers'> {
-  /**
-   * Present if the credential is an OAuth token. Await it before each request, and send its result instead of
-   * `headers`. Throws NetError, Failure.
-   */
-  readonly oauthHeaders?: (
-    address: Address,
-    call: Pick<HttpCall, 'tls' | 'timeoutMs'>,
-  ) => Promise<Record<string, string>>
+  /** Present if the credential is an OAuth token. */
+  readonly oauthHeaders?: HeaderSource
+  /** Present if the credential is a Kerberos ticket. */
+  readonly kerberosHeaders?: HeaderSource
   /** Throws if a request to this address would send a password unencrypted over the network. */
   check(address: Address): void
   /** Throws if secrets in a response from this address would cross the network unencrypted. */

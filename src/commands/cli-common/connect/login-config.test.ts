@@ -32,7 +32,7 @@ test('error messages do not contain the password', () => {
     )
   refused({}, /no SASL credentials/)
   refused({ 'sasl.username': 'a' }, /no SASL credentials/)
-  refused({ 'sasl.mechanism': 'GSSAPI' }, /supports only PLAIN, SCRAM-SHA-256, SCRAM-SHA-512/)
+  refused({ 'sasl.mechanism': 'AWS_MSK_IAM' }, /supports only PLAIN, SCRAM-SHA-256, SCRAM-SHA-512/)
   for (const jaas of [
     `${SCRAM} username="a" password="secret"`,
     `${SCRAM} username="a" password="secret;`,

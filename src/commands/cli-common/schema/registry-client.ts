@@ -386,20 +386,21 @@ export class RegistryClient {
     call: Pick<HttpCall, 'method' | 'path' | 'body'> & CallLimits,
   ): Promise<HttpAnswer> {
     const { basePath } = this.#endpoint
-    const { tls, oauthHeaders } = entry
+    const { tls } = entry
+    const headerSource = entry.oauthHeaders ?? entry.kerberosHeaders
     const { timeoutMs } = call
     entry.check(address)
     await entry.verify?.(address)
-    const headers = oauthHeaders === undefined ? (entry.headers ?? {}) : await oauthHeaders(address, { tls, timeoutMs })
+    const headers = headerSource === undefined ? (entry.headers ?? {}) : await headerSource(address, { tls, timeoutMs })
     const path = basePath + call.path
     return this.#callHttp(address, { ...call, path, tls, headers })
   }
 
   #valueOf({ status, body }: HttpAnswer, address: Address, entry: HttpRequestCredentials): unknown {
     const { hints } = this.#endpoint
-    if (status === 401 && entry.oauthHeaders !== undefined) {
+    if (status === 401 && (entry.oauthHeaders ?? entry.kerberosHeaders) !== undefined) {
       const { message = hints.login } = (tryParseJson(body) ?? {}) as Record<string, unknown>
-      throw new RegistryLoginRequired(oauthRefusalText(String(message)))
+      throw new RegistryLoginRequired(entry.oauthHeaders ? oauthRefusalText(String(message)) : String(message))
     }
     if (status === 401 && entry.headers?.['authorization'] === undefined) {
       throw new RegistryLoginRequired(hints.login)

@@ -21,6 +21,7 @@ const CREDENTIALS: Readonly<Record<HttpAuthMethod, string>> = {
   password: 'password',
   session: 'console session',
   oauth: 'OAuth token',
+  kerberos: 'Kerberos ticket',
 }
 
 export function command(getContext: () => AdminCliContext = realAdminCliContext): Command {

@@ -75,7 +75,7 @@ test('errors in the file say what to do', async () => {
     ['ssl.truststore.loaction=x', /did you mean ssl\.truststore\.location\?/],
     ['security.protocol=SSL\nssl.truststore.location=x', /client: x: it contains no certificate/],
     ['enable.ssl.certificate.verification=false', /does not support it/],
-    ['sasl.kerberos.service.name=kafka', /can't use Kerberos; authenticate with SCRAM/],
+    ['sasl.kerberos.servicename=kafka', /did you mean sasl\.kerberos\.service\.name/],
     ['ssl.endpoint.identification.algorithm=x', /must be https or none/],
   ] as const) {
     await assert.rejects(read(text), message)

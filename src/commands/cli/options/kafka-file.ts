@@ -5,6 +5,7 @@ import { describeLookalike, withoutInvisibleCharacters } from '#foundation/base/
 import { findKafkaOnlyConfig } from '#foundation/base/config/kafka-configs.ts'
 import { parseJaas } from '#foundation/base/config/security/jaas.ts'
 import { looksLikeSecurityConfig } from '#foundation/base/config/security/kafka-security-configs.ts'
+import { isKerberosJaas, KERBEROS_CONFIGS } from '#foundation/base/config/security/kerberos-configs.ts'
 import { parseListenerConfigName } from '#foundation/base/config/security/listener-configs.ts'
 import { configNameHint } from '#foundation/base/config/name-hint.ts'
 import { editDistance } from '#foundation/base/text/nearest.ts'
@@ -13,7 +14,7 @@ import { toleratesInvalidValue, dropInvalidOptionalSettings } from './lenient-se
 import { findSetting, settingByKey } from './options.ts'
 import type { Property } from '#commands/cli-common/properties.ts'
 import { type ProblemSink, THROW_FIRST_PROBLEM } from './setting-problems.ts'
-import { isKerberosJaas, kerberosConfigsOfJaas, reportMalformedJaas } from './kerberos-jaas.ts'
+import { kerberosConfigsOfJaas, reportMalformedJaas } from './kerberos-jaas.ts'
 
 export interface TranslatedServerProperties {
   /** The accepted values, keyed by setting name. */
@@ -93,11 +94,13 @@ export function translateServerProperties(
 const placeOf = ({ name, variable }: KafkaProperty, file: string): string => variable ?? `${file}: ${name}`
 
 /**
- * Whether an empty value means "none" rather than the default, as for a listener's override or the enabled SASL
- * mechanisms. An empty override for GSSAPI counts as unset, as in version 0.6.0.
+ * Whether an empty value means "none" rather than the default, as for a listener's override, the enabled SASL
+ * mechanisms or Kerberos's name rules. Any other empty override for GSSAPI counts as unset, as in version 0.6.0.
  */
 const meansNone = (key: string): boolean =>
-  key === 'sasl.enabled.mechanisms' || (parseListenerConfigName(key) !== undefined && !key.includes('.gssapi.'))
+  key === 'sasl.enabled.mechanisms' ||
+  (parseListenerConfigName(key)?.config ?? key) === KERBEROS_CONFIGS.rules ||
+  (parseListenerConfigName(key) !== undefined && !key.includes('.gssapi.'))
 
 /** Settings that exist in both Kafka and Chronik but with different meanings, so their values are not carried over. */
 const otherMeaning: Readonly<Record<string, string>> = {

@@ -5,7 +5,6 @@ import { KERBEROS_CONFIGS } from '#foundation/base/config/security/kerberos-conf
 import { nearestName } from '#foundation/base/text/nearest.ts'
 import type { ProblemSink } from './setting-problems.ts'
 
-const MODULE = 'com.sun.security.auth.module.Krb5LoginModule'
 const CONFIG_BY_OPTION: ReadonlyMap<string, string> = new Map([
   ['keyTab', KERBEROS_CONFIGS.keytab],
   ['principal', KERBEROS_CONFIGS.principal],
@@ -24,8 +23,6 @@ const OWN_LOGIN_OPTIONS: ReadonlySet<string> = new Set([
   'ticketCache',
   'useTicketCache',
 ])
-
-export const isKerberosJaas = (text: string): boolean => parseJaas(text)?.module === MODULE
 
 /** Reports an entry that can't be parsed. Its module is then unknown, so it may be the Kerberos entry. */
 export function reportMalformedJaas(

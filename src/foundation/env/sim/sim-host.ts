@@ -38,6 +38,7 @@ export class SimHost {
   readonly faults: DiskFaults
   /** The offset added to the wall clock. Change it to simulate skew and jumps. */
   skewMs = 0
+  hasKeytabs = true
   /** If set, each process that starts from now on has a finite CPU. */
   cpu: CpuOptions | undefined
   /** If set, each process that starts from now on has a second core. */
@@ -103,7 +104,7 @@ export class SimHost {
       outgoingHttp: new SimOutgoingHttp(network, this.#net, state),
       log: this.#logger(state, {}),
       host: this.#hostPort(state),
-      gssapi: simGssapi,
+      gssapi: simGssapi(() => this.hasKeytabs),
       workers: simWorkers(this.#hostPort(state)),
       spareCore: this.spareCore && new SimSpareCore(time.timers, chance.split('spare core'), this.spareCore),
     }

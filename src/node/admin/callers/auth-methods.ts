@@ -1,7 +1,15 @@
 // The HTTP authentication methods, and the maximum lifetime of a browser session.
 
 /** `nothing` means no credentials, `token` the node's configured bearer token, and `session` a console login. */
-export const HTTP_AUTH_METHODS = ['nothing', 'certificate', 'token', 'password', 'session', 'oauth'] as const
+export const HTTP_AUTH_METHODS = [
+  'nothing',
+  'certificate',
+  'token',
+  'password',
+  'session',
+  'oauth',
+  'kerberos',
+] as const
 export type HttpAuthMethod = (typeof HTTP_AUTH_METHODS)[number]
 
 /**

@@ -1,6 +1,6 @@
-// Authenticates HTTP API callers by the node's bearer token, an OAuth token, a password, a console session or a client
-// certificate. Anonymous callers are accepted if one of the node's Kafka listeners would accept them without
-// authentication.
+// Authenticates HTTP API callers by the node's bearer token, an OAuth token, a Kerberos ticket, a password, a console
+// session or a client certificate. Anonymous callers are accepted if one of the node's Kafka listeners would accept them
+// without authentication.
 
 import type { KnownUsers, PasswordVerifier } from '#kafka/broker/login/password-verifier.ts'
 import type { UserImage } from '#kafka/controller/metadata/metadata-image.ts'
@@ -9,7 +9,12 @@ import type { HttpRequest } from '#foundation/env/http.ts'
 import { type FailedLogin, FailedLoginLog } from '#foundation/security/audit.ts'
 import { equalMacs, hmacSha256 } from '#foundation/security/mac.ts'
 import { ANONYMOUS, type Principal, HTTP_TOKEN_PRINCIPAL } from '#foundation/security/principal.ts'
-import { CREDENTIAL_REVOKED, isCertificateRevoked, type Revocations } from '#foundation/security/revocation.ts'
+import {
+  CREDENTIAL_REVOKED,
+  isCertificateRevoked,
+  isCredentialRevoked,
+  type Revocations,
+} from '#foundation/security/revocation.ts'
 import { ApiError } from '../errors.ts'
 import { isFromLocalProxy } from '../request-guard.ts'
 import { poll, sleepFor } from '#foundation/env/retry.ts'
@@ -23,6 +28,7 @@ import {
   requestSourceOf,
 } from './credentials.ts'
 import { SESSION_HOURS_MAX, type HttpAuthMethod, type HttpLoginWay } from './auth-methods.ts'
+import { type SignedTicket, signedTicketOf, ticketMessageFor, type TicketVerifier } from './kerberos-callers.ts'
 import type { ConsoleLogin } from './sso/console-login.ts'
 import type { SingleSignOn } from './sso/single-sign-on.ts'
 
@@ -53,6 +59,18 @@ export interface HttpAuthenticatorOptions {
   readonly revocations: () => Revocations | undefined
   /** Whether a Kafka listener would accept a client from this host without authentication. */
   readonly letsIn: (host: string) => boolean
+  /** Whether the port asks TLS clients for a certificate. */
+  readonly asksForCertificate?: boolean
+  /** Present if a Kafka listener offers GSSAPI. */
+  readonly kerberos?: KerberosCallers | undefined
+}
+
+export interface KerberosCallers {
+  readonly verifier: TicketVerifier
+  /** Whether `http.kerberos` allows tickets from this host. */
+  readonly allows: (host: string) => boolean
+  /** Undefined while the node is starting. */
+  readonly fingerprint: () => string | undefined
 }
 
 export interface IdentifiedCaller {
@@ -70,6 +88,13 @@ const NAME_BYTES = 6
 /** How often a long request checks that its caller is still authenticated. */
 const LOGIN_CHECK_MS = 500
 const REFUSED = 'the login failed: the user or the password is wrong'
+const HINTS = {
+  token: 'send the token of http.token.file as Authorization: Bearer TOKEN',
+  password: 'send the name and the password of a user as Authorization: Basic',
+  oauth: 'send an access token of the identity provider as Authorization: Bearer TOKEN',
+}
+const NO_WAY_HINT =
+  'this port accepts no password or token yet; set http.token.file on the node, or create a user with "chronik user add"'
 const always = (): boolean => true
 
 export class HttpAuthenticator {
@@ -95,6 +120,23 @@ export class HttpAuthenticator {
       ...(this.#options.token === undefined ? [] : (['token'] as const)),
       ...(this.#options.sso?.ways ?? []),
     ]
+  }
+
+  /** Tells a caller without credentials what this port accepts. */
+  hintFor(request: HttpRequest): string {
+    const { asksForCertificate, kerberos } = this.#options
+    const accepted = this.ways.flatMap((way) => (way === 'oidc' ? [] : HINTS[way]))
+    if (asksForCertificate === true) accepted.push('present a client certificate over HTTPS')
+    const hint = accepted.join(', or ') || NO_WAY_HINT
+    if (kerberos === undefined) return hint
+    const condition = kerberos.allows(request.remoteHost) ? '' : ', and from this address only with http.kerberos=all'
+    return `${hint}; Kerberos tickets are accepted only from chronik commands with sasl.mechanism=GSSAPI${condition}`
+  }
+
+  /** The principal for which this caller may present a ticket. */
+  kerberosPrincipalFor({ remoteHost }: HttpRequest): string | undefined {
+    const { kerberos } = this.#options
+    return kerberos?.allows(remoteHost) === true ? kerberos.verifier.principal : undefined
   }
 
   get sso(): SingleSignOn | undefined {
@@ -126,6 +168,8 @@ export class HttpAuthenticator {
     if (sso !== undefined && /^Bearer/i.test(request.headers['authorization'] ?? '')) {
       return sso.identifyToken(request, presented ?? '')
     }
+    const ticket = signedTicketOf(request)
+    if (ticket !== undefined) return this.#identifyTicket(request, ticket)
     const password = shown ?? basicCredentialsOf(request)
     // Ignore the password if the cluster has no users, because it may be a proxy's own password that was forwarded.
     if (password !== undefined && this.#knowsUsers) {
@@ -190,6 +234,34 @@ export class HttpAuthenticator {
     throw new ApiError('UNAUTHORIZED', `authentication failed: ${CREDENTIAL_REVOKED}`)
   }
 
+  /** Throws ApiError. As on the Kafka listeners, only the log says why a ticket is refused. */
+  async #identifyTicket(request: HttpRequest, ticket: SignedTicket): Promise<IdentifiedCaller> {
+    const { kerberos, revocations } = this.#options
+    if (kerberos?.allows(request.remoteHost) !== true) {
+      throw new ApiError('UNAUTHORIZED', `authentication failed: ${this.hintFor(request)}`)
+    }
+    const fingerprint = kerberos.fingerprint()
+    if (fingerprint === undefined) throw new ApiError('NOT_READY', 'the node is starting; try again')
+    const verdict = await kerberos.verifier.verify(ticket, ticketMessageFor(fingerprint), request.remoteHost)
+    if (verdict.kind === 'refused') {
+      this.#audit(request, { mechanism: 'GSSAPI', reason: verdict.why })
+      throw verdict.isUnchecked === true
+        ? new ApiError(
+            'NOT_READY',
+            'the node can not verify the Kerberos ticket now, as when its keytab is missing; its log says why',
+          )
+        : new ApiError('UNAUTHORIZED', "authentication failed: the Kerberos ticket is refused; the node's log says why")
+    }
+    const { user } = verdict
+    const holds = (): boolean => {
+      const known = revocations()
+      return known !== undefined && !isCredentialRevoked(known, user, undefined)
+    }
+    if (holds()) return { principal: { type: 'User', name: user }, by: 'kerberos', holds }
+    this.#audit(request, { mechanism: 'GSSAPI', user, reason: CREDENTIAL_REVOKED })
+    throw new ApiError('UNAUTHORIZED', `authentication failed: ${CREDENTIAL_REVOKED}`)
+  }
+
   get #knowsUsers(): boolean {
     const accounts = this.#options.accounts()
     return accounts === undefined || accounts.users().size > 0
@@ -199,7 +271,8 @@ export class HttpAuthenticator {
   #accounts(): UserAccounts {
     const accounts = this.#options.accounts()
     if (accounts !== undefined) return accounts
-    const others = 'authenticate with the token of http.token.file or a client certificate'
+    const certificate = this.#options.asksForCertificate === true ? ' or a client certificate' : ''
+    const others = `authenticate with the token of http.token.file${certificate}`
     throw new ApiError('NOT_READY', `the node has not loaded the users yet; ${others}`)
   }
 

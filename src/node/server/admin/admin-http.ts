@@ -24,7 +24,7 @@ import { REGISTRY_BODY_RULES } from '#node/admin/registry-http.ts'
 import { isFromLocalProxy } from '#node/admin/request-guard.ts'
 import { SqlMetrics } from '#node/admin/sql/sql-metrics.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
-import { parseListenHostPort } from '#foundation/base/hosts.ts'
+import { isLoopback, parseListenHostPort } from '#foundation/base/hosts.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Broker } from '#kafka/broker/broker.ts'
@@ -40,6 +40,7 @@ import type { Authorizer } from '#foundation/security/authorizer.ts'
 import { nodeFingerprint } from '#foundation/security/node-fingerprint.ts'
 import type { LazyAdminKafkaClientOptions, LazyAdminKafkaClient } from '../client/kafka-access.ts'
 import { NodeMonitoring, type NodeMonitoringOptions } from '#node/admin/watch/node-monitoring.ts'
+import type { NodeKerberos } from '../security/open-kerberos.ts'
 import type { NodeCertificates } from '../security/encrypted-listeners.ts'
 import { unauthenticatedHostPredicate } from '../security/unauthenticated-listeners.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
@@ -323,6 +324,7 @@ interface HttpParts {
   /** Returns undefined until the node has read its metadata. */
   readonly image: () => MetadataImage | undefined
   readonly certificates: NodeCertificates
+  readonly kerberos: Pick<NodeKerberos, 'verifier'>
 }
 
 interface ServedBy {
@@ -336,12 +338,15 @@ const ANOTHER_MACHINE = '192.0.2.1'
 
 function callersOf(
   { httpToken, listeners }: Parameters<typeof AdminHttp.open>[0],
-  { env, staticConfigs, certificates, image }: HttpParts,
+  { env, staticConfigs, certificates, image, kerberos: { verifier } }: HttpParts,
   state: State,
   publicUrl: URL | undefined,
 ): HttpAuthenticator {
   const letsIn = unauthenticatedHostPredicate(listeners, staticConfigs)
   const { http } = certificates
+  // A proxy on this machine forwards the requests of other machines.
+  const originOf = (remoteHost: string) => (isFromLocalProxy({ remoteHost }, publicUrl) ? ANOTHER_MACHINE : remoteHost)
+  const ticketsFrom = resolveBrokerConfigs({ staticBroker: staticConfigs })['http.kerberos']
   return new HttpAuthenticator({
     env,
     token: httpToken,
@@ -349,8 +354,13 @@ function callersOf(
     principalOf: http && ((certificate) => http.principalOf(certificate)),
     accounts: () => state.accounts,
     revocations: () => image()?.revocations,
-    // A proxy on this machine forwards the requests of other machines.
-    letsIn: (remoteHost) => letsIn(isFromLocalProxy({ remoteHost }, publicUrl) ? ANOTHER_MACHINE : remoteHost),
+    letsIn: (remoteHost) => letsIn(originOf(remoteHost)),
+    asksForCertificate: http?.tls.clientCertificates !== undefined,
+    kerberos: verifier && {
+      verifier,
+      allows: (remoteHost) => ticketsFrom === 'all' || (ticketsFrom === 'loopback' && isLoopback(originOf(remoteHost))),
+      fingerprint: () => state.fingerprint,
+    },
   })
 }
 

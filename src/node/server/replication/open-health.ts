@@ -10,6 +10,7 @@ import type { Env } from '#foundation/env/env.ts'
 import { declareHealthMetrics } from '#log/health/health-metrics.ts'
 import type { MetadataProgress } from '#log/health/metadata-freshness.ts'
 import { HealthMonitor } from '#log/health/health-monitor.ts'
+import type { ServiceFinding } from '#log/health/verdict.ts'
 import type { DiskWatch } from '#log/health/watched-disk.ts'
 import type { ClusterNode } from '#log/peers/cluster-node.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
@@ -33,6 +34,7 @@ export function openHealth(parts: {
   readonly log: ReplicatedLog
   /** What the node's check of tiered storage has found. Not called before the monitor starts. */
   readonly bucket: () => BucketFindings | undefined
+  readonly kerberos: { readonly findings: () => readonly ServiceFinding[] }
   readonly authorizer: Authorizer
   readonly metrics: Metrics
   readonly closing: CleanupStack
@@ -58,6 +60,7 @@ export function openHealth(parts: {
     // A gain is the number of bytes by which a follower has reduced its lag.
     takeGains: () => node.services.gains.take(),
     bucket: parts.bucket,
+    serviceFindings: parts.kerberos.findings,
     // A peer's distance is the part of its round-trip time that is due to the network path.
     onDistances: (distancesMs) => node.services.distances.update(distancesMs),
     // Whether the data directory was recently replaced by an older copy, which `histories` records.

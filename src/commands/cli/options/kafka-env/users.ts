@@ -3,13 +3,13 @@
 // far. It also gets the Kerberos settings, which come from the same JAAS entries and JVM options.
 
 import { parseJaas, parseJaasFile } from '#foundation/base/config/security/jaas.ts'
-import { KERBEROS_CONFIGS, listsGssapi } from '#foundation/base/config/security/kerberos-configs.ts'
+import { isKerberosJaas, KERBEROS_CONFIGS, listsGssapi } from '#foundation/base/config/security/kerberos-configs.ts'
 import { findKafkaOnlyConfig } from '#foundation/base/config/kafka-configs.ts'
 import type { PlainLogin } from '#foundation/security/sasl/plain.ts'
 import { protocolUsesSasl } from '#foundation/security/security-protocol.ts'
 import type { InitialUser } from '#node/server/options.ts'
 import { nearestName } from '#foundation/base/text/nearest.ts'
-import { isKerberosJaas, kerberosConfigsOfJaas, reportMalformedJaas } from '../kerberos-jaas.ts'
+import { kerberosConfigsOfJaas, reportMalformedJaas } from '../kerberos-jaas.ts'
 import { reportingTo } from '../setting-problems.ts'
 import type { PropertiesDraft } from './draft.ts'
 import { clientEndpoints, internalListeners, protocolOfListener } from './listeners.ts'

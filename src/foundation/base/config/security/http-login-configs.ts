@@ -41,6 +41,13 @@ export const httpLoginConfigs = {
       'The OAUTHBEARER listener whose tokens the HTTP API, the schema registry and the Iceberg catalog accept too, ' +
       'as `Authorization: Bearer`. That listener must have an expected issuer and audience.',
   }),
+  'http.kerberos': enumConfig({
+    default: 'loopback',
+    values: ['loopback', 'all', 'off'],
+    documentation:
+      'From where the HTTP port accepts the Kerberos tickets of `chronik` commands: this machine, any address, or ' +
+      'nowhere. The first listener that offers GSSAPI supplies the principal and the name rules.',
+  }),
   'http.oidc.client.id': stringConfig({
     default: '',
     documentation:

@@ -2,6 +2,7 @@
 // of Kafka's settings translate into these configs.
 
 import { listConfig, stringConfig } from '../definition.ts'
+import { parseJaas } from './jaas.ts'
 
 export const KERBEROS_CONFIGS = {
   keytab: 'chronik.sasl.kerberos.keytab',
@@ -21,6 +22,9 @@ export const isKerberosConfig = (name: string): boolean =>
 /** `mechanisms` is the text of `sasl.enabled.mechanisms`. */
 export const listsGssapi = (mechanisms: string | undefined): boolean => /\bGSSAPI\b/.test(mechanisms ?? '')
 
+export const isKerberosJaas = (text: string): boolean =>
+  parseJaas(text)?.module === 'com.sun.security.auth.module.Krb5LoginModule'
+
 export const kerberosListenerConfigs = {
   [KERBEROS_CONFIGS.keytab]: stringConfig({
     default: '',
@@ -37,7 +41,8 @@ export const kerberosListenerConfigs = {
   // Validated only if GSSAPI is enabled, because version 0.6.0 started with any value in a server.properties.
   [KERBEROS_CONFIGS.rules]: listConfig({
     default: ['DEFAULT'],
-    documentation: "Maps a client's Kerberos principal to a user name. The first matching rule applies.",
+    documentation:
+      "Maps a client's Kerberos principal to a user name. The first matching rule applies. An empty list admits nobody.",
   }),
 }
 

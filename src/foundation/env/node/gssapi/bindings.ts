@@ -1,11 +1,7 @@
-// Declares the C functions of MIT Kerberos that a server needs (RFC 2744), and calls them through the package koffi.
+// Declares the C functions of MIT Kerberos that belong to GSS-API (RFC 2744), and calls them through the package koffi.
 
-import { messageOfError } from '#foundation/base/error-text.ts'
-
-const LIBRARY = 'libgssapi_krb5.so.2'
-
-/** An output parameter for a pointer to one of the library's objects. */
-export type Handle = [pointer: bigint | null]
+import { krb5Bindings } from './krb5.ts'
+import { loadKerberosLibrary } from './library.ts'
 
 /** A `gss_buffer_desc` that the library fills in. */
 export interface OutputBuffer {
@@ -20,17 +16,7 @@ export type GssBindings = Awaited<ReturnType<typeof loadBindings>>
 
 /** Rejects with advice if koffi or the library is missing. Call it once in a thread, because it names C types. */
 export async function loadBindings() {
-  const { default: koffi } = await import('koffi').catch((cause: unknown) => {
-    const advice = 'install Chronik without --omit=optional'
-    throw new Error(`the package koffi can not be loaded; ${advice} (${messageOfError(cause)})`, { cause })
-  })
-  let library: ReturnType<typeof koffi.load>
-  try {
-    library = koffi.load(LIBRARY)
-  } catch (cause) {
-    const advice = 'it needs Linux with the package libgssapi-krb5-2 or krb5-libs'
-    throw new Error(`${LIBRARY} of MIT Kerberos can not be loaded; ${advice} (${messageOfError(cause)})`, { cause })
-  }
+  const { koffi, library } = await loadKerberosLibrary()
   koffi.struct('Bytes', { length: 'size_t', value: 'void *' })
   koffi.struct('StoreEntry', { key: 'const char *', value: 'const char *' })
   koffi.struct('Store', { count: 'uint32_t', elements: 'StoreEntry *' })
@@ -41,12 +27,19 @@ export async function loadBindings() {
     principalNameType: constant('GSS_KRB5_NT_PRINCIPAL_NAME'),
     /** Kerberos 5 alone, without SPNEGO, IAKERB or the system's plugins. */
     kerberosMechanism: constant('gss_mech_set_krb5'),
+    kerberosMechanismId: constant('gss_mech_krb5'),
+    serviceNameType: constant('GSS_C_NT_HOSTBASED_SERVICE'),
     importName: gss('import_name', 'Bytes *text, void *type, _Out_ void **name'),
     displayName: gss('display_name', 'void *name, _Out_ Bytes *text, void *type'),
     acquireCredential: gss(
       'acquire_cred_from',
       'void *name, uint32_t seconds, void *mechanisms, int usage, Store *store',
-      '_Out_ void **credential, void *actualMechanisms, void *actualSeconds',
+      '_Out_ void **credential, void *actualMechanisms, _Out_ uint32_t *actualSeconds',
+    ),
+    initContext: gss(
+      'init_sec_context',
+      'void *credential, _Inout_ void **context, void *target, void *mechanism, uint32_t flags, uint32_t seconds',
+      'void *channelBindings, Bytes *token, void *actualMechanism, _Out_ Bytes *next, void *actualFlags, void *left',
     ),
     acceptContext: gss(
       'accept_sec_context',
@@ -67,18 +60,6 @@ export async function loadBindings() {
     deleteContext: gss('delete_sec_context', '_Inout_ void **context, void *token'),
     copyOf: ({ value, length }: OutputBuffer): Uint8Array =>
       length === 0 ? new Uint8Array(0) : (koffi.decode(value, 'uint8_t', length) as Uint8Array),
-
-    /** The `default_realm` of krb5.conf, for which GSS-API has no function. */
-    defaultRealm(): string | undefined {
-      const context: Handle = [null]
-      const realm: Handle = [null]
-      const code = library.func('int32_t krb5_init_context(_Out_ void **context)')(context) as number
-      if (code !== 0) throw new Error(`krb5.conf can not be read: Kerberos error ${code}`)
-      library.func('int32_t krb5_get_default_realm(void *context, _Out_ void **realm)')(context[0], realm)
-      const text = realm[0] === null ? undefined : koffi.decode.string(realm[0])
-      library.func('void krb5_free_default_realm(void *context, void *realm)')(context[0], realm[0])
-      library.func('void krb5_free_context(void *context)')(context[0])
-      return text
-    },
+    krb5: krb5Bindings(koffi, library),
   }
 }

@@ -37,6 +37,8 @@ const REASON_LENGTH_MAX = 500
  */
 const EXCHANGE_MS_MAX = 60_000
 
+type FinalStep = Extract<SaslStepResult, { kind: 'proven' | 'refused' }>
+
 type State =
   | { readonly expects: 'ticket' }
   | { readonly expects: 'empty-token' | 'choice'; readonly accepted: GssAccepted }
@@ -84,7 +86,7 @@ export class GssapiExchange implements SaslExchange {
   }
 
   async #acceptChoice({ client, context }: GssAccepted, token: Uint8Array): Promise<SaslStepResult> {
-    const { clock, queue, userOf, defaultRealm } = this.#listener
+    const { clock, queue } = this.#listener
     if (clock.monotonicMs() - this.#acceptedMs > EXCHANGE_MS_MAX) {
       return { ...refused(`the client took more than ${EXCHANGE_MS_MAX} ms after its ticket`), isUnchecked: true }
     }
@@ -95,19 +97,38 @@ export class GssapiExchange implements SaslExchange {
       return refused('the client chose a SASL security layer that was not offered')
     }
     // An authorization id may follow the choice. As in Kafka, it is ignored, and only the ticket names the user.
-    const user = userOf(client)
-    if (user === undefined) {
-      return refused(
-        `sasl.kerberos.principal.to.local.rules gives ${client} no user name; the default realm is ${defaultRealm}`,
-      )
-    }
-    return { kind: 'proven', token: EMPTY_SASL_TOKEN, user }
+    return named(this.#listener, client)
   }
+}
+
+/** Verifies a login that is a single message: a ticket, and `expected` wrapped with its session key. */
+export async function verifySignedTicket(
+  listener: KerberosListener,
+  { token, signed }: { readonly token: Uint8Array; readonly signed: Uint8Array },
+  { expected, clientHost }: { readonly expected: Uint8Array; readonly clientHost: string },
+): Promise<FinalStep> {
+  const { queue, acceptor } = listener
+  const accepted = await queue.run({ kind: 'accept', acceptor, token, message: OFFER }, clientHost)
+  if (accepted.kind === 'failed') return refusalOf(accepted)
+  assert(accepted.kind === 'accepted', 'the response belongs to the request')
+  const unwrapped = await queue.run({ kind: 'unwrap', context: accepted.context, token: signed }, clientHost)
+  if (unwrapped.kind === 'failed') return refusalOf(unwrapped)
+  assert(unwrapped.kind === 'unwrapped', 'the response belongs to the request')
+  if (Buffer.compare(unwrapped.message, expected) !== 0) return refused('the ticket was signed for another recipient')
+  return named(listener, accepted.client)
+}
+
+function named({ userOf, defaultRealm }: KerberosListener, client: string): FinalStep {
+  const user = userOf(client)
+  if (user !== undefined) return { kind: 'proven', token: EMPTY_SASL_TOKEN, user }
+  return refused(
+    `sasl.kerberos.principal.to.local.rules gives ${client} no user name; the default realm is ${defaultRealm}`,
+  )
 }
 
 const refused = (why: string) => ({ kind: 'refused', why: why.slice(0, REASON_LENGTH_MAX) }) as const
 
 /** `isUnchecked` marks a refusal that does not prove the ticket invalid, so that the client may try again. */
-function refusalOf({ why, isRetriable }: GssFailure): SaslStepResult {
+function refusalOf({ why, isRetriable }: GssFailure): FinalStep {
   return isRetriable ? { ...refused(why), isUnchecked: true } : refused(why)
 }

@@ -8,7 +8,7 @@
 
 import * as z from 'zod/mini'
 import { REPAIR_STATES } from '#foundation/base/features/scrub-terms.ts'
-import { HEALTH_CAUSES } from '#log/health/verdict.ts'
+import { REPORTED_CAUSES } from '#log/health/verdict.ts'
 import { AclOperation } from '#foundation/security/acl-operations.ts'
 import {
   withDescription,
@@ -75,7 +75,7 @@ const health = z.strictObject({
     'Empty on a healthy node. A node can have causes without being demoted, for example if all nodes have them.',
     z.array(
       z.strictObject({
-        cause: withDescription(`One of ${HEALTH_CAUSES.map((cause) => `\`${cause}\``).join(', ')}.`, z.string()),
+        cause: withDescription(`One of ${REPORTED_CAUSES.map((cause) => `\`${cause}\``).join(', ')}.`, z.string()),
         detail: withDescription('The measurement, for a person to read.', z.string()),
       }),
     ),
