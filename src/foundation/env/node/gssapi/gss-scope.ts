@@ -1,7 +1,7 @@
 // Makes the calls of one request to the Kerberos library, and then frees everything that they have allocated.
 
 import type { GssBindings, GssFunction, OutputBuffer } from './bindings.ts'
-import { KerberosError } from './krb5.ts'
+import { KerberosError, type Krb5Context } from './krb5.ts'
 import type { Handle } from './library.ts'
 
 export const GSS_S_COMPLETE = 0
@@ -31,7 +31,7 @@ export class GssScope {
     }
   }
 
-  krb5(): ReturnType<GssBindings['krb5']> {
+  krb5(): Krb5Context {
     return this.gss.krb5((release) => this.#releases.push(release))
   }
 

@@ -64,7 +64,7 @@ export function krb5Bindings(koffi: typeof Koffi, library: Library): (defer: Def
   return (defer) => new Krb5Context(koffi, functions, defer)
 }
 
-class Krb5Context {
+export class Krb5Context {
   readonly #koffi: typeof Koffi
   readonly #krb5: ReturnType<typeof declare>
   readonly #defer: Defer
