@@ -20,6 +20,10 @@ test('two similar pauses make a first schedule, or a faster one', () => {
   assert.deepEqual(usualPausesAfter([60, 62, 20, 20]), [0, 60, 60, 20])
 })
 
+test('two extra runs do not keep a job from its schedule', () => {
+  assert.deepEqual(usualPausesAfter([60, 60, 30, 30, 60, 60]), [0, 60, 60, 30, 30, 60])
+})
+
 test('similar outages of a job are no schedule, but five pauses are', () => {
   assert.deepEqual(usualPausesAfter([20, 20, 180, 190, 180, 180, 180]), [0, 20, 20, 20, 20, 20, 180])
 })

@@ -69,9 +69,11 @@ export function learnSchedule(known: RunsState | undefined, nowMs: number, hasCa
   const shorterMs = Math.min(pauseMs, lastPauseMs)
   const isSlower = provenPauseMs !== undefined && shorterMs > provenPauseMs && !areSimilar(provenPauseMs, shorterMs)
   const next = { ...run, lastPauseMs: pauseMs, similarPauses }
-  return similarPauses >= (isSlower ? PAUSES_MIN.slower : PAUSES_MIN.first)
-    ? { ...next, usualPauseMs: shorterMs, provenPauseMs: shorterMs }
-    : { ...next, usualPauseMs: known.usualPauseMs, provenPauseMs }
+  if (similarPauses >= (provenPauseMs === undefined ? PAUSES_MIN.first : PAUSES_MIN.slower))
+    return { ...next, usualPauseMs: shorterMs, provenPauseMs: shorterMs }
+  // A few extra runs may look like a faster schedule, and must not make the proven one count as slower.
+  const isUsual = similarPauses >= PAUSES_MIN.first && !isSlower
+  return { ...next, usualPauseMs: isUsual ? shorterMs : known.usualPauseMs, provenPauseMs }
 }
 
 /** The time until a periodic group's next run is overdue. Not positive if it is, or if the group is not periodic. */

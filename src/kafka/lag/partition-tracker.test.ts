@@ -159,8 +159,8 @@ test('a group that is missing records is warned of retention, however young its 
 test("an added partition's first records count as skipped only if the coordinator has seen a consumer start late", () => {
   const cases: [Changes, [records: number, isUpperBound: boolean] | null][] = [
     [{}, [6, false]],
-    [{ memberSinceMs: 1 }, [8, true]],
-    [{ memberSinceMs: 1, lowestFetched: 0 }, null],
+    [{ memberSinceMs: 1 }, [6, false]],
+    [{ lowestFetched: 0 }, null],
     [{ inheritedMs: 0 }, null],
     [{ wasEmpty: true }, null],
   ]
@@ -169,4 +169,7 @@ test("an added partition's first records count as skipped only if the coordinato
     const { skipped } = sample(0)
     assert.deepEqual(skipped && [skipped.records, skipped.isUpperBound], expected)
   }
+  const restarted = sampler({ lowestFetched: 6 }, new PartitionTracker({ addedAtMs: 0 }))
+  restarted(0, { offset: -1, memberSinceMs: undefined })
+  assert.partialDeepStrictEqual(restarted(10, { offset: 8 }).skipped, { records: 8, isUpperBound: true })
 })

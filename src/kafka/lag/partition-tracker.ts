@@ -335,10 +335,12 @@ export class PartitionTracker {
     const isOnlyLeader = state.leaderEpoch === -1 ? inheritedMs >= RECONNECT_MS : state.leaderEpoch === leaderEpoch
     if (offset >= 0 || !isOnlyLeader) state.addedAtMs = undefined
     const { start, lowestFetched = start } = backlog
+    // Another group has made that fetch, or a consumer that has stopped without a commit. The next may start later.
+    if (offset < 0 && lowestFetched > start && facts.memberSinceMs === undefined && !isStandalone)
+      state.isStartInDoubt = true
     const isOfTool = wasEmpty && !isStandalone
     if (offset < 0 || !isOnlyLeader || isOfTool || lowestFetched <= start) return undefined
-    // A consumer that was restarted before its first commit may have jumped again.
-    const isCertain = (facts.memberSinceMs ?? addedAtMs) <= addedAtMs
+    const isCertain = state.isStartInDoubt !== true
     return { from: start, to: isCertain ? Math.min(offset, lowestFetched) : offset, by: 'auto.offset.reset', isCertain }
   }
 

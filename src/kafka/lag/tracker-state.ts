@@ -84,6 +84,8 @@ const partition = json.object({
   firstFetch: json.oneOf('unseen', 'awaited', 'seen'),
   /** When the partition was added to a topic that the group reads. Absent once the group has an offset in it. */
   addedAtMs: optional(number),
+  /** The added partition was fetched, but the group then had neither a member nor an offset. */
+  isStartInDoubt: optional(boolean),
   /** In a share group: the total of archived records, and how many were archived since the last success. */
   archived: optional(number),
   failures: optional(number),
@@ -104,7 +106,7 @@ const schedule = json.object({
   usualPauseMs: number,
   /** How many pauses in a row, up to the last, were similar. */
   similarPauses: optional(number),
-  /** The last usual pause, which an irregular run does not erase. 0 if the group has run all the time since. */
+  /** The pause of the last lasting schedule, which an irregular run does not erase. 0 if the group has run all the time since. */
   provenPauseMs: optional(number),
 })
 
