@@ -284,7 +284,7 @@ function lagPart(seed: number): Part {
   return {
     name: 'lag',
     what: 'healthy groups raise no alarm, and real consumers in trouble are named',
-    gate: [slot(35, hours(1)), slot(40, bugs), slot(115, clients), slot(170, dayBugs)],
+    gate: [slot(35, hours(1)), slot(40, bugs), slot(115, clients), slot(25, days(3)), slot(110, dayBugs)],
     soak: [hours(20), bugs, clients, days(100), dayBugs, restart],
     sample: [],
   }
