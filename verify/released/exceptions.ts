@@ -202,10 +202,24 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     check: 'upgrade notes',
-    releases: ['0.6.0', '0.7.0'],
+    releases: ['0.6.0'],
     names: ["another Kafka client's deletion of `chronik.deletion.protection` is refused"],
     kind: 'conflict',
-    reason: 'It lifts the protection in 0.6.0. In 0.7.0 it does not, but reports a success (decision 0193).',
+    reason: 'It lifts the protection in 0.6.0, and does not in 0.7.0 (decision 0193).',
+  },
+  {
+    check: 'tests',
+    releases: ['0.7.0'],
+    names: [54, 55, 57, 68, 151].map((line) => `jobs/protected-queue:${line}`),
+    kind: 'corrected',
+    reason: 'The deletion of `chronik.deletion.protection` reported a success that changed nothing (decision 0193).',
+  },
+  {
+    check: 'tests',
+    releases: ['0.7.0'],
+    names: [363, 367, 370, 372, 396, 397, 408, 409, 419, 420].map((line) => `apply/apply:${line}`),
+    kind: 'conflict',
+    reason: "0.6.0 compares and applies an export's defaults and registry settings, which 0.7.0 skips (decision 0220).",
   },
   {
     check: 'differential',
