@@ -2,7 +2,7 @@
 
 import { listAllObjects } from '#side-processes/backup/lists.ts'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
-import { describeConfig } from '#clients/client/admin/configs.ts'
+import { describeOneBroker } from '#clients/client/admin/configs.ts'
 import { callController } from '#clients/client/admin/topics.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
 import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
@@ -33,9 +33,8 @@ export async function findClusterLimitProblems(
   wanted: readonly TopicToRestore[],
   restoredConfigs: ReadonlyMap<string, string> | undefined,
 ): Promise<readonly string[]> {
-  const node = there.nodes.find(({ id }) => id === there.controllerId) ?? there.nodes[0]
-  if (wanted.length === 0 || node === undefined) return []
-  const configs = await describeConfig(cluster, { type: 'broker', name: String(node.id) })
+  if (wanted.length === 0 || there.nodes.length === 0) return []
+  const configs = await describeOneBroker(cluster)
   const sizes = [
     ...there.topics.filter(({ internal }) => !internal).map((topic) => topic.partitions.length),
     ...wanted.filter(({ name }) => name !== SCHEMAS_TOPIC).map((topic) => topic.partitions),

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
+import { readCompanionTopics } from '#clients/client/admin/companions.ts'
 import { alterConfig, type ConfigResource } from '#clients/client/admin/configs.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
 import { ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
@@ -115,4 +116,18 @@ test('a new Deny names the copies that an explicit grant leaves open', async () 
   )
   assert.deepEqual(await warningsOf('User:support', 'pay', 'dlq.money'), [])
   assert.deepEqual(await warningsOf('User:carl', 'pay'), [])
+})
+
+test('companions are found although the client takes another node for the controller', async () => {
+  const cluster = await SimCluster.start()
+  await cluster.create('jobs', { configs: { 'chronik.queue.enable': 'true' } })
+  await cluster.create('dlq.jobs', { configs: { 'errors.deadletterqueue.group.enable': 'true' } })
+  const client = cluster.client()
+  const { controllerId, nodes } = await cluster.settle(client.refresh([]))
+  client.controllerConnection = () => client.connectionTo(nodes.find(({ id }) => id !== controllerId)!)
+  const companions = await cluster.settle(readCompanionTopics(client, ['jobs', 'dlq.jobs']))
+  assert.deepEqual(
+    companions.companionsOf('jobs').map(({ topic }) => topic),
+    ['dlq.jobs'],
+  )
 })

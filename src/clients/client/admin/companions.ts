@@ -14,7 +14,7 @@ import {
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { type ConfigEntry, configsOfResources, describeConfig, listConfiguredGroups } from './configs.ts'
+import { type ConfigEntry, configsOfResources, describeOneBroker, listConfiguredGroups } from './configs.ts'
 import { listScheduleTopics } from './schedules.ts'
 import { callController, listTopics } from './topics.ts'
 
@@ -79,9 +79,7 @@ async function readDeadLetterSettings(
 ): Promise<{ deadLetterPrefix?: string | undefined; groupConfigs?: ReadonlyMap<string, Overrides> }> {
   const groups = await unlessRefused(listConfiguredGroups(cluster))
   if (groups === undefined) return {}
-  const { controllerId, nodes } = await cluster.refresh([])
-  const node = String(controllerId < 0 ? nodes[0]!.id : controllerId)
-  const broker = await unlessRefused(describeConfig(cluster, { type: 'broker', name: node }))
+  const broker = await unlessRefused(describeOneBroker(cluster))
   const described = await configsOfResources(cluster, 'group', groups)
   return {
     deadLetterPrefix: broker?.find(({ name }) => name === DEAD_LETTER_PREFIX_CONFIG)?.value?.trim(),

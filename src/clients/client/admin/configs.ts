@@ -56,6 +56,19 @@ export function describeConfig(cluster: Cluster, resource: ConfigResource): Prom
   return callController(cluster, true, (connection) => describeConfigAt(connection, resource))
 }
 
+/**
+ * The configs of one broker: the controller, if there is one. Each attempt chooses it anew, because only a broker itself
+ * describes its configs, and the controller may change.
+ */
+export function describeOneBroker(cluster: Cluster): Promise<ConfigEntry[]> {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    const { controllerId, nodes } = await cluster.refresh([])
+    const node = nodes.find(({ id }) => id === controllerId) ?? nodes[0]!
+    const connection = await (nodes.length === 1 ? cluster.anyConnection() : cluster.connectionTo(node))
+    return describeConfigAt(connection, { type: 'broker', name: String(node.id) })
+  })
+}
+
 /** Like `describeConfig`, but returns the configs that one node has applied so far, and does not retry. */
 export async function describeConfigAt(
   connection: BrokerConnection,

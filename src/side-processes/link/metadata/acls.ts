@@ -12,7 +12,7 @@
 
 import type { LinkProblem, LinkProblemSeverity } from '#foundation/base/features/link-report.ts'
 import { toAclCreation, toAclRequestFilter, readAcls } from '#clients/client/admin/acls.ts'
-import { describeConfig } from '#clients/client/admin/configs.ts'
+import { describeOneBroker } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { createAcls } from '#foundation/protocol/messages/create-acls.ts'
 import { deleteAcls } from '#foundation/protocol/messages/delete-acls.ts'
@@ -258,12 +258,7 @@ function topicsToHold(
 }
 
 async function aclsMax(cluster: Cluster): Promise<number> {
-  const { controllerId, nodes } = await cluster.refresh([])
-  const name = String(controllerId < 0 ? nodes[0]!.id : controllerId)
-  const entries = await withAclHint(
-    'DescribeConfigs on this cluster',
-    describeConfig(cluster, { type: 'broker', name }),
-  )
+  const entries = await withAclHint('DescribeConfigs on this cluster', describeOneBroker(cluster))
   return Number(entries.find((entry) => entry.name === 'chronik.acls.max')?.value ?? Infinity)
 }
 
