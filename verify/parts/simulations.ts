@@ -100,6 +100,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(10, sim('--mode unique-jobs --bugs --recorded'))],
   },
   {
+    name: 'key-order-simulation',
+    what: "each key's order in a share group under faults, upgrades, failovers and restores in the simulation",
+    mode: 'key-order',
+    seeds: { gate: 15, soak: 500 },
+    budgetSeconds: 25,
+    fixed: [slot(20, sim('--mode key-order --bugs --recorded'))],
+  },
+  {
     name: 'limits-simulation',
     what: "a queue's rate and concurrency limits under faults in the simulation",
     mode: 'limits',

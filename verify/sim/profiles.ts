@@ -9,6 +9,7 @@ import { distance } from './features/distance/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
+import { keyOrder } from './features/key-order/feature.ts'
 import { limits } from './features/limits/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
@@ -48,6 +49,7 @@ export const FEATURES: readonly Feature[] = [
   streams,
   jobs,
   uniqueJobs,
+  keyOrder,
   limits,
   schedules,
   registry,
@@ -147,6 +149,7 @@ export const PROFILES = {
     features: [uniqueJobs],
     unreached: ['trims', 'delayed requests', 'tiered segments'],
   },
+  'key-order': { faults: 'aimed', features: [keyOrder] },
   limits: {
     faults: 'aimed',
     features: [limits],

@@ -86,6 +86,16 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'commit-not-mapped-to-task': from(1, 'wrong-commit-check'),
     'new-tasks-unassigned': from(2, 'not-converged'),
   },
+  'key-order': {
+    'keys-ignored': from(1, 'key-overtaken'),
+    'key-freed-before-durable': from(1, 'key-overtaken'),
+    'start-passes-blocked': from(1, 'redelivered'),
+    'backoff-keys-forgotten': from(5, 'key-overtaken'),
+    'strays-not-blocked': from(10, 'key-overtaken'),
+    'late-acknowledgement-confirmed': from(10, 'stale-receipt'),
+    'link-drops-order': from(1, 'key-overtaken'),
+    'order-before-upgrade': from(1, 'key-overtaken'),
+  },
   'unique-jobs': {
     'retry-frees-id': from(1, 'job-not-unique'),
     'unknown-progress-frees-id': from(1, 'job-not-unique'),

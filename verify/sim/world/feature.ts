@@ -8,6 +8,7 @@ import type { ForcedBackupChoices } from '../features/backup/continuous-backup.t
 import type { ForcedConsumerChoices } from '../features/consumers/feed.ts'
 import type { ForcedDistanceChoices } from '../features/distance/plan.ts'
 import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/iceberg/plan.ts'
+import type { ForcedKeyOrderChoices } from '../features/key-order/feature.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
@@ -27,6 +28,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedBackupChoices &
   ForcedConsumerChoices &
   ForcedDistanceChoices &
+  ForcedKeyOrderChoices &
   ForcedLinkChoices &
   ForcedMembershipChoices &
   ForcedOperatorChoices &

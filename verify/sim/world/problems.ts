@@ -107,6 +107,7 @@ export const problemMeanings = {
     "A worker's acceptance of a job was confirmed, although another's was too, or the job has a dead letter.",
   'lock-lost': 'A planned leader move or a graceful restart ended the lock of a running job.',
   'limit-exceeded': 'A share group got more records than its rate or concurrency limit allows.',
+  'key-overtaken': 'A share group got a record of an ordered topic before an earlier one with its key was finished.',
   'record-dropped': 'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',

@@ -185,7 +185,8 @@ export class DeliverableRecords {
         onYielded()
         break
       }
-      if (!acquisition.isFull && this.#scanner?.isPending === false) this.#scanner.readAhead(endOffset)
+      if (!acquisition.isFull && this.#scanner?.isPending === false)
+        this.#scanner.readAhead(endOffset, batch.lastOffset + 1)
       offset = window.nextAvailable(batch.lastOffset + 1)
     }
     const next = window.nextAvailable()

@@ -46,7 +46,7 @@ export class KeyScanner {
   readonly #options: KeyScannerOptions
   #stop: Stop = 'unneeded'
   #workLeft = 0
-  /** True if the latest step ended within a batch, which is then read to its end so that it is sent only once. */
+  /** True if the latest step ended within a batch, which is then read to its end so that one fetch can take it all. */
   #isInBatch = false
 
   constructor(options: KeyScannerOptions) {
@@ -63,15 +63,17 @@ export class KeyScanner {
     return this.#stop === 'full' || this.#stop === 'unknown-key'
   }
 
-  /** Learns keys until a new record can be acquired, if there is one below `endOffset`. */
-  readAhead(endOffset: number): void {
+  /** Learns keys until a new record can be acquired from `from` on, if there is one below `endOffset`. */
+  readAhead(endOffset: number, from = 0): void {
     const { window, order, onYielded } = this.#options
     order.blockStrays()
+    const unsearched = window.nextNew(from) < Infinity ? undefined : order.knownEnd
     this.#workLeft = WORK.perTurn
     let stop: Stop | undefined
     this.#isInBatch = false
     while (stop === undefined) {
-      const isWanted = this.#isInBatch || (window.hasRoom && window.nextNew(0) === Infinity)
+      const isLacking = unsearched !== undefined && window.hasRoom && window.nextNew(unsearched) === Infinity
+      const isWanted = this.#isInBatch || isLacking
       if (!isWanted || order.knownEnd >= endOffset) stop = 'unneeded'
       else if (this.#workLeft > 0) stop = this.#step(endOffset)
       else {
@@ -108,11 +110,15 @@ export class KeyScanner {
     return { offset: longest.head, reason, behind: longest.length, total, stopsPartition }
   }
 
+  /** How many records may be blocked or in a back-off before reading ahead stops. */
+  blockedMax(): number {
+    return Math.max(1, Math.min(BLOCKED_RECORDS_MAX, this.#options.waitingMax()))
+  }
+
   /** How many more records may be blocked or in a back-off. */
   #room(): number {
-    const { window, order, waitingMax } = this.#options
-    const limit = Math.max(1, Math.min(BLOCKED_RECORDS_MAX, waitingMax()))
-    return limit - order.blockedCount - window.waiting.availableCountBelow(order.knownEnd)
+    const { window, order } = this.#options
+    return this.blockedMax() - order.blockedCount - window.waiting.availableCountBelow(order.knownEnd)
   }
 
   /** Advances through one batch at most. Returns undefined if the next step may follow. */

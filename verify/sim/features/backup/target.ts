@@ -45,6 +45,10 @@ export class RestoreTarget {
     })
   }
 
+  get cluster(): SecondaryCluster {
+    return this.#cluster
+  }
+
   /** Starts the cluster, and runs `chronik restore` until it is complete. The first attempt may be killed, or lose a node. */
   async restore(atMs: number | undefined, { partitions, mode }: RestoredPoint): Promise<void> {
     const [world, chance, cluster] = [this.#world, this.#chance, this.#cluster]

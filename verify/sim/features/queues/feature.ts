@@ -4,6 +4,7 @@ import { asLogId } from '#foundation/base/brand.ts'
 import { describeShareGroupOffsets } from '#foundation/protocol/messages/describe-share-group-offsets.ts'
 import { produce } from '#foundation/protocol/messages/produce.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
+import type { Codec } from '#foundation/records/codecs.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
 import type { Client } from '../../client/client.ts'
 import { PartitionBatchArchive } from '../../client/log-copy.ts'
@@ -11,7 +12,7 @@ import { createBatchBuilder, produceBody, TransactionalProducer } from '../../cl
 import { listOffsetWithRetry } from '../../client/fetch.ts'
 import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
-import { checkShareGroupHistory, type QueuedRecord, type QueueHistory } from './deliveries.ts'
+import { checkShareGroupHistory, type QueuedRecord, type QueueHistory, type QueueSettings } from './deliveries.ts'
 import {
   RECORD_LOCK_DURATION_MS,
   SHARE_TOPIC,
@@ -65,28 +66,48 @@ export const queues: Feature = {
   create: (world) => new QueueWorkload(world),
 }
 
-class QueueWorkload implements FeatureHooks, ShareMemberContext {
+/** What another feature changes about the workload. */
+export interface QueueVariant {
+  settings(drawn: QueueSettings): QueueSettings
+  keyOf(chance: Prng, token: string): string
+  codecOf(chance: Prng): Codec
+  readonly configs: Readonly<Record<string, string>>
+  /** Whether the topic may get another partition. */
+  readonly mayGrow: boolean
+}
+
+const PLAIN: QueueVariant = {
+  settings: (drawn) => drawn,
+  keyOf: (chance, token) => (chance.chance(0.5) ? token : `k${chance.below(3)}`),
+  codecOf: () => 'none',
+  configs: {},
+  mayGrow: true,
+}
+
+export class QueueWorkload implements FeatureHooks, ShareMemberContext {
   readonly groups = [{ name: SHARE_GROUP, kind: 'share' }] as const
   readonly topics: readonly FeatureTopic[]
   readonly history: QueueHistory
   readonly staleLeader: StaleShareLeaderFault
   readonly #world: World
   readonly #chance: Prng
+  readonly #variant: QueueVariant
   #partitions: number
   #failures = 0
   isChecked = false
   #background: Promise<unknown> = Promise.resolve()
 
-  constructor(world: World) {
+  constructor(world: World, variant = PLAIN) {
     const chance = world.simulation.chance.split('queue')
     const isTiered = world.plan.tiering !== undefined
-    const settings = {
+    const settings = variant.settings({
       isReadCommitted: chance.chance(0.7),
       isCompacted: !isTiered && chance.chance(0.3),
       deliveryLimit: chance.pick([2, 3, 5]),
       backoffMs: chance.pick([0, 100]),
       hasDeadLetters: chance.chance(0.7),
-    }
+    })
+    this.#variant = variant
     this.#world = world
     this.#chance = chance
     this.#partitions = chance.between(1, PARTITIONS_MAX)
@@ -105,7 +126,7 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
       {
         name: SHARE_TOPIC,
         partitions: this.#partitions,
-        configs: isTiered ? tieredConfigs(chance) : policy,
+        configs: { ...(isTiered ? tieredConfigs(chance) : policy), ...variant.configs },
         hasSchema: true,
       },
       ...(settings.hasDeadLetters ? [{ name: DEAD_LETTERS.topic, partitions: 1 }] : []),
@@ -129,7 +150,7 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
       await client.sleep(client.chance.pick([0, 0, 1_500]))
       for (let slot = 0; slot < MEMBERS; slot++) this.#fill(slot)
       if (world.simulation.chance.split('http workers').chance(0.5)) this.#startHttpWorkers()
-      if (this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
+      if (!this.#variant.mayGrow || this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
       await addPartitionsLater(client, SHARE_TOPIC, PARTITIONS_MAX)
       this.#partitions = PARTITIONS_MAX
     }
@@ -138,7 +159,7 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
       world.spawn('operator', operate),
       world.spawn('producer', async (client) => {
         while (world.isFaulty) {
-          await this.#produce(client, client.chance.below(this.#partitions))
+          await this.produce(client, client.chance.below(this.#partitions))
           await client.sleep(client.chance.between(30, 250))
         }
       }),
@@ -157,7 +178,7 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
     if (isDrained && world.plan.lastCut) {
       // Cut the power, then produce new records so that the members fetch again. No acknowledged record may be redelivered.
       for (const node of world.cluster.nodes) node.powerCut(0)
-      isDrained = await this.#drain((client, partition) => this.#produce(client, partition))
+      isDrained = await this.#drain((client, partition) => this.produce(client, partition))
     }
     for (const problem of checkShareGroupHistory(this.history, isDrained)) world.report(problem)
     world.count('dead letters', this.history.deadLetters.size)
@@ -203,20 +224,20 @@ class QueueWorkload implements FeatureHooks, ShareMemberContext {
     const made = Array.from({ length: chance.between(1, 4) }, (_, i): QueuedRecord => {
       const kind = chance.chance(0.15) ? chance.pick(['poison', 'invalid']) : 'good'
       const token = `job-${jobs.length + i}-${kind}`
-      return { token, key: chance.chance(0.5) ? token : `k${chance.below(3)}`, partition, fate }
+      return { token, key: this.#variant.keyOf(chance, token), partition, fate }
     })
     jobs.push(...made)
     return made
   }
 
   /** Sends one batch without retries, and returns whether it was acknowledged. */
-  async #produce(client: Client, partition: number): Promise<boolean> {
+  async produce(client: Client, partition: number): Promise<boolean> {
     const jobs = this.#makeJobs(client, partition, 'commit')
     const place = { topic: SHARE_TOPIC, partition }
     const { outcome, response } = await client.call(produce, {
       to: place,
       version: 9,
-      body: produceBody(place, createBatchBuilder(client, jobs).build()),
+      body: produceBody(place, createBatchBuilder(client, jobs).build({ codec: this.#variant.codecOf(client.chance) })),
       errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
     })
     if (outcome !== 'NONE') return false

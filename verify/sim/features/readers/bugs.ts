@@ -10,6 +10,7 @@ import { CoordinatedGroups } from '#kafka/groups/coordinated-groups.ts'
 import { EarlierMembers } from '#kafka/groups/earlier-members.ts'
 import { GroupOffsetStore } from '#kafka/groups/group-offset-store.ts'
 import { OffsetMender } from '#kafka/groups/offset-mender.ts'
+import { KeyScanner } from '#kafka/share/delivery/key-scanner.ts'
 import { ShareStateTable } from '#kafka/share/state/state-table.ts'
 import { CursorCheck } from '#node/admin/api/cursor-check.ts'
 import { FollowedPartition } from '#side-processes/cluster-reader/followed-partition.ts'
@@ -19,6 +20,7 @@ import { ReadPositions } from '#side-processes/query/runner/read-positions.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
 import { backup } from './rows/backup.ts'
+import { orderedShareGroup } from './rows/ordered-share-group.ts'
 import { consumeCommand } from './rows/consume-command.ts'
 import { classicGroup, consumerGroup, consumerGroupInTransactions, offsetTool } from './rows/groups.ts'
 import { httpCursor, httpProduce } from './rows/http.ts'
@@ -135,6 +137,15 @@ export const READER_BUGS: readonly Bug[] = [
     what: 'a link does not count the deleted records of a partition from which it has none',
     needs: { readers: { row: link, life: 'stopped', events: ['partitions added', 'trimmed'] } },
     plant: () => replaceGetter(TopicCopyState.prototype, 'hasCaughtUp', () => false),
+  },
+  {
+    name: 'later-keys-ignored',
+    what: 'R9.23: only the first batch of a partition is ordered by key',
+    needs: { readers: { row: orderedShareGroup, life: 'running', events: ['restart', 'leader moved'] } },
+    plant: () =>
+      replaceMethod(KeyScanner.prototype, 'keysOf', (_self, original, [batch]) =>
+        batch.firstOffset > 0 ? () => null : original(batch),
+      ),
   },
   {
     name: 'stopped-table-looks-running',

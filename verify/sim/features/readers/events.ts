@@ -90,7 +90,7 @@ export class TopicEvents {
   async #addPartition(): Promise<void> {
     const site = this.#site
     const count = site.model.partitions + 1
-    await site.settle(increasePartitionCount(site.operator, TOPIC, count, { repeat: true }))
+    await site.withoutOrder(() => site.settle(increasePartitionCount(site.operator, TOPIC, count, { repeat: true })))
     const isKnown = (id: number): boolean => site.cluster.node(id).admin.partitionsOf(TOPIC).length === count
     await site.cluster.until('every node knows the partition', () => site.cluster.up.every(isKnown))
   }

@@ -3,12 +3,14 @@
 // Partition 0 has its only replica on the node whose disk is lost or restored. Partition 1 has further replicas, so it can change
 // its leader, and never loses a record.
 
+import { alterConfig } from '#clients/client/admin/configs.ts'
 import { reassignPartitions } from '#clients/client/admin/reassignments.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { PROMPT_STREAMS_CONFIGS } from '#clients/client/testing/streams-member.ts'
+import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { retry } from '#foundation/env/retry.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
@@ -59,6 +61,8 @@ export class TopicSite {
   readonly #hosts = new Set<SimHost>()
   #operator: Cluster
   #serial = 0
+  /** The values up to this one may have been delivered while the topic had no order. */
+  unorderedUpTo = 0
 
   constructor(world: World, chance: Prng, plan: ReadersPlan) {
     this.world = world
@@ -73,6 +77,10 @@ export class TopicSite {
 
   get operator(): Cluster {
     return this.#operator
+  }
+
+  get isOrdered(): boolean {
+    return this.#topicConfigs[SHARE_ORDERING_CONFIG] === 'key'
   }
 
   get bootstrap(): string[] {
@@ -127,6 +135,23 @@ export class TopicSite {
     return String(++this.#serial)
   }
 
+  /** Removes the topic's order by key, if it has one, while `change` runs. */
+  async withoutOrder(change: () => Promise<void>): Promise<void> {
+    if (!this.isOrdered) return change()
+    const set = (value: string | null): Promise<unknown> =>
+      this.settle(
+        this.retry((operator) =>
+          alterConfig(operator, { type: 'topic', name: TOPIC }, { [SHARE_ORDERING_CONFIG]: value }),
+        ),
+      )
+    this.unorderedUpTo = this.#serial
+    await set(null)
+    await change()
+    await set('key')
+    // Every leader must have the config again before the next records are written.
+    await this.cluster.pass(1_000)
+  }
+
   async createTopic(): Promise<void> {
     const { cluster, victim } = this
     await cluster.create(TOPIC, { assignments: [[victim], [victim]], configs: this.#topicConfigs })
@@ -152,7 +177,8 @@ export class TopicSite {
           const value = this.nextValue()
           const origin = Object.entries({ topic: 'gone', partition: '0', offset: value })
           const headers = origin.map(([name, text]) => textHeader(`__dlq.errors.${name}`, text))
-          return producer.send({ topic: TOPIC, partition, key: null, value: Buffer.from(value), headers })
+          const key = this.isOrdered ? Buffer.from(`ordered ${Number(value) % 2}`) : null
+          return producer.send({ topic: TOPIC, partition, key, value: Buffer.from(value), headers })
         }),
       )
       await Promise.all(sent).finally(() => producer.abort())

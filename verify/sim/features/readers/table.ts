@@ -8,6 +8,7 @@ import { httpCursor, httpProduce } from './rows/http.ts'
 import { iceberg } from './rows/iceberg.ts'
 import { link } from './rows/link.ts'
 import * as own from './rows/own-client.ts'
+import { orderedShareGroup } from './rows/ordered-share-group.ts'
 import { redrive } from './rows/redrive.ts'
 import * as referred from './rows/referred.ts'
 import { scheduledDelivery } from './rows/schedules.ts'
@@ -25,6 +26,7 @@ export const ROWS: readonly Row[] = [
   groups.offsetTool,
   shareGroup,
   queueWorker,
+  orderedShareGroup,
   own.consumer,
   own.classicGroupConsumer,
   own.consumerGroupConsumer,

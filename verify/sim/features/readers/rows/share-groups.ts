@@ -10,7 +10,7 @@ import { textOf, TOPIC } from '../fetch.ts'
 import { ALWAYS_EXACT, type ReaderRow, type RowContext } from '../row.ts'
 
 /** A share group has no position in its clients, so the partition's leader reports what it skips. */
-function readWarnings({ site, id, account }: RowContext): void {
+export function readWarnings({ site, id, account }: RowContext): void {
   account.startsAtLogStart()
   site.world.instrument(
     replaceMethod(QuietLog.prototype, 'warn', (_self, original, [message, fields]) => {
