@@ -1,5 +1,6 @@
 // Generates the table of non-configurable limits in docs/reference/configuration.md from the program's constants.
 
+import { BLOCKED_RECORDS_MAX } from '#foundation/base/features/order-terms.ts'
 import { EVENT_STREAM_READERS_MAX } from '#node/admin/watch/feed.ts'
 import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '#node/admin/api/record-limits.ts'
 import { RECEIVES_MAX } from '#node/admin/queues/limits.ts'
@@ -55,6 +56,11 @@ export function fixedLimitsTable(): string {
         'An HTTP request that produces',
         `${PRODUCE_BODY_BYTES_MAX / MIB} MiB, ${PRODUCE_RECORDS_MAX} records, ${BODY_VALUES_MAX} JSON values`,
         'The request is rejected with status 413 or 400.',
+      ],
+      [
+        'Records of a share partition that wait for their key',
+        BLOCKED_RECORDS_MAX.toLocaleString('en-US'),
+        'The leader [stops reading ahead](share-groups.md#order-by-key).',
       ],
       [
         'HTTP receives in progress on a node',

@@ -331,6 +331,12 @@ const queues: Row = {
       'Partitions whose records a rate or concurrency limit holds back.',
       byQueue(`chronik_share_limited{${ofQueues}}`),
     ),
+    chart(
+      'Blocked by key',
+      'short',
+      'Records that wait for an earlier one with their key.',
+      byQueue(`chronik_share_blocked_records{${ofQueues}}`),
+    ),
     chart('Acknowledgements', 'ops', 'Records acknowledged per second, by type.', {
       expr: `sum by (type) (${rate('chronik_share_acknowledged_records_total')})`,
       legend: '{{type}}',

@@ -5,6 +5,7 @@ import type { GroupDetail, ShareGroupCounts } from '../../api/types.ts'
 import { useApiQuery } from '../../live/use-api-query.ts'
 import { count } from '../../words/format.ts'
 import { DeadJobs, useDeadJobs } from './dead-jobs.tsx'
+import { OrderBlocks } from './order-blocks.tsx'
 import { ScheduledJobs, useScheduledJobs } from './scheduled-jobs.tsx'
 import { StartedJobs } from './started-jobs.tsx'
 import { ShareGroupTotals } from './totals.tsx'
@@ -25,6 +26,7 @@ export function QueueJobs({ group, queue }: { readonly group: GroupDetail; reado
   return (
     <>
       <ShareGroupTotals queue={queue} scheduled={count(scheduled.scheduled.data?.pending)} dead={deadText} />
+      <OrderBlocks offsets={group.offsets} />
       <StartedJobs id={id} topics={topics} />
       {(repeating.id !== '' || (repeating.scheduled.data?.pending ?? 0) > 0) && <ScheduledJobs {...repeating} />}
       <ScheduledJobs {...scheduled} />

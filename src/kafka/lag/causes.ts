@@ -1,6 +1,7 @@
 // The causes of lag that a cluster can name, and the reasons why a status may be unknown.
 
 import { type LagCause, NOT_READY_CAUSE, secondsText } from '#foundation/base/features/group-progress.ts'
+import { describeOrderBlock, type OrderBlock } from '#foundation/base/features/order-terms.ts'
 import type { Group } from '#kafka/groups/group.ts'
 import { type RebalanceEvent, shortenClientText } from '#kafka/groups/rebalance-log.ts'
 import type { ShareCounts } from './positions.ts'
@@ -55,6 +56,11 @@ export const shareCause = ({ isLimited }: ShareCounts): LagCause | null => (isLi
 export const transactionCause = (offset: number): LagCause => ({
   kind: 'transaction',
   message: `an open transaction at offset ${offset} holds back read_committed consumers`,
+})
+
+export const keyOrderCause = (block: OrderBlock): LagCause => ({
+  kind: 'key-order',
+  message: describeOrderBlock(block),
 })
 
 /** A fetch does not name its group, so members are matched by their client id. */

@@ -12,7 +12,7 @@ import {
   UNKNOWN_VERDICT,
 } from '#foundation/base/features/group-progress.ts'
 import { RESTART_BACKOFF_MS_MAX } from '#kafka/groups/rebalance-log.ts'
-import { CAUSES, shareCause, transactionCause } from './causes.ts'
+import { CAUSES, keyOrderCause, shareCause, transactionCause } from './causes.ts'
 import type { TopicFacts } from './facts.ts'
 import { noteFailures } from './failed-jobs.ts'
 import { learnStall, overdueMsOf, STALL_MS_MIN, UNKNOWN_HABIT_MS } from './habits.ts'
@@ -44,6 +44,7 @@ const DISCOVERY_MS = 330_000
 const PRODUCTIVE_RECORDS_MIN = 10
 const CRASH_LOOP_RETURNS_MIN = 2
 const TRANSACTION_SHOWN_AFTER_MS = 30_000
+const KEY_SHOWN_AFTER_MS = 30_000
 const RETENTION_WARNING_SECONDS = { min: 3_600, max: 86_400 }
 /** Growth that has lasted for this long is more than a burst. */
 const LASTING_GROWTH_MS = 300_000
@@ -185,9 +186,13 @@ export class PartitionTracker {
     else if (offset !== state.offset) state.probeFrom = offset
     this.#isRecord = backlog.isRecord === true
     const advance = this.#noteMove(position, backlog, waitMs, facts)
-    // Jobs that are being worked on, or that are in a back-off, are not there to be read.
+    // Jobs that are being worked on, are in a back-off or wait for their key are not there to be read.
+    const block = share?.orderBlock ?? undefined
+    const blocked = block === undefined || block.stopsPartition ? 0 : block.total
     const readable =
-      share === undefined ? unread : Math.min(unread, share.waiting - (share.hasDueRetries ? 0 : share.retrying))
+      share === undefined
+        ? unread
+        : Math.min(unread, share.waiting - blocked - (share.hasDueRetries ? 0 : share.retrying))
     this.#noteStall(readable, waitMs, facts)
     if (state.trend) discountDeleted(state.trend, backlog.start)
     if (readable <= 0 || isRewound) state.trend = undefined
@@ -205,6 +210,9 @@ export class PartitionTracker {
     if (isHeld) cause = transactionCause(backlog.next)
     else if (cause !== CAUSES.failing && cause !== CAUSES.alsoBehind)
       cause = (share && shareCause(share)) ?? groupCause(status) ?? cause
+    const isLong = isAlarm(status) || waitMs >= KEY_SHOWN_AFTER_MS
+    if (block && isLong && cause === null && (block.stopsPartition || block.offset === offset))
+      cause = keyOrderCause(block)
 
     this.lag = offset < 0 ? 0 : (share?.lag ?? unread + deleted)
     this.#offlineSinceMs = this.#failed = undefined

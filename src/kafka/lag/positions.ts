@@ -32,6 +32,7 @@ export interface PartitionPosition {
         | 'retrying'
         | 'hasDueRetries'
         | 'isLimited'
+        | 'orderBlock'
         | 'deleted'
         | 'archived'
         | 'skippedBelow'

@@ -2,10 +2,12 @@
 // the leader has. Calls to this node itself bypass the network.
 
 import type { NodeId } from '#foundation/base/brand.ts'
+import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc, type RpcRequestOf, type RpcResponseOf } from '#log/peers/define-rpc.ts'
 import { structBody } from '#log/peers/rpc-bodies.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { orderBlockSchema } from '#foundation/protocol/order-block.ts'
 import {
   array,
   bool,
@@ -60,6 +62,8 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
         // The share partition's *gate*, which applies rate and concurrency limits, holds records back.
         field('isLimited', bool, { tag: 2 }),
         field('hasDueRetries', bool, { tag: 3 }),
+        // Only in a topic that is ordered by key, and so from `FeatureLevel.KEY_ORDER` on.
+        field('orderBlock', nullable(orderBlockSchema), { tag: 4, default: null }),
       ]),
     ),
   ),
@@ -90,6 +94,7 @@ interface LedSharePartitions {
         readonly hasDueRetries?: boolean
         readonly gate: { readonly isLimiting: boolean } | undefined
         readonly deadLetterError: string | null
+        readonly records?: { readonly block: OrderBlock | undefined } | undefined
       }
     | undefined
   resumeDeadLetters(id: SharePartitionId, source: ShareSourceReplica): void
@@ -106,6 +111,7 @@ const UNKNOWN: ShareLeaderStats = {
   isFullOfRetries: false,
   isLimited: false,
   hasDueRetries: false,
+  orderBlock: null,
 }
 const NO_LEADER: ShareErrorStatus = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
@@ -183,6 +189,7 @@ export class ShareLeaderRpc {
       isFullOfRetries: ofQueue?.isFullOfRetries === true,
       hasDueRetries: ofQueue?.hasDueRetries === true,
       isLimited: loaded?.gate?.isLimiting === true,
+      orderBlock: loaded?.records?.block ?? null,
       skipped,
       logStartOffset: source.logStartOffset,
       endOffset: source.endOffset(false),

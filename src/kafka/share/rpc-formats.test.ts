@@ -84,6 +84,7 @@ test('the RPC formats of feature level 10 are unchanged', () => {
           skipped: 2,
           inFlight: 3,
           deadLetterError: 'missing',
+          orderBlock: null,
           retrying: -1,
           isFullOfRetries: false,
           isLimited: false,
@@ -121,7 +122,7 @@ test('the fields that feature level 22 adds to these RPCs are unchanged', () => 
     retryingCount: 8,
   }
   const kinds = [StateCommandKind.LIST_READERS, StateCommandKind.EXPORT]
-  const figures = { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: null }
+  const figures = { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, orderBlock: null, deadLetterError: null }
   const receipt = { ...partition, offset: 1, leaderEpoch: 2, holder: 'h', type: 2 }
   checkFixture('share-queue-fields', [
     sample(SHARE_STATE_RPC.request, {
@@ -153,7 +154,15 @@ test('the fields that limits add to these RPCs at feature level 25 are unchanged
     rate: { max: 11, durationMs: 12 },
     limiter: { max: 13, durationMs: 14 },
   }
-  const figures = { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: null, retrying: 4 }
+  const figures = {
+    logStartOffset: 1,
+    endOffset: 20,
+    skipped: 2,
+    inFlight: 3,
+    orderBlock: null,
+    deadLetterError: null,
+    retrying: 4,
+  }
   checkFixture('share-limits', [
     sample(SHARE_STATE_RPC.request, { commands: [newStateCommand(StateCommandKind.PERMITS, id, { permitRequest })] }),
     sample(SHARE_STATE_RPC.response, {
@@ -177,9 +186,24 @@ test('the fields that tracked eras add to these RPCs at feature level 27 are unc
 })
 
 test('the field that tells of due retries is unchanged', () => {
-  const figures = { logStartOffset: 1, endOffset: 2, skipped: 0, inFlight: 0, deadLetterError: null, retrying: 1 }
+  const figures = {
+    logStartOffset: 1,
+    endOffset: 2,
+    skipped: 0,
+    inFlight: 0,
+    orderBlock: null,
+    deadLetterError: null,
+    retrying: 1,
+  }
   const described = [{ ...figures, isFullOfRetries: false, isLimited: false, hasDueRetries: true }]
   checkFixture('share-due-retries', [sample(SHARE_PARTITION_RPC.response, { appended: [], described })])
+})
+
+test('the field that order by key adds at feature level 33 is unchanged', () => {
+  const figures = { logStartOffset: 1, endOffset: 20, skipped: 0, inFlight: 0, deadLetterError: null, retrying: 1 }
+  const orderBlock = { offset: 2, reason: 'retrying', behind: 3, total: 4, stopsPartition: true }
+  const described = [{ ...figures, isFullOfRetries: false, isLimited: false, hasDueRetries: false, orderBlock }]
+  checkFixture('share-order-block', [sample(SHARE_PARTITION_RPC.response, { appended: [], described })])
 })
 
 function checkFixture(

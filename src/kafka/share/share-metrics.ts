@@ -1,6 +1,7 @@
 // The metrics of share groups. Locks and sessions are reported by the partition's leader. Lag and totals are reported
 // by the share coordinator, so they exist while the group has no consumers, and survive leader changes.
 
+import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import type { Acknowledgement } from './delivery/acknowledgements.ts'
@@ -156,6 +157,31 @@ function declareLeaderMetrics(metrics: Metrics, partitions: ShareMetricSources['
           yield { labels: [id.groupId, source.topic, String(id.partition)], value: Number(gate.isLimiting) }
       }
     },
+  )
+  const ofBlocks = (name: string, help: string, valueOf: (block: OrderBlock) => number, hasReason = false): void =>
+    metrics.readEach('gauge', { name, help, labels: hasReason ? [...labels, 'reason'] : labels }, function* () {
+      for (const { id, source, records } of partitions.all()) {
+        const block = records?.block
+        if (block === undefined) continue
+        const place = [id.groupId, source.topic, String(id.partition)]
+        yield { labels: hasReason ? [...place, block.reason] : place, value: valueOf(block) }
+      }
+    })
+  ofBlocks(
+    'chronik_share_blocked_records',
+    'Records of a share group that wait for an earlier one with their key',
+    ({ total }) => total,
+  )
+  ofBlocks(
+    'chronik_share_blocking_offset',
+    'The offset of the record that the most others wait for in a topic that is ordered by key',
+    ({ offset }) => offset,
+    true,
+  )
+  ofBlocks(
+    'chronik_share_read_ahead_stopped',
+    'Whether the order by key holds back the later records of all keys (1 or 0)',
+    ({ stopsPartition }) => Number(stopsPartition),
   )
 }
 

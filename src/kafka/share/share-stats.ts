@@ -1,6 +1,7 @@
 // A share partition's statistics for operators: the share coordinator's durable state, combined with what the
 // partition's leader knows.
 
+import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import type { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CopiedShareState, ShareTopicPartition } from '#foundation/protocol/share-state-port.ts'
 import type { ShareLeaderStats } from './leader-rpc.ts'
@@ -38,6 +39,8 @@ export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals
   readonly isFullOfRetries: boolean
   /** True while a rate or concurrency limit holds records back. */
   readonly isLimited: boolean
+  /** Null unless records wait for an earlier one with their key. */
+  readonly orderBlock: OrderBlock | null
   /** Records locked by consumers. */
   readonly inFlight: number
   readonly awaitingDeadLetter: number
@@ -82,6 +85,7 @@ export function sharePartitionStatsOf(
     isFullOfRetries,
     hasDueRetries: leader.hasDueRetries,
     isLimited: leader.isLimited,
+    orderBlock: leader.orderBlock,
     partition,
     deleted: Math.max(0, startOffset - state.startOffset - Math.max(0, state.deliveryCompleteCount)),
     startOffset,

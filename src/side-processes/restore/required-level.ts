@@ -5,6 +5,7 @@
 // A *queue* is a topic whose records are jobs for a share group, and its *limits* bound their rate and concurrency.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
+import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { groupTypeOfConfig } from '#foundation/base/features/group-config-types.ts'
 import { isLimitConfig } from '#foundation/base/features/queue-limits.ts'
@@ -75,6 +76,9 @@ export async function restoreLevelRequirements(
     ...topics
       .filter(({ configs }) => Object.keys(configs).some(isLimitConfig))
       .map(({ formerName }) => ({ level: FeatureLevel.QUEUE_LIMITS, what: `the limits of queue ${formerName}` })),
+    ...topics
+      .filter(({ configs }) => SHARE_ORDERING_CONFIG in configs)
+      .map(({ formerName }) => ({ level: FeatureLevel.KEY_ORDER, what: `the ordered keys of topic ${formerName}` })),
     ...(groupConfigs.length === 0 ? [] : [{ level: FeatureLevel.GROUP_CONFIGS, what: 'group configs' }]),
     ...(groupConfigs.some((configs) => [...configs.keys()].map(groupTypeOfConfig).includes('streams'))
       ? [{ level: FeatureLevel.STREAMS_GROUPS, what: 'the configs of streams groups' }]

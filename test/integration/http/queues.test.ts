@@ -315,3 +315,24 @@ test('a group is described and listed although its progress never arrives', asyn
   ])
   for (const row of [group, groups[0]]) assert.partialDeepStrictEqual(row, { lag: 1, status: 'unknown' })
 })
+
+test('a receive gets only the heads of an ordered topic, and the group and the redrive tell of the order', async () => {
+  const configs = { 'chronik.queue.enable': 'true', 'chronik.share.ordering': 'key' }
+  await api.call('createTopic', { body: { name: 'ordered', configs } })
+  await add(
+    'ordered',
+    Array.from('aab', (text) => ({ key: { text }, value: { text } })),
+  )
+  const [head, ...others] = await receive('ordered', { waitMs: 10_000 })
+  assert.deepEqual([head!.offset, others.map(({ offset }) => offset)], [0, [2]])
+  const params = { id: 'ordered-workers' }
+  const { orderBlock } = (await api.call('group', { params })).offsets[0]!.queue!
+  assert.partialDeepStrictEqual(orderBlock, { offset: 0, reason: 'locked', behind: 1, stopsPartition: false })
+  assert.match(orderBlock!.message, /^offset 0 is being processed, and 1 record waits behind it: /)
+  await api.call('acknowledge', asGroup('ordered', { reject: [head!.receipt] }))
+  assert.deepEqual(
+    (await receive('ordered', { waitMs: 10_000 })).map(({ offset }) => offset),
+    [1],
+  )
+  assert.match((await api.call('redrive', { params, body: {} })).warnings.join(), /ordered by key/)
+})

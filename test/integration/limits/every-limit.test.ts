@@ -98,6 +98,9 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
     'the rate limit holds': ['chronik.share.rate.limit'],
   },
   'src/kafka/share/share-metrics.test.ts': { 'newest share partitions have series': ['share partitions in /metrics'] },
+  'src/kafka/share/delivery/key-order.test.ts': {
+    'reading ahead stops at its limit': ['Records of a share partition that wait for their key'],
+  },
   'src/kafka/share/delivery/delivery-window.test.ts': { 'the lock limit counts': ['share.partition.max.record.locks'] },
   'test/integration/groups/share-poison.test.ts': { 'with a delivery limit of two': ['share.delivery.count.limit'] },
   'src/kafka/share/fetch/share-limits.test.ts': {

@@ -1,6 +1,7 @@
 // The start offsets of a share group (KIP-932): describe, alter, delete. Every function throws KafkaError or
 // RequestError.
 
+import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import { alterShareGroupOffsets } from '#foundation/protocol/messages/alter-share-group-offsets.ts'
 import { deleteShareGroupOffsets } from '#foundation/protocol/messages/delete-share-group-offsets.ts'
 import { describeShareGroupOffsets } from '#foundation/protocol/messages/describe-share-group-offsets.ts'
@@ -31,6 +32,8 @@ export interface SharePartitionProgress extends TopicPartition {
   readonly deadLettered: number | null
   /** How many unfinished records await a further attempt. Absent if none is known to. */
   readonly retrying?: number
+  /** In a topic that is ordered by key: the record that the most others wait for. Absent if none waits. */
+  readonly orderBlock?: OrderBlock
   /** Why dead letters can't be written now. Their records stay unfinished. */
   readonly deadLetterError: string | null
 }
@@ -65,6 +68,7 @@ export async function shareOffsetsAtCoordinator(
           archived: known(result.archived),
           deadLettered: known(result.deadLettered),
           ...(result.retrying > 0 && { retrying: result.retrying }),
+          ...(result.orderBlock && { orderBlock: result.orderBlock }),
           deadLetterError: result.deadLetterError,
         }
       }),

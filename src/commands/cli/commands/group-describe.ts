@@ -5,6 +5,7 @@
 // cause. For a partition without a committed offset, `retained` is the number of offsets in its log.
 
 import { Command, Option } from 'commander'
+import { describeOrderBlock, RELEASING_A_KEY } from '#foundation/base/features/order-terms.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { lagByTopic, type TopicLag } from '#foundation/base/features/topic-lag.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
@@ -43,6 +44,8 @@ interface Flags extends KafkaConnectionOptions {
 }
 
 type QueueRow = SharePartitionProgress & Pick<GroupPartitionLag, 'retained'> & { readonly waiting: number | null }
+
+const ORDER_NOTES_MAX = 5
 
 const helpEnd = `
 Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
@@ -100,7 +103,11 @@ export function describeGroupCommand(getContext: () => CliContext): Command {
         if (group.type === 'share') {
           const rows = await queueRows(cluster, group)
           // In a share group a partition can have any number of members, so members get their own table.
-          return show(rows, () => [queue(rows), ...(group.members.length > 0 ? [members(group)] : [])])
+          return show(rows, () => [
+            queue(rows),
+            ...orderNotes(context, options, rows),
+            ...(group.members.length > 0 ? [members(group)] : []),
+          ])
         }
         const progress = await fetchGroupLag(cluster, group).catch(async (error: unknown) => {
           if (options.json !== true) await explainOutage(context, cluster, groupId)
@@ -237,6 +244,27 @@ function queue(rows: readonly QueueRow[]): string {
   const retrying = rows.reduce((sum, row) => sum + (row.retrying ?? 0), 0)
   if (retrying > 0) notes.push(`retries among the waiting records: ${retrying}\n`)
   return [table, ...notes].join('\n')
+}
+
+/** Explains the partitions in which records wait for an earlier one with their key, those with the most first. */
+function orderNotes(context: CliContext, options: Flags, rows: readonly QueueRow[]): string[] {
+  const blocks = rows
+    .flatMap(({ topic, partition, orderBlock }) => (orderBlock ? [{ topic, partition, ...orderBlock }] : []))
+    .toSorted((a, b) => Number(b.stopsPartition) - Number(a.stopsPartition) || b.behind - a.behind)
+  if (blocks.length === 0) return []
+  const { topic, partition, offset } = blocks[0]!
+  const show = suggestedCommand(
+    context,
+    options,
+    `consume --partition ${partition} --from ${offset} --max 1 --print-keys`,
+    topic,
+  )
+  const lines = blocks
+    .slice(0, ORDER_NOTES_MAX)
+    .map((block) => `${block.topic}-${block.partition}: ${describeOrderBlock(block)}`)
+  if (blocks.length > ORDER_NOTES_MAX) lines.push(`and ${blocks.length - ORDER_NOTES_MAX} more (--json lists all)`)
+  lines.push(`${show} shows the first of these records and its key; see ${RELEASING_A_KEY}`)
+  return [lines.map((line) => `${escapeControlCharacters(line)}\n`).join('')]
 }
 
 function members(group: DescribedGroup): string {

@@ -3,11 +3,13 @@
 // back. A queue is a topic with `chronik.queue.enable`, which has a dead-letter topic of its own.
 
 import { Command } from 'commander'
+import { isOrderedByKey } from '#foundation/base/config/topic/ordering-configs.ts'
+import { redriveOrderWarning } from '#foundation/base/features/order-terms.ts'
 import { asOffset } from '#foundation/base/brand.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { textWithEscapedBytes } from '#foundation/base/text/escaped-bytes.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
-import { type ConfigEntry, describeConfig } from '#clients/client/admin/configs.ts'
+import { type ConfigEntry, configsOfTopics, describeConfig } from '#clients/client/admin/configs.ts'
 import { redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
 import { findGroup } from '#clients/client/admin/groups.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
@@ -206,6 +208,11 @@ async function redrive(
       `warning: every other group of ${[...targets].join(', ')} also gets the records again; --to names another topic`,
     )
   }
+  const ordered = [...(await configsOfTopics(cluster, execute ? [] : [...targets]))].flatMap(([topic, entries]) =>
+    // A caller may lack DescribeConfigs, which a redrive does not need.
+    Array.isArray(entries) && isOrderedByKey(new Map(entries.map(({ name, value }) => [name, value]))) ? [topic] : [],
+  )
+  if (ordered.length > 0) context.say(`warning: ${redriveOrderWarning(ordered)}`)
   if (targets.size > 0 && !execute) context.say('nothing was changed; add --execute to send the records')
   if (!run.summary.isComplete) throw new Failure('stopped before the last dead letter')
   return run.summary

@@ -2,6 +2,7 @@
 // (KIP-1226).
 
 import { defineApi } from '../message.ts'
+import { orderBlockSchema } from '../order-block.ts'
 import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 import { copiedShareState } from '../share-state-port.ts'
 
@@ -38,6 +39,8 @@ const responsePartition = struct([
   // That is a hash chain over the offsets of failed records, by which a reader notices a missing dead letter.
   field('failedBelow', int64Clamped, { tag: 10_010, default: 0 }),
   field('failureDigest', int64Clamped, { tag: 10_011, default: 0 }),
+  // In a topic that is ordered by key: the record that the most others wait for.
+  field('orderBlock', nullable(orderBlockSchema), { tag: 10_012, default: null }),
 ])
 
 const responseTopic = struct([

@@ -116,6 +116,14 @@ pin(
   { groups: [{ groupId: 'g', errorCode: 0, topics: withHistory }] },
   ' with a failure history',
 )
+const orderBlock = { offset: 2, reason: 'retrying', behind: 3, total: 4, stopsPartition: true }
+const withBlock = [{ topicName: 't', topicId, partitions: [{ ...sharePartition, orderBlock }] }]
+pin(
+  describeShareGroupOffsets.response,
+  1,
+  { groups: [{ groupId: 'g', errorCode: 0, topics: withBlock }] },
+  ' with a blocked key',
+)
 
 const ofSchedules = { topic: 't', partition: 1, limit: 2, afterDueMs: 3, afterOffset: 4, id: null, onlyRepeating: true }
 pin(describeSchedulesApi.request, 0, ofSchedules)

@@ -1,6 +1,7 @@
 // The position of one group in each of its partitions: committed offsets, or a share group's start offsets and delivery
 // counts.
 
+import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { partitionsWithoutCommit, emptyShareProgress } from '#clients/client/admin/groups.ts'
 import type { Coordinator } from '#clients/client/coordinator.ts'
@@ -98,12 +99,15 @@ async function shareRows(context: ApiContext, { groupId }: DescribedGroup): Prom
       archived: figures.archived,
       deadLettered: figures.deadLettered,
       deadLetterError: figures.deadLetterError,
+      ...(figures.orderBlock && {
+        orderBlock: { ...figures.orderBlock, message: describeOrderBlock(figures.orderBlock) },
+      }),
     },
   }))
 }
 
 export function shareGroupTotals(rows: readonly OffsetRow[]): QueueFigures {
-  const total = (name: Exclude<keyof QueueFigures, 'deadLetterError'>): number | null =>
+  const total = (name: Exclude<keyof QueueFigures, 'deadLetterError' | 'orderBlock'>): number | null =>
     sumIfAllKnown(rows.map(({ queue }) => queue?.[name] ?? null))
   return {
     waiting: total('waiting'),

@@ -150,5 +150,6 @@ function withState(figures: SharePartitionStats): DescribedPartition {
     retrying,
     deadLetterTopic,
     shareState,
+    orderBlock: figures.orderBlock,
   }
 }

@@ -3,6 +3,8 @@
 // compacted progress topic (`redriveTopicOf`) records which dead letters were sent. A queue is a topic with
 // `chronik.queue.enable=true`, which has a dead-letter topic of its own.
 
+import { isOrderedByKey } from '#foundation/base/config/topic/ordering-configs.ts'
+import { redriveOrderWarning } from '#foundation/base/features/order-terms.ts'
 import { QUEUE_CONFIG, redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
 import { deadLetterTopicsFor } from '#clients/client/redrive/dead-letter-topics.ts'
 import type { RecordContent } from '#clients/client/redrive/dead-letter.ts'
@@ -99,6 +101,9 @@ export const deadLetterHandlers: Handlers<Operations> = {
       await run.run()
       return run
     })
+    const ordered = [...targets].filter((topic) =>
+      isOrderedByKey(context.controller.image.topics.get(topic)?.configs ?? new Map()),
+    )
     return {
       from,
       until: offsetsText(new Map(redrive.ranges.map(({ partition, end }) => [partition, end]))),
@@ -107,6 +112,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
       warnings: [
         ...filterWarnings(filters),
         ...(targets.size > 0 && to === undefined ? await deliveryWarnings(context, groupId, targets) : []),
+        ...(ordered.length > 0 ? [`Note that ${redriveOrderWarning(ordered)}.`] : []),
       ],
     }
   },

@@ -1,6 +1,7 @@
 // Handlers that list queues and jobs. A queue is a topic whose records, called jobs, are kept until every share group
 // has finished them.
 
+import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
 import { queueTopicSettingsOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
@@ -115,7 +116,9 @@ function groupJson(rows: readonly SharePartitionStats[]) {
 }
 
 function* queueWarnings(rows: readonly SharePartitionStats[]): Iterable<string> {
-  for (const { groupId, deadLetterError, isFullOfRetries, isLimited } of rows) {
+  for (const { groupId, partition, deadLetterError, isFullOfRetries, isLimited, orderBlock } of rows) {
+    if (orderBlock?.stopsPartition)
+      yield `Group ${groupId} in partition ${partition}: ${describeOrderBlock(orderBlock)}.`
     if (deadLetterError !== null) yield `Group ${groupId} can't write its dead letters: ${deadLetterError}`
     if (isFullOfRetries) yield `Group ${groupId} gets no new jobs, because too many wait for a retry.`
     if (isLimited) yield `Jobs of group ${groupId} wait because of a rate or concurrency limit.`

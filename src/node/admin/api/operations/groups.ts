@@ -31,6 +31,24 @@ export const GROUP_STATES = [
 
 const figure = (description: string) => withDescription(description, z.nullable(integerField()))
 
+const orderBlock = namedSchema(
+  'OrderBlock',
+  withDescription(
+    'In a partition that is ordered by key, the record that the most others wait for. Absent if none waits, and in the totals.',
+    z.strictObject({
+      offset: integerField(),
+      reason: withDescription(
+        '`undelivered`, `locked`, `retrying`, `dead-letter`, `unconfirmed`, `unknown-key` or `unreadable`. Later versions may add reasons.',
+        z.string(),
+      ),
+      behind: withDescription('The records that wait for it, as far as the leader has read.', integerField()),
+      total: withDescription('The blocked records of all keys.', integerField()),
+      stopsPartition: withDescription('The leader has stopped reading ahead, so other keys wait too.', z.boolean()),
+      message: withDescription('The same in words, with advice.', z.string()),
+    }),
+  ),
+)
+
 const queueFigures = namedSchema(
   'QueueFigures',
   withDescription(
@@ -47,6 +65,7 @@ const queueFigures = namedSchema(
         'Why dead letters cannot be written; null if nothing prevents it. In the totals, the reason of the first such partition.',
         z.nullable(z.string()),
       ),
+      orderBlock: z.optional(orderBlock),
     }),
   ),
 )
