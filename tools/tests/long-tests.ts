@@ -38,6 +38,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/commands/cli/commands/decode.test.ts',
   'src/commands/cli/commands/dev.test.ts',
   'src/commands/cli/commands/group-lag.test.ts',
+  'src/commands/cli/commands/group-order.test.ts',
   'src/commands/cli/commands/iceberg.test.ts',
   'src/commands/cli/commands/interrupted.test.ts',
   'src/commands/cli/commands/link.test.ts',

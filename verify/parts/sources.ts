@@ -11,7 +11,7 @@ const EXHAUSTIVE: readonly Command[] = [
   'wide-link',
   'link-cut node/heap',
   'wide-values columns/avro/read columns/protobuf/read',
-  'table-maintenance topic-rules/protection streams/ownership',
+  'table-maintenance topic-rules/protection streams/ownership delivery/key-order',
   'integration/limits beside-0-3 early-history queue-programs',
   'sim/contract survival multiraft.test liveness.property voter-change transport/faults loss-acceptance',
   'producer/producer consumer/consumer compaction/compaction compacted-reads record-input new-disk',

@@ -94,7 +94,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'strays-not-blocked': from(10, 'key-overtaken'),
     'late-acknowledgement-confirmed': from(10, 'stale-receipt'),
     'link-drops-order': from(1, 'key-overtaken'),
-    'order-before-upgrade': from(1, 'key-overtaken'),
+    'order-before-upgrade': from(2, 'key-overtaken'),
   },
   'unique-jobs': {
     'retry-frees-id': from(1, 'job-not-unique'),
@@ -114,6 +114,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'unchecked-batch-appended': from(1, 'invalid-id-stored'),
   },
   readers: {
+    'later-keys-ignored': from(1, 'key-overtaken'),
     'newer-snapshot-hides-from-group': from(1, 'record-skipped'),
     'newer-snapshot-hides-jobs': from(2, 'record-skipped'),
     'foreign-epoch-replaced': from(1, 'record-repeated'),

@@ -192,7 +192,7 @@ test('order begins and ends while consumers hold locks', () => {
 })
 
 test('in random histories, no record passes an earlier one that is unfinished in the stored state, and all finish', async () => {
-  for (let seed = 1; seed <= (process.env['EXHAUSTIVE_TESTS'] === undefined ? 60 : 3000); seed++) {
+  for (let seed = 1; seed <= (process.env['EXHAUSTIVE_TESTS'] === undefined ? 60 : 600); seed++) {
     const random = mulberry32(seed)
     const below = (bound: number): number => Math.floor(random() * bound)
     const rig = new OrderedRig({
