@@ -57,9 +57,20 @@ test("a project's own files and lost+found are not data", async (t) => {
   assert.equal(await directoryHoldsNodeData(`${root}/disk`, disk), false)
 })
 
-test('a declared rollback reaches the data, and --reset deletes nothing that was not named', async (t) => {
+test('--reset deletes no data outside the configured directory, and names what it leaves', async (t) => {
+  const { root, choose, said } = volumeWith(t, '/package', '/v/chronik-data')
+  const reset = (configured: string, more = {}): Promise<string> => choose(configured, { willReset: true, ...more })
+  assert.equal(await reset('/package/chronik-data'), '/package/chronik-data')
+  assert.match(said.join(), /^warning: --reset keeps the data in \/package, .* add --data-dir \/package$/)
+  await assert.rejects(reset('/v'), /nothing was deleted\. To delete that data, add --data-dir/)
+  // The image's directory is the default, unless the working directory is on a volume of its own.
+  const [ofImage, mounts] = ['/v/chronik-data', `2 1 8:1 / ${root}/pv rw - ext4 d rw`]
+  assert.equal(await reset('/app/chronik-data', { ofImage, mounts }), ofImage)
+  assert.equal(await reset('/pv/chronik-data', { ofImage, mounts }), '/pv/chronik-data')
+})
+
+test('a declared rollback reaches the data', async (t) => {
   const { root, put, choose } = volumeWith(t, '/v/chronik-data')
-  await assert.rejects(choose('/v', { willReset: true }), /nothing was deleted\. To delete that data, add --data-dir/)
   put('/v', 'rolled-back')
   await choose('/v')
   assert.deepEqual(

@@ -25,11 +25,17 @@ export async function chooseDataDirectory(
   { readText, say }: DataDirectoryContext,
 ): Promise<string> {
   const { directory, warnings } = await findData(disk, ofImage === undefined ? [configured] : [configured, ofImage])
-  if (willReset && directory !== undefined && directory !== configured && directory !== ofImage) {
-    throw new Failure(
-      `${configured} holds no data, but ${directory} does; nothing was deleted. ` +
-        `To delete that data, add --data-dir ${quoteShellWord(directory)}`,
-    )
+  const isLasting = async (): Promise<boolean> =>
+    isOnLastingVolume(configured, (await readText('/proc/self/mountinfo')) ?? '')
+  const isElsewhere = directory !== undefined && directory !== configured
+  if (willReset && isElsewhere && (directory !== ofImage || (await isLasting()))) {
+    const advice = `To delete that data, add --data-dir ${quoteShellWord(directory)}`
+    // A reset refuses any unknown entry of its directory, and this message says more about it.
+    if (directory.startsWith(`${configured}/`)) {
+      throw new Failure(`${configured} holds no data, but ${directory} does; nothing was deleted. ${advice}`)
+    }
+    say(`warning: --reset keeps the data in ${directory}, and the node starts empty in ${configured}. ${advice}`)
+    return configured
   }
   for (const warning of warnings) say(`warning: ${warning}`)
   if (directory !== undefined) {
@@ -37,7 +43,7 @@ export async function chooseDataDirectory(
     return directory
   }
   if (ofImage === undefined || ofImage === configured) return configured
-  if (!isOnLastingVolume(configured, (await readText('/proc/self/mountinfo')) ?? '')) return ofImage
+  if (!(await isLasting())) return ofImage
   say(`warning: the data goes to the volume of the working directory, and not to ${ofImage}; set log.dirs to choose`)
   return configured
 }
