@@ -170,7 +170,8 @@ test('the static defaults are recorded for as long as the protection lasts, and 
   assert.equal(errorsOf(await create('c', recorded)), 'INVALID_CONFIG')
   assert.equal(await alter([TOPIC, ON]), 'NONE')
   assert.equal(await alter([TOPIC, { [PROTECTED_DEFAULTS_CONFIG]: 'log.retention.ms=1' }]), 'INVALID_CONFIG')
-  assert.equal(await alter([TOPIC, { [PROTECTED_DEFAULTS_CONFIG]: null }]), REFUSED)
+  // A topic operator whose file names the protection deletes this one, with every change that it makes.
+  assert.equal(await alter([TOPIC, { [PROTECTED_DEFAULTS_CONFIG]: null }]), 'NONE')
   assert.equal(await replace(ON), 'NONE')
   assert.deepEqual(overrides(), recorded)
   assert.equal(await alter([DEFAULTS, { 'log.retention.ms': String(700 * 3_600_000) }]), REFUSED)

@@ -6,7 +6,6 @@ import {
   asksForProtection,
   formatProtectedDefaults,
   isProtected,
-  liftsProtection,
   PROTECTED_DEFAULTS_CONFIG,
   PROTECTION_CONFIG,
   protectedDefaultsOf,
@@ -41,7 +40,7 @@ const NONE: ReadonlyMap<string, string> = new Map()
 export const PROTECTION_KEPT = `the topic stays protected; to remove the protection, set ${PROTECTION_CONFIG}=false`
 
 /**
- * Refuses to delete a config by name that would stay. With `keepsProtection`, the sender may be deleting every override
+ * Refuses a deletion of the override that may be unintended. With `keepsProtection`, the sender may be deleting every override
  * that it does not know (decision 0193).
  */
 export function checkProtectionDeletion(
@@ -49,12 +48,8 @@ export function checkProtectionDeletion(
   wanted: Changes,
   keepsProtection: boolean,
 ): CommandResult | undefined {
-  if (!asksForProtection(current)) return undefined
-  if (keepsProtection && wanted.get(PROTECTION_CONFIG) === null)
-    return commandError('POLICY_VIOLATION', PROTECTION_KEPT)
-  if (wanted.get(PROTECTED_DEFAULTS_CONFIG) !== null || !current.has(PROTECTED_DEFAULTS_CONFIG)) return undefined
-  if (liftsProtection(wanted)) return undefined
-  return commandError('POLICY_VIOLATION', `${PROTECTED_DEFAULTS_CONFIG} is deleted only with the protection itself.`)
+  const isKept = keepsProtection && wanted.get(PROTECTION_CONFIG) === null && asksForProtection(current)
+  return isKept ? commandError('POLICY_VIOLATION', PROTECTION_KEPT) : undefined
 }
 
 /** `changes` has only the overrides that change. */
