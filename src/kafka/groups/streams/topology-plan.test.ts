@@ -71,6 +71,19 @@ test('existing internal topics keep the count that another order of the subtopol
   }
 })
 
+test("a changelog that fits the derived counts does not change a missing topic's count", () => {
+  const merging = {
+    sourceTopics: ['orders'],
+    repartitionSourceTopics: [sampleInternalTopic('s')],
+    stateChangelogTopics: [sampleInternalTopic('c')],
+  }
+  const joined = { ...joining(['customers'], { r: 0 }), repartitionSinkTopics: ['s'] }
+  // The state of the keys of s is in two of the four tasks.
+  const parts = [joined, writer('orders', 'r'), merging]
+  assert.deepEqual(plan({ orders: 4, customers: 2 }, ...parts).missing, { r: 2, s: 2, c: 4 })
+  assert.deepEqual(plan({ orders: 4, customers: 2, r: 2, c: 4 }, ...parts).missing, { s: 2 })
+})
+
 test('a closed loop, a subtopology without input, and too many partitions are invalid', () => {
   const loop = { repartitionSourceTopics: [sampleInternalTopic('r')], repartitionSinkTopics: ['r'] }
   for (const part of [loop, {}, joining([], { r: 101 })]) assert.equal(plan({}, part).isInvalid, true)

@@ -170,8 +170,13 @@ function adoptExistingCounts(
   existingCountOf: PartitionCountOf,
 ): void {
   const topicsByCount = new Map<number, ReadonlySet<string>>()
-  for (const { repartitionSourceTopics, stateChangelogTopics } of subtopologies) {
-    const ofState = stateChangelogTopics.map(({ name }) => existingCountOf(name)).find((count) => count !== undefined)
+  for (const subtopology of subtopologies) {
+    const { repartitionSourceTopics, stateChangelogTopics } = subtopology
+    const taskCount = Math.max(0, ...inputsOf(subtopology).map((topic) => existingCountOf(topic) ?? counts.get(topic)!))
+    // A changelog that already fits says nothing about a smaller input, whose keys must stay with their state.
+    const ofState = stateChangelogTopics
+      .map(({ name }) => existingCountOf(name))
+      .find((count) => count !== undefined && count !== taskCount)
     for (const { name } of repartitionSourceTopics) {
       const count = existingCountOf(name) ?? ofState
       if (count === undefined || count === counts.get(name)) continue
