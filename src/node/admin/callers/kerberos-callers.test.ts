@@ -71,6 +71,10 @@ test('an invalid ticket is refused, even where anonymous callers are accepted', 
   }
 })
 
+test('the signed message chooses no SASL security layer, so it can not complete a login to a Kafka broker', () => {
+  assert.equal(ticketMessageFor('this node')[0], 0)
+})
+
 test('the hint names what the port accepts, and nothing else', () => {
   const [local, remote] = [request(), request({ remoteHost: '10.0.0.1' })]
   assert.match(callers.hintFor(local), /^this port accepts no password or token yet; .*sasl\.mechanism=GSSAPI$/)

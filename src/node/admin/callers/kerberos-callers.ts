@@ -26,7 +26,11 @@ export interface TicketVerifier {
   verify(ticket: SignedTicket, expectedMessage: Uint8Array, clientHost: string): Promise<TicketVerdict>
 }
 
-export const ticketMessageFor = (fingerprint: string): Uint8Array => Buffer.from(`${SCHEME} ${fingerprint}`)
+/**
+ * A Kafka broker reads the first byte of a wrapped message as the chosen security layers (RFC 4752). It is 0, so that
+ * whoever receives the header can't use its two parts to log in to a broker.
+ */
+export const ticketMessageFor = (fingerprint: string): Uint8Array => Buffer.from(`\0${SCHEME} ${fingerprint}`)
 
 export function ticketAuthorization({ token, signed }: SignedTicket): string {
   return `${SCHEME} ${[token, signed].map((bytes) => Buffer.from(bytes).toString('base64url')).join('.')}`
