@@ -117,6 +117,8 @@ export class Chronik {
   readonly queues: OpenHttpQueues
   /** @internal Opens a Kafka client that has this node's permissions. The caller must close it. */
   readonly openOwnClient: (clientId: string) => Promise<Cluster>
+  /** @internal What has failed so far in a `stop` that is still in progress. */
+  readonly stopFailure = (): Error | undefined => this.#closing.failure
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
   /** Whether the node can serve clients, as reported by `/readyz`. */

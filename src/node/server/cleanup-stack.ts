@@ -4,6 +4,15 @@ export class CleanupStack {
   readonly #steps: { readonly name: string; readonly close: () => Promise<void> | void }[] = []
   /** The latest `run` call. The next call waits for it, so that components close in order. */
   #running: Promise<unknown> | undefined
+  #failures: { readonly name: string; readonly error: unknown }[] = []
+
+  /** One error that lists the failures of the latest `run`, which may still be in progress. */
+  get failure(): Error | undefined {
+    const [first] = this.#failures
+    if (first === undefined) return undefined
+    const text = this.#failures.map(({ name, error }) => `${name}: ${String(error)}`).join('; ')
+    return new Error(`not everything closed cleanly: ${text}`, { cause: first.error })
+  }
 
   add(name: string, close: () => Promise<void> | void): void {
     this.#steps.push({ name, close })
@@ -36,18 +45,15 @@ export class CleanupStack {
   }
 
   async #close(mark: number): Promise<Error | undefined> {
-    const failures: { readonly name: string; readonly error: unknown }[] = []
+    this.#failures = []
     while (this.#steps.length > mark) {
       const step = this.#steps.pop()!
       try {
         await step.close()
       } catch (error) {
-        failures.push({ name: step.name, error })
+        this.#failures.push({ name: step.name, error })
       }
     }
-    const [first] = failures
-    if (first === undefined) return undefined
-    const text = failures.map(({ name, error }) => `${name}: ${String(error)}`).join('; ')
-    return new Error(`not everything closed cleanly: ${text}`, { cause: first.error })
+    return this.failure
   }
 }

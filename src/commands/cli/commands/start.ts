@@ -63,6 +63,7 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
   countReplicas?(): number
   leave?(): Promise<void>
   stop(): Promise<void>
+  stopFailure?(): Error | undefined
 }
 
 /** The command's I/O dependencies, which tests replace. */

@@ -185,7 +185,9 @@ export class ShardNode implements ShardContext {
     const timeoutMs = shutdownTimeoutMs(this.#countReplicas())
     this.#env.timers.after(timeoutMs, () => {
       this.#env.log.warn(lateShutdownText(timeoutMs))
-      this.#link.exit(0)
+      const failure = this.#node?.stopFailure()
+      if (failure === undefined) this.#link.exit(0)
+      else this.#fail(failure)
     })
     await this.#node?.stop()
     this.#link.exit(0)

@@ -58,5 +58,6 @@ export async function startShardSupervisor(
     leave: () => supervisor.leave(signs?.stoppingAfter),
     countReplicas: () => supervisor.countReplicas(),
     stop: () => supervisor.stop(),
+    stopFailure: () => supervisor.stopFailure(),
   }
 }

@@ -24,7 +24,7 @@ function machine(plan: Partial<ShardStartupPlan> = {}) {
     const got: MessageToShard[] = []
     running.set(index, { events, got })
     const send = (message: MessageToShard): void => {
-      if (message.kind === 'stop') simulation.after(1, () => exit(index, 0))
+      if (message.kind === 'stop') simulation.after(1, () => void (running.has(index) && exit(index, 0)))
       got.push(message)
     }
     return { pid: undefined, send, kill: () => simulation.after(1, () => exit(index)) }
@@ -160,6 +160,16 @@ test('a shutdown has one turn, waits for every shard that is up, and restarts no
   await simulation.settle(stopped)
   await pass(20_000)
   assert.deepEqual(running(), [])
+})
+
+test("a shard's failure to stop is known while other shards are still stopping", async () => {
+  const { simulation, supervisor, serveAll, exit } = machine()
+  serveAll()
+  const stopped = supervisor.stop()
+  assert.equal(supervisor.stopFailure(), undefined)
+  exit(1, 70)
+  assert.match(String(supervisor.stopFailure()), /shard 1: exit status 70/)
+  await assert.rejects(simulation.settle(stopped), /shard 1: exit status 70/)
 })
 
 test('a metrics scrape omits a shard that does not respond', async () => {

@@ -58,6 +58,7 @@ export class ShardSupervisor {
    */
   #joins: 'unknown' | 'deferred' | 'open' = 'unknown'
   #failedTicks = 0
+  #upAtStop: readonly ShardProcess[] = []
   #shutdown: MachineShutdown | undefined
   #timer: Timer | undefined
 
@@ -95,10 +96,15 @@ export class ShardSupervisor {
 
   /** Resolves when all processes have ended. Fails with Failure if a shard could not stop cleanly. */
   async stop(): Promise<void> {
-    const up = this.#shards.filter(({ isUp }) => isUp)
+    this.#upAtStop = this.#shards.filter(({ isUp }) => isUp)
     await this.#endAll()
-    const failure = this.#failureOf(up)
+    const failure = this.stopFailure()
     if (failure !== undefined) throw failure
+  }
+
+  /** Names the shards that have failed so far in `stop`. */
+  stopFailure(): Failure | undefined {
+    return this.#failureOf(this.#upAtStop)
   }
 
   #endAll(): Promise<void> {

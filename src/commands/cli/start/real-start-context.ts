@@ -96,6 +96,7 @@ export function realStartCliContext(): StartCliContext {
         http: node.http,
         registryAddress: node.registryAddress,
         leave: () => node.leave(signs?.stoppingAfter),
+        stopFailure: node.stopFailure,
         countReplicas: () => node.metrics.sum('chronik_partitions'),
         stop: () => {
           started.cancel()

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
+import { CleanupStack } from '#node/server/cleanup-stack.ts'
 import { runUntilStopped, CLEAN_SHUTDOWN_TIMEOUT_MS } from './stopping.ts'
 
 /** A fake node that is signalled once it has started, and finishes leaving when the test allows it. */
@@ -82,6 +83,19 @@ test('a late stop after a failure still reports the failure', async () => {
   await told.time.advance(CLEAN_SHUTDOWN_TIMEOUT_MS)
   assert.equal(told.exitCode, 1)
   assert.match(told.said.join(), /no use/)
+})
+
+test('a late stop fails if something could not be closed before the deadline', async () => {
+  const told = await Told.now()
+  const closing = new CleanupStack()
+  closing.add('slow', () => new Promise(() => {}))
+  closing.add('store', () => Promise.reject(new Error('EIO')))
+  Object.assign(told.node, { stop: () => closing.run(), stopFailure: () => closing.failure })
+  told.left.resolve()
+  await told.time.advance(0)
+  await told.time.advance(CLEAN_SHUTDOWN_TIMEOUT_MS)
+  assert.equal(told.exitCode, 1)
+  assert.match(told.said.join(), /store: Error: EIO/)
 })
 
 test('a second signal exits during the controlled shutdown', async () => {

@@ -33,6 +33,8 @@ export interface Stoppable {
    */
   leave?(): Promise<void>
   stop(): Promise<void>
+  /** What has failed so far in a `stop` that is still in progress. */
+  stopFailure?(): Error | undefined
   countReplicas?(): number
   /** Resolves with the error if the node fails and cannot continue. */
   readonly failed?: Promise<Error>
@@ -70,9 +72,10 @@ export async function runUntilStopped(
     }
     const timeoutMs = shutdownTimeoutMs(node.countReplicas?.() ?? 0)
     const deadline = env.timers.after(timeoutMs, () => {
-      if (typeof reason !== 'string') context.say(reason.message)
+      const failure = typeof reason === 'string' ? node.stopFailure?.() : reason
+      if (failure !== undefined) context.say(failure.message)
       context.say(lateShutdownText(timeoutMs))
-      context.exitNow(typeof reason === 'string' ? 0 : 1)
+      context.exitNow(failure === undefined ? 0 : 1)
     })
     await node.stop()
     deadline.cancel()
