@@ -126,10 +126,14 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     check: 'differential',
     releases: ['0.5.0'],
-    names: ["an export carries the cluster's defaults"],
+    names: [
+      "an export carries the cluster's defaults",
+      "a consent covers an export's defaults",
+      "an export's defaults are drift, unless it is being copied",
+    ],
     kind: 'conflict',
     reason:
-      "In 0.6.0, applying an export also copies the source's topic defaults, and in 0.5.0 it doesn't (decision 0191).",
+      "In 0.6.0, applying an export also copies the source's topic defaults, and in 0.5.0 it doesn't (decision 0220).",
   },
   {
     check: 'differential',
@@ -192,6 +196,16 @@ export const EXCEPTIONS: readonly Exception[] = [
     names: ['a protected queue refuses to abandon unfinished jobs'],
     kind: 'conflict',
     reason: '0.6.0 resets or deletes its group, and so loses jobs that have never run. 0.7.0 refuses (decision 0193).',
+  },
+  {
+    check: 'differential',
+    releases: ['0.5.0'],
+    names: [
+      'a prune passes over a companion in use',
+      "a group's dead-letter config goes without consent if no dead letter is lost",
+    ],
+    kind: 'conflict',
+    reason: 'Only 0.5.0 refuses these plans. From 0.6.0 on they succeed, and failed jobs are kept as before.',
   },
   {
     check: 'upgrade notes',

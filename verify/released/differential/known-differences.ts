@@ -44,6 +44,25 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
     subject: /^apply export\.yaml .*\[staging(?!.*the release's file)/,
     symptom: { test: isExportedDefault },
   },
+  "a consent covers an export's defaults": {
+    subject: /^apply export\.yaml .*--allow shorter-retention.*\[staging(?!.*the release's file)/,
+    symptom: /^topic trial: retention\.\w+ is "\d+ \(dynamic\)", not "-?\d+ \((default|static)\)"$/,
+  },
+  "an export's defaults are drift, unless it is being copied": {
+    subject: /^apply export\.yaml .*\[staging(?!.*the release's file)/,
+    symptom:
+      /^exits with 1: [^]*drift: |^exits with 2: [^]*(also shorten [^]*retention$|section cluster needs|of all brokers)/,
+  },
+  'a prune passes over a companion in use': {
+    subject: /^apply .*--prune topics/,
+    symptom:
+      /^exits with 0, where the release exits with 2: [^]*\nnow: [^]*warning: \S+ is not pruned, because it has /,
+  },
+  "a group's dead-letter config goes without consent if no dead letter is lost": {
+    subject: /^apply /,
+    symptom:
+      /^exits with 0, where the release exits with 2: [^]*consent:(\n +group \S+: .*errors\.deadletterqueue\..*)+\nTo consent/,
+  },
   'a copy of an export to another cluster skips its defaults': {
     subject: /^apply export\.yaml (?!.*--check).*\[staging(?!.*the release's file)/,
     symptom:
@@ -138,12 +157,6 @@ export const BREAKS_OF_0_7: Breaks = {
     kind: 'files',
     subject: /^apply export\.yaml --check \[production/,
     symptom: /^exits with 0, where the release exits with 1: /,
-  },
-  'an execution drops a default, and succeeds': {
-    kind: 'files',
-    subject: /^apply export\.yaml .*--execute.*\[production/,
-    symptom:
-      /^exits with 0, where the release exits with 2: [^]*shorter-retention\n|^cluster: log\.retention\.ms is .*\(dynamic\)"$/,
   },
 }
 
