@@ -65,6 +65,10 @@ export const clientGuidesSuite: Suite = {
         name: "the schema guide's queue works, also with JSON Schema and with ids in headers",
         run: () => queuesWithSchemas(app),
       },
+      ...(['Node', 'Java'] as const).map((language) => ({
+        name: `the ordered pipeline in ${language} retries in order, and is redriven`,
+        run: () => keepsOrder(app, language),
+      })),
       { name: "Node's settings for a secured cluster work", run: () => authenticates(app) },
     ]
     return tests.map((test) => ({ ...test, timeoutMs }))
@@ -176,6 +180,42 @@ async function queuesWithSchemas(app: Application): Promise<void> {
     assert.deepEqual([stdout.toString(), stderr], ['packing milk\n', ''], name)
     assert.equal(await app.shell('chronik consume orders --decode --until-end --quiet'), '{"item":"milk"}\n', name)
   }
+}
+
+async function keepsOrder(app: Application, language: 'Node' | 'Java'): Promise<void> {
+  const page = 'ordered-queues.md'
+  const [create, ...redrive] = commandLines(guide(page))
+  const java = ['java', ...JAVA_FLAGS, app.save(page, 'Events.java')]
+  const [add, handle] =
+    language === 'Java'
+      ? [
+          [...java, 'add'],
+          [...java, 'handle'],
+        ]
+      : [
+          [process.execPath, app.save(page, 'events.mjs')],
+          [process.execPath, app.save(page, 'handle.mjs')],
+        ]
+  await app.kafka.reset()
+  if (language === 'Java') await app.shell(create!)
+  await runOrThrow('env', add, { timeoutMs })
+  const failing = app.context.start('env', ['BANK=down', ...handle])
+  await failing.says(/^ada shipped$/m, timeoutMs)
+  assert.equal((await app.kafka.records('dlq.events')).length, 1)
+  const eventsOf = (key: string) => failing.stdout.match(new RegExp(`(?<=^${key} )\\w+`, 'gm'))
+  assert.deepEqual(
+    [eventsOf('ada'), eventsOf('alan')],
+    [
+      ['ordered', 'shipped'],
+      ['ordered', 'paid', 'shipped'],
+    ],
+  )
+  assert.ok(failing.stdout.endsWith('ada shipped\n'), failing.stdout)
+  await failing.stop('SIGTERM')
+  const mended = app.context.start('env', handle)
+  for (const line of redrive) await app.shell(line)
+  await mended.says(/^ada paid$/m, timeoutMs)
+  await mended.stop('SIGTERM')
 }
 
 /** Produces with the guide's settings for SCRAM, and then with those of its table for OAuth. */
