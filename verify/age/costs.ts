@@ -99,7 +99,7 @@ export async function measureCosts(cluster: AgedCluster): Promise<Costs> {
   for (let day = 1; day <= CYCLE_DAYS; day++) {
     await cluster.passDay()
     addStored(costs, cluster)
-    if (day > CYCLE_DAYS - CENSUS_DAYS) await addHeap(costs)
+    if (day > CYCLE_DAYS - CENSUS_DAYS) addHeap(costs)
   }
   for (const remove of removals) remove()
   await cluster.assertCaughtUp()
@@ -115,8 +115,8 @@ export async function measureCosts(cluster: AgedCluster): Promise<Costs> {
   return costs
 }
 
-async function addHeap(costs: Costs): Promise<void> {
-  for (const [holder, bytes] of await heapCensus(NOT_MEMORY)) costs.add('heap bytes', holder, bytes / CENSUS_DAYS)
+function addHeap(costs: Costs): void {
+  for (const [holder, bytes] of heapCensus(NOT_MEMORY)) costs.add('heap bytes', holder, bytes / CENSUS_DAYS)
 }
 
 /** A file's topic, or else its folder. The indexes of aborted transactions are counted apart. */

@@ -1,7 +1,11 @@
-// Attributes the heap to the class fields that hold it, so that a small leak shows beside a large process, and is named.
+// Attributes the heap to the class fields that hold it, so that a small leak shows beside a large process, and is named. A child
+// process reads the snapshot, because the next census could otherwise find the last one still in memory.
 
-import { json } from 'node:stream/consumers'
-import { getHeapSnapshot } from 'node:v8'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { writeHeapSnapshot } from 'node:v8'
 
 interface HeapSnapshot {
   readonly snapshot: {
@@ -22,8 +26,21 @@ const PAYLOAD = 'system / JSArrayBufferData'
  * Returns the bytes by `Class.field`, which is the last such field on an object's shortest path from the roots. Instances of the
  * `ignored` classes are not entered. The contents of buffers are counted apart, as `Class.field (buffers)`.
  */
-export async function heapCensus(ignored: ReadonlySet<string>): Promise<Map<string, number>> {
-  const { snapshot, nodes, edges, strings } = (await json(getHeapSnapshot())) as HeapSnapshot
+export function heapCensus(ignored: ReadonlySet<string>): Map<string, number> {
+  const directory = mkdtempSync(path.join(tmpdir(), 'chronik-heap-'))
+  try {
+    const file = writeHeapSnapshot(path.join(directory, 'snapshot'))
+    const output = execFileSync(process.execPath, [import.meta.filename, file, ...ignored], { maxBuffer: 2 ** 26 })
+    return new Map(JSON.parse(output.toString()))
+  } finally {
+    rmSync(directory, { recursive: true })
+  }
+}
+
+function bytesByHolder(
+  { snapshot, nodes, edges, strings }: HeapSnapshot,
+  ignored: ReadonlySet<string>,
+): Map<string, number> {
   const { node_fields: fields, edge_fields: edgeFields, node_types: types, edge_types: edgeTypes } = snapshot.meta
   const column = (field: string) => {
     const at = fields.indexOf(field)
@@ -56,4 +73,9 @@ export async function heapCensus(ignored: ReadonlySet<string>): Promise<Map<stri
     }
   }
   return bytes
+}
+
+if (import.meta.main) {
+  const [file, ...ignored] = process.argv.slice(2)
+  console.log(JSON.stringify([...bytesByHolder(JSON.parse(readFileSync(file!, 'utf8')), new Set(ignored))]))
 }
