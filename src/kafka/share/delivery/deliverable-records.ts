@@ -32,7 +32,7 @@ export interface DeliverableRecordsOptions extends DeliverableRecordsContext {
   readonly readCommitted: boolean
   /** Called when a read has ended. */
   readonly onReady: () => void
-  /** Called when an acquisition has stopped only to let others run. */
+  /** Called when an acquisition has stopped only to let others run. `beginTurn` must follow. */
   readonly onYielded: () => void
   /** Called when the window may have changes to write, or a new deadline. */
   readonly onChanged: () => void
@@ -94,6 +94,11 @@ export class DeliverableRecords {
   /** The record that the most others wait for. Undefined if none waits, or the topic has no order. */
   get block(): OrderBlock | undefined {
     return this.#scanner?.block(this.#options.source.endOffset(this.readCommitted))
+  }
+
+  /** Call it from a new turn of the event loop. */
+  beginTurn(): void {
+    this.#scanner?.beginTurn()
   }
 
   close(): void {
@@ -174,6 +179,10 @@ export class DeliverableRecords {
         continue
       }
       if (batch === undefined) break
+      if (this.#scanner?.mayIndex(batch) === false) {
+        onYielded()
+        break
+      }
       skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
       const spans =
@@ -221,7 +230,7 @@ export class DeliverableRecords {
 
   /** Adds the records of the batch that were just acquired. */
   #deliver(batch: CachedBatch, { spans }: Acquisition, delivered: DeliveredBatches): void {
-    const { window, cache } = this.#options
+    const { window } = this.#options
     if (window.order === undefined) return delivered.add(batch, spans)
     const offsets: number[] = []
     for (const span of spans.slice(spans.findLastIndex(({ lastOffset }) => lastOffset < batch.firstOffset) + 1)) {
@@ -230,7 +239,7 @@ export class DeliverableRecords {
     }
     const keyAt = this.#scanner!.keysOf(batch)
     for (const offset of offsets) window.order.assertHead(offset, keyAt(offset))
-    delivered.addPart(batch, cache.indexOf(batch)?.excerpt(offsets, batch.bytes))
+    delivered.addPart(batch, this.#scanner!.indexOf(batch)?.excerpt(offsets, batch.bytes))
   }
 
   /** The offset must be available. */
@@ -243,7 +252,7 @@ export class DeliverableRecords {
   #spansOf(batch: CachedBatch): readonly JobSpan[] {
     if (!this.#options.window.rules.isQueue) return batch.spans
     if (batch.jobSpans !== undefined) return batch.jobSpans
-    const index = this.#scanner && batch.spans.length > 0 ? this.#options.cache.indexOf(batch) : undefined
+    const index = batch.spans.length > 0 ? this.#scanner?.indexOf(batch) : undefined
     return (batch.jobSpans = jobSpansOf(index?.batch ?? batch.chunk, index === undefined ? batch.at : 0, batch.spans))
   }
 

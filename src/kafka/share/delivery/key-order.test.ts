@@ -5,6 +5,8 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { mulberry32 } from '#foundation/protocol/testing/random.ts'
 import { codecIdAt } from '#foundation/records/batch-header.ts'
+import { BatchIndex } from '#foundation/records/batch-index.ts'
+import { buildBatch } from '#foundation/records/build.ts'
 import { CODECS } from '#foundation/records/codecs.ts'
 import { dataRecordsIn } from '#foundation/records/read.ts'
 import { buildUncheckedBatch } from '#foundation/records/testing/boundary-values.ts'
@@ -172,10 +174,30 @@ test('a fetch gets only the acquired records of a batch, with every codec', () =
 test('decompressed batches count against the read cache', () => {
   const rig = new OrderedRig()
   for (let i = 0; i < 16; i++) rig.append([String(i).repeat(200_000)], { codec: 'gzip' })
-  assert.equal(rig.take().length, 16)
+  assert.equal(rig.take().length + rig.take().length, 16)
   assert.ok(rig.cache.bytes > 400_000 && rig.cache.bytes <= 4 << 20, String(rig.cache.bytes))
   rig.records.close()
   assert.equal(rig.cache.bytes, 0)
+})
+
+test('one turn decompresses only one large batch, for new records, for retries and for any number of fetches', (t) => {
+  const decoded = t.mock.method(BatchIndex, 'of').mock
+  const rigOfLarge = (keys: string): OrderedRig => {
+    const rig = new OrderedRig()
+    const value = Buffer.alloc(6 << 20)
+    for (const key of keys) rig.appendBatch(buildBatch([{ key: Buffer.from(key), value, timestampMs: 1 }], { codec: 'zstd' }))
+    return rig
+  }
+  const distinct = rigOfLarge('abc')
+  assert.deepEqual([distinct.take(), distinct.take(), distinct.take()], [[0], [1], [2]])
+  distinct.acknowledge([0, 1, 2], RELEASE)
+  assert.deepEqual([distinct.take(), distinct.take(), distinct.take()], [[0], [1], [2]])
+  const hot = rigOfLarge('aaab')
+  assert.deepEqual(hot.take(), [0])
+  decoded.resetCalls()
+  hot.records.beginTurn()
+  for (let fetch = 0; fetch < 3; fetch++) hot.records.first()
+  assert.deepEqual([decoded.callCount(), hot.take()], [1, [3]])
 })
 
 test('order begins and ends while consumers hold locks', () => {

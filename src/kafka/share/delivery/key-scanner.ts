@@ -4,6 +4,8 @@
 import type { OrderBlock, OrderBlockReason } from '#foundation/base/features/order-terms.ts'
 import { BLOCKED_RECORDS_MAX } from '#foundation/base/features/order-terms.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
+import { codecIdAt } from '#foundation/records/batch-header.ts'
+import type { BatchIndex } from '#foundation/records/batch-index.ts'
 import type { ShareSourceReplica } from '../ports.ts'
 import { type CachedBatch, skipOffsetsWithoutRecords } from './cached-read.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
@@ -20,7 +22,7 @@ export interface KeyScannerOptions {
   readonly cache: Pick<ShareReadCache, 'indexOf'>
   /** How many records may be blocked or in a back-off within the node's memory. */
   readonly waitingMax: () => number
-  /** Called when reading ahead has stopped only to let others run. */
+  /** Called when reading ahead has stopped only to let others run. `beginTurn` must follow. */
   readonly onYielded: () => void
 }
 
@@ -45,7 +47,8 @@ const REASONS: Readonly<Record<JobProgress, OrderBlockReason>> = {
 export class KeyScanner {
   readonly #options: KeyScannerOptions
   #stop: Stop = 'unneeded'
-  #workLeft = 0
+  /** All calls until the next `beginTurn` share it, because every waiting fetch makes several in one turn. */
+  #workLeft = WORK.perTurn
   /** True if the latest step ended within a batch, which is then read to its end so that one fetch can take it all. */
   #isInBatch = false
 
@@ -63,12 +66,31 @@ export class KeyScanner {
     return this.#stop === 'full' || this.#stop === 'unknown-key'
   }
 
+  /** Call it from a new turn of the event loop. */
+  beginTurn(): void {
+    this.#workLeft = WORK.perTurn
+  }
+
+  /** False if the batch would have to be decoded, and this turn's work is done. */
+  mayIndex(batch: CachedBatch): boolean {
+    return this.#workLeft > 0 || batch.read.indexes.has(batch)
+  }
+
+  /** Undefined if the batch can't be decoded. Decoding it counts as work, by its size without compression. */
+  indexOf(batch: CachedBatch): BatchIndex | undefined {
+    const isKnown = batch.read.indexes.has(batch)
+    const index = this.#options.cache.indexOf(batch)
+    // A decompression may have failed only at its limit.
+    const bytes = index?.batch.length ?? (codecIdAt(batch.chunk, batch.at) === 0 ? batch.bytes : Infinity)
+    if (!isKnown) this.#workLeft -= bytes / WORK.bytesPerRecord
+    return index
+  }
+
   /** Learns keys until a new record can be acquired from `from` on, if there is one below `endOffset`. */
   readAhead(endOffset: number, from = 0): void {
     const { window, order, onYielded } = this.#options
     order.blockStrays()
     const unsearched = window.nextNew(from) < Infinity ? undefined : order.knownEnd
-    this.#workLeft = WORK.perTurn
     let stop: Stop | undefined
     this.#isInBatch = false
     while (stop === undefined) {
@@ -88,7 +110,7 @@ export class KeyScanner {
 
   /** The key by which a record of this batch is ordered. */
   keysOf(batch: CachedBatch): (offset: number) => string | null {
-    const index = this.#options.cache.indexOf(batch)
+    const index = this.indexOf(batch)
     return index === undefined ? () => UNKNOWN_KEY : (offset) => index.keyAt(offset)
   }
 
@@ -123,7 +145,7 @@ export class KeyScanner {
 
   /** Advances through one batch at most. Returns undefined if the next step may follow. */
   #step(endOffset: number): Stop | undefined {
-    const { source, window, order, reader, cache } = this.#options
+    const { source, window, order, reader } = this.#options
     this.#isInBatch = false
     if (order.isPaused) return 'pending'
     order.passFinished(window.waiting)
@@ -144,12 +166,10 @@ export class KeyScanner {
     }
     const span = batch.spans.find(({ lastOffset }) => lastOffset >= offset)
     if (span === undefined || span.firstOffset > offset) return this.#skipHoles(batch)
-    const index = cache.indexOf(batch)
-    if (!order.admits(index !== undefined)) return 'unknown-key'
+    if (!order.admits(this.indexOf(batch) !== undefined)) return 'unknown-key'
     const lastOffset = Math.min(span.lastOffset, offset + WORK.perTurn - 1)
     order.learn(lastOffset, this.keysOf(batch), window.waiting, room)
-    const isFirstVisit = offset === batch.spans[0]!.firstOffset
-    this.#workLeft -= order.knownEnd - offset + (isFirstVisit ? (index?.bytes ?? 0) / WORK.bytesPerRecord : 0)
+    this.#workLeft -= order.knownEnd - offset
     this.#isInBatch = order.knownEnd <= batch.lastOffset
     return undefined
   }

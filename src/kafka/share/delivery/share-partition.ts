@@ -227,6 +227,7 @@ export class SharePartition {
     if (this.#closed) return
     this.#wakeTimer ??= this.#context.env.timers.soon(() => {
       this.#wakeTimer = undefined
+      this.#loaded?.records.beginTurn()
       this.#wake()
     })
   }

@@ -81,6 +81,7 @@ export class OrderedRig {
     const delivered = new DeliveredBatches()
     do {
       this.#hasYielded = false
+      this.records.beginTurn()
       this.records.acquire(acquisition, delivered, () => true)
     } while (acquisition.count === 0 && this.#hasYielded)
     this.sent = delivered.chunks
