@@ -246,7 +246,8 @@ function update(
   const unlinked = { ...state, links: state.links.without(id) }
   const count = change.partitionCount
   const growth = count > topic.partitions.length ? [{ name, count, assignments: null }] : []
-  const grown = decideCreatePartitions(unlinked, growth, context)
+  // The source can remove its order by key, add partitions and set it again between two updates.
+  const grown = decideCreatePartitions(unlinked, growth, { ...context, mayMoveKeys: true })
   const current = Array.from(topic.configs, ([key, value]) => ({ name: key, value }))
   // *Destination-owned* configs are those that this cluster's operator may set, so the source's values don't replace
   // them.

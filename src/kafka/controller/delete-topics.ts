@@ -128,10 +128,13 @@ function deletionError(
   return kept === undefined ? undefined : commandError('POLICY_VIOLATION', `Nothing was deleted, because ${kept}.`)
 }
 
+/** With `mayMoveKeys`, a topic that is ordered by key may grow too. */
+type GrowthContext = BatchCommandContext & { readonly mayMoveKeys?: boolean }
+
 export function decideCreatePartitions(
   state: MetadataState,
   topics: readonly CreatePartitions[],
-  context: BatchCommandContext,
+  context: GrowthContext,
 ): CommandDecision<MetadataRecord, CreatePartitionsResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
@@ -152,7 +155,7 @@ export function decideCreatePartitions(
 function decideOne(
   state: MetadataState,
   { name, count, assignments }: CreatePartitions,
-  context: BatchCommandContext,
+  context: GrowthContext,
 ): readonly MetadataRecord[] | CommandResult {
   const topic = state.topics.get(name)
   if (topic === undefined) {
@@ -179,7 +182,7 @@ function decideOne(
   if (count <= has) {
     return commandError('INVALID_PARTITIONS', `Topic '${name}' has ${has} partition(s); ${count} is not an increase.`)
   }
-  const orderProblem = addedPartitionsProblem(topic)
+  const orderProblem = context.mayMoveKeys === true ? undefined : addedPartitionsProblem(topic)
   if (orderProblem !== undefined) return commandError('POLICY_VIOLATION', orderProblem)
   const added = count - has
   if (assignments !== null && assignments.length !== added) {
