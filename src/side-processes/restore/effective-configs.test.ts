@@ -49,3 +49,14 @@ test('a protected topic keeps its recorded defaults, and not the static ones tha
     'min.compaction.lag.ms': '9',
   })
 })
+
+test('a topic that ignored a compacting default is restored without compaction', () => {
+  const compacting = topicDefaultsFromBroker(new Map([['log.cleanup.policy', 'compact']]), true)
+  const metadata = { brokerConfigs: new Map(), topicsById: new Map() }
+  const into = (target: typeof compacting) => new EffectiveConfigs(compacting, metadata, [target])
+  for (const configs of [{ 'chronik.share.ordering': 'key' }, { 'chronik.queue.enable': 'true' }]) {
+    const topic = { configs, formerId: 'id' }
+    assert.deepEqual([into(compacting).valueOf(topic, 'cleanup.policy'), into(compacting).pinned(topic)], ['', {}])
+    assert.deepEqual(into(topicDefaultsFromBroker(new Map(), true)).pinned(topic), { 'cleanup.policy': '' })
+  }
+})

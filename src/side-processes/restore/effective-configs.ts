@@ -10,6 +10,7 @@ import {
   readTopicDefaults,
   type TopicDefaults,
 } from '#side-processes/cluster-reader/topic-defaults.ts'
+import { inheritedCleanupPolicy } from '#foundation/base/config/topic/deletion-risks.ts'
 import { parseCleanupPolicies } from '#foundation/base/config/topic/topic-policy.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
@@ -70,7 +71,9 @@ export class EffectiveConfigs {
       const value = source.get(name)
       if (value === undefined || name in configs) return []
       if (name.startsWith('local.') && !isTiered) return []
-      const differs = this.#targets.some((target) => isChange(name, value, target.get(name)!))
+      const inherited = (text: string): string =>
+        name === 'cleanup.policy' ? inheritedCleanupPolicy(text, (key) => configs[key]) : text
+      const differs = this.#targets.some((target) => isChange(name, value, inherited(target.get(name)!)))
       return differs ? [[name, value] as const] : []
     })
     return Object.fromEntries(pinned)
@@ -92,13 +95,18 @@ export class EffectiveConfigs {
   }
 
   /** The defaults that the topic had in the old cluster. */
-  #sourceOf({ formerId }: Topic): TopicDefaults {
+  #sourceOf({ formerId, configs }: Topic): TopicDefaults {
     // A topic with deletion protection has recorded its default cleanup policy, so none is assumed for it. Its
     // retention may have been longer than the recorded one, so those fallbacks still apply.
     const limits = [...this.#assumed].filter(([name]) => name !== 'cleanup.policy')
     const former = this.#metadata.topicsById.get(formerId)
     const own = defaultsOfBackedUpTopic(this.#metadata, former, new Map([...limits, ...this.#known]))
-    return new Map([...this.#assumed, ...own])
+    const defaults = new Map([...this.#assumed, ...own])
+    const wasInEffect = inheritedCleanupPolicy(defaults.get('cleanup.policy')!, (name) => former?.configs.get(name))
+    return defaults.set(
+      'cleanup.policy',
+      inheritedCleanupPolicy(wasInEffect, (name) => configs[name]),
+    )
   }
 }
 

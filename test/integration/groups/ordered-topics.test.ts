@@ -11,7 +11,9 @@ import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge
 import { ShareMember } from '#kafka/broker/testing/share-member.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '#node/server/testing/restored.ts'
+import { dumpLog, LinkedClusters, writeBatch } from '#node/server/testing/linked.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { TopicPlanner } from '#side-processes/link/metadata/topic-planner.ts'
 import { SMALL_INTERNAL_TOPICS } from '#node/server/testing/transaction-script.ts'
 
 const { ACCEPT } = AcknowledgeType
@@ -90,6 +92,29 @@ test('an ordered topic is never compacted, and gets no further partitions', asyn
   await assert.rejects(grow(), /keys would move/)
   await alter({ 'chronik.share.ordering': 'none' }, 'table')
   await grow()
+})
+
+test('a link copies an ordered topic despite a compacting default, and follows its added partitions', async () => {
+  const pair = await LinkedClusters.start({ config: { 'log.cleanup.policy': 'compact' } })
+  const { source, from, to, settle } = pair
+  const planner = new TopicPlanner({ source: from, destination: to })
+  const linkForAWhile = async (): Promise<void> => {
+    const { run, ended } = pair.link({ planTopics: (topics) => planner.plan(topics) })
+    await source.pass(3_000)
+    run.stop()
+    await settle(ended)
+  }
+  const alter = (texts: Texts) => settle(alterConfig(from, { type: 'topic', name: 'jobs' }, texts))
+  await source.create('jobs', { configs: ORDERED })
+  await linkForAWhile()
+  assert.equal((await settle(describeTopics(to, ['jobs'])))[0]!.partitions.length, 1)
+  await alter({ 'chronik.share.ordering': null, 'cleanup.policy': 'delete' })
+  await settle(increasePartitionCount(from, 'jobs', 2))
+  await alter(ORDERED)
+  await settle(writeBatch(from, { ...JOBS, partition: 1 }, ['x']))
+  await linkForAWhile()
+  assert.deepEqual(await pair.problems(), [])
+  assert.equal((await settle(dumpLog(to, { ...JOBS, partition: 1 }))).end, 1)
 })
 
 test('a unique job with a key needs a time', async () => {

@@ -185,7 +185,8 @@ test('one turn decompresses only one large batch, for new records, for retries a
   const rigOfLarge = (keys: string): OrderedRig => {
     const rig = new OrderedRig()
     const value = Buffer.alloc(6 << 20)
-    for (const key of keys) rig.appendBatch(buildBatch([{ key: Buffer.from(key), value, timestampMs: 1 }], { codec: 'zstd' }))
+    for (const key of keys)
+      rig.appendBatch(buildBatch([{ key: Buffer.from(key), value, timestampMs: 1 }], { codec: 'zstd' }))
     return rig
   }
   const distinct = rigOfLarge('abc')

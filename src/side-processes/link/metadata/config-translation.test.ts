@@ -51,3 +51,10 @@ test('tiering is kept only if the destination has tiered storage', () => {
   assert.deepEqual(configs, {})
   assert.match(dropped.join(), /its disks must hold all records/)
 })
+
+test('a compacting default that the topic ignores does not become an override', () => {
+  const inherited = { 'cleanup.policy': 'compact' }
+  assert.deepEqual(translate('file or flags', inherited).configs, inherited)
+  for (const own of [{ 'chronik.share.ordering': 'key' }, { 'chronik.queue.enable': 'true' }])
+    assert.deepEqual(translate('file or flags', { ...inherited, ...own }).configs, { ...own, 'cleanup.policy': '' })
+})

@@ -3,6 +3,7 @@
 
 import type { TopicDefaults } from '#side-processes/cluster-reader/topic-defaults.ts'
 import { LONG_MAX_TEXT } from '#foundation/base/config/definition.ts'
+import { inheritedCleanupPolicy } from '#foundation/base/config/topic/deletion-risks.ts'
 import { enablesIceberg } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { parseConfig } from '#foundation/base/config/parse.ts'
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
@@ -58,7 +59,7 @@ export function translateConfigs(
     dropped.push('remote.storage.enable=true: this cluster has no tiered storage, so its disks must hold all records')
   }
   dropped.push(...droppedTableConfigs(entries))
-  for (const { name, value, source } of withTimestampLimits(entries)) {
+  for (const { name, value, source } of withTimestampLimits(withCleanupInEffect(entries))) {
     // A link never copies the configs that describe the source's nodes or state.
     if (value === null || topicPolicyOf(name)?.link === 'never') continue
     if (OLD_FORMATS.test(name) || (TIERING.test(name) && !keepsTiering)) continue
@@ -100,6 +101,15 @@ function mustPin({ name, value, source }: Entry, { defaults }: DestinationCluste
   if (ofNodes.length === 0 && source === 'built in') return false
   if (name === 'min.insync.replicas') return ofNodes.some((nodeValue) => Number(value) > Number(nodeValue))
   return [configDefinitionOf(topicConfigs, name)?.defaultText, ...ofNodes].some((nodeValue) => nodeValue !== value)
+}
+
+/** DescribeConfigs shows an inherited `compact` even if the topic ignores it. */
+function withCleanupInEffect(entries: readonly Entry[]): readonly Entry[] {
+  return entries.map((entry) =>
+    entry.name === 'cleanup.policy' && entry.source !== 'topic' && entry.value !== null
+      ? { ...entry, value: inheritedCleanupPolicy(entry.value, (name) => valueIn(entries, name)) }
+      : entry,
+  )
 }
 
 function withTimestampLimits(entries: readonly Entry[]): readonly Entry[] {

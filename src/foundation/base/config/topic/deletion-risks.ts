@@ -37,6 +37,17 @@ export const topicConfigTexts =
   (name) =>
     canonicalConfigText(topicConfigs[name], textOf(name) ?? topicConfigs[name].defaultText)
 
+/**
+ * What a broker's default cleanup policy means for a topic with these overrides. A copy of the topic must get this, since
+ * a topic that ignores `compact` as a default refuses it as an override.
+ */
+export function inheritedCleanupPolicy(defaultText: string, overrideOf: (name: string) => string | undefined): string {
+  const policies = cleanupPoliciesOf(
+    topicConfigTexts((name) => (name === 'cleanup.policy' ? defaultText : overrideOf(name))),
+  )
+  return policies.includes('compact') || !defaultText.includes('compact') ? defaultText : policies.join()
+}
+
 export function deletionRisks(was: TopicConfigTexts, willBe: TopicConfigTexts): DeletionRisk[] {
   return [...DELETION_RULES].flatMap(([name, { effect, takes, deletes, appliesTo }]) => {
     const [before, after] = [valueInEffect(was, name), valueInEffect(willBe, name)]
