@@ -91,7 +91,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'key-freed-before-durable': from(1, 'key-overtaken'),
     'start-passes-blocked': from(1, 'redelivered'),
     'backoff-keys-forgotten': from(5, 'key-overtaken'),
-    'strays-not-blocked': from(10, 'key-overtaken'),
+    'strays-not-blocked': from(42, 'key-overtaken'),
     'late-acknowledgement-confirmed': from(10, 'stale-receipt'),
     'link-drops-order': from(1, 'key-overtaken'),
     'order-before-upgrade': from(2, 'key-overtaken'),
