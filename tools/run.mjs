@@ -24,6 +24,7 @@ const programs = {
   dist: 'tools/dist/main.ts',
   failures: 'verify/cluster/run.ts',
   fuzz: 'verify/storage/fuzz.ts',
+  guest: 'test/guest/run.ts',
   image: 'test/image/run.ts',
   kill: 'verify/kill/run.ts',
   kubernetes: 'test/kubernetes/run.ts',

@@ -30,7 +30,7 @@ x-settings: &settings
   CHRONIK_STOP_WAIT_MS: 30000
 
 services:
-  # Makes what the nodes know each other by, once.
+  # Creates the cluster secret once. It is flushed, because the nodes can't restart after a power cut that has emptied it.
   secret:
     image: chronik
     pull_policy: never
@@ -39,8 +39,13 @@ services:
       - node
       - -e
       - |
-        const file = 'cluster-secret'
-        if (!fs.existsSync(file)) fs.writeFileSync(file, crypto.randomBytes(32).toString('base64'), { mode: 0o400 })
+        const [file, draft] = ['cluster-secret', 'cluster-secret.new']
+        if (!fs.statSync(file, { throwIfNoEntry: false })?.size) {
+          fs.rmSync(draft, { force: true })
+          fs.writeFileSync(draft, crypto.randomBytes(32).toString('base64'), { mode: 0o400, flush: true })
+          fs.renameSync(draft, file)
+        }
+        fs.fsyncSync(fs.openSync('.'))
     volumes: [secret:/var/lib/chronik]
 
   node-1:

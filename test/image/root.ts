@@ -31,10 +31,7 @@ export async function buildImageRoot({ sql = false, development = false } = {}):
   const directory = path.join(cacheDirectory, `${name}${sql ? '-sql' : ''}${development ? '-development' : ''}`)
   const description = `${directory}.json`
   if (!existsSync(description)) {
-    const image = await buildImage([
-      ...(sql ? ['--build-arg', 'SQL=true'] : []),
-      ...(development ? ['--target', 'development', '--build-arg', `DEBIAN=${await buildDebianImage()}`] : []),
-    ])
+    const image = await buildImage(repositoryRoot, { sql, development })
     const config = configOf(await buildah('inspect', '--type', 'image', image))
     await inContainer(image, async (container) => {
       const from = await buildah('mount', container)
@@ -48,8 +45,13 @@ export async function buildImageRoot({ sql = false, development = false } = {}):
   return { directory, config: JSON.parse(readFileSync(description, 'utf8')) as ImageConfig }
 }
 
-async function buildImage(variant: readonly string[]): Promise<string> {
+/** Builds the image of a checkout in Buildah's storage, and returns its name. The options choose a variant. */
+export async function buildImage(checkout: string, { sql = false, development = false } = {}): Promise<string> {
   const base = await buildBaseImage()
+  const variant = [
+    ...(sql ? ['--build-arg', 'SQL=true'] : []),
+    ...(development ? ['--target', 'development', '--build-arg', `DEBIAN=${await buildDebianImage()}`] : []),
+  ]
   const image = 'localhost/chronik'
   await buildah(
     'build',
@@ -60,10 +62,10 @@ async function buildImage(variant: readonly string[]): Promise<string> {
     `BASE=${base}`,
     ...variant,
     '--file',
-    path.join(repositoryRoot, dockerfile),
+    path.join(checkout, dockerfile),
     '--tag',
     image,
-    repositoryRoot,
+    checkout,
   )
   // Remove the working containers that Buildah leaves behind for each build stage.
   await buildah('rm', '--all')

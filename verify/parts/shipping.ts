@@ -27,11 +27,14 @@ const KUBERNETES = [
 const KUBERNETES_PAIRS = KUBERNETES.join(' ').match(/\S+( \S+)?/g)!
 const SYSTEMD: Command = ['bash', 'test/systemd/run']
 const SYSTEMD_DEB: Command = [...SYSTEMD, 'deb']
+/** Scenarios that need the same builds share a boot. */
+const GUEST = ['power-cut', 'install upgrade', 'named-volume bind-mount compose', 'development']
 const ARTIFACTS = node('test/dist/run.ts')
 const DEVELOPMENT_IMAGE = task('image', '--development')
 const WORKFLOWS = node('test/dist/workflows.suite.ts')
 
 const kubernetes = (names: string): Command => scenarios('kubernetes', names)
+const guest = (names: string): Command => scenarios('guest', names)
 
 export const shippingParts = (): Part[] => [
   {
@@ -59,14 +62,19 @@ export const shippingParts = (): Part[] => [
   },
   {
     name: 'deployment',
-    what: 'the release artifacts in a minimal Debian; systemd in an emulated machine; the Helm chart on a real Kubernetes (Debian, root)',
+    what: 'the release artifacts in a minimal Debian; systemd and Docker under QEMU; the Helm chart on a real Kubernetes (Debian, root)',
     gate: [
       slot(
         600,
-        ...KUBERNETES_PAIRS.flatMap((pair, i) => [i % 2 === 0 ? SYSTEMD : SYSTEMD_DEB, kubernetes(pair), ARTIFACTS]),
+        ...KUBERNETES_PAIRS.flatMap((pair, i) => [
+          i % 2 === 0 ? SYSTEMD : SYSTEMD_DEB,
+          kubernetes(pair),
+          ARTIFACTS,
+          guest(GUEST[i % GUEST.length]!),
+        ]),
       ),
     ],
-    soak: [...KUBERNETES.map(kubernetes), SYSTEMD, SYSTEMD_DEB, ARTIFACTS],
+    soak: [...KUBERNETES.map(kubernetes), SYSTEMD, SYSTEMD_DEB, ARTIFACTS, guest(GUEST.join(' '))],
     sample: [],
   },
   {

@@ -46,7 +46,7 @@ export const task = (name: string, args = ''): Command => ['node', 'tools/run.mj
 
 export const node = (args: string): Command => ['node', ...wordsOf(args)]
 
-/** Runs these scenarios, which are separated by spaces, of `npm run failures` or `npm run kubernetes`. */
+/** Runs these scenarios, which are separated by spaces, of `npm run failures`, `npm run guest` or `npm run kubernetes`. */
 export const scenarios = (name: string, names: string, args = ''): Command =>
   task(name, `${names.replaceAll(/\S+/g, '--scenario $&')} ${args}`)
 

@@ -70,7 +70,12 @@ test('whatever the seed, the gate has every command of the soak that plants bugs
   )
 })
 
-const RUNNERS = { compat: 'test/compat', failures: 'verify/cluster', kubernetes: 'test/kubernetes' }
+const RUNNERS = {
+  compat: 'test/compat',
+  failures: 'verify/cluster',
+  guest: 'test/guest',
+  kubernetes: 'test/kubernetes',
+}
 
 for (const [task, folder] of Object.entries(RUNNERS)) {
   test(`the soak names everything that "npm run ${task}" lists once, and the gate rotates through it`, async () => {
