@@ -84,17 +84,22 @@ const JOB_PROPERTIES: Table = [
   ['processedOn finishedOn processedBy', 'note it in the events active, completed and failed'],
 ]
 
-const JOB: Table = [
-  ...JOB_PROPERTIES,
-  ['asJSON asJSONSandbox addJob', NO_REDIS],
-  ['updateProgress log clearLogs', NO_PROGRESS],
-  ['changePriority', NO_PRIORITIES],
+/** Those that a program calls on the result of `add`. */
+const PRODUCER_METHODS: Table = [
   ['updateData changeDelay promote moveToDelayed moveToWait', "a job can't be changed; add another one"],
-  ['moveToCompleted moveToFailed discard', 'return from the handler, throw, or throw UnrecoverableError'],
-  ['extendLock', LOCKS],
   ['remove removeDeduplicationKey', "use the Queue's method of that name"],
   ['retry', "use the Queue's retryJobs"],
   ['getState isCompleted isFailed isDelayed isActive isWaiting waitUntilFinished', "use the Queue's getJobState"],
+]
+
+const JOB: Table = [
+  ...JOB_PROPERTIES,
+  ...PRODUCER_METHODS,
+  ['asJSON asJSONSandbox addJob', NO_REDIS],
+  ['updateProgress log clearLogs', NO_PROGRESS],
+  ['changePriority', NO_PRIORITIES],
+  ['moveToCompleted moveToFailed discard', 'return from the handler, throw, or throw UnrecoverableError'],
+  ['extendLock', LOCKS],
   [
     'removeChildDependency removeUnprocessedChildren isWaitingChildren getChildrenValues getIgnoredChildrenFailures ' +
       'getFailedChildrenValues getDependencies getDependenciesCount moveToWaitingChildren',
@@ -102,9 +107,10 @@ const JOB: Table = [
   ],
 ]
 
-/** Only properties, because each costs time in every `add`. The call of a missing method throws anyway. */
+/** A handler's methods are left out, because each entry costs time in every `add`. Their call throws anyway. */
 const ADDED_JOB: Table = [
   ...JOB_PROPERTIES,
+  ...PRODUCER_METHODS,
   ['name queueName timestamp attemptsMade repeatJobKey', 'the result of add has only id and data'],
 ]
 

@@ -8,6 +8,7 @@ import {
   optionalIntegerArgument,
   refuseArgument,
 } from '#foundation/base/arguments.ts'
+import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { parseAddresses } from '#foundation/base/parse-options.ts'
 import type { RateLimit } from '#foundation/base/features/queue-limits.ts'
@@ -177,6 +178,9 @@ export function optionsArgument(name: string, value: unknown, known: readonly st
 function commonSettingsOf(name: unknown, fields: Record<string, unknown>): CommonQueueSettings {
   const { encoding = 'json', clientId = 'chronik-queue', compatibility, ordering } = fields
   if (ordering !== undefined && ordering !== 'key') refuseArgument('ordering', ordering, "'key'")
+  const topicConfig = configArgument('topicConfig', fields['topicConfig'])
+  if (ordering === 'key' && (topicConfig[SHARE_ORDERING_CONFIG] ?? 'key') !== 'key')
+    throw new TypeError(`ordering contradicts ${SHARE_ORDERING_CONFIG} in topicConfig; leave one of them out`)
   if (compatibility !== undefined && compatibility !== 'bullmq')
     refuseArgument('compatibility', compatibility, "'bullmq'")
   return {
@@ -194,7 +198,7 @@ function commonSettingsOf(name: unknown, fields: Record<string, unknown>): Commo
       ENCODINGS.find((known) => known === encoding) ?? refuseArgument('encoding', encoding, 'json, text or bytes'),
     serializer: withMethod<JobSerializer>('serializer', fields['serializer'], 'serialize'),
     deserializer: withMethod<JobDeserializer>('deserializer', fields['deserializer'], 'deserialize'),
-    topicConfig: configArgument('topicConfig', fields['topicConfig']),
+    topicConfig,
   }
 }
 

@@ -125,6 +125,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
 
   /** Starts no job until `resume`, and waits for the running ones unless `doNotWaitActive` is true. */
   async pause(doNotWaitActive = false): Promise<void> {
+    if (!this.isRunning()) return
     const isNew = this.#pause === undefined
     const pause = (this.#pause ??= Promise.withResolvers())
     this.#loop?.setConcurrency(0)
@@ -135,7 +136,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   }
 
   resume(): void {
-    if (this.#pause === undefined) return
+    if (this.#pause === undefined || !this.isRunning()) return
     this.#pause.resolve()
     this.#pause = undefined
     this.#loop?.setConcurrency(this.#slots)

@@ -75,6 +75,10 @@ test('a queue that cannot be ordered takes no job', async () => {
     code: 'unsupported',
     message: /cluster upgrade/,
   })
+  assert.throws(
+    () => app.queue('both', { ordering: 'key', topicConfig: { 'chronik.share.ordering': 'none' } }),
+    /contradicts/,
+  )
   assert.throws(() => app.queue('typo', { ordering: true as never }), /ordering must be 'key'/)
 })
 

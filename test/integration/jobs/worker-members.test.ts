@@ -60,6 +60,8 @@ test('the events of a worker come in order, and a paused one holds no job', asyn
   await app.until(/^drained/, 2)
   await app.cluster.pass(3000)
   await app.settle(Promise.all([worker.close(), worker.close()]))
+  await app.settle(worker.pause())
+  worker.resume()
   assert.equal(
     app.events.join(),
     'ready,active,completed 1,drained,paused,resumed,active,completed 2,drained,closing,closed',
@@ -87,7 +89,10 @@ test("a missing member warns once, and remains a program's to test for or to ass
     [worker.id, app.count(/job\.updateProgress is missing/), app.count(/event stalled is missing/), app.events.length],
     ['own', 1, 1, 4],
   )
-  await app.settle(worker.close())
+  const queue = app.queue('missing', BULLMQ)
+  assert.equal(Reflect.get(await app.settle(queue.add(3)), 'waitUntilFinished'), undefined)
+  assert.equal(app.count(/job\.waitUntilFinished is missing/), 1)
+  await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 
 test("add warns of BullMQ's order of arguments", async () => {

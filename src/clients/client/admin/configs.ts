@@ -57,7 +57,7 @@ export function describeConfig(cluster: Cluster, resource: ConfigResource): Prom
 }
 
 /**
- * The configs of one broker: the controller, if there is one. Each attempt chooses it anew, because only a broker itself
+ * The configs of one broker: the controller, if there is one. Each attempt chooses it again, because only a broker itself
  * describes its configs, and the controller may change.
  */
 export function describeOneBroker(cluster: Cluster): Promise<ConfigEntry[]> {
