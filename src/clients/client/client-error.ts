@@ -81,3 +81,12 @@ export function isTransient(error: unknown): boolean {
  * requires.
  */
 export const CLOSED_BY_BROKER = 'the broker closed the connection'
+
+/**
+ * Marks the message of a failed Kerberos login. After its first login, a client retries these, so they reach its caller
+ * only as the text of a transient error.
+ */
+export const KERBEROS_FAILED = 'Kerberos: '
+
+/** Marks the message instead if the KDC or the broker is at fault, and not the client's credentials. */
+export const KERBEROS_UNAVAILABLE = 'Kerberos is unavailable: '

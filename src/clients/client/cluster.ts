@@ -8,7 +8,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { metadata } from '#foundation/protocol/messages/metadata.ts'
 import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { StaleTopicIdTracker } from './incarnations.ts'
-import { hasLostRecords } from './metadata-changes.ts'
+import { hasLostRecords, isFromStartingBroker } from './metadata-changes.ts'
 import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, formatBrokerAddress } from './connection.ts'
@@ -98,6 +98,8 @@ export class Cluster {
   #nextLane = 1
   #controllerId = -1
   #closed = false
+  /** Why the latest refresh got no response, if it got none. A leader may then be unknown for that reason alone. */
+  refreshFailure: RequestError | undefined
 
   constructor(env: ClientEnv, options: Partial<BootstrapOptions> & Pick<BootstrapOptions, 'bootstrap'>) {
     this.env = env
@@ -364,11 +366,18 @@ export class Cluster {
       return response
     }
     const delay = { firstMs: 50, maxMs: 500, jitter: narrowJitter(this.env.random) }
-    const answer = await poll<ResponseOf<typeof metadata>>(
-      this.env,
-      { delay, timeoutMs: this.requestTimeoutMs, until: (response) => !isFromStartingBroker(response) },
-      () => this.#hedgedRequest(options.homeFirst, ask),
-    )
+    let answer: ResponseOf<typeof metadata>
+    try {
+      answer = await poll<ResponseOf<typeof metadata>>(
+        this.env,
+        { delay, timeoutMs: this.requestTimeoutMs, until: (response) => !isFromStartingBroker(response) },
+        () => this.#hedgedRequest(options.homeFirst, ask),
+      )
+    } catch (error) {
+      if (error instanceof RequestError) this.refreshFailure = error
+      throw error
+    }
+    this.refreshFailure = undefined
     if (isFromStartingBroker(answer)) {
       throw new RequestError(
         'timed-out',
@@ -482,12 +491,4 @@ function topicInfo(topic: MetadataTopic): TopicInfo {
     errorCode: topic.errorCode,
     partitions,
   }
-}
-
-/**
- * A Kafka broker with ZooKeeper responds before it has heard from the controller, and then reports every topic as
- * unknown.
- */
-function isFromStartingBroker({ errorCode, brokers, controllerId }: ResponseOf<typeof metadata>): boolean {
-  return errorCode === ErrorCode.NONE && brokers.length === 0 && controllerId < 0
 }

@@ -8,7 +8,7 @@ import type {
   GssClientResult,
   KerberosIdentity,
 } from '#foundation/env/gssapi-client.ts'
-import { ClientError } from './client-error.ts'
+import { ClientError, CLOSED_BY_BROKER, KERBEROS_FAILED, KERBEROS_UNAVAILABLE, RequestError } from './client-error.ts'
 
 /** The service name of librdkafka's default, and of nearly every cluster. */
 export const KERBEROS_SERVICE_DEFAULT = 'kafka'
@@ -54,11 +54,14 @@ export class KerberosLogin {
       if (response.kind === 'done') this.#localhostAliases.add(host)
     }
     const first = this.#resultOf(response)
-    const proof = await exchange(first.bytes)
+    const proof = await exchange(first.bytes).catch(explainDisconnect)
     const verified = await this.#run({ kind: 'verify', context: first.context, target, bytes: proof })
     const offer = await this.#run({ kind: 'unwrap', context: verified.context, bytes: await exchange(verified.bytes) })
     if (((offer.bytes[0] ?? 0) & NO_SECURITY_LAYER) === 0) {
-      throw new ClientError('refused', 'Kerberos: the broker requires a SASL security layer, which this client lacks')
+      throw new ClientError(
+        'refused',
+        `${KERBEROS_FAILED}the broker requires a SASL security layer, which this client lacks`,
+      )
     }
     await exchange((await this.#run({ kind: 'wrap', context: offer.context, bytes: CHOICE })).bytes)
   }
@@ -79,8 +82,16 @@ export class KerberosLogin {
       this.#hasWorked = true
       return response
     }
+    if (response.cause === 'unavailable') throw new Error(`${KERBEROS_UNAVAILABLE}${response.why}`)
     const hint = "; check the service name, and connect to the host name that the broker's principal has"
-    const message = `Kerberos: ${response.why}${response.cause === 'unknown-target' ? hint : ''}`
-    throw this.#hasWorked || response.cause === 'unavailable' ? new Error(message) : new ClientError('refused', message)
+    const message = `${KERBEROS_FAILED}${response.why}${response.cause === 'unknown-target' ? hint : ''}`
+    throw this.#hasWorked ? new Error(message) : new ClientError('refused', message)
   }
+}
+
+/** A broker that can't verify tickets disconnects, because an error response would make clients give up. */
+function explainDisconnect(cause: unknown): never {
+  if (!(cause instanceof RequestError) || cause.message !== CLOSED_BY_BROKER) throw cause
+  const why = `${CLOSED_BY_BROKER} without verifying the ticket, as when it can't read its keytab; its log says why`
+  throw new Error(`${KERBEROS_UNAVAILABLE}${why}`, { cause })
 }

@@ -1,7 +1,14 @@
 // The errors of `chronik/queue`, and the translation of the client's errors into them.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { ClientError, CLOSED_BY_BROKER, isTransient, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import {
+  ClientError,
+  CLOSED_BY_BROKER,
+  isTransient,
+  KafkaError,
+  KERBEROS_FAILED,
+  RequestError,
+} from '#clients/client/client-error.ts'
 import type { BootstrapOptions } from '#clients/client/cluster.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 
@@ -70,9 +77,12 @@ export function needingAcls<T>(acls: string, work: Promise<T>): Promise<T> {
   })
 }
 
+const isFailedLogin = (error: unknown): boolean =>
+  (error instanceof RequestError || error instanceof ProduceError) && error.message.includes(KERBEROS_FAILED)
+
 function codeOf(error: unknown): QueueErrorCode {
   if (error instanceof ProduceError && error.outcome === 'unknown') return 'unknown-outcome'
-  if (isMissingAcl(error)) return 'unauthorized'
+  if (isMissingAcl(error) || isFailedLogin(error)) return 'unauthorized'
   if (error instanceof ProduceError) {
     return error.error === undefined || error.error === 'REQUEST_TIMED_OUT' ? 'unavailable' : 'refused'
   }

@@ -129,9 +129,15 @@ export class ClusterFollower<P extends FetchablePartition> {
     if (first === undefined) this.#waitSinceMs = undefined
     else if (nowMs - (this.#waitSinceMs ??= nowMs) >= LEADERLESS_WARN_MS) {
       const partitions = waiting.length
-      this.#quietLog.warn(`the ${this.#host.job} is waiting for partitions that have no leader`, {
+      const reason = this.#cluster.refreshFailure?.message
+      const problem =
+        reason === undefined
+          ? 'is waiting for partitions that have no leader'
+          : 'can not find the leaders of partitions'
+      this.#quietLog.warn(`the ${this.#host.job} ${problem}`, {
         partitions,
         first: first.name,
+        ...(reason !== undefined && { reason }),
       })
     }
   }

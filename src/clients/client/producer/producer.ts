@@ -253,7 +253,8 @@ export class Producer {
     for (const batch of queue.expired(nowMs)) {
       queue.remove(batch)
       this.#identity.invalidate(batch.identity)
-      const why = batch.lastFault === undefined ? '' : `; last: ${batch.lastFault}`
+      const fault = batch.lastFault ?? this.#cluster.refreshFailure?.message
+      const why = fault === undefined ? '' : `; last: ${fault}`
       batch.fail(`not acknowledged in ${this.#options.deliveryTimeoutMs} ms${why}`, 'REQUEST_TIMED_OUT')
     }
   }

@@ -213,7 +213,10 @@ export class ShareConsumer {
     for (const partition of this.#assignment) {
       const node = this.#cluster.leaderOf(partition.topic, partition.partition)?.node
       if (node === undefined) {
-        this.#options.onRetry?.(new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, fetchContextOf(partition)))
+        const { refreshFailure } = this.#cluster
+        this.#options.onRetry?.(
+          refreshFailure ?? new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, fetchContextOf(partition)),
+        )
         this.#refresh()
       } else if (!this.#fetching.has(node.id) && (this.#notBeforeMs.get(node.id) ?? 0) <= nowMs) {
         getOrInsert(nodes, node.id, (): [NodeInfo, OwnedPartition[]] => [node, []])[1].push(partition)

@@ -24,7 +24,13 @@ import { LOGIN_HINT, oauthRefusalText } from './admin-credentials.ts'
 import type { KafkaConnectionOptions } from './cluster-access.ts'
 import { tlsErrorHint } from './cluster-errors.ts'
 import { type CallLimits, hedgedCalls } from './hedged-calls.ts'
-import { HttpNotFound, type HttpRequestCredentials, type HttpRoute, type HttpTarget } from './http-route.ts'
+import {
+  HttpNotFound,
+  type HttpRequestCredentials,
+  type HttpRoute,
+  type HttpTarget,
+  NoCredential,
+} from './http-route.ts'
 import { resolveHttpTarget, TIMEOUT_DEFAULT_S, TIMEOUTS_TO_RETRY } from './http-target.ts'
 import { bootstrapServerAlias, brokersAlias } from '../kafka-option-aliases.ts'
 import { type Address, parseAddress } from '#foundation/base/parse-options.ts'
@@ -413,6 +419,7 @@ export class AdminClient {
       return outcomeOf(answer, address)
     } catch (error) {
       if (!(error instanceof NetError)) throw error
+      if (error instanceof NoCredential) return { kind: 'silent', error }
       const hint = entry.tls === undefined ? '' : tlsErrorHint(error.message)
       return { kind: 'silent', error: new NetError(error.code, `${error.message}${hint}`) }
     }
@@ -482,9 +489,9 @@ function notChronikFailure(address: Address): Failure {
 
 function allFailedText(errors: ReadonlyMap<string, Error | ErrorBody>): string {
   const nothingThere = [...errors.values()].every((error) => error instanceof NetError && error.code === 'ECONNREFUSED')
-  if (!nothingThere) {
-    return [...errors].map(([address, { message }]) => `${address}: ${message}`).join('; ')
-  }
+  const noCredential = [...errors.values()].find((error) => error instanceof NoCredential)
+  if (noCredential !== undefined) return noCredential.message
+  if (!nothingThere) return [...errors].map(([address, { message }]) => `${address}: ${message}`).join('; ')
   const where = [...errors.keys()].join(', ')
   return (
     `no HTTP server responds at ${where}; give a node's HTTP address with --http host:port, ` +

@@ -7,7 +7,13 @@ import { Failure } from '#foundation/base/failure.ts'
 import { configNameHint } from '#foundation/base/config/name-hint.ts'
 import { nearestName } from '#foundation/base/text/nearest.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import {
+  ClientError,
+  KafkaError,
+  KERBEROS_FAILED,
+  KERBEROS_UNAVAILABLE,
+  RequestError,
+} from '#clients/client/client-error.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 
 const FLAGS = {
@@ -89,7 +95,8 @@ function requestText({ fault, message }: RequestError, attempt: ClientErrorConte
   }
   const ofRefresh = /can't refresh the login[^;]*/.exec(message)?.[0]
   if (ofRefresh !== undefined) return ofRefresh
-  if (fault !== 'not-sent' || /token endpoint|Kerberos: /.test(message)) return message
+  const namesCause = ['token endpoint', KERBEROS_FAILED, KERBEROS_UNAVAILABLE].some((text) => message.includes(text))
+  if (fault !== 'not-sent' || namesCause) return message
   if (/ECONNREFUSED/.test(message)) {
     return isConnected
       ? `connected through ${where}, but a node that this command needs is down or advertises a wrong address: ${message}`

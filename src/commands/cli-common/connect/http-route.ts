@@ -2,6 +2,7 @@
 
 import { Failure } from '#foundation/base/failure.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
+import { NetError } from '#foundation/env/network.ts'
 import type { HttpCall } from '#foundation/env/node/http/http-client.ts'
 
 /** The HTTP addresses of a default three-node development cluster. */
@@ -45,6 +46,13 @@ export interface HttpTarget {
    * HttpNotFound.
    */
   readonly locate: () => Promise<HttpRoute>
+}
+
+/** The node responds, but the client has no credential for it now. The code says that the request was not sent. */
+export class NoCredential extends NetError {
+  constructor(message: string) {
+    super('ECONNREFUSED', message)
+  }
 }
 
 /** The bootstrap servers did not lead to a usable HTTP address. */

@@ -12,7 +12,7 @@ import { ClientError } from '#clients/client/client-error.ts'
 import type { KerberosLogin } from '#clients/client/kerberos-login.ts'
 import { NetError } from '#foundation/env/network.ts'
 import type { AdminCliContext } from './admin-client.ts'
-import type { HeaderSource } from './http-route.ts'
+import { type HeaderSource, NoCredential } from './http-route.ts'
 
 /** `checkPlaintext` throws unless plain HTTP to the address is allowed. */
 export function kerberosHeaderSource(
@@ -31,7 +31,7 @@ export function kerberosHeaderSource(
     if (tls === undefined) checkPlaintext(address)
     const ticket = await login.sign(host, ticketMessageFor(fingerprint)).catch((cause: unknown) => {
       const message = escapeControlCharacters(messageOfError(cause))
-      throw cause instanceof ClientError ? new Failure(message, { cause }) : new NetError('ECONNREFUSED', message)
+      throw cause instanceof ClientError ? new Failure(message, { cause }) : new NoCredential(message)
     })
     return { authorization: ticketAuthorization(ticket) }
   }
