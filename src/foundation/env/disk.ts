@@ -30,6 +30,8 @@ export interface Disk {
    * copying.
    */
   fileId(path: string): Promise<number | undefined>
+  /** Fails with EACCES unless this process may write to the file, or create files in the directory. Changes nothing. */
+  checkWritable(path: string): Promise<void>
   /**
    * Creates a directory and its missing parents, and succeeds if it already exists. It is durable after `syncDirectory`
    * on each parent. With `isPrivate`, a new directory (but not its parents) is accessible only to this process's user.

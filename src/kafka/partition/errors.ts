@@ -6,6 +6,7 @@ import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BadBatchError } from '#foundation/records/read.ts'
 import type { AppendRejection, CommitOutcome } from '#log/replicated-log/replicated-log.ts'
+import { isDenied } from '#log/storage/files.ts'
 import { StoreError } from '#log/storage/store.ts'
 
 /** The error for an append that was definitely not written. */
@@ -46,8 +47,8 @@ export function readBarrierErrorCode(outcome: CommitOutcome): ErrorCode {
 
 /** The error code for an exception from a log read. Other exceptions are rethrown. */
 export function storeErrorCode(error: unknown): ErrorCode {
-  // Return a retriable error, because data in an unreachable object store must never be reported as nonexistent.
-  if (error instanceof ObjectStoreError) return ErrorCode.KAFKA_STORAGE_ERROR
+  // Return a retriable error, because data that is out of reach must never be reported as nonexistent.
+  if (error instanceof ObjectStoreError || isDenied(error)) return ErrorCode.KAFKA_STORAGE_ERROR
   // A batch that came from a backup or from another cluster may contain records that cannot be decoded.
   if (error instanceof BadBatchError) return ErrorCode.CORRUPT_MESSAGE
   if (!(error instanceof StoreError)) throw error

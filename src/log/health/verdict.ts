@@ -15,8 +15,8 @@ const HEALTH_CAUSES = [
   'flapping',
 ] as const
 
-/** The causes that other modules find. They never demote a node, because it still replicates and leads well. */
-const SERVICE_CAUSES = ['kerberos'] as const
+/** The causes that other modules find. They never demote a node, because it still serves its other listeners or logs well. */
+const SERVICE_CAUSES = ['kerberos', 'permissions'] as const
 
 export const REPORTED_CAUSES = [...HEALTH_CAUSES, ...SERVICE_CAUSES] as const
 

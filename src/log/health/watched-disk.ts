@@ -78,6 +78,7 @@ export interface DiskSample {
 export class DiskWatch {
   /** The disk to give to the storage layer. */
   readonly disk: Disk
+  onOpenFailed: (error: unknown) => void = () => {}
   readonly #commits: ProgressMeter
   readonly #reads: ProgressMeter
   readonly #background: ProgressMeter
@@ -95,7 +96,10 @@ export class DiskWatch {
         // Direct reads bypass the page cache. They verify data that no client waits for, and one bad sector does not
         // make a node unhealthy.
         if (mode === 'direct') return disk.open(path, mode, options)
-        const file = await background.track(disk.open(path, mode, options))
+        const opening = background.track(disk.open(path, mode, options))
+        // A file that could not be created does not exist, so it can't be checked again.
+        if (mode !== 'create') opening.catch((error: unknown) => this.onOpenFailed(error))
+        const file = await opening
         return new WatchedFile(file, this.#reads, options?.lane === 'commit' ? this.#commits : background)
       },
       list: (path) => disk.list(path),
@@ -103,6 +107,7 @@ export class DiskWatch {
       stat: (path) => disk.stat(path),
       modifiedMs: (path) => disk.modifiedMs(path),
       fileId: (path) => disk.fileId(path),
+      checkWritable: (path) => disk.checkWritable(path),
       makeDirectory: (path, options) => disk.makeDirectory(path, options),
       rename: (from, to) => disk.rename(from, to),
       unlink: (path) => disk.unlink(path),

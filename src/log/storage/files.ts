@@ -91,3 +91,11 @@ export async function unlinkIfExists(disk: Disk, path: string): Promise<void> {
 export function isDiskError(error: unknown, code: DiskError['code']): boolean {
   return error instanceof DiskError && error.code === code
 }
+
+export const isDenied = (error: unknown): error is DiskError => isDiskError(error, 'EACCES')
+
+/** The cause of an EACCES in a log's folder, and its remedy. The code also stands for a read-only file system. */
+export function deniedAccessText({ path, message }: DiskError): string {
+  if (message.includes('(EROFS')) return `${path} is on a read-only file system; mount it read-write`
+  return `this user may not write to ${path}; make it the owner of the data directory with chown -R`
+}

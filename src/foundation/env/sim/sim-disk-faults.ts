@@ -61,6 +61,12 @@ export class DiskFaults {
     }
   }
 
+  deniesAccessTo(path: string): boolean {
+    return this.#rules.some(
+      ({ fault, left }) => fault.code === 'EACCES' && left > 0 && fault.path?.test(path) !== false,
+    )
+  }
+
   /**
    * Makes all reads, or all writes and syncs, hang until the returned function is called. They keep their slots in the
    * disk's queues.

@@ -219,6 +219,11 @@ export class SimDisk implements Disk {
     })
   }
 
+  /** Takes no time, so that it leaves the schedule of a seed alone. */
+  async checkWritable(path: string): Promise<void> {
+    if (this.#host.faults.deniesAccessTo(path)) throw new DiskError('EACCES', 'access', path)
+  }
+
   fileId(path: string): Promise<number | undefined> {
     return this.#simple('stat', path, () => this.files.find(path)?.id)
   }

@@ -158,7 +158,7 @@ export class WritebackScheduler {
     const worker = async (): Promise<void> => {
       for (const log of logs) {
         if (clock.monotonicMs() >= untilMs) return
-        if (files.canWriteBack(log)) await files.writeBack(log)
+        if (files.canWriteBack(log)) await files.writeBack(log, { isClosing: true })
       }
     }
     await Promise.all(Array.from({ length: WRITEBACKS_AT_ONCE }, worker))

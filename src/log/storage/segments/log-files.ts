@@ -12,7 +12,7 @@ import { DiskError, type Disk } from '#foundation/env/disk.ts'
 import type { Env, Host, Logger } from '#foundation/env/env.ts'
 import { RetryLoop } from '#foundation/env/retry.ts'
 import { summarizeBatches } from '#foundation/records/batch-header.ts'
-import { isDiskError, unlinkIfExists } from '../files.ts'
+import { deniedAccessText, isDenied, isDiskError, unlinkIfExists } from '../files.ts'
 import type { FileCache } from './file-cache.ts'
 import type { PendingFileChanges, UnjournaledExtents } from './file-work.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
@@ -114,12 +114,21 @@ export class LogFiles {
     return log.state.tail.length > 0 && log.files.barrierLsn <= this.#hooks.durableLsn()
   }
 
-  /** Writes the journaled tail to the log's segments. Resolves once the extents are queued for the journal. */
-  writeBack(log: Log): Promise<void> {
+  /**
+   * Writes the journaled tail to the log's segments. Resolves once the extents are queued for the journal. If the store
+   * `isClosing`, a tail whose files may not be written stays in the journal, since it can't grow any more.
+   */
+  writeBack(log: Log, { isClosing = false } = {}): Promise<void> {
     const pieces = log.state.tail.slice()
     return this.#task(log, 'background', async () => {
-      const extents = await this.#write(log, pieces)
-      return extents && { extents, mark: undefined }
+      try {
+        const extents = await this.#write(log, pieces)
+        return extents && { extents, mark: undefined }
+      } catch (error) {
+        if (!isClosing || !isDenied(error)) throw error
+        this.#logger.warn(`the latest records stay in the journal: ${deniedAccessText(error)}`, { event: 'disk' })
+        return undefined
+      }
     })
   }
 
@@ -348,7 +357,10 @@ export class LogFiles {
    */
   #run(body: () => Promise<void>): Promise<void> {
     const running = body()
-      .catch((error: unknown) => this.#host.fatal('a segment file could not be written', error))
+      .catch((error: unknown) => {
+        const why = isDenied(error) ? `: ${deniedAccessText(error)}` : ''
+        return this.#host.fatal(`a segment file could not be written${why}`, error)
+      })
       .finally(() => this.#running.delete(running))
     this.#running.add(running)
     return running

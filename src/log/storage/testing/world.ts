@@ -78,6 +78,7 @@ export class WatchedDisk implements Disk {
   stat: Disk['stat'] = (path) => this.#disk.stat(path)
   modifiedMs: Disk['modifiedMs'] = (path) => this.#disk.modifiedMs(path)
   fileId: Disk['fileId'] = (path) => this.#disk.fileId(path)
+  checkWritable: Disk['checkWritable'] = (path) => this.#disk.checkWritable(path)
   makeDirectory: Disk['makeDirectory'] = (path) => this.#disk.makeDirectory(path)
   freeBytes: Disk['freeBytes'] = (path) => this.#disk.freeBytes(path)
   sizeBytes: Disk['sizeBytes'] = (path) => this.#disk.sizeBytes(path)

@@ -7,6 +7,7 @@ import type { BucketFindings } from '#foundation/base/features/bucket-findings.t
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
+import { AccessWatch } from '#log/health/access-watch.ts'
 import { declareHealthMetrics } from '#log/health/health-metrics.ts'
 import type { MetadataProgress } from '#log/health/metadata-freshness.ts'
 import { HealthMonitor } from '#log/health/health-monitor.ts'
@@ -17,6 +18,7 @@ import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { MultiRaft } from '#log/replication/multiraft.ts'
 import { ALLOWS_ALL, type Authorizer } from '#foundation/security/authorizer.ts'
 import { IDENTITY_FILE } from '#log/storage/directory/identity.ts'
+import type { DiskStore } from '#log/storage/open-store.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
 import { describeDamage } from '../storage/node-damage.ts'
 import type { NodeReplication } from './replication.ts'
@@ -27,6 +29,7 @@ export function openHealth(parts: {
   readonly dataDir: string
   readonly config: BrokerConfigs
   readonly diskWatch: DiskWatch
+  readonly store: Pick<DiskStore, 'scrubTarget'>
   readonly node: MultiRaft
   readonly replication: Pick<NodeReplication, 'histories'>
   readonly controller: MetadataView
@@ -40,6 +43,12 @@ export function openHealth(parts: {
   readonly closing: CleanupStack
 }): HealthMonitor {
   const { env, dataDir, config, node, controller, log } = parts
+  const access = new AccessWatch(env)
+  parts.closing.add('access watch', async () => access.close())
+  parts.diskWatch.onOpenFailed = (error) => access.note(error)
+  access
+    .check(Array.from(parts.store.scrubTarget.logs.values(), ({ path }) => path))
+    .catch((error: unknown) => env.host.fatal("the logs' permissions could not be checked", error))
   const health = new HealthMonitor({
     env,
     cluster: node.cluster,
@@ -60,7 +69,7 @@ export function openHealth(parts: {
     // A gain is the number of bytes by which a follower has reduced its lag.
     takeGains: () => node.services.gains.take(),
     bucket: parts.bucket,
-    serviceFindings: parts.kerberos.findings,
+    serviceFindings: () => [...parts.kerberos.findings(), ...access.findings],
     // A peer's distance is the part of its round-trip time that is due to the network path.
     onDistances: (distancesMs) => node.services.distances.update(distancesMs),
     // Whether the data directory was recently replaced by an older copy, which `histories` records.

@@ -123,6 +123,11 @@ export class NodeDisk implements Disk {
     return (await this.#stats(path))?.ino
   }
 
+  checkWritable(path: string): Promise<void> {
+    const mode = fs.constants.R_OK | fs.constants.W_OK
+    return this.#run<void>('access', path, (done) => fs.access(path, mode, (error) => done(error, undefined)))
+  }
+
   async #stats(path: string): Promise<fs.Stats | undefined> {
     try {
       return await this.#run<fs.Stats>('stat', path, (done) => fs.stat(path, done))

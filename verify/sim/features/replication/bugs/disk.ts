@@ -21,6 +21,7 @@ export function overrideDiskMethods(env: Env, changed: Partial<Disk>): Env {
     stat: (path) => disk.stat(path),
     modifiedMs: (path) => disk.modifiedMs(path),
     fileId: (path) => disk.fileId(path),
+    checkWritable: (path) => disk.checkWritable(path),
     makeDirectory: (path) => disk.makeDirectory(path),
     rename: (from, to) => disk.rename(from, to),
     unlink: (path) => disk.unlink(path),
