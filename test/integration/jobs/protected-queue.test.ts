@@ -15,12 +15,12 @@ import { App, CONFIG } from './app.ts'
 const QUEUE = { type: 'topic', name: 'pay' } as const
 const REFUSED = { error: 'POLICY_VIOLATION' }
 
-async function start(nodes: number, level?: number) {
+async function start(nodes: number, level?: number, config: Record<string, string> = {}) {
   const lines: string[] = []
   const cluster = SimCluster.off({
     nodes,
     log: (line) => void lines.push(line),
-    config: { ...CONFIG, 'log.retention.check.interval.ms': '500' },
+    config: { ...CONFIG, 'log.retention.check.interval.ms': '500', ...config },
   })
   if (level !== undefined) cluster.levels.set(1, { min: FeatureLevel.FIRST, max: level })
   await cluster.boot(...cluster.ids)
@@ -66,6 +66,16 @@ test('a tool that deletes unknown overrides is refused, and only a deliberate re
   assert.equal(await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'true' }), 'NONE')
   await shell.out(`topic alter pay --reset-config ${PROTECTION_CONFIG}`)
   assert.equal(await valueOf(PROTECTION_CONFIG), undefined)
+})
+
+test('a node warns that it ignores a deletion of the recorded defaults, unless the protection ends too', async () => {
+  const { lines, alterAsTool } = await start(1, undefined, { 'log.retention.hours': '48' })
+  const removal = { [`${PROTECTION_CONFIG}.defaults`]: null }
+  const warnings = () => lines.filter((line) => /protection\.defaults was ignored.*pay/.test(line)).length
+  assert.deepEqual([await alterAsTool(QUEUE, removal), warnings()], ['NONE', 1])
+  assert.deepEqual([await alterAsTool(QUEUE, { ...removal, 'retention.ms': '1' }), warnings()], [REFUSED.error, 1])
+  assert.deepEqual([await alterAsTool(QUEUE, { ...removal, [PROTECTION_CONFIG]: 'false' }), warnings()], ['NONE', 1])
+  assert.deepEqual([await alterAsTool(QUEUE, removal), warnings()], ['NONE', 1])
 })
 
 test('the protection also stays during an upgrade, when the controller gets no word of the intent', async () => {

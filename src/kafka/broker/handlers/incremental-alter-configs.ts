@@ -1,7 +1,12 @@
 // IncrementalAlterConfigs: sets, deletes, appends to and subtracts from single configs of topics, groups or brokers
 // (KIP-339).
 
-import { asksForProtection, PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
+import {
+  asksForProtection,
+  liftsProtection,
+  PROTECTED_DEFAULTS_CONFIG,
+  PROTECTION_CONFIG,
+} from '#foundation/base/config/topic/deletion-protection.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ConfigOperation, ResourceType } from '#kafka/controller/commands.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
@@ -34,6 +39,7 @@ export class IncrementalAlterConfigsHandler extends BrokerHandler<Request, Respo
       const stored = allowed.filter(({ resourceType }) => resourceType !== BROKER_LOGGER)
       const local = allowed.filter(({ resourceType }) => resourceType === BROKER_LOGGER)
       const results = stored.length === 0 ? [] : await alterStoredConfigs(controller, context, stored, options)
+      if (!options.validateOnly) warnOfKeptDefaults(this.services, context, stored, results)
       return [...results, ...loggers.alter(local, options)]
     })
   }
@@ -43,9 +49,40 @@ export class IncrementalAlterConfigsHandler extends BrokerHandler<Request, Respo
   }
 }
 
+type Change = Resource['configs'][number]
+
+/** Null if the change deletes the override. */
+const valueOf = ({ configOperation, value }: Change): string | null =>
+  configOperation === ConfigOperation.delete ? null : value
+
 /** Whether the change removes *deletion protection*, the topic config that blocks the deletion of its data. */
-const deletesProtection = ({ name, configOperation, value }: Resource['configs'][number]): boolean =>
-  name === PROTECTION_CONFIG && (configOperation === ConfigOperation.delete || value === null)
+const deletesProtection = (change: Change): boolean => change.name === PROTECTION_CONFIG && valueOf(change) === null
+
+/** The controller ignores a deletion of the protection's recorded defaults, and the response can't say so. */
+function warnOfKeptDefaults(
+  { controller, env }: Services,
+  { clientHost }: RequestContext,
+  resources: readonly Resource[],
+  results: Response['responses'],
+): void {
+  const altered = new Set(
+    results
+      .filter(({ resourceType, errorCode }) => resourceType === ResourceType.topic && errorCode === ErrorCode.NONE)
+      .map(({ resourceName }) => resourceName),
+  )
+  const kept = resources.filter(({ resourceType, resourceName, configs }) => {
+    if (resourceType !== ResourceType.topic || !altered.has(resourceName)) return false
+    const changes = new Map(configs.map((change) => [change.name, valueOf(change)]))
+    if (changes.get(PROTECTED_DEFAULTS_CONFIG) !== null || liftsProtection(changes)) return false
+    return controller.image.topics.get(resourceName)?.configs.has(PROTECTED_DEFAULTS_CONFIG) === true
+  })
+  if (kept.length === 0) return
+  const fields = { topic: kept[0]!.resourceName, topics: kept.length, clientHost }
+  env.log.warn(
+    `a deletion of ${PROTECTED_DEFAULTS_CONFIG} was ignored, because it lasts as long as the protection`,
+    fields,
+  )
+}
 
 /**
  * Since 0.6.0, Chronik's programs delete the protection only if their user names it, and `knowsProtection` marks them.
