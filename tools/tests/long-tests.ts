@@ -27,6 +27,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/commands/testbed/history/check.test.ts',
   'src/commands/chaos/run.test.ts',
   'src/commands/cli/apply/apply.test.ts',
+  'src/commands/cli/apply/drift.test.ts',
   'src/commands/cli/commands/acl.test.ts',
   'src/commands/cli/commands/backup-drill.test.ts',
   'src/commands/cli/commands/backup.test.ts',

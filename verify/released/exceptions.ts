@@ -152,6 +152,13 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     check: 'differential',
+    releases: ['0.6.0', '0.7.0'],
+    names: ['a protection does not stop a plan halfway'],
+    kind: 'corrected',
+    reason: 'The release made some changes, and then failed for ever. Such a plan now completes, or changes nothing.',
+  },
+  {
+    check: 'differential',
     releases: ['0.6.0'],
     names: [
       'a commented-out file does not stop a harmless prune',

@@ -29,6 +29,7 @@ import { planRegistrySettings } from './registry-settings.ts'
 import { indentedList, throwIfSpecProblems } from './spec.ts'
 import type { RemainingTopics } from './subjects-in-use.ts'
 import { TopicReferences } from './topic-references.ts'
+import { warnOfUndeclaredSettings } from './undeclared-settings.ts'
 
 export interface PreparedApply {
   readonly request: ApplyRequest
@@ -37,11 +38,16 @@ export interface PreparedApply {
   readonly stages: readonly (readonly ApplyStep[])[]
 }
 
-/** Changes nothing. Throws a usage error if the plan has problems. */
+/** Changes nothing. Throws a usage error if the plan has problems, but with `checksDrift` the caller must do that. */
 export async function prepareApply(request: ApplyRequest): Promise<PreparedApply> {
   throwIfSpecProblems(request.prune.problemsWith(request.spec))
   const prepared = await planWithFittingDefaults(request)
-  throwIfSpecProblems([...prepared.plan.problems, ...commentedOutProblems(request.spec, prepared.plan)])
+  const { plan } = prepared
+  plan.problems.push(...commentedOutProblems(request.spec, plan))
+  if (request.checksDrift === true) await warnOfUndeclaredSettings(request, plan)
+  else throwIfSpecProblems(plan.problems)
+  if (plan.problems.length === 0)
+    for (const reason of plan.deadEnds) plan.warnings.add(`this plan can't be executed: ${reason}`)
   return prepared
 }
 
@@ -110,6 +116,7 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
     topics.altersConfigs ? [defaults.keeping] : [defaults.keeping, defaults.deleting],
     updates,
     topics.altersConfigs ? [defaults.deleting] : [],
+    [topics.protection],
     schemas.closing,
     ...oneByOne(access.locking),
   ]
@@ -141,6 +148,7 @@ export async function executeApply(
   { request, plan, stages }: PreparedApply,
   { consentAdvice }: ApplyExecution,
 ): Promise<void> {
+  throwIfSpecProblems(plan.deadEnds)
   const { consents = [] } = request
   const missing = plan.neededConsents.filter((consent) => !consents.includes(consent))
   if (missing.length > 0) {

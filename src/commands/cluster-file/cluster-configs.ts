@@ -7,6 +7,7 @@ import { allBrokerConfigs } from '#foundation/base/config/broker/broker-configs.
 import type { ConfigTable } from '#foundation/base/config/definition.ts'
 import { canonicalConfigText, parseConfig } from '#foundation/base/config/parse.ts'
 import { type TopicConfigName, topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
+import { ACL_REACH } from '#foundation/base/features/acl-reach.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { readConfigValue } from './config-values.ts'
@@ -70,6 +71,16 @@ export async function readClusterDefaults(cluster: Cluster): Promise<Map<string,
   return new Map(own.map(({ name, value }) => [name, value]))
 }
 
+/** The defaults that an export would have, from the nodes' files or set dynamically. Throws KafkaError, RequestError. */
+export async function readChosenDefaults(
+  cluster: Cluster,
+  brokers: readonly BrokerConfigEntries[],
+): Promise<[name: string, value: string | null][]> {
+  const fromFiles = [...commonStaticDefaults(brokers)].filter(([name, value]) => !isBuiltInValue(name, value))
+  // Applying an export must not change another cluster's `chronik.acl.reach`, which decides how far a Deny extends.
+  return [...new Map([...fromFiles, ...(await readClusterDefaults(cluster))])].filter(([name]) => name !== ACL_REACH)
+}
+
 /** Whether this version accepts the value as a cluster-wide default. */
 export const isClusterConfig = (name: string, value: string | null): boolean =>
   value !== null && Object.hasOwn(clusterConfigs, name) && parseConfig(name, clusterConfigs[name]!, value).ok
@@ -122,7 +133,7 @@ function isSet(broker: BrokerConfigEntries, name: string): boolean {
   return value !== null && source !== 'built in'
 }
 
-export function isBuiltInValue(name: string, value: string): boolean {
+function isBuiltInValue(name: string, value: string): boolean {
   const definition = Object.hasOwn(allBrokerConfigs, name) ? allBrokerConfigs[name] : undefined
   return (
     definition !== undefined &&

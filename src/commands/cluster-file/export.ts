@@ -31,14 +31,7 @@ import {
   type RegistryContents,
 } from '#commands/cli-common/schema/registry-contents.ts'
 import { aclEntriesOf } from './acl-entries.ts'
-import {
-  clusterConfigs,
-  commonStaticDefaults,
-  isBuiltInValue,
-  isClusterConfig,
-  readClusterDefaults,
-  unexportedNodeSettings,
-} from './cluster-configs.ts'
+import { clusterConfigs, isClusterConfig, readChosenDefaults, unexportedNodeSettings } from './cluster-configs.ts'
 import { overridesIn } from './config-values.ts'
 import { queueDeadLetterTopics } from './plan-companions.ts'
 import { type BrokerConfigEntries, readBrokerConfigs } from './plan-context.ts'
@@ -145,11 +138,7 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportContext) => 
     const brokers = await readBrokers()
     if (brokers.length === 0)
       return warn("the cluster's defaults are not exported, because that needs describeConfigs on the cluster")
-    const fromFiles = [...commonStaticDefaults(brokers)].filter(([name, value]) => !isBuiltInValue(name, value))
-    // Applying an export must not change another cluster's `chronik.acl.reach`, which decides how far a Deny extends.
-    const defaults = [...new Map([...fromFiles, ...(await readClusterDefaults(cluster))])].filter(
-      ([name]) => name !== ACL_REACH,
-    )
+    const defaults = await readChosenDefaults(cluster, brokers)
     const hasAuthorizer = brokers.some((broker) => broker.get('authorizer.class.name')?.value)
     const reach = hasAuthorizer ? storedAclReachOf(await fetchClusterFeatures(cluster)) : undefined
     const exported = new Map(

@@ -30,6 +30,8 @@ export interface DefaultsPlan {
   readonly excuses: (refusal: string, declared: DeclaredConfigs) => boolean
   /** The topic configs whose default changes. */
   readonly inherited: readonly TopicConfigName[]
+  /** Those whose default changes in `deleting`. */
+  readonly shortened: readonly TopicConfigName[]
   /** Whether `deleting` changes anything. */
   readonly mayDelete: boolean
   /** Each broker's configs after `keeping`, and after both steps. */
@@ -65,6 +67,7 @@ export async function planClusterDefaults(context: PlanContext): Promise<Default
         topic.startsWith(after[0]!.get(DEAD_LETTER_PREFIX_CONFIG)!.value!),
       ),
     inherited: [...changes.keys()].flatMap((name) => INHERITING_CONFIGS.get(name) ?? []),
+    shortened: deleting.map(([name]) => INHERITING_CONFIGS.get(name)!),
     mayDelete: deleting.length > 0,
     between: await brokersAfter(context, new Map(keeping)),
     after,

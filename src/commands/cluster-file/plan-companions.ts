@@ -86,6 +86,12 @@ export class PlannedCompanions {
     return this.#present.protectionOf(name)
   }
 
+  /** Undefined unless the topic is protected after the plan, by its own config or by an owner's. */
+  protectionChangeOf(name: string): 'gains' | 'keeps' | undefined {
+    if (this.#companions.protectionOf(name) === undefined) return undefined
+    return this.protectionOf(name) === undefined ? 'gains' : 'keeps'
+  }
+
   /** What the deletion of the topic takes, as in "is deleted with …". */
   contentsOf(name: string): string {
     const [first] = this.#companions.ownersOf(name)

@@ -24,7 +24,7 @@ export interface ApplyRequest {
   readonly consents?: readonly ApplyConsent[]
   /** The configs of the section `cluster` that stay as they are. `prepareApply` chooses them. */
   readonly skippedDefaults?: readonly string[]
-  /** With `--check`, no default is skipped. */
+  /** With `--check`, no default is skipped, and a plan with problems is returned too. */
   readonly checksDrift?: boolean
   /** Fits the files to a development cluster, with a warning for each difference. */
   readonly isDevelopment: boolean

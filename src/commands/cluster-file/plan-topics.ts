@@ -4,7 +4,11 @@
 // consent (`--allow`). A queue is a topic with `chronik.queue.enable`.
 
 import { addedPartitionsWarning } from '#foundation/base/config/topic/added-partitions.ts'
-import { liftsProtection } from '#foundation/base/config/topic/deletion-protection.ts'
+import {
+  asksForProtection,
+  liftsProtection,
+  PROTECTION_CONFIG,
+} from '#foundation/base/config/topic/deletion-protection.ts'
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { isPrunableConfig, type TopicConfigTexts } from '#foundation/base/config/topic/topic-policy.ts'
 import { DEAD_LETTER_PREFIX_CONFIG, DEAD_LETTER_PREFIX_DEFAULT } from '#foundation/base/features/queue-terms.ts'
@@ -34,7 +38,7 @@ import type { DefaultsPlan } from './plan-cluster.ts'
 import { PlannedCompanions } from './plan-companions.ts'
 import { brokerSetting, type PlanContext, requireClusterOperation, unlessClusterDenies } from './plan-context.ts'
 import { type ApplyStep, refusalMessages } from './plan.ts'
-import { topicRetentionRisks, valuesHeldByProtection, warnOfDeletedRecords } from './retention.ts'
+import { riskBetweenSteps, topicRetentionRisks, valuesHeldByProtection, warnOfDeletedRecords } from './retention.ts'
 import type { DeclaredTopic } from './spec.ts'
 import type { TopicReferences } from './topic-references.ts'
 
@@ -61,7 +65,9 @@ export async function readExistingTopics(cluster: Cluster): Promise<Map<string, 
 export class DeclaredTopicPlanner {
   readonly created: Required<NewTopic>[] = []
   readonly deleted: TopicInfo[] = []
-  readonly #altered: { name: string; changes: ReadonlyMap<string, string | null> }[] = []
+  #altered: { name: string; changes: Map<string, string | null> }[] = []
+  /** The topics whose protection waits for the defaults that delete more, because it would refuse them. */
+  readonly #protectedLast: string[] = []
   /** The topics whose new configs will delete more records. */
   readonly #endangered: EndangeredTopic[] = []
   readonly #grown: { name: string; count: number }[] = []
@@ -116,6 +122,7 @@ export class DeclaredTopicPlanner {
       plan.needs('topic-deletion', `topic ${name} is deleted with ${companions.contentsOf(name)}`)
     }
     await this.#validate()
+    this.#postponeProtection(companions)
     const deleted = this.deleted.map(({ name }) => name)
     if (plan.problems.length === 0) await warnOfDeletedRecords(this.#context, deleted, this.#endangered)
   }
@@ -140,6 +147,37 @@ export class DeclaredTopicPlanner {
       async () => refusalMessages(await addPartitionsInBulk(cluster, this.#grown, options), 'INVALID_PARTITIONS'),
       ...this.#replicated.map((change) => () => changeReplicationFactor(silent, cluster, { ...change, wait: false })),
     ]
+  }
+
+  /** Must follow the change of the defaults. */
+  get protection(): ApplyStep {
+    const changes = new Map([[PROTECTION_CONFIG, 'true']])
+    const topics = this.#protectedLast.map((name) => ({ name, changes }))
+    return async () =>
+      refusalMessages(await alterConfigsInBulk(this.#context.cluster, 'topic', topics, { validateOnly: false }))
+  }
+
+  #postponeProtection(companions: PlannedCompanions): void {
+    const blocksDefaults = [...this.#references.topics].some(
+      ([name, overrides]) =>
+        this.#defaults.shortened.some((key) => (overrides?.get(key) ?? null) === null) &&
+        companions.protectionChangeOf(name) === 'gains',
+    )
+    if (!blocksDefaults) return
+    for (const { name, changes } of this.#altered.filter(({ changes }) => asksForProtection(changes))) {
+      changes.delete(PROTECTION_CONFIG)
+      this.#protectedLast.push(name)
+    }
+    this.#altered = this.#altered.filter(({ changes }) => changes.size > 0)
+    // Otherwise the defaults change before any topic is created.
+    if (!this.altersConfigs) return
+    for (const [i, topic] of this.created.entries()) {
+      const configs = new Map(Object.entries(topic.configs))
+      if (!asksForProtection(configs)) continue
+      configs.delete(PROTECTION_CONFIG)
+      this.created[i] = { ...topic, configs: Object.fromEntries(configs) }
+      this.#protectedLast.push(topic.name)
+    }
   }
 
   /** Adapts a topic to this cluster, which may turn two replicas into three, or be a small development cluster. */
@@ -193,12 +231,33 @@ export class DeclaredTopicPlanner {
     this.#references.addTopic(name, new Map([...overrides, ...changes]))
     companions.checkRetention(name, entries, declared)
     const after = this.#checkRetention(name, entries, changes)
+    if (companions.protectionChangeOf(name) === 'keeps') this.#checkStepsUnderProtection(name, entries, changes)
     const details = [
       ...this.#planPartitions(topic, declared, after),
       ...this.#planReplicas(topic, declared),
       ...configDifferenceLines(entries, changes),
     ]
     if (details.length > 0) plan.add('update', 'topic', name, details)
+  }
+
+  /** The cluster has validated each step against its present state, and not against the steps before it. */
+  #checkStepsUnderProtection(
+    name: string,
+    entries: readonly ConfigEntry[],
+    own: ReadonlyMap<string, string | null>,
+  ): void {
+    if (own.size === 0 || this.#defaults.inherited.length === 0) return
+    const risk = riskBetweenSteps(entries, { inherited: this.#inheritedChanges(entries), own }, this.#defaults)
+    if (risk === undefined) return
+    this.#context.plan.deadEnds.push(
+      `topic ${name} is protected, and in one step of this plan ${risk}; ` +
+        'use separate runs: add overrides before the section cluster changes, and remove them afterwards',
+    )
+  }
+
+  #inheritedChanges(entries: readonly ConfigEntry[]): Map<string, null> {
+    const overrides = overridesIn(entries)
+    return new Map(this.#defaults.inherited.flatMap((key) => (overrides.has(key) ? [] : [[key, null] as const])))
   }
 
   /** For a topic that no file declares. */
@@ -219,9 +278,10 @@ export class DeclaredTopicPlanner {
     own: ReadonlyMap<string, string | null>,
   ): TopicConfigTexts {
     const { plan, brokers } = this.#context
-    const { inherited, between, mayDelete } = this.#defaults
-    const overrides = overridesIn(entries)
-    const changes = new Map([...inherited.flatMap((key) => (overrides.has(key) ? [] : [[key, null] as const])), ...own])
+    const { between, mayDelete } = this.#defaults
+    const changes = new Map([...this.#inheritedChanges(entries), ...own])
+    // A new protection may begin only after the defaults have changed, so it holds none of them back.
+    if (mayDelete && asksForProtection(own)) changes.delete(PROTECTION_CONFIG)
     const { reasons, risks, after } = topicRetentionRisks(entries, changes, brokers)
     for (const reason of reasons) plan.needs('shorter-retention', `topic ${name}: ${reason}`)
     if (reasons.length > 0 && !this.#context.spec.topics.has(name)) plan.shortenedUndeclared.push(name)

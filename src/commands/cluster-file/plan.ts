@@ -38,6 +38,8 @@ export class ClusterPlan {
   readonly warnings = new Set<string>()
   /** Why the plan can't be carried out. */
   readonly problems: string[] = []
+  /** Why the cluster would stop the plan halfway. Unlike a problem, this leaves a check its usual result. */
+  readonly deadEnds: string[] = []
   /** The topics that no file declares, and that may delete more because a default changes. */
   readonly shortenedUndeclared: string[] = []
   /** Whether the plan changes a default that was set dynamically. */

@@ -78,7 +78,7 @@ export async function registrySettingEntries(
   registry: RegistryClient,
   { configs, versions }: RegistryContents,
   warn: (text: string) => void,
-): Promise<Map<string, object>> {
+): Promise<Map<string, Partial<Record<keyof SettingFields, string>>>> {
   const subjects = versions.map(({ subject }) => subject)
   const scopes = [
     ...new Set([GLOBAL_SCOPE, ...configs.keys(), ...subjects.map(contextPrefixOf), ...subjects]),

@@ -51,6 +51,25 @@ export function topicRetentionRisks(
   return { ...(onBrokers.find(({ risks }) => risks.length > 0) ?? onBrokers[0]!), reasons }
 }
 
+/**
+ * The first step that would delete more, if the defaults that keep more change first, then the topic's `own` configs,
+ * and then the other defaults. `inherited` has a null for each default that changes, and that the topic inherits now.
+ */
+export function riskBetweenSteps(
+  entries: readonly ConfigEntry[],
+  { inherited, own }: Record<'inherited' | 'own', ReadonlyMap<string, string | null>>,
+  { between, after }: Record<'between' | 'after', readonly BrokerConfigEntries[]>,
+): string | undefined {
+  const all = new Map([...inherited, ...own])
+  const [risk] = between.flatMap((broker, i) => {
+    const first = topicRetentionRisks(entries, inherited, [broker]).after
+    const second = topicRetentionRisks(entries, all, [broker]).after
+    const third = topicRetentionRisks(entries, all, [after[i]!]).after
+    return [...deletionRisks(first, second), ...deletionRisks(second, third)]
+  })
+  return risk && deletionRiskText(risk)
+}
+
 /** A topic that loses its protection also loses the recorded defaults, and inherits the nodes' own again. */
 function endedDefaults(entries: readonly ConfigEntry[], changes: ReadonlyMap<string, string | null>): [string, null][] {
   const isOwn = (name: string): boolean => entries.some((entry) => entry.name === name && entry.source === 'topic')

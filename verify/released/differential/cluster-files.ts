@@ -173,6 +173,20 @@ function drawDrift(comparison: Comparison): Step[] {
   ]
 }
 
+/** Protects a topic, and lowers its default in the same plan. Random files seldom do. */
+function protectionWithDefault({ seed, release }: Comparison): Step[] {
+  if (release.level < RELEASE_0_6.level || seed % 5 !== 0) return []
+  const contents = {
+    cluster: { config: { 'log.retention.ms': 7_200_000 } },
+    topics: { vault: { config: { 'chronik.deletion.protection': true } } },
+  }
+  const files = { 'vault.yaml': stringify(contents) }
+  return [
+    { line: 'topic create vault', cluster: 'staging' },
+    { line: 'apply vault.yaml --execute --allow shorter-retention', cluster: 'staging', files },
+  ]
+}
+
 export function drawClusterFileScript(comparison: Comparison): Script {
   const { random } = comparison
   // An export has no passwords, so it applies only where its users exist.
@@ -187,6 +201,7 @@ export function drawClusterFileScript(comparison: Comparison): Script {
       ...(random.chance(0.4) ? drawDrift(comparison) : []),
       ...(random.chance(0.6) ? drawExport(comparison, staging.length === 0) : []),
       ...repeat(10, () => (random.chance(0.15) ? drawExport(comparison) : [drawApply(comparison)])).flat(),
+      ...protectionWithDefault(comparison),
     ],
   }
 }

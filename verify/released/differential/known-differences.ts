@@ -37,6 +37,9 @@ export const SYNONYM_SYMPTOM =
 /** How 0.7.0 says that it has skipped settings of an export. */
 export const KEPT_SETTINGS = /the cluster keeps its own |so it keeps its settings/
 
+/** How a release says that a deletion protection has stopped its plan halfway. */
+export const STOPPED_BY_PROTECTION = /plan was not completed[^]*POLICY_VIOLATION: .* -> .*chronik\.deletion\.protection/
+
 /** A name here accepts nothing by itself. It must also be in `../exceptions.ts`, with its releases and its reason. */
 const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   "an unset config shows its synonym's value": { subject: /^the configs of /, symptom: SYNONYM_SYMPTOM },
@@ -71,6 +74,10 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   "an export's settings are compared and applied": {
     subject: /^apply export\.yaml .*the release keeps settings/,
     symptom: /^exits with [12]: |^(cluster|registry|topic \S+|subject .*): /,
+  },
+  'a protection does not stop a plan halfway': {
+    subject: /^apply .*a protection stops the release halfway/,
+    symptom: /^(?!hangs)/,
   },
   'a commented-out file does not stop a harmless prune': {
     subject: /^apply .*--prune/,

@@ -4,7 +4,7 @@ import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { breaksOfShape } from '../loaded/outputs.ts'
 import type { Build } from './builds.ts'
 import type { Comparison, Difference } from './comparison.ts'
-import { KEPT_SETTINGS, SYNONYM_SYMPTOM } from './known-differences.ts'
+import { KEPT_SETTINGS, STOPPED_BY_PROTECTION, SYNONYM_SYMPTOM } from './known-differences.ts'
 import { type Configs, Deployment } from './deployment.ts'
 import { drawNodeConfigs } from './draw.ts'
 import { type Invocation, type Outcome, runCommand } from './shell.ts'
@@ -118,17 +118,18 @@ export async function compareScript(comparison: Comparison, { setup, steps }: Sc
       count(`chronik ${step.line.split(' ')[0]}${expected.exit === 0 ? '' : ', which the release fails'}`)
     const symptoms = compareOutcomes(step, expected, actual)
     const subject =
-      describeStep(step) + (KEPT_SETTINGS.test(expected.stderr) ? ', where the release keeps settings' : '')
+      describeStep(step) +
+      (KEPT_SETTINGS.test(expected.stderr) ? ', where the release keeps settings' : '') +
+      (STOPPED_BY_PROTECTION.test(expected.stderr) ? ', where a protection stops the release halfway' : '')
     report(subject, symptoms)
     return symptoms.length === 0 ? subject : undefined
   }
   const divergenceOf = async (cluster: ClusterName): Promise<string[]> => {
     const symptoms = compareStates(await reference.state(cluster), await candidate.state(cluster))
-    report(
-      `the configs of ${cluster}`,
-      symptoms.filter((symptom) => SYNONYM_SYMPTOM.test(symptom)),
-    )
-    return symptoms.filter((symptom) => !SYNONYM_SYMPTOM.test(symptom))
+    const others = symptoms.filter((symptom) => !SYNONYM_SYMPTOM.test(symptom))
+    // If a default itself differs, so do its synonyms.
+    if (others.length === 0) report(`the configs of ${cluster}`, symptoms)
+    return others
   }
 
   const founder = origin === 'new' ? tested : released

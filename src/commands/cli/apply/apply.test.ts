@@ -5,31 +5,8 @@ import { DEAD_LETTER_TOPICS_CONFIG } from '#foundation/base/features/queue-terms
 import { describeRequester } from '#clients/client/admin/requester.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { TestStreamsMember } from '#clients/client/testing/streams-member.ts'
-import { runClusterFileCommand, startSecuredSimCluster, TEST_PASSWORDS } from './testing/run-apply.ts'
-
-async function start(config: Record<string, string> = {}, nodes = 1) {
-  const { cluster, target } = await startSecuredSimCluster({ nodes, config })
-  const run = (line: string, text = '', user = 'admin') =>
-    cluster.settle(runClusterFileCommand(target, user, line, { 'a.yaml': text }), 120_000)
-  const exported = async (): Promise<string> => (await run('export')).out
-  return {
-    cluster,
-    target,
-    run,
-    exported,
-    applies: async (text: string, options = '', user?: string): Promise<string> => {
-      const { code, said } = await run(`apply a.yaml --execute ${options}`, text, user)
-      assert.equal(code, 0, said)
-      return said
-    },
-    refuses: async (text: string, expected: RegExp, options = '', user?: string): Promise<void> => {
-      const before = await exported()
-      const { code, said } = await run(`apply a.yaml --execute ${options}`, text, user)
-      assert.match(said, expected)
-      assert.deepEqual([code, await exported()], [2, before])
-    },
-  }
-}
+import { runClusterFileCommand, TEST_PASSWORDS } from './testing/run-apply.ts'
+import { startApplyCluster as start } from './testing/start-cluster.ts'
 
 const record = (name: string, type: string): string =>
   `'${JSON.stringify({ type: 'record', name, fields: [{ name: 'f', type }] })}'`

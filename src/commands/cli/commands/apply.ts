@@ -14,6 +14,7 @@ import {
 import { APPLY_CONSENTS, parseApplyConsents } from '#commands/cluster-file/plan.ts'
 import { PRUNE_KINDS, PruneScopes } from '#commands/cluster-file/prune-scopes.ts'
 import { readClusterFiles } from '#commands/cluster-file/read-files.ts'
+import { throwIfSpecProblems } from '#commands/cluster-file/spec.ts'
 import { validateClusterFiles } from '#commands/cluster-file/validate.ts'
 import { collectRepeatedOption, withCluster } from '#commands/cli-common/connect/cluster-access.ts'
 import type { RecordRegistryOptions } from '../schema/external-registry.ts'
@@ -119,8 +120,11 @@ async function apply(context: ClusterFileCliContext, paths: readonly string[], o
       checksDrift: options.check === true,
     })
     const { plan } = prepared
-    await context.output.write(options.json === true ? plan.json() : plan.text())
+    // A check shows the drift beside its problems, but must not then say that there is none.
+    if (plan.problems.length === 0 || plan.changes.length > 0)
+      await context.output.write(options.json === true ? plan.json() : plan.text())
     for (const warning of plan.warnings) context.say(`warning: ${warning}`)
+    throwIfSpecProblems(plan.problems)
     if (plan.changes.length === 0 || options.check === true) return plan.changes.length
     if (options.execute === true) {
       await executeApply(prepared, { consentAdvice: (missing) => `To consent, add --allow ${missing}` })
