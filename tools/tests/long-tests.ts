@@ -131,6 +131,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/jobs/job-state-elsewhere.test.ts',
   'test/integration/jobs/ordered-queue.test.ts',
   'test/integration/jobs/queue-library.test.ts',
+  'test/integration/jobs/queue-verdicts.test.ts',
   'test/integration/jobs/reused-ids.test.ts',
   'test/integration/jobs/serializers.test.ts',
   'test/integration/jobs/unique-job-races.test.ts',

@@ -34,7 +34,7 @@ export const CAUSES = {
     message: "the group's members no longer subscribe to this topic: delete its offsets there if that is intended",
   },
   alsoBehind: { kind: 'behind', message: 'it advances more slowly than the producers' },
-  failing: { kind: 'failing', message: 'every job that it has finished lately was rejected or ran out of attempts' },
+  failing: { kind: 'failing', message: 'every job that it has run lately has failed' },
   crashLoop: { kind: 'rebalancing', message: 'members keep joining and leaving without a commit, as in a crash loop' },
   notReady: NOT_READY_CAUSE,
   beyondEnd: {

@@ -1,5 +1,5 @@
-// Counts the jobs that a share group has archived in a partition since its last success. Such a group advances, and
-// has no lag, but gets nothing done.
+// Counts the failures of a share group in a partition since its last success. Such a group has no job left to receive,
+// and may advance and have no lag, but gets nothing done.
 
 import type { ShareCounts } from './positions.ts'
 import type { ProbedBacklog } from './probe-rpc.ts'
@@ -22,4 +22,13 @@ export function noteFailures(
   state.failures = isEvidence ? (state.failures ?? 0) + failed : 0
   state.archived = share.archived
   return hasSucceeded
+}
+
+/**
+ * Counts one failure if more jobs await a retry than at any sample since the last success, which is `retryingMax`. So
+ * one burst of failures, or a crashed worker, counts once. Returns the next `retryingMax`.
+ */
+export function noteRetries(state: PartitionState, { retrying }: ShareCounts, retryingMax = retrying): number {
+  if (retrying > retryingMax) state.failures = (state.failures ?? 0) + 1
+  return Math.max(retrying, retryingMax)
 }

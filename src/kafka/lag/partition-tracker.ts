@@ -14,7 +14,7 @@ import {
 import { RESTART_BACKOFF_MS_MAX } from '#kafka/groups/rebalance-log.ts'
 import { CAUSES, keyOrderCause, shareCause, transactionCause } from './causes.ts'
 import type { TopicFacts } from './facts.ts'
-import { noteFailures } from './failed-jobs.ts'
+import { noteFailures, noteRetries } from './failed-jobs.ts'
 import { learnStall, overdueMsOf, STALL_MS_MIN, UNKNOWN_HABIT_MS } from './habits.ts'
 import { addToTrend, discountDeleted, hasFallen, isGrowing, newTrend } from './lag-trend.ts'
 import type { ProbeFailure } from './leader-probes.ts'
@@ -98,6 +98,7 @@ export class PartitionTracker {
   #isRestored: boolean
   #isRecord = false
   #deletedShareFrom: number | undefined
+  #retryingMax: number | undefined
   /** Whether the group was close to the log end at some time that this tracker knows of. */
   #hasKeptUp = false
   /** When the probes began to fail, and the verdict before that. */
@@ -186,13 +187,10 @@ export class PartitionTracker {
     else if (offset !== state.offset) state.probeFrom = offset
     this.#isRecord = backlog.isRecord === true
     const advance = this.#noteMove(position, backlog, waitMs, facts)
-    // Jobs that are being worked on, are in a back-off or wait for their key are not there to be read.
-    const block = share?.orderBlock ?? undefined
-    const blocked = block === undefined || block.stopsPartition ? 0 : block.total
+    if (share) this.#retryingMax = noteRetries(state, share, advance?.hasSucceeded ? undefined : this.#retryingMax)
+    // Jobs that are being worked on or are in a back-off are not there to be read. Those that wait for their key are.
     const readable =
-      share === undefined
-        ? unread
-        : Math.min(unread, share.waiting - blocked - (share.hasDueRetries ? 0 : share.retrying))
+      share === undefined ? unread : Math.min(unread, share.waiting - (share.hasDueRetries ? 0 : share.retrying))
     this.#noteStall(readable, waitMs, facts)
     if (state.trend) discountDeleted(state.trend, backlog.start)
     if (readable <= 0 || isRewound) state.trend = undefined
@@ -210,9 +208,10 @@ export class PartitionTracker {
     if (isHeld) cause = transactionCause(backlog.next)
     else if (cause !== CAUSES.failing && cause !== CAUSES.alsoBehind)
       cause = (share && shareCause(share)) ?? groupCause(status) ?? cause
-    const isLong = isAlarm(status) || waitMs >= KEY_SHOWN_AFTER_MS
-    if (block && isLong && cause === null && (block.stopsPartition || block.offset === offset))
-      cause = keyOrderCause(block)
+    const block = share?.orderBlock
+    const isOldest = waitMs >= KEY_SHOWN_AFTER_MS && (block?.stopsPartition || block?.offset === offset)
+    const isUnexplained = cause === null || cause === CAUSES.noAdvance
+    if (block && isUnexplained && (isAlarm(status) || isOldest)) cause = keyOrderCause(block)
 
     this.lag = offset < 0 ? 0 : (share?.lag ?? unread + deleted)
     this.#offlineSinceMs = this.#failed = undefined

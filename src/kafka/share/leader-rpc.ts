@@ -94,7 +94,7 @@ interface LedSharePartitions {
         readonly hasDueRetries?: boolean
         readonly gate: { readonly isLimiting: boolean } | undefined
         readonly deadLetterError: string | null
-        readonly records?: { readonly block: OrderBlock | undefined } | undefined
+        readonly records?: { findBlock(): OrderBlock | undefined } | undefined
       }
     | undefined
   resumeDeadLetters(id: SharePartitionId, source: ShareSourceReplica): void
@@ -189,7 +189,7 @@ export class ShareLeaderRpc {
       isFullOfRetries: ofQueue?.isFullOfRetries === true,
       hasDueRetries: ofQueue?.hasDueRetries === true,
       isLimited: loaded?.gate?.isLimiting === true,
-      orderBlock: loaded?.records?.block ?? null,
+      orderBlock: loaded?.records?.findBlock() ?? null,
       skipped,
       logStartOffset: source.logStartOffset,
       endOffset: source.endOffset(false),

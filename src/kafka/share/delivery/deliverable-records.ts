@@ -96,6 +96,14 @@ export class DeliverableRecords {
     return this.#scanner?.block(this.#options.source.endOffset(this.readCommitted))
   }
 
+  /** Like `block`, but reads ahead first. Busy consumers do not fetch, so a new leader may know no key yet. */
+  findBlock(): OrderBlock | undefined {
+    if (this.#scanner === undefined) return undefined
+    this.beginTurn()
+    this.first()
+    return this.block
+  }
+
   /** Call it from a new turn of the event loop. */
   beginTurn(): void {
     this.#scanner?.beginTurn()
