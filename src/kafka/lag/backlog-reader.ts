@@ -76,7 +76,7 @@ export class BacklogReader {
 
   #backlogOf(
     partition: Partition,
-    { offset, previous, wantsReaders }: Probe,
+    { offset, previous, wantsReaders, wantsFirstFetches }: Probe,
     { next, isRecord }: SearchResult,
   ): ProbedBacklog {
     const activity = this.#activity
@@ -101,6 +101,7 @@ export class BacklogReader {
       hasDroppedSkips: (mayHaveSkipped && skips?.hasDroppedSkips(previous)) || undefined,
       readers: wantsReaders && end > start ? activity.readersFromStart(partition) : undefined,
       lowestFetched: isDetailed && wantsReaders ? activity.lowestFetchedOf(partition) : undefined,
+      firstFetches: isDetailed && wantsFirstFetches ? activity.firstFetchesOf(partition) : undefined,
       resumes: isDetailed && mayHaveSkipped ? skips?.resumesBetween(previous, offset) : undefined,
       hasGaps: (isDetailed && hasGaps) || undefined,
       isHeld: (next < end && next === partition.lastStableOffset) || undefined,

@@ -7,6 +7,8 @@ export interface GroupFacts {
   readonly unixMs: number
   readonly id: string
   readonly hasClient: (clientId: string) => boolean
+  /** Whether a member may have had this client id since a partition was added. */
+  readonly hadClient: (clientId: string) => boolean
   /** The group has had no member since the last sample. */
   readonly wasEmpty: boolean
   /** The group's offsets are committed without membership: by consumers that assign partitions themselves, or a tool. */

@@ -35,6 +35,7 @@ const REBALANCE_WINDOW_MS = { healthy: 120_000, troubled: 1_200_000 }
 const QUIET_SAMPLE_MS = { stopped: 25_000, committing: 55_000, idle: 600_000 }
 /** A group is saved once it is `firstMs` old, and then regularly while it changes. A stopping node saves it sooner. */
 const SAVE = { firstMs: 120_000, everyMs: 300_000, atStopMs: 20_000 }
+const PAST_CLIENTS_MAX = 100
 /** Estimates of the heap. A topic includes its history. */
 const BYTES = { group: 800, topic: 1_700, partition: 720 }
 
@@ -66,6 +67,8 @@ export class GroupTracker {
   #assumedStallMs = 0
   #notReadySinceMs: number | undefined
   #crashLoop: CrashLoopWatch | undefined
+  /** The members' client ids in all samples since a partition was added, until the group has an offset in it. */
+  #pastClients: Set<string> | undefined
   /** Whether no verdict can change by the mere passing of time. */
   #isSettled = false
   /** The group's clock begins at 0, so a young group counts as just saved. */
@@ -197,8 +200,24 @@ export class GroupTracker {
       this.#state.usualStallMs = nextUsualMs(this.#state.usualStallMs, usualMs)
       if (this.#advancesToLearn > 0) this.#advancesToLearn--
     }
+    this.#notePastClients()
     this.#epoch = group.epoch
     this.#sampledAtMs = facts.nowMs
+  }
+
+  #notePastClients(): void {
+    const isNeeded = [...this.#topics.values()].some(({ hasAddedPartition }) => hasAddedPartition)
+    this.#pastClients = isNeeded ? (this.#pastClients ?? new Set()) : undefined
+    if (this.#pastClients === undefined) return
+    for (const { clientId } of this.#source.group.clients())
+      if (this.#pastClients.size < PAST_CLIENTS_MAX) this.#pastClients.add(shortenClientText(clientId))
+  }
+
+  /** A member that came and went between two samples is known only by the rebalance that it caused. */
+  #hadClient(clientId: string): boolean {
+    const past = this.#pastClients
+    if (past !== undefined && (past.has(clientId) || past.size === PAST_CLIENTS_MAX)) return true
+    return this.#source.group.rebalances.events.some((event) => event.clientId === clientId)
   }
 
   #factsOf(topics: readonly TopicPositions[]): GroupFacts {
@@ -220,6 +239,7 @@ export class GroupTracker {
         (clientIds ??= new Set(Array.from(group.clients(), (member) => shortenClientText(member.clientId)))).has(
           clientId,
         ),
+      hadClient: (clientId) => this.#hadClient(clientId),
       wasEmpty,
       isStandalone: group.protocolType === null || state.memberlessCommits >= STANDALONE_COMMITS_MIN,
       hasCommitter: state.hasCommitter,

@@ -2,6 +2,7 @@
 // and those that it jumped over. The evidence comes from the leader, which remembers the fetches of deleted offsets
 // and where each of those consumers went on, and from the coordinator, which sees resets.
 
+import type { GroupFacts } from './facts.ts'
 import type { PartitionPosition } from './positions.ts'
 import type { ProbedBacklog } from './probe-rpc.ts'
 import type { MissedState, PartitionState, SkippedState } from './tracker-state.ts'
@@ -69,6 +70,33 @@ export function autoResetJumpOf(
     by: 'auto.offset.reset',
     isCertain: candidates.every(({ offset }) => offset === jumps[0]!.offset),
   }
+}
+
+/**
+ * The offsets at which the group may have begun to read an added partition. Undefined if the leader has forgotten them.
+ * `knowsClients` means that the coordinator knows the client ids of all consumers that may have read it.
+ */
+export function startsOf(
+  { firstFetches }: ProbedBacklog,
+  group: GroupFacts,
+  knowsClients: boolean,
+): number[] | undefined {
+  return firstFetches
+    ?.filter(({ groupId = group.id }) => groupId === group.id)
+    .filter(({ clientId }) => !knowsClients || group.hasClient(clientId) || group.hadClient(clientId))
+    .map(({ offset }) => offset)
+}
+
+/** There is a jump only if none of the group's possible starts is the first record, and it is certain if they agree. */
+export function lateStartJumpOf(
+  { start, lowestFetched = start }: ProbedBacklog,
+  starts: readonly number[] | undefined,
+  committed: number,
+): Jump | undefined {
+  const possible = starts?.filter((offset) => offset <= committed) ?? [lowestFetched, committed]
+  const [lowest, highest] = [Math.min(...possible), Math.max(...possible)]
+  if (possible.length === 0 || lowest <= start) return undefined
+  return { from: start, to: Math.min(committed, highest), by: 'auto.offset.reset', isCertain: lowest === highest }
 }
 
 /** `hasGaps` means that some offsets hold no record. Rewinding to the skipped records ends the report. */

@@ -13,6 +13,7 @@ import type { Fetcher, PartitionActivityObserver } from '#kafka/partition/activi
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import { AppendTimeline, SPAN_BYTES } from './append-timeline.ts'
+import { FirstFetches } from './first-fetches.ts'
 import { FetcherRegistry, SkipLog } from './skip-log.ts'
 
 const WINDOW_MS = 5_000
@@ -50,6 +51,7 @@ export class PartitionActivity implements PartitionActivityObserver {
   /** Who has fetched a replica's first record, oldest first. */
   readonly #readers = new Map<Partition, readonly (readonly [clientId: string, atMs: number])[]>()
   readonly #fetchers = new FetcherRegistry()
+  readonly #firstFetches = new FirstFetches(this.#fetchers)
   /** The replicas that have reported in the current window. */
   #grown: Partition[] = []
   #windowEndMs = 0
@@ -74,6 +76,7 @@ export class PartitionActivity implements PartitionActivityObserver {
       this.#timer = this.#env.timers.after(WINDOW_MS, () => this.#endWindow())
     }
     this.#grown.push(partition)
+    if (from === 0 && partition.isLeader) this.#firstFetches.watch(partition)
     this.#activeTopics.set(partition.topicId, nowMs)
     const replica = this.#stateOf(partition)
     if (this.#isCatchingUp(partition, nowMs)) replica.exactFrom = Infinity
@@ -94,6 +97,7 @@ export class PartitionActivity implements PartitionActivityObserver {
     if (replica === undefined) return
     if (offset < logStart) replica.skips ??= new SkipLog()
     else if (offset < replica.lowestFetched) replica.lowestFetched = offset
+    if (offset >= logStart) this.#firstFetches.note(partition, offset, fetcher)
     replica.skips?.noteFetch(offset, logStart, fetcher, this.#fetchers)
   }
 
@@ -110,6 +114,7 @@ export class PartitionActivity implements PartitionActivityObserver {
   }
 
   onClosed(partition: Partition): void {
+    this.#firstFetches.forget(partition)
     this.#readers.delete(partition)
     this.#spanBytes -= this.#replicas.get(partition)?.timeline.bytes ?? 0
     this.#replicas.delete(partition)
@@ -131,6 +136,10 @@ export class PartitionActivity implements PartitionActivityObserver {
   lowestFetchedOf(partition: Partition): number | undefined {
     const offset = this.#replicas.get(partition)?.lowestFetched
     return offset === Infinity ? undefined : offset
+  }
+
+  firstFetchesOf(partition: Partition): ReturnType<FirstFetches['of']> {
+    return this.#firstFetches.of(partition)
   }
 
   readersFromStart(partition: Partition): [clientId: string, agoMs: number][] | undefined {

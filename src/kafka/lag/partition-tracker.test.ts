@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { explainVerdict, type PartitionVerdict } from '#foundation/base/features/group-progress.ts'
+import { CAUSES } from './causes.ts'
 import type { GroupFacts, TopicFacts } from './facts.ts'
 import { PartitionTracker } from './partition-tracker.ts'
 import type { ProbedBacklog } from './probe-rpc.ts'
@@ -24,6 +25,7 @@ function sampler(
       unixMs: nowMs,
       id: 'group',
       hasClient: (clientId) => clientId === 'member',
+      hadClient: (clientId) => clientId === 'left',
       wasEmpty: false,
       isStandalone: false,
       hasCommitter: true,
@@ -156,20 +158,56 @@ test('a group that is missing records is warned of retention, however young its 
   assert.deepEqual(sampler({ retention })(10, { deleted: 3 }).retentionRisk, retention)
 })
 
-test("an added partition's first records count as skipped only if the coordinator has seen a consumer start late", () => {
+const fetched = (offset: number, clientId: string, groupId?: string) => ({ offset, clientId, groupId })
+
+test("an added partition's first records count as skipped if the group has started late, whoever else reads them", () => {
+  const late = fetched(6, 'member')
   const cases: [Changes, [records: number, isUpperBound: boolean] | null][] = [
-    [{}, [6, false]],
-    [{ memberSinceMs: 1 }, [6, false]],
+    [{ firstFetches: [late] }, [6, false]],
+    [{ firstFetches: [fetched(0, 'backup'), late] }, [6, false]],
+    [{ firstFetches: [fetched(0, 'backup', 'group'), late] }, [6, false]],
+    [{ firstFetches: [fetched(0, 'member', 'another group'), late] }, [6, false]],
+    [{ firstFetches: [fetched(3, 'other'), late] }, [6, false]],
+    [{ firstFetches: [late, fetched(9, 'member')] }, [6, false]],
+    [{ firstFetches: [late], inheritedMs: 0 }, [6, false]],
+    [{ firstFetches: [fetched(3, 'member'), late] }, [6, true]],
+    [{ firstFetches: [fetched(3, 'left'), late] }, [6, true]],
+    [{ firstFetches: [fetched(3, 'other'), late], isStandalone: true }, [6, true]],
+    [{ lowestFetched: 3 }, [8, true]],
     [{ lowestFetched: 0 }, null],
-    [{ inheritedMs: 0 }, null],
-    [{ wasEmpty: true }, null],
+    [{ firstFetches: [fetched(6, 'other')] }, null],
+    [{ firstFetches: [fetched(0, 'member'), late] }, null],
+    [{ firstFetches: [fetched(0, 'left'), late] }, null],
+    [{ firstFetches: [fetched(0, 'other'), late], inheritedMs: 0 }, null],
+    [{ firstFetches: [late], inheritedMs: 0, leaderEpoch: 2 }, null],
+    [{ firstFetches: [late], wasEmpty: true }, null],
   ]
   for (const [changes, expected] of cases) {
-    const sample = sampler({ offset: 8, lowestFetched: 6, ...changes }, new PartitionTracker({ addedAtMs: 0 }))
-    const { skipped } = sample(0)
-    assert.deepEqual(skipped && [skipped.records, skipped.isUpperBound], expected)
+    const lowestFetched = Math.min(...(changes.firstFetches ?? []).map(({ offset }) => offset))
+    const { skipped } = sampler({ offset: 8, lowestFetched, ...changes }, new PartitionTracker({ addedAtMs: 0 }))(0)
+    assert.deepEqual(skipped && [skipped.records, skipped.isUpperBound], expected, JSON.stringify(changes))
   }
-  const restarted = sampler({ lowestFetched: 6 }, new PartitionTracker({ addedAtMs: 0 }))
-  restarted(0, { offset: -1, memberSinceMs: undefined })
-  assert.partialDeepStrictEqual(restarted(10, { offset: 8 }).skipped, { records: 8, isUpperBound: true })
+})
+
+test('a new leader of an added partition does not know where the group started', () => {
+  const sample = sampler({ firstFetches: [fetched(6, 'member')] }, new PartitionTracker({ addedAtMs: 0 }))
+  sample(0, { offset: -1 })
+  sample(10, { offset: -1, leaderEpoch: 2 })
+  assert.equal(sample(20, { offset: 8, leaderEpoch: 2 }).skipped, null)
+})
+
+test('no member is said to have started in a partition that it may not have discovered', () => {
+  const empty = { end: 0, next: 0 }
+  const cases: [addedAtMs: number | undefined, Changes, second: number][] = [
+    [0, { inheritedMs: 0 }, 300],
+    [0, { inheritedMs: 0, leaderEpoch: 2 }, 300],
+    [0, { readers: [['member', 1_000]] }, 300],
+    [undefined, { inheritedMs: 0 }, 30],
+  ]
+  for (const [addedAtMs, changes, second] of cases) {
+    const sample = sampler({ offset: -1, memberSinceMs: -1_000, ...changes }, new PartitionTracker({ addedAtMs }))
+    for (const before of [0, 10]) sample(before, empty)
+    const { status, cause } = sample(second)
+    assert.deepEqual([status, cause], ['unknown', CAUSES.noFirstCommit], JSON.stringify(changes))
+  }
 })

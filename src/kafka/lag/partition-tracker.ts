@@ -21,11 +21,13 @@ import type { ProbeFailure } from './leader-probes.ts'
 import {
   autoResetJumpOf,
   type Jump,
+  lateStartJumpOf,
   MISSED_SHOWN_MS,
   missedCountOf,
   nextMissed,
   nextSkipped,
   resetJumpOf,
+  startsOf,
 } from './missed-records.ts'
 import type { PartitionPosition } from './positions.ts'
 import type { ProbedBacklog, Probe } from './probe-rpc.ts'
@@ -41,6 +43,7 @@ const RECONNECT_MS = 30_000
 const FIRST_FETCH_MS = 20_000
 /** Clients look for new partitions every five minutes by default. */
 const DISCOVERY_MS = 330_000
+const FIRST_LEADER_EPOCH = 1
 const PRODUCTIVE_RECORDS_MIN = 10
 const CRASH_LOOP_RETURNS_MIN = 2
 const TRANSACTION_SHOWN_AFTER_MS = 30_000
@@ -89,6 +92,10 @@ const newState = (addedAtMs: number | undefined): PartitionState => ({
   skipped: undefined,
 })
 
+/** A new coordinator does not know the members that left just before it took over. */
+const startsIn = (backlog: ProbedBacklog, { group }: TopicFacts): number[] | undefined =>
+  startsOf(backlog, group, !group.isStandalone && group.inheritedMs >= RECONNECT_MS)
+
 export class PartitionTracker {
   readonly state: PartitionState
   verdict: PartitionVerdict = UNKNOWN_VERDICT
@@ -135,6 +142,7 @@ export class PartitionTracker {
         : (this.#deletedShareFrom ?? (hasMoved && probeFrom >= 0 ? probeFrom : undefined)),
       isRecord: (!hasMoved && this.#isRecord) || undefined,
       wantsReaders: (offset < 0 && firstFetch !== 'seen') || addedAtMs !== undefined || undefined,
+      wantsFirstFetches: addedAtMs !== undefined || undefined,
     }
   }
 
@@ -332,23 +340,18 @@ export class PartitionTracker {
     return deleted
   }
 
-  /** The group commits in an added partition, whose only leader has sent its first records to nobody. */
+  /** The group commits in an added partition, whose only leader has not sent it the first records. */
   #lateStartOf(offset: number, { backlog, leaderEpoch }: ProbeResult, facts: TopicFacts): Jump | undefined {
     const { state } = this
-    const { addedAtMs } = state
-    if (addedAtMs === undefined) return undefined
+    if (state.addedAtMs === undefined) return undefined
     const { inheritedMs, wasEmpty, isStandalone } = facts.group
     // A partition that the saved progress lacks may be much older than this coordinator, and than its leader.
-    const isOnlyLeader = state.leaderEpoch === -1 ? inheritedMs >= RECONNECT_MS : state.leaderEpoch === leaderEpoch
-    if (offset >= 0 || !isOnlyLeader) state.addedAtMs = undefined
-    const { start, lowestFetched = start } = backlog
-    // Another group has made that fetch, or a consumer that has stopped without a commit. The next may start later.
-    if (offset < 0 && lowestFetched > start && facts.memberSinceMs === undefined && !isStandalone)
-      state.isStartInDoubt = true
+    const isFirstLeader = leaderEpoch === FIRST_LEADER_EPOCH || inheritedMs >= RECONNECT_MS
+    if (state.leaderEpoch === -1 ? !isFirstLeader : state.leaderEpoch !== leaderEpoch) state.hasLeaderChanged = true
+    if (offset < 0) return undefined
+    state.addedAtMs = undefined
     const isOfTool = wasEmpty && !isStandalone
-    if (offset < 0 || !isOnlyLeader || isOfTool || lowestFetched <= start) return undefined
-    const isCertain = state.isStartInDoubt !== true
-    return { from: start, to: isCertain ? Math.min(offset, lowestFetched) : offset, by: 'auto.offset.reset', isCertain }
+    return state.hasLeaderChanged || isOfTool ? undefined : lateStartJumpOf(backlog, startsIn(backlog, facts), offset)
   }
 
   #hasLostLately(nowMs: number): boolean {
@@ -358,18 +361,24 @@ export class PartitionTracker {
   }
 
   /** Without an offset, a member's fetch shows that the group starts at the first record. So does an empty log. */
-  #noteFirstFetch(offset: number, { start, end, readers, lowestFetched }: ProbedBacklog, facts: TopicFacts): void {
+  #noteFirstFetch(offset: number, backlog: ProbedBacklog, facts: TopicFacts): void {
     const { state } = this
+    const { start, end, readers, lowestFetched = 0 } = backlog
+    const { memberSinceMs = -Infinity, group } = facts
     if (offset >= 0) state.firstFetch = 'unseen'
     if (offset >= 0 || state.firstFetch === 'seen') return
     const isAdded = state.addedAtMs !== undefined
     // The members were there before an added partition, and begin to read it whenever they discover it.
-    if (isAdded) state.probeFrom = Math.max(state.probeFrom, lowestFetched ?? 0)
-    const memberMs = facts.group.nowMs - (facts.memberSinceMs ?? -Infinity)
+    const starts = isAdded ? (startsIn(backlog, facts) ?? [lowestFetched]) : []
+    if (starts.length > 0) state.probeFrom = Math.max(state.probeFrom, Math.min(...starts))
+    const memberMs = group.nowMs - memberSinceMs
     const isOfMember = ([clientId, agoMs]: readonly [string, number]): boolean =>
-      Math.abs(agoMs - memberMs) <= FIRST_FETCH_MS && facts.group.hasClient(clientId)
+      Math.abs(agoMs - memberMs) <= FIRST_FETCH_MS && group.hasClient(clientId)
     state.firstFetch = memberMs <= FIRST_FETCH_MS ? 'awaited' : 'unseen'
-    if (!readers?.some(isOfMember) && (isAdded || start !== end || facts.memberSinceMs === undefined)) return
+    // If no tracker saw the members arrive, the partition may have been added since.
+    const mayBeUnassigned = memberSinceMs < (state.addedAtMs ?? (group.inheritedMs < DISCOVERY_MS ? 0 : -Infinity))
+    const isEmpty = !isAdded && start === end && facts.memberSinceMs !== undefined
+    if (mayBeUnassigned || !(isEmpty || readers?.some(isOfMember))) return
     state.firstFetch = 'seen'
     state.probeFrom = start
     this.#isRecord = false

@@ -17,6 +17,7 @@ const probe = json.object({
   isRecord: json.optional(json.boolean),
   /** Asks for `readers` and `lowestFetched` in the answer. */
   wantsReaders: json.optional(json.boolean),
+  wantsFirstFetches: json.optional(json.boolean),
 })
 
 const backlog = json.object({
@@ -37,8 +38,12 @@ const backlog = json.object({
   hasDroppedSkips: json.optional(json.boolean),
   /** The last client ids that have fetched the partition's first record, each with the milliseconds since. */
   readers: json.optional(json.array(json.tuple(json.string, json.number))),
-  /** From feature level SAVED_PROGRESS on, as are the next two: the lowest offset that this leader was asked for. */
+  /** From feature level SAVED_PROGRESS on, as are the next three: the lowest offset that this leader was asked for. */
   lowestFetched: json.optional(json.number),
+  /** The same for each connection. Absent unless the leader remembers all of them. */
+  firstFetches: json.optional(
+    json.array(json.object({ offset: json.number, clientId: json.string, groupId: json.optional(json.string) })),
+  ),
   /** For each consumer behind `skipped`: the log start offset at the time, and the offset at which it went on. */
   resumes: json.optional(
     json.array(

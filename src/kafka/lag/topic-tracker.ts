@@ -56,6 +56,11 @@ export class TopicTracker {
     return this.state.failingSinceMs === undefined && this.partitions.every(({ isSettled }) => isSettled)
   }
 
+  /** Whether the group has no offset yet in a partition that was added while it read the topic. */
+  get hasAddedPartition(): boolean {
+    return this.partitions.some(({ state }) => state.addedAtMs !== undefined)
+  }
+
   /** Adds trackers for new partitions. */
   grow(count: number, nowMs: number): void {
     const addedAtMs = this.partitions.length > 0 ? nowMs : undefined

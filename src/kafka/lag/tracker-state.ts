@@ -84,8 +84,8 @@ const partition = json.object({
   firstFetch: json.oneOf('unseen', 'awaited', 'seen'),
   /** When the partition was added to a topic that the group reads. Absent once the group has an offset in it. */
   addedAtMs: optional(number),
-  /** The added partition was fetched, but the group then had neither a member nor an offset. */
-  isStartInDoubt: optional(boolean),
+  /** The added partition's leader may not have seen where the group started. */
+  hasLeaderChanged: optional(boolean),
   /** In a share group: the total of archived records, and how many were archived since the last success. */
   archived: optional(number),
   failures: optional(number),

@@ -12,6 +12,8 @@ import { type ApplicationPlan, GROWTH, type Incident, MINUTE, RECORD_BYTES, STEP
 
 const MAX_POLL_INTERVAL = 5 * MINUTE
 const METADATA_MAX_AGE = 5 * MINUTE
+/** Reads every partition from its first record, and belongs to no group. */
+const BACKUP = { clientId: 'backup', connection: {} }
 const TRICKLE_INTERVAL = 7 * MINUTE
 const CRASH = { life: 2 * STEP, backoffMax: 5 * MINUTE }
 const PARTITIONS_MAX = 3
@@ -283,10 +285,11 @@ export class Application {
 
   #fetch(index: number, now: number): void {
     const [cursor, log] = [this.cursors[index]!, this.logs[index]!]
-    const discoveredAt = index === 0 || this.plan.client === 'share' ? 0 : cursor.addedAt + METADATA_MAX_AGE
-    if ((now < discoveredAt && this.#startedAt < cursor.addedAt) || this.#blockedAt !== undefined) return
     const { activity } = this.#cluster
     const leader = log.replicas[0]!
+    activity.onFetch(leader, log.start, BACKUP)
+    const discoveredAt = index === 0 || this.plan.client === 'share' ? 0 : cursor.addedAt + METADATA_MAX_AGE
+    if ((now < discoveredAt && this.#startedAt < cursor.addedAt) || this.#blockedAt !== undefined) return
     const fetcher = { clientId: this.plan.name, connection: this.#connection }
     if (cursor.position < log.start) {
       const isPlaced = cursor.position >= 0

@@ -24,6 +24,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     'offset > start',
     'false',
   ]),
+  'backup-hides-a-late-start': bug({ seed: 19, hours: 3 }, /auto.offset.reset has skipped/, [
+    'backlog-reader.ts',
+    'isDetailed && wantsFirstFetches',
+    'false',
+  ]),
   'reset-is-an-accident': bug({ seed: 222, hours: 2 }, /reset has (not )?skipped/, [
     'missed-records.ts',
     "by: 'reset'",
