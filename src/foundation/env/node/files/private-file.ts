@@ -9,7 +9,7 @@ export async function writePrivateFile(path: string, text: string): Promise<void
   const next = `${path}.tmp`
   try {
     await rm(next, { force: true })
-    await writeFile(next, text, { mode: 0o600, flag: 'wx' })
+    await writeFile(next, text, { mode: 0o600, flag: 'wx', flush: true })
     await rename(next, path)
   } catch (error) {
     throw toDiskError(error, 'write', path)
