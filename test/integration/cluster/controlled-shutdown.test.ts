@@ -318,7 +318,7 @@ test('without chronik.stop.wait.ms, a node stops at once, and names what goes of
 })
 
 for (const [name, options, pauseMs] of [
-  ['without', PLAIN, 1_200],
+  ['without', PLAIN, 3_500],
   ['with', {}, 8_000],
 ] as const) {
   test(`${name} chronik.stop.wait.ms, a leader stays until its late peers have taken over`, async () => {
@@ -347,7 +347,7 @@ test('by default, a leader soon gives up on peers that stay silent, and does not
     else cluster.host(3).pause()
     stopped.tell(1)
     const ms = await stopped.until(1)
-    assert.ok(ms < (isDead ? 2_000 : 3_000), `${ms} ms`)
+    assert.ok(ms < (isDead ? 2_000 : 6_000), `${ms} ms`)
   }
 })
 

@@ -16,11 +16,14 @@ export interface HandoverPatience {
   readonly lateMs: number
 }
 
+/** The longest patience. */
+export const HANDOVER_STALL_MS = 15_000
+
 export const HANDOVER_PATIENCE = {
-  /** Fits into the 10 s after which Docker and supervisord kill. A node that is cut off can't hand over anyway. */
-  plain: { stallMs: 6_000, lateMs: 1_000 },
+  /** Fits into the 10 s after which Docker and supervisord kill. Peers that pause for seconds still get to take over. */
+  plain: { stallMs: 6_000, lateMs: 4_000 },
   /** An operator who sets `chronik.stop.wait.ms` has given the supervisor a longer timeout. */
-  waiting: { stallMs: 15_000, lateMs: 15_000 },
+  waiting: { stallMs: HANDOVER_STALL_MS, lateMs: HANDOVER_STALL_MS },
 } as const satisfies Record<string, HandoverPatience>
 const RETRY_MS = 50
 
